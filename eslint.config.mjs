@@ -2,6 +2,7 @@
 
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
+import { noFolderCircles } from './tools/lint/folder-circles.mjs';
 import inputOutput from './tools/lint/input-output.mjs';
 
 // A core gets time, randomness and all other input as arguments.
@@ -130,6 +131,12 @@ export default tseslint.config(
     rules: { 'skein/one-reader': 'error', 'skein/one-writer': 'error' },
   },
   {
+    files: ['{apps,libs,lab}/**/src/**/*.{ts,tsx}'],
+    ignores: ['**/*.test.ts'],
+    plugins: { folders: { rules: { 'no-circles': noFolderCircles } } },
+    rules: { 'folders/no-circles': 'error' },
+  },
+  {
     // The reader itself, and a library that reads only its own binary files.
     files: ['libs/platform/machine/src/files/*.ts', 'libs/consensus/raft-sqlite/src/**/*.ts'],
     rules: { 'skein/one-reader': 'off' },
@@ -156,10 +163,9 @@ export default tseslint.config(
     files: ['apps/cli/src/**/*.ts', 'libs/messages/gateway-client/src/**/*.ts'],
     ignores: [
       '**/*.test.ts',
-      '**/backup-*.ts',
-      '**/restore-directory.ts',
-      '**/{forward,setup,upkeep}/*.ts',
-      '**/commands/{agent,backup,docker-swarm,engine-checks,project-checks,recovery-key}.ts',
+      '**/{backup,forward,machine,setup,upkeep}/!(commands).ts',
+      '**/cluster/{adopt,confirm-restore,renew-authority,replace-secrets,restore-cluster,rotate-secrets}.ts',
+      '**/{agent,docker-swarm,engine-checks,host-status,project-checks}.ts',
     ],
     rules: {
       '@typescript-eslint/no-restricted-imports': [

@@ -6,7 +6,7 @@ import { imageName, lackingForCni, lackingForEngines } from '@skein/docker-engin
 import { agentNetnsPrefix } from '@skein/local-cluster';
 import { resolverSocket } from '@skein/names';
 import { eventually, lastingProblems } from '@skein/waiting';
-import { checkNames } from '../../apps/cli/src/commands/name-checks';
+import { checkNames } from '../../apps/cli/src/doctor/name-checks';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { lackingCompilers } from './lookup/lookup-programs';

@@ -12,7 +12,7 @@ import { keys, type AccessRecord } from '@skein/contracts';
 import { PutRequest } from '@skein/etcd-protocol';
 import { seededRandom } from '@skein/swim';
 import { eventually } from '@skein/waiting';
-import { BackupReader } from '../../apps/cli/src/client/backup-reader';
+import { BackupReader } from '../../apps/cli/src/backup/backup-reader';
 import { clusterId, ConsensusCluster, replicaIds } from '../consensus/consensus-cluster';
 import { clientProgram } from '../support/client-programs';
 import { freePort } from '../support/nats-server';

@@ -4,9 +4,9 @@ import { afterEach, expect, it } from '@jest/globals';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkKernel } from '../../apps/cli/src/setup/machine-checks';
-import { refusedRules } from '../../apps/cli/src/setup/rule-checks';
-import type { Steps } from '../../apps/cli/src/setup/steps';
+import { checkKernel } from '../../apps/cli/src/machine/machine-checks';
+import { refusedRules } from '../../apps/cli/src/machine/rule-checks';
+import type { Steps } from '../../apps/cli/src/output/steps';
 import { describeWherePossible } from '../support/where-possible';
 import { newerNftables, toolReleases } from './tool-releases';
 

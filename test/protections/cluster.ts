@@ -25,9 +25,9 @@ import { JoinService, Managers } from '@skein/registry';
 import { newestProtocol, Store } from '@skein/store';
 import { readAll } from '@skein/store-client';
 import { eventually } from '@skein/waiting';
-import { reopenedFindings } from '../../apps/cli/src/setup/confirm-restore';
-import { recordsOfCluster, type Records } from '../../apps/cli/src/setup/restore-records';
-import { TokenCache } from '../../apps/gateway/src/http/token-cache';
+import { reopenedFindings } from '../../apps/cli/src/doctor/restore-checks';
+import { recordsOfCluster, type Records } from '../../apps/cli/src/backup/restore-records';
+import { TokenCache } from '../../apps/gateway/src/access/token-cache';
 import { settled } from '../../libs/registry/test/records';
 import { context, World } from '../../libs/registry/test/world';
 

@@ -2,9 +2,9 @@
 
 import { recoveryMark } from '@skein/contracts';
 import { Store } from '@skein/store';
-import { markRestored } from '../../apps/cli/src/local/restore-directory';
-import { planProtections, type Today } from '../../apps/cli/src/setup/restore-protections';
-import { recordsOfBackup } from '../../apps/cli/src/setup/restore-records';
+import { markRestored } from '../../apps/cli/src/backup/restore-directory';
+import { planProtections, type Today } from '../../apps/cli/src/backup/restore-protections';
+import { recordsOfBackup } from '../../apps/cli/src/backup/restore-records';
 import { context } from '../../libs/registry/test/world';
 import { features, type Cluster } from './cluster';
 

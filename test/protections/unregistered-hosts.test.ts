@@ -1,7 +1,7 @@
 // A host that has joined, but has never registered.
 
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { endJoining } from '../../apps/cli/src/setup/replace-secrets';
+import { endJoining } from '../../apps/cli/src/cluster/replace-secrets';
 import { settled } from '../../libs/registry/test/records';
 import { context } from '../../libs/registry/test/world';
 import { Cluster } from './cluster';

@@ -1,7 +1,7 @@
 // Each file that a page names must exist, and each link must lead somewhere.
 
 import { describe, expect, it } from '@jest/globals';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pagesBelow } from '../docs/pages';
 
@@ -21,6 +21,12 @@ const linkToHeading = /\]\((?!https?:)([^)#]*)#([^)]+)\)/g;
 
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
+/** Whether a file with this end of a path lies in the folder or below it. Without a folder, it may be in any project. */
+const hasFile = (folder: string, end: string): boolean =>
+  (folder === '' ? ['apps', 'libs'] : [folder])
+    .flatMap((each) => readdirSync(join(root, each), { recursive: true, encoding: 'utf8' }))
+    .some((file) => `/${file}`.endsWith(`/${end}`));
+
 /** As GitHub derives them from the headings. */
 const anchorsOf = (page: string): string[] =>
   [...read(page).matchAll(/^#+ (.*)$/gm)].map(([, title = '']) =>
@@ -33,6 +39,20 @@ const anchorsOf = (page: string): string[] =>
 it('README.md links to every page but the decisions', () => {
   const wanted = pages.filter((page) => /^docs\/(?!adr)/.test(page));
   expect(wanted.filter((page) => !read('README.md').includes(`](${page})`))).toEqual([]);
+});
+
+it('each short name of a source file in ARCHITECTURE.md lies near the full path before it', () => {
+  const lost = read('ARCHITECTURE.md')
+    .split('\n')
+    .flatMap((line) => {
+      let folder = '';
+      return [...line.matchAll(/`([\w./-]+)`/g)].flatMap(([whole, name = '']) => {
+        if (whole.match(path) !== null) folder = /\.\w+$/.test(name) ? dirname(name) : name;
+        else if (name.endsWith('.ts') && !hasFile(folder, name)) return [name];
+        return [];
+      });
+    });
+  expect(lost).toEqual([]);
 });
 
 describe.each(pages)('%s', (page) => {

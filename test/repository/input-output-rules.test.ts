@@ -1,13 +1,14 @@
-// The lint rules that keep all input in one reader, all output in one writer and all replies in one transport,
-// run with the repository's own configuration.
+// The lint rules that keep all input in one reader, all output in one writer, all replies in one transport and all folders free of
+// circles, run with the repository's own configuration.
 
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from '@jest/globals';
 
 const root = new URL('../..', import.meta.url).pathname;
 const [reader, writer] = ['skein/one-reader', 'skein/one-writer'];
+const circles = 'folders/no-circles';
 const syntax = 'no-restricted-syntax';
-const command = 'apps/cli/src/commands/planted.ts';
+const command = 'apps/cli/src/network/planted.ts';
 
 /** File, code, and the rule that refuses it. */
 const planted: [string, string, string | null][] = [
@@ -34,6 +35,9 @@ const planted: [string, string, string | null][] = [
   ['libs/platform/machine/src/files/planted.ts', 'console.error(name);', writer],
   ['apps/ipam/src/planted.ts', 'this.#messenger.serve(one, handler);', syntax],
   ['lab/bench/src/planted.ts', 'server.serve(putContract, handler);', syntax],
+  [command, "import '../service/service';", circles],
+  [command, "await import('../doctor/doctor');", circles],
+  [command, "import '../client/api';", null],
   [command, "import { existsSync, writeFileSync } from 'node:fs';", null],
   [command, 'writeSync(file, text); child.stdout.pipe(log); process.stdin.isTTY;', null],
   ['libs/platform/machine/src/files/planted.ts', "import { readFileSync } from 'node:fs';", null],
@@ -43,7 +47,7 @@ const planted: [string, string, string | null][] = [
 const script = `
   import { ESLint } from 'eslint';
   const eslint = new ESLint({
-    ruleFilter: ({ ruleId }) => ruleId.startsWith('skein/') || ruleId === '${syntax}',
+    ruleFilter: ({ ruleId }) => ruleId.startsWith('skein/') || ['${syntax}', '${circles}'].includes(ruleId),
     overrideConfig: { languageOptions: { parserOptions: { projectService: false } } },
   });
   const found = [];

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeProgram } from '../../apps/cli/src/program';
 import { routes } from '../../apps/gateway/src/controllers/index';
-import { openApiDocument } from '../../apps/gateway/src/http/openapi';
+import { openApiDocument } from '../../apps/gateway/src/routes/openapi';
 import { cliReference } from '../support/references/cli-reference';
 import { commandTree, type Parameter } from '../support/references/command-tree';
 import { manPage } from '../support/references/man-page';
@@ -24,7 +24,7 @@ function rowsOf(path: string, head: string): Parameter[] {
   );
 }
 
-const commands = commandTree(await makeProgram());
+const commands = commandTree(makeProgram());
 const generated = {
   'docs/reference/cli.md': cliReference(commands),
   'docs/reference/rest-api.md': restReference(await openApiDocument(routes)),

@@ -39,7 +39,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     './skein down': 'test/demo/demo-run.ts',
   },
   'docs/guides/access.md': {
-    'ssh ': 'apps/cli/src/commands/context.system.test.ts',
+    'ssh ': 'apps/cli/src/context/context.system.test.ts',
     'skein context use': 'not tried: a fast test calls only its function',
   },
   'docs/guides/cni.md': {
@@ -163,7 +163,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-const program = await makeProgram();
+const program = makeProgram();
 refuseByThrowing(program, true);
 const settings = readFileSync(join(root, 'docs/reference/configuration.md'), 'utf8');
 

@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { setGsoMaxBytes } from '@skein/netlink';
 import { eventually } from '@skein/waiting';
-import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
-import { examineAll } from '../../apps/cli/src/commands/doctor';
+import { usualPlaces } from '../../apps/cli/src/doctor/agent-checks';
+import { examineAll } from '../../apps/cli/src/doctor/doctor';
 import { lackingBigTcp } from '../support/big-tcp';
 import { apiOf } from '../support/cli-api';
 import { Stack } from '../support/stack';

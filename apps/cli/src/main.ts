@@ -5,7 +5,7 @@ import { stdout } from '@skein/machine';
 import { CommanderError } from 'commander';
 import { isUsageFault, refuseByThrowing } from './output/usage';
 import { makeProgram } from './program';
-import { demandUtf8Arguments } from './utf8-arguments';
+import { demandUtf8Arguments } from './framework/utf8-arguments';
 
 const usageExit = 2;
 
@@ -20,13 +20,13 @@ export const finished = runMain(main);
 
 async function main(): Promise<void> {
   const json = process.argv.includes('--json');
-  const program = await makeProgram(process.argv[2]);
+  const program = makeProgram(process.argv[2]);
   refuseByThrowing(program, json);
 
   try {
     demandUtf8Arguments();
     if (/^(-v|--version)$/.test(process.argv.slice(2).find((word) => word !== '--json') ?? '')) {
-      (await import('./version')).printVersion(json);
+      (await import('./framework/version')).printVersion(json);
     } else {
       await program.parseAsync(process.argv);
     }

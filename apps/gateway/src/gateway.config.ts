@@ -3,7 +3,7 @@
 import { idSchema, maxTokenRequestsPerSecond, metricsTargetSchema } from '@skein/contracts';
 import { commaList, jsonText, wholeNumber } from '@skein/service-boot';
 import * as z from 'zod';
-import { tokenSchema, type TokenGrant } from './http/tokens';
+import { tokenSchema, type TokenGrant } from './access/tokens';
 
 const maxTokens = 256;
 

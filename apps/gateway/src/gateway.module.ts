@@ -26,17 +26,17 @@ import { PagesController } from './controllers/pages.controller';
 import { StatusController } from './controllers/status.controller';
 import { measureEtcd } from './etcd-metrics';
 import type { GatewayConfig } from './gateway.config';
-import { ContextPipe } from './http/context.pipe';
-import { EnrolmentFile } from './http/enrolment-file';
-import { EventFeed } from './http/event-feed';
+import { ContextPipe } from './routes/context.pipe';
+import { EnrolmentFile } from './access/enrolment-file';
+import { EventFeed } from './streams/event-feed';
 import { HttpHooks } from './http/http-hooks';
-import { Idempotency } from './http/idempotency';
-import { ProblemFilter } from './http/problem.filter';
-import { RetryingMessenger } from './http/retrying-messenger';
-import { RolesGuard } from './http/roles.guard';
-import { Streams } from './http/streams';
-import { TokenCache } from './http/token-cache';
-import { ZodPipe } from './http/zod.pipe';
+import { Idempotency } from './idempotency/idempotency';
+import { ProblemFilter } from './problem.filter';
+import { RetryingMessenger } from './routes/retrying-messenger';
+import { RolesGuard } from './access/roles.guard';
+import { Streams } from './streams/streams';
+import { TokenCache } from './access/token-cache';
+import { ZodPipe } from './routes/zod.pipe';
 import { MetricsTargets } from './metrics-targets';
 
 export interface GatewayParts extends OpenedStore {

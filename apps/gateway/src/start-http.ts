@@ -18,7 +18,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { nestLogger, type ServiceLogger } from '@skein/service-boot';
 import type { GatewayConfig } from './gateway.config';
 import { HttpHooks } from './http/http-hooks';
-import { sendProblem, toSkeinError } from './http/problem';
+import { sendProblem, toSkeinError } from './errors/problem';
 import {
   answerUnreadable,
   refuseExpectations,

@@ -11,7 +11,7 @@ import { Allowances } from './endpoints/allowances';
 import { Attachments } from './endpoints/attachments';
 import { Detachments } from './endpoints/detachments';
 import { OwnEndpoints } from './endpoints/own-endpoints';
-import { releasingKept } from './endpoints/kept-endpoints';
+import { releasingKept } from './hosts/kept-endpoints';
 import { LastHolder } from './endpoints/last-holder';
 import { NameHandover } from './endpoints/name-handover';
 import { Explainer } from './explain/explainer';
@@ -267,56 +267,30 @@ export function domainOf(parts: DomainParts, fence: Fence) {
 }
 
 /** Starts the periodic tasks of the active replica. Returns a function that stops them. */
-export function startDomain({
-  feeds,
-  pace,
-  liveness,
-  fencing,
-  addressRelease,
-  nameHandover,
-  portLabels,
-  serviceUpkeep,
-  commands,
-  restore,
-  allowances,
-  declaredNetworks,
-  stages,
-  keyRotation,
-  flows,
-  clusterTests,
-  unregistered,
-}: Domain): () => void {
+export function startDomain(domain: Domain): () => void {
+  const { feeds, flows, commands } = domain;
+  const tasks = [
+    domain.restore,
+    domain.pace,
+    domain.liveness,
+    domain.fencing,
+    domain.addressRelease,
+    domain.nameHandover,
+    domain.allowances,
+    domain.portLabels,
+    domain.serviceUpkeep,
+    domain.declaredNetworks,
+    domain.stages,
+    domain.keyRotation,
+    domain.clusterTests,
+    domain.unregistered,
+  ];
+  // The tasks use the feeds, so the feeds start first and stop last.
   feeds.start();
   const stopFlows = flows.start();
-  restore.start();
-  pace.start();
-  liveness.start();
-  fencing.start();
-  addressRelease.start();
-  nameHandover.start();
-  allowances.start();
-  portLabels.start();
-  serviceUpkeep.start();
-  declaredNetworks.start();
-  stages.start();
-  keyRotation.start();
-  clusterTests.start();
-  unregistered.start();
+  for (const task of tasks) task.start();
   return () => {
-    restore.stop();
-    fencing.stop();
-    liveness.stop();
-    pace.stop();
-    addressRelease.stop();
-    nameHandover.stop();
-    allowances.stop();
-    portLabels.stop();
-    serviceUpkeep.stop();
-    declaredNetworks.stop();
-    stages.stop();
-    keyRotation.stop();
-    clusterTests.stop();
-    unregistered.stop();
+    for (const task of tasks) task.stop();
     stopFlows();
     commands.stop();
     feeds.stop();

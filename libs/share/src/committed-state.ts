@@ -11,7 +11,7 @@ import { HostState } from './host-state';
 import { sharedHost } from './items';
 import { NetworkState, ownHashes } from './network-state';
 import { PeerShares } from './tunnel/peer-shares';
-import { hasPolicy } from './policy/policy';
+import { hasPolicy } from './host-options';
 import { ServiceShares } from './services/service-shares';
 import type { ServiceState } from './services/service-state';
 import { SitePeers } from './tunnel/site-peers';

@@ -77,3 +77,8 @@ export function withOptions<Whole extends object>(
   const stored = hostOptionsSchema.parse(sharedOptionsOf(options));
   return { ...(Object.fromEntries(rest) as Whole), ...stored };
 }
+
+/** Whether hosts check the network's rules. */
+export function hasPolicy({ policy }: { readonly policy?: string | undefined }): boolean {
+  return policy === 'audit' || policy === 'deny';
+}

@@ -20,6 +20,7 @@ export {
   sharedOptionsOf,
   sharedOptionsShape,
   withOptions,
+  hasPolicy,
   type HostOptions,
 } from './host-options';
 export {

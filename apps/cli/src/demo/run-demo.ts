@@ -16,7 +16,7 @@ import {
 import { pageLink } from '../local/page-link';
 import { portNotes } from '../local/port-notes';
 import { targetNote } from '../local/target-note';
-import { createProgress, type Progress } from './progress';
+import { createProgress, type Progress } from '../local/progress';
 import {
   type DemoReport,
   machineReport,

@@ -5,6 +5,7 @@ import type { AttachedEndpoint } from '@skein/gateway-client';
 import { memberProcess, ownEtcd, type LocalCluster, type RunResult } from '@skein/local-cluster';
 import { resolverOf } from '@skein/names';
 import { setTimeout as delay } from 'node:timers/promises';
+import { NotYet, poll, within } from '../client/poll';
 import { Api } from '../client/api';
 import type { Figures } from './report';
 
@@ -143,15 +144,9 @@ export class Stage {
   }
 
   /** Repeats the check until it returns a value. Fails after a timeout. */
-  async until<T>(what: string, timeoutMs: number, look: () => Promise<T | null>): Promise<T> {
-    const deadline = performance.now() + timeoutMs;
-    for (;;) {
-      const seen = await look();
-      if (seen !== null) return seen;
-      if (performance.now() > deadline)
-        throw new CheckFailed(`timed out after ${timeoutMs} ms: ${what}`);
-      await delay(25);
-    }
+  until<T>(what: string, timeoutMs: number, look: () => Promise<T | null>): Promise<T> {
+    const late = new NotYet(new CheckFailed(`timed out after ${timeoutMs} ms: ${what}`));
+    return poll<T>(within(timeoutMs, 25), async () => (await look()) ?? late);
   }
 }
 

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { SkeinError } from '@skein/errors';
 import { stdout } from '@skein/machine';
-import { pause } from '../interrupt';
-import { invalidField } from '../invalid-field';
-import type { Session } from '../session';
+import { pause } from '../framework/interrupt';
+import { invalidField } from '../framework/invalid-field';
+import type { Session } from '../framework/session';
 import { carry, patiently } from './tunnel';
 
 export interface PortPair {

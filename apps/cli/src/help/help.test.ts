@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals';
 import { makeProgram } from '../program';
-import { completionScript } from '../commands/completion';
+import { completionScript } from '../completion/completion';
 import { refuseByThrowing } from '../output/usage';
 import { commandGroups } from './command-groups';
 import { commandOf, helpText } from './print-help';
 import { helpTopics } from './topics';
 
-const program = await makeProgram();
+const program = makeProgram();
 refuseByThrowing(program, true);
 
 describe('skein help', () => {
@@ -28,7 +28,7 @@ describe('skein help', () => {
   it.each(['help', 'completion', 'names-for', '--help', 'netwrok'])(
     'knows all commands if the first word is %s',
     async (word) => {
-      expect((await makeProgram(word)).commands).toHaveLength(program.commands.length);
+      expect(makeProgram(word).commands).toHaveLength(program.commands.length);
     },
   );
 

@@ -2,7 +2,7 @@
 
 import { SkeinError } from '@skein/errors';
 import { etcdAccess, EtcdStore } from '@skein/store-etcd';
-import { accessIn } from '../store-copy/store-access';
+import { accessIn } from '../client/store-access';
 
 /** Long enough for an etcd that was started at the same time. */
 const timeoutMs = 10_000;

@@ -19,7 +19,7 @@ import {
 } from '@skein/local-cluster';
 import { plainValue } from '@skein/basics';
 import { counted, table } from '@skein/cli-output';
-import { createProgress, type Progress } from '../demo/progress';
+import { createProgress, type Progress } from './progress';
 import { nextCommands } from './next-commands';
 import { pageLink } from './page-link';
 import { portNotes } from './port-notes';

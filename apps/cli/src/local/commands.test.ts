@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { makeProgram } from '../program';
 
-const program = await makeProgram();
+const program = makeProgram();
 const up = program.commands.find((command) => command.name() === 'up');
 
 function read(flag: string, text: string): unknown {

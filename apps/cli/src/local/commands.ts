@@ -1,12 +1,11 @@
-// Commands that work on this machine instead of through a gateway: the local cluster, its containers, the demo and the tests.
+// Commands that work on this machine instead of through a gateway: the local cluster, its containers and the tests.
 
-import { existsSync } from 'node:fs';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { commandName, homeFolder, stateFolder } from '@skein/machine';
 import { parseEtcdAddress } from '@skein/basics';
 import { RefusedOption } from '../output/usage';
-import type { SkeinCommand } from '../skein-command';
+import type { SkeinCommand } from '../framework/skein-command';
 
 const searchPath = () => process.env['PATH'] ?? '';
 
@@ -35,7 +34,6 @@ const maxPort = 65_535;
 const skein = commandName();
 
 export function registerLocalCommands(program: SkeinCommand): void {
-  registerDemo(program);
   registerCluster(program);
   registerContainers(program);
   program
@@ -53,30 +51,6 @@ export function registerLocalCommands(program: SkeinCommand): void {
         join(homeFolder(), 'tools', 'test.mjs'),
         ...command.args,
       ]);
-    });
-}
-
-function registerDemo(program: SkeinCommand): void {
-  program
-    .command('demo')
-    .description('start a temporary cluster and show what Skein does, step by step')
-    .option('--once', 'stop the cluster and exit after the last step')
-    .option('--keep', `keep the cluster running after the last step; ${skein} down stops it`)
-    .option('--json', 'print the results as JSON')
-    .option('--store <store>', "'etcd': run on three members of etcd instead of Skein's managers")
-    .action(async (options: { once?: boolean; keep?: boolean; json?: boolean; store?: string }) => {
-      if (options.store !== undefined && options.store !== 'etcd') {
-        throw new RefusedOption('store', `--store: expected 'etcd', not '${options.store}'`);
-      }
-      const { runDemo } = await import('../demo/run-demo');
-      process.exitCode = await runDemo({
-        home: homeFolder(),
-        path: searchPath(),
-        once: options.once ?? false,
-        keep: options.keep ?? false,
-        json: options.json ?? false,
-        store: options.store,
-      });
     });
 }
 
@@ -139,17 +113,6 @@ function registerCluster(program: SkeinCommand): void {
     .action(async (options: { purge?: boolean }) => {
       const { down } = await import('./cluster');
       await down({ home: homeFolder(), purge: options.purge ?? false });
-    });
-  program
-    .command('status')
-    .description('show the state of this host, or list the local clusters and their processes')
-    .option('--json', 'print JSON')
-    .action(async (options: { json?: boolean }) => {
-      if (existsSync('/etc/skein/host.json')) {
-        return (await import('../setup/host-status')).hostStatus(options.json ?? false);
-      }
-      const { status } = await import('./cluster');
-      await status({ home: homeFolder(), json: options.json ?? false });
     });
 }
 

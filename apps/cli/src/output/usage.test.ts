@@ -5,7 +5,7 @@ import { isUsageFault, refuseByThrowing } from './usage';
 import { usageError } from './usage-error';
 
 async function refusal(args: string) {
-  const program = await makeProgram();
+  const program = makeProgram();
   refuseByThrowing(program, true);
   const thrown: unknown = await program.parseAsync(['node', 'skein', ...args.split(' ')]).then(
     () => undefined,

@@ -7,9 +7,9 @@ import { keys, SkeinError } from '@skein/contracts';
 import { configFolder } from '@skein/install';
 import { readText, settingsIn } from '@skein/machine';
 import { etcdAccess, EtcdStore } from '@skein/store-etcd';
-import { accessIn } from '../store-copy/store-access';
-import { connectionFault, listenerAt } from './gateway-contact';
-import { checkFailed } from './machine-checks';
+import { accessIn } from '../client/store-access';
+import { connectionFault, listenerAt } from '../machine/gateway-contact';
+import { checkFailed } from '../machine/machine-checks';
 
 export async function checkEtcd(address: string): Promise<void> {
   const { members } = parseEtcdAddress(address);

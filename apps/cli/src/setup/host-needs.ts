@@ -11,12 +11,12 @@ import {
 } from '@skein/install';
 import { homeFolder } from '@skein/machine';
 import { loggedError, type LoggedError } from '../client/local-agent';
-import { cleanUp } from '../commands/agent';
-import { waitUntilUp } from '../commands/agent-start';
+import { cleanUp } from '../agent/agent';
+import { waitUntilUp } from '../machine/agent-start';
 import { tellCluster } from './departure';
-import { findNatsServer } from './manager-programs';
-import { outputOf } from './programs';
-import type { Steps } from './steps';
+import { findNatsServer } from '../machine/manager-programs';
+import { outputOf } from '../machine/programs';
+import type { Steps } from '../output/steps';
 
 /** A service may fail once or twice while those that it uses start. */
 const maxRestarts = 3;

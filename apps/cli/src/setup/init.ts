@@ -32,8 +32,8 @@ import {
 import { cidr, containsCidr } from '@skein/ip';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
-import { recoveryKeyLines, replaceRecoveryKey, storedRecoveryKey } from '../commands/recovery-key';
-import { invalidField } from '../invalid-field';
+import { recoveryKeyLines, replaceRecoveryKey, storedRecoveryKey } from '../backup/recovery-key';
+import { invalidField } from '../framework/invalid-field';
 import {
   chooseAddress,
   dryRunText,
@@ -41,7 +41,7 @@ import {
   givenPublicAddress,
   hostIdOf,
   type HostOptions,
-} from './choices';
+} from '../machine/choices';
 import { firstToken, firstTokenClient, replaceFirstToken } from './first-token';
 import { hostNeeds } from './host-needs';
 import {
@@ -53,14 +53,14 @@ import {
   demandRootAndSystemd,
   portsToOpen,
   routedPrefixes,
-} from './machine-checks';
-import { checkManagerPrograms } from './manager-programs';
+} from '../machine/machine-checks';
+import { checkManagerPrograms } from '../machine/manager-programs';
 import { checkDnsName, checkMove, dnsNameOf, untilListed } from './move';
 import { isPublic, setDefaults } from './network-defaults';
 import type { RestoreHostOptions } from './restore-host';
 import { connectRuntimes, findDocker, type Docker } from './runtimes';
-import { Steps } from './steps';
-import { untilAnswered } from './until-answered';
+import { Steps } from '../output/steps';
+import { untilAnswered } from '../client/until-answered';
 
 export interface InitOptions extends HostOptions, RestoreHostOptions {
   /** `ID=ADDRESS` of other managers that have moved. */

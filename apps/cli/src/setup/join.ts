@@ -21,12 +21,17 @@ import { readText } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { agentUnit, askAgent } from '../client/local-agent';
-import { isInCluster } from '../commands/agent-start';
-import { invalidField } from '../invalid-field';
+import { isInCluster } from '../machine/agent-start';
+import { invalidField } from '../framework/invalid-field';
 import { accessFrom } from '../upkeep/fetch-secrets';
-import { dryRunText, givenAddress, hostIdOf, type HostOptions } from './choices';
+import { dryRunText, givenAddress, hostIdOf, type HostOptions } from '../machine/choices';
 import { bootId } from './departure';
-import { contactCluster, demandDatagrams, demandReachable, listenerAt } from './gateway-contact';
+import {
+  contactCluster,
+  demandDatagrams,
+  demandReachable,
+  listenerAt,
+} from '../machine/gateway-contact';
 import { hostNeeds } from './host-needs';
 import {
   checkFailed,
@@ -37,12 +42,12 @@ import {
   demandRootAndSystemd,
   portsToOpen,
   routedPrefixes,
-} from './machine-checks';
-import { checkManagerPrograms } from './manager-programs';
+} from '../machine/machine-checks';
+import { checkManagerPrograms } from '../machine/manager-programs';
 import { checkDnsName, checkMove, dnsNameOf, untilListed } from './move';
 import { promoteOwnHost } from './own-promotion';
 import { connectRuntimes, findDocker } from './runtimes';
-import { Steps } from './steps';
+import { Steps } from '../output/steps';
 
 export interface JoinOptions extends HostOptions {
   readonly tokenFile?: string;

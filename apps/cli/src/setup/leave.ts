@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { configFolder, leaveHost, readSetup, removeUnfinished, rootKeysName } from '@skein/install';
-import { demandConsent } from '../session';
+import { demandConsent } from '../framework/session';
 import { hostNeeds } from './host-needs';
-import { demandRootAndSystemd } from './machine-checks';
-import { Steps } from './steps';
+import { demandRootAndSystemd } from '../machine/machine-checks';
+import { Steps } from '../output/steps';
 
 export interface LeaveOptions {
   readonly json?: boolean;

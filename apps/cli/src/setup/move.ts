@@ -1,7 +1,6 @@
 // `init` and `join` with another address or DNS name for an existing host: the checks before the move, and the one after it.
 
 import { lookup } from 'node:dns/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import { plainValue } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import {
@@ -14,20 +13,21 @@ import {
   type Move,
 } from '@skein/install';
 import { formatAddress, parseAddress } from '@skein/ip';
+import { NotYet, poll, within } from '../client/poll';
 import type { Api } from '../client/api';
-import { demandFreePort } from '../commands/agent-start';
-import { invalidField } from '../invalid-field';
+import { demandFreePort } from '../machine/agent-start';
+import { invalidField } from '../framework/invalid-field';
 import {
   demandSameChoices,
   givenAddress,
   givenDnsName,
   ownAddresses,
   type HostOptions,
-} from './choices';
-import { managerAt } from './gateway-contact';
-import { checkFailed } from './machine-checks';
-import type { Steps } from './steps';
-import { untilAnswered } from './until-answered';
+} from '../machine/choices';
+import { managerAt } from '../machine/gateway-contact';
+import { checkFailed } from '../machine/machine-checks';
+import type { Steps } from '../output/steps';
+import { untilAnswered } from '../client/until-answered';
 
 /** An upkeep that restarts nothing takes a few seconds. */
 const listedWithinMs = 60_000;
@@ -114,18 +114,20 @@ export async function untilListed(
   );
   const own = () => managers.find(({ id }) => id === hostId);
   if (!isMove && own()?.address === wanted) return;
-  const wait = async (): Promise<void> => {
-    const endMs = performance.now() + listedWithinMs;
-    for (; performance.now() < endMs; await delay(pollMs)) {
-      ({ managers } = await untilAnswered(() => api.get('/v1/managers')));
-      const isAwaited = managers.some((each) => each.isUp && !each.isCurrent && !each.fault);
-      if (own()?.address === wanted && !isAwaited) return;
+  const hint =
+    'Upgrade all managers, and run the command again. The log: journalctl -u skein-upkeep';
+  const late = new SkeinError('unavailable', 'Not all managers have the new list yet');
+  const listed = poll(within(listedWithinMs, pollMs), async () => {
+    ({ managers } = await untilAnswered(() => api.get('/v1/managers')));
+    if (own()?.address !== wanted) {
+      const message = `The list of managers still has ${hostId} at ${own()?.address}`;
+      return new NotYet(new SkeinError('unavailable', message, { facts: { hint } }));
     }
-    if (own()?.address === wanted) return;
-    const message = `The list of managers still has ${hostId} at ${own()?.address}`;
-    const hint =
-      'Upgrade all managers, and run the command again. The log: journalctl -u skein-upkeep';
-    throw new SkeinError('unavailable', message, { facts: { hint } });
-  };
-  await steps.run('telling the cluster', wait(), () => `The cluster knows ${hostId} at ${wanted}`);
+    const isAwaited = managers.some((each) => each.isUp && !each.isCurrent && !each.fault);
+    return isAwaited ? new NotYet(late) : undefined;
+  }).catch((thrown: unknown) => {
+    // The move is done when the list has the address. A slow manager follows by itself.
+    if (thrown !== late) throw thrown;
+  });
+  await steps.run('telling the cluster', listed, () => `The cluster knows ${hostId} at ${wanted}`);
 }

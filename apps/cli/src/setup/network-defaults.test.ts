@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import type { Api } from '../client/api';
 import { setDefaults } from './network-defaults';
-import type { Steps } from './steps';
+import type { Steps } from '../output/steps';
 
 async function run(choice: object, { revision = 0, features = ['encryption'] } = {}) {
   const [patches, warnings]: [{ encrypted: boolean }[], string[]] = [[], []];

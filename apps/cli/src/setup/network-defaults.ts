@@ -3,7 +3,7 @@
 import { defaultTunnelPort } from '@skein/share';
 import { cidr, containsCidr } from '@skein/ip';
 import type { Api } from '../client/api';
-import type { Steps } from './steps';
+import type { Steps } from '../output/steps';
 
 const notPublic = [
   ...['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12'],

@@ -2,10 +2,10 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError, upkeepFiles, upkeepResultSchema } from '@skein/contracts';
 import { putFile, stateDir } from '@skein/install';
 import { readJson, readText } from '@skein/machine';
+import { NotYet, poll, within } from '../client/poll';
 import { savedList } from '../upkeep/upkeep';
 
 const limitMs = 120_000;
@@ -19,8 +19,7 @@ export async function promoteOwnHost(hostId: string, folder = stateDir): Promise
     });
   rmSync(refusalPath, { force: true });
   putFile('/', { path: join(folder, upkeepFiles.wish), mode: 0o600, text: '' });
-  const startMs = performance.now();
-  for (; ; await delay(100)) {
+  await poll(within(limitMs, 100), () => {
     const { managers, revision } = savedList(folder);
     if (managers.some(({ id, state }) => id === hostId && state === 'active')) return;
     if (existsSync(refusalPath)) throw failure(readText(refusalPath).trim());
@@ -28,6 +27,6 @@ export async function promoteOwnHost(hostId: string, folder = stateDir): Promise
       ? upkeepResultSchema.parse(readJson(resultPath))
       : undefined;
     if (result?.revision === revision && !result.isDone) throw failure(result.fault ?? '');
-    if (performance.now() - startMs > limitMs) throw failure('timed out');
-  }
+    return new NotYet(failure('timed out'));
+  });
 }

@@ -13,17 +13,23 @@ import {
   type RestoredPlace,
 } from '@skein/install';
 import { readText, stderr } from '@skein/machine';
-import { writeTarget } from '../commands/restore-target';
-import { invalidField } from '../invalid-field';
-import { loadBackup, markRestored, type LoadedBackup } from '../local/restore-directory';
-import { planProtections } from './restore-protections';
-import { recordsOfBackup, valueAt, valuesBelow, type Records, type Write } from './restore-records';
+import { writeTarget } from '../backup/restore-target';
+import { invalidField } from '../framework/invalid-field';
+import { loadBackup, markRestored, type LoadedBackup } from '../backup/restore-directory';
+import { planProtections } from '../backup/restore-protections';
+import {
+  recordsOfBackup,
+  valueAt,
+  valuesBelow,
+  type Records,
+  type Write,
+} from '../backup/restore-records';
 import { consensusFolder } from '../upkeep/store-tasks';
-import { managerAt } from './gateway-contact';
+import { managerAt } from '../machine/gateway-contact';
 import { hostNeeds } from './host-needs';
-import { checkFailed } from './machine-checks';
-import { unknownEpochs } from './restore-cluster';
-import type { Steps } from './steps';
+import { checkFailed } from '../machine/machine-checks';
+import { unknownEpochs } from '../cluster/restore-cluster';
+import type { Steps } from '../output/steps';
 
 export interface RestoreHostOptions {
   readonly recoveryKeyFile?: string | undefined;

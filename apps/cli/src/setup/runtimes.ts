@@ -8,9 +8,9 @@ import { dockerSocket, putFile, stateDir, systemctl } from '@skein/install';
 import { homeFolder, readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
-import { ensureSwarmPlugin } from '../commands/docker-swarm';
-import { hasProgram, outputOf } from './programs';
-import type { Steps } from './steps';
+import { ensureSwarmPlugin } from '../docker/docker-swarm';
+import { hasProgram, outputOf } from '../machine/programs';
+import type { Steps } from '../output/steps';
 
 const infoSchema = z.object({
   ServerVersion: z.string(),

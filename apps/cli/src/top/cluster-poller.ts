@@ -3,7 +3,7 @@
 import type { ClusterStatus, HostView as Host, NetworkView as Network } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import type { Api } from '../client/api';
-import { quorumMargin, type Margin } from '../commands/quorum';
+import { quorumMargin, type Margin } from '../cluster/quorum';
 
 export interface MemberView {
   readonly id: string;

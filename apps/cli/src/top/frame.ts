@@ -1,7 +1,7 @@
 // Renders `skein top` as lines that fill the terminal. Pure: takes the view, the size and the scroll positions.
 
 import { colors, counted, formatBytes, formatDuration, truncate, widthOf } from '@skein/cli-output';
-import { marginText } from '../commands/quorum';
+import { marginText } from '../cluster/quorum';
 import type { TopView } from './cluster-poller';
 
 export const panes = ['hosts', 'networks', 'events'] as const;

@@ -14,7 +14,7 @@ import { GatewayClient } from '@skein/gateway-client';
 import { hostAndPort, stateDir, type HostSetup, type ManagerSecrets } from '@skein/install';
 import { readValue } from '@skein/machine';
 import { sendWithNode } from '../client/send-http';
-import { untilAnswered } from '../setup/until-answered';
+import { untilAnswered } from '../client/until-answered';
 
 /** A manager that is down must not delay a promotion for long. */
 const timeoutMs = 3_000;

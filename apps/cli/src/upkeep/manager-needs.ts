@@ -4,10 +4,10 @@ import type { ManagerNeeds } from '@skein/install';
 import { homeFolder } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
-import { ownAddresses } from '../setup/choices';
-import { demandFreePorts } from '../setup/machine-checks';
-import { demandManagerPrograms, findNatsServer, findRoutePings } from '../setup/manager-programs';
-import { untilAnswered } from '../setup/until-answered';
+import { ownAddresses } from '../machine/choices';
+import { demandFreePorts } from '../machine/machine-checks';
+import { demandManagerPrograms, findNatsServer, findRoutePings } from '../machine/manager-programs';
+import { untilAnswered } from '../client/until-answered';
 import { fetchAccess, fetchSecrets } from './fetch-secrets';
 
 export const managerNeeds: ManagerNeeds = {

@@ -16,9 +16,9 @@ import {
 import { stderr } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
-import { backup } from '../commands/backup';
-import { keyFileName } from '../local/restore-directory';
-import { untilAnswered } from '../setup/until-answered';
+import { backup } from '../backup/backup';
+import { keyFileName } from '../backup/restore-directory';
+import { untilAnswered } from '../client/until-answered';
 
 /** Where systemd keeps the folder of a service with a dynamic user. */
 export const consensusFolder = '/var/lib/private/skein-consensus';

@@ -13,9 +13,9 @@ import {
   type SubnetTable,
 } from '@skein/contracts';
 import * as z from 'zod';
-import type { Body, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { isSameCidr, pageQuery, type Paged } from '../http/shapes';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { isSameCidr, pageQuery, type Paged } from '../routes/shapes';
 
 const exclusionExample = {
   cidr: '10.9.0.0/16',

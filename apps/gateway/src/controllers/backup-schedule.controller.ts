@@ -5,8 +5,8 @@ import { Controller, Inject } from '@nestjs/common';
 import { backupScheduleSchema, defaultBackupSchedule, keys } from '@skein/contracts';
 import { STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
-import type { Body } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
+import type { Body } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
 
 const change = backupScheduleSchema.partial().strict();
 const answer = {

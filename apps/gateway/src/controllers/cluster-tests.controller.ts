@@ -3,8 +3,8 @@
 import { Controller } from '@nestjs/common';
 import { getTestContract, startTestContract, type TestReport } from '@skein/contracts';
 import * as z from 'zod';
-import type { Body, Params, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
+import type { Body, Params, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
 
 const startBody = startTestContract.request.omit({ command: true });
 const testParams = z.strictObject({

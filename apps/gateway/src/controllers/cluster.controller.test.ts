@@ -5,8 +5,8 @@ import { alarmsContract, type SkeinError } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { GatewayConfig } from '../gateway.config';
-import type { RouteContext } from '../http/route';
-import { EnrolmentFile } from '../http/enrolment-file';
+import type { RouteContext } from '../routes/route';
+import { EnrolmentFile } from '../access/enrolment-file';
 import { ClusterController } from './cluster.controller';
 
 const listed = [{ id: 'h3', address: '192.0.2.3', state: 'active' }];

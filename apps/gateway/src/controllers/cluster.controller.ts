@@ -23,11 +23,11 @@ import { CONFIG, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import * as z from 'zod';
 import type { GatewayConfig } from '../gateway.config';
-import { EnrolmentFile } from '../http/enrolment-file';
-import { unknownIf, unknownOutcome } from '../http/resume';
-import type { Body, Input, Params, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { queryInteger } from '../http/shapes';
+import { EnrolmentFile } from '../access/enrolment-file';
+import { unknownIf, unknownOutcome } from '../idempotency/resume';
+import type { Body, Input, Params, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { queryInteger } from '../routes/shapes';
 
 /** Longer than an election, but short, so that the user soon learns that there is no leader. */
 const statusTimeoutMs = 2_000;

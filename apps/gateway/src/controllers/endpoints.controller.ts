@@ -29,13 +29,13 @@ import { RequestBatcher } from '@skein/messaging';
 import { METER } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
 import * as z from 'zod';
-import { etag } from '../http/etags';
-import { Idempotency } from '../http/idempotency';
+import { etag } from '../routes/etags';
+import { Idempotency } from '../idempotency/idempotency';
 import { measureAttach } from '../http/metrics';
-import { renameField } from '../http/rename-field';
-import { RetryingMessenger } from '../http/retrying-messenger';
-import type { Body, Params, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
+import { renameField } from '../errors/rename-field';
+import { RetryingMessenger } from '../routes/retrying-messenger';
+import type { Body, Params, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
 import {
   networkParams,
   pageQuery,
@@ -43,8 +43,8 @@ import {
   waitOf,
   waitQuery,
   type InNetwork,
-} from '../http/shapes';
-import { readsSecrets } from '../http/tokens';
+} from '../routes/shapes';
+import { readsSecrets } from '../access/tokens';
 
 const endpointParams = networkParams.extend({
   endpoint: referenceSchema.meta({ description: 'Name or id of an endpoint.', example: 'a' }),

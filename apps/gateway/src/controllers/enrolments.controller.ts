@@ -9,9 +9,9 @@ import {
   enrolmentRequestSchema,
   portProbeText,
 } from '@skein/contracts';
-import { EnrolmentFile } from '../http/enrolment-file';
-import type { Body, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
+import { EnrolmentFile } from '../access/enrolment-file';
+import type { Body, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
 
 @Controller()
 @Tag('hosts')

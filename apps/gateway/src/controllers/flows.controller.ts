@@ -3,9 +3,9 @@
 import { Controller } from '@nestjs/common';
 import { flowsContract, suggestPolicyContract } from '@skein/contracts';
 import * as z from 'zod';
-import type { Params, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { networkParams, queryFlag } from '../http/shapes';
+import type { Params, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { networkParams, queryFlag } from '../routes/shapes';
 
 type InNetwork = Params<typeof networkParams>;
 const flowsQuery = z.strictObject({

@@ -15,10 +15,10 @@ import {
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
 import * as z from 'zod';
-import type { Body, Params, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { networkParams, type InNetwork } from '../http/shapes';
-import { TokenCache } from '../http/token-cache';
+import type { Body, Params, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { networkParams, type InNetwork } from '../routes/shapes';
+import { TokenCache } from '../access/token-cache';
 
 const { chunkBytes, readsAtOnce, waitMs, idleMs } = forwardLimits;
 const openBody = openForwardContract.request.pick({ target: true, port: true, dryRun: true });

@@ -10,12 +10,12 @@ import {
   SkeinError,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { EventFeed } from '../http/event-feed';
+import { EventFeed } from '../streams/event-feed';
 import { preferred } from '../http/preference';
-import type { Params, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { maxRevision, networkParam, queryInteger } from '../http/shapes';
-import { resumeRevision, Streams } from '../http/streams';
+import type { Params, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { maxRevision, networkParam, queryInteger } from '../routes/shapes';
+import { resumeRevision, Streams } from '../streams/streams';
 
 const holdingExample = {
   address: '10.1.0.2',

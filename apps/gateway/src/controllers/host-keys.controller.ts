@@ -2,9 +2,9 @@
 
 import { Controller } from '@nestjs/common';
 import { listHostKeysContract, rotateHostKeysContract } from '@skein/contracts';
-import type { Body, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { pageQuery, type Paged } from '../http/shapes';
+import type { Body, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { pageQuery, type Paged } from '../routes/shapes';
 
 const keyExample = {
   host: 'h1',

@@ -23,11 +23,11 @@ import {
 import { STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import * as z from 'zod';
-import { undoneSince, type Resumption } from '../http/resume';
-import type { Body, Params, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { emptyBody, pageQuery, queryFlag, type Paged } from '../http/shapes';
-import { authorize } from '../http/tokens';
+import { undoneSince, type Resumption } from '../idempotency/resume';
+import type { Body, Params, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { emptyBody, pageQuery, queryFlag, type Paged } from '../routes/shapes';
+import { authorize } from '../access/tokens';
 
 export const hostParams = z.strictObject({
   host: referenceSchema.meta({ description: 'Name or id of a host.', example: 'h1' }),

@@ -1,7 +1,7 @@
 // The controllers of the API and their routes, in the order of the documentation.
 
-import type { TaggedRoute } from '../http/route';
-import { routesOf } from '../http/route.decorator';
+import type { TaggedRoute } from '../routes/route';
+import { routesOf } from '../routes/route.decorator';
 import { AddressesController } from './addresses.controller';
 import { BackupScheduleController } from './backup-schedule.controller';
 import { ClusterTestsController } from './cluster-tests.controller';

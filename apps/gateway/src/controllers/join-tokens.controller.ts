@@ -10,10 +10,10 @@ import {
   revokeJoinTokenContract,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { EnrolmentFile } from '../http/enrolment-file';
-import type { Body, Params, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { pageQuery, type Paged } from '../http/shapes';
+import { EnrolmentFile } from '../access/enrolment-file';
+import type { Body, Params, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { pageQuery, type Paged } from '../routes/shapes';
 
 const tokenExample = {
   id: '4kz0w1qd',

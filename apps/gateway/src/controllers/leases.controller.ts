@@ -11,10 +11,10 @@ import {
   revokeLeaseContract,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { unknownIf } from '../http/resume';
-import type { Body, Params, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { emptyBody, pageQuery, queryFlag, type Paged } from '../http/shapes';
+import { unknownIf } from '../idempotency/resume';
+import type { Body, Params, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { emptyBody, pageQuery, queryFlag, type Paged } from '../routes/shapes';
 
 const leaseParams = z.strictObject({
   lease: leaseIdSchema.meta({ description: 'Name of a lease.', example: 'l1' }),

@@ -19,11 +19,11 @@ import { CONFIG, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import * as z from 'zod';
 import type { GatewayConfig } from '../gateway.config';
-import { EnrolmentFile } from '../http/enrolment-file';
-import type { Body, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { demandHost, demandManager } from '../http/secrets-rule';
-import { emptyBody } from '../http/shapes';
+import { EnrolmentFile } from '../access/enrolment-file';
+import type { Body, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { demandHost, demandManager } from '../access/secrets-rule';
+import { emptyBody } from '../routes/shapes';
 import { hostParams, type OfHost } from './hosts.controller';
 
 const h1 = { id: 'h1', address: '192.0.2.1' };

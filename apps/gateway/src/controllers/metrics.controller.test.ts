@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
-import type { RouteContext } from '../http/route';
+import type { RouteContext } from '../routes/route';
 import { MetricsController } from './metrics.controller';
 
 const context = { reply: { type: () => undefined }, requestId: 'r' } as unknown as RouteContext;

@@ -15,8 +15,8 @@ import { CONFIG, METER } from '@skein/service-boot';
 import { onlyAgentMetrics, type PrometheusMeter } from '@skein/telemetry';
 import * as z from 'zod';
 import type { GatewayConfig } from '../gateway.config';
-import type { Input, Params, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
+import type { Input, Params, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
 import { MetricsTargets } from '../metrics-targets';
 
 const targetParams = z.strictObject({

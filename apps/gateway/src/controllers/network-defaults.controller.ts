@@ -7,8 +7,8 @@ import {
   networkDefaultsContract,
   networkDefaultsSchema,
 } from '@skein/contracts';
-import type { Body, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
+import type { Body, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
 
 const answer = {
   returns: 'Every option, and the revision of their last change.',

@@ -27,9 +27,9 @@ import {
   networkNameIn,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { renameField } from '../http/rename-field';
-import type { Body, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
+import { renameField } from '../errors/rename-field';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
 import {
   isSameCidr,
   networkParams,
@@ -39,7 +39,7 @@ import {
   waitQuery,
   type InNetwork,
   type Paged,
-} from '../http/shapes';
+} from '../routes/shapes';
 
 const networkSchema = networkViewSchema.meta({ id: 'Network' });
 

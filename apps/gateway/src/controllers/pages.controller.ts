@@ -3,7 +3,7 @@
 import { Controller, Get, Header } from '@nestjs/common';
 import { parseErrorHelp, type ErrorHelp } from '@skein/contracts';
 import { builtFile, readOwnFile } from '@skein/machine';
-import { openApiDocument } from '../http/openapi';
+import { openApiDocument } from '../routes/openapi';
 import { errorsPage, htmlType, operationsPage } from '../http/pages';
 import { routes } from './index';
 

@@ -8,9 +8,9 @@ import {
   policyContract,
 } from '@skein/contracts';
 import * as z from 'zod';
-import type { Body, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { networkParams, queryFlag, waitOf, waitQuery, type InNetwork } from '../http/shapes';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { networkParams, queryFlag, waitOf, waitQuery, type InNetwork } from '../routes/shapes';
 
 const changeQuery = waitQuery.extend({
   dryRun: queryFlag('Returns the change without making it.').optional(),

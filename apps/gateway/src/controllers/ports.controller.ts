@@ -8,9 +8,9 @@ import {
   unpublishPortsContract,
 } from '@skein/contracts';
 import * as z from 'zod';
-import type { Body, Params, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { serviceParams, waitOf, waitQuery } from '../http/shapes';
+import type { Body, Params, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { serviceParams, waitOf, waitQuery } from '../routes/shapes';
 
 type OfService = Params<typeof serviceParams>;
 const portsBody = publishPortsContract.request.pick({ ports: true, hosts: true });

@@ -2,8 +2,8 @@
 
 import { Controller } from '@nestjs/common';
 import { reachabilityContract, trafficContract } from '@skein/contracts';
-import type { Input, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
+import type { Input, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
 
 @Controller()
 @Tag('hosts')

@@ -16,12 +16,12 @@ import {
 import { CONFIG } from '@skein/service-boot';
 import * as z from 'zod';
 import type { GatewayConfig } from '../gateway.config';
-import { sealFor } from '../http/backup-seal';
-import { streamBackup } from '../http/backup-stream';
-import { EnrolmentFile } from '../http/enrolment-file';
-import type { Body, Params, Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { Streams } from '../http/streams';
+import { sealFor } from '../streams/backup-seal';
+import { streamBackup } from '../streams/backup-stream';
+import { EnrolmentFile } from '../access/enrolment-file';
+import type { Body, Params, Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { Streams } from '../streams/streams';
 
 const statusTimeoutMs = 2_000;
 const replicaParams = z.strictObject({

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals';
 import { errorCodes } from '@skein/contracts';
-import { methodsOf } from '../http/problem.filter';
-import { errorsOf, openApiDocument } from '../http/openapi';
-import { takesKey } from '../http/route';
+import { methodsOf } from '../problem.filter';
+import { errorsOf, openApiDocument } from '../routes/openapi';
+import { takesKey } from '../routes/route';
 import { bigSum } from './networks.controller';
 import { parseAt } from './history.controller';
 import { routes } from './index';

@@ -3,7 +3,7 @@
 import { expect, it } from '@jest/globals';
 import { getNetworkContract, SkeinError } from '@skein/contracts';
 import type { Messenger, RequestOptions } from '@skein/messaging';
-import type { RouteContext } from '../http/route';
+import type { RouteContext } from '../routes/route';
 import { RuntimesController } from './runtimes.controller';
 
 const host = (id: string, more: object = {}) => ({ id, state: 'up', labels: { a: '1' }, ...more });

@@ -13,9 +13,9 @@ import {
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
 import * as z from 'zod';
-import type { Query, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { networkParams, queryInteger, type InNetwork } from '../http/shapes';
+import type { Query, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { networkParams, queryInteger, type InNetwork } from '../routes/shapes';
 
 const defaultWaitMs = 10_000;
 /** In addition to the time that an agent may wait. */

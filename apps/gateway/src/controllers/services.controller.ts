@@ -15,16 +15,16 @@ import {
   withdrawServiceContract,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { undoneSince } from '../http/resume';
-import type { Body, Params, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
+import { undoneSince } from '../idempotency/resume';
+import type { Body, Params, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
 import {
   networkParams,
   pageQuery,
   serviceParams,
   type InNetwork,
   type Paged,
-} from '../http/shapes';
+} from '../routes/shapes';
 
 const serviceSchema = serviceViewSchema.meta({ id: 'Service' });
 

@@ -5,7 +5,7 @@ import { clusterStatusContract, SkeinError } from '@skein/contracts';
 import { METER } from '@skein/service-boot';
 import type { PrometheusMeter } from '@skein/telemetry';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { RetryingMessenger } from '../http/retrying-messenger';
+import { RetryingMessenger } from '../routes/retrying-messenger';
 
 const leaderTimeoutMs = 1_000;
 

@@ -10,10 +10,10 @@ import {
   roles,
 } from '@skein/contracts';
 import * as z from 'zod';
-import type { Body, Input, Params, RouteContext } from '../http/route';
-import { Route, Tag } from '../http/route.decorator';
-import { pageQuery, type Paged } from '../http/shapes';
-import { TokenCache } from '../http/token-cache';
+import type { Body, Input, Params, RouteContext } from '../routes/route';
+import { Route, Tag } from '../routes/route.decorator';
+import { pageQuery, type Paged } from '../routes/shapes';
+import { TokenCache } from '../access/token-cache';
 
 const tokenExample = {
   id: 'k7q2mzra',

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from '@jest/globals';
 import { roles, type HistoryEvent } from '@skein/contracts';
-import { formatEvents, wholeRevisions } from './event-feed';
+import { formatEvents, wholeRevisions } from '../streams/event-feed';
 import { parseJson } from './json';
-import { authenticator, authorize } from './tokens';
+import { authenticator, authorize } from '../access/tokens';
 
 const event = (revision: number, position = 0): HistoryEvent => ({
   revision,

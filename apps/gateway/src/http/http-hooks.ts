@@ -10,7 +10,7 @@ import type { GatewayConfig } from '../gateway.config';
 import { parseJson } from './json';
 import { demandSize, limitConcurrency, limitRates } from './limits';
 import { measureRequests } from './metrics';
-import { RolesGuard } from './roles.guard';
+import { RolesGuard } from '../access/roles.guard';
 import { traceRequests } from './traces';
 import { demandHost, demandUtf8Query } from './unreadable';
 

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import { demandSize } from './limits';
-import { anonymous } from './tokens';
+import { anonymous } from '../access/tokens';
 
 it('limits a caller without a token to 32 KiB, and does not blame a token', () => {
   const caller = anonymous('192.0.2.1');

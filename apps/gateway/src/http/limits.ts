@@ -4,7 +4,7 @@
 import rateLimit from '@fastify/rate-limit';
 import { SkeinError } from '@skein/contracts';
 import type { FastifyInstance } from 'fastify';
-import type { Caller } from './tokens';
+import type { Caller } from '../access/tokens';
 
 /** Maximum number of concurrent requests, event streams included. */
 const maxConcurrent = 4_096;

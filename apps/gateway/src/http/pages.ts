@@ -1,7 +1,7 @@
 // The HTML pages for home, operations and errors. They are self-contained: they load nothing.
 
 import { errorCodes, type ErrorHelp } from '@skein/contracts';
-import type { TaggedRoute } from './route';
+import type { TaggedRoute } from '../routes/route';
 
 export const htmlType = 'text/html; charset=utf-8';
 

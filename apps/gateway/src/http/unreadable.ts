@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { SkeinError } from '@skein/contracts';
-import { problemContentType, toProblem } from './problem';
+import { problemContentType, toProblem } from '../errors/problem';
 
 /** From the first byte of a request to its last. */
 export const requestTimeoutMs = 30_000;

@@ -10,13 +10,13 @@ import { ofPairs } from '../ratio';
 import type { Spread } from '../spread';
 import { BenchStack } from '../stack/bench-stack';
 import { EngineStack } from '../docker/engine-stack';
-import { Places } from '../docker/places';
+import { answered, Places } from '../docker/places';
 import { tuneUnderlay } from './big-tcp';
 import { buildEncryptedWays, handMade, type EncryptedWays } from './encrypted';
 import { cpu, encryptedMeasure, figures, type Figure } from './figures';
 import { ownProcessors } from './processors';
 import { steps } from './steps';
-import { answered, transfer, type Way } from './transfer';
+import { transfer, type Way } from './transfer';
 import { inAnyOrder, turnsOf } from './turns';
 import { buildDockerWays, buildSkeinWays, type NamedWay } from './ways';
 

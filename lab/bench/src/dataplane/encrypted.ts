@@ -3,9 +3,9 @@
 
 import { netnsOfHost } from '@skein/local-cluster';
 import { wireguardSupport } from '@skein/netlink';
-import type { Places } from '../docker/places';
+import { answered, type Places } from '../docker/places';
 import type { BenchStack } from '../stack/bench-stack';
-import { answered, type Way } from './transfer';
+import type { Way } from './transfer';
 import { namespaceWay, type NamedWay } from './ways';
 
 export const handMade = 'hand-made VXLAN';

@@ -4,7 +4,6 @@ import { createInterface } from 'node:readline';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
-import { waitFor } from '../bench-run';
 import type { Sample } from '../figure';
 import type { Place, Places } from '../docker/places';
 import { ownProcessors } from './processors';
@@ -126,12 +125,6 @@ function softirqThreads(): readonly string[] {
     }
   });
   return knownThreads;
-}
-
-/** Resolves when the server answers the client; some overlays need some time. */
-export function answered(places: Places, { client, address }: Omit<Way, 'server'>): Promise<void> {
-  const ping = ['ping', '-n', '-c', '1', '-W', '1', address];
-  return waitFor(`an answer of ${address}`, () => places.run(client, ping));
 }
 
 /** Times in milliseconds of requests on one TCP connection between two Node programs, one request at a time. */

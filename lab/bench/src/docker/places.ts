@@ -10,6 +10,7 @@ import {
   netnsOfContainer,
   netnsOfHost,
 } from '@skein/local-cluster';
+import { waitFor } from '../bench-run';
 
 export type Place =
   | { readonly at: 'world' }
@@ -83,3 +84,12 @@ const enterNetns = (nsenter: string, name: string): string[] => [
   `--net=/run/netns/${name}`,
   '--',
 ];
+
+/** Resolves when the server answers the client; some overlays need some time. */
+export function answered(
+  places: Places,
+  { client, address }: { readonly client: Place; readonly address: string },
+): Promise<void> {
+  const ping = ['ping', '-n', '-c', '1', '-W', '1', address];
+  return waitFor(`an answer of ${address}`, () => places.run(client, ping));
+}

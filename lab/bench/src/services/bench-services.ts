@@ -4,9 +4,9 @@
 import { join } from 'node:path';
 import { seededRandom } from '@skein/swim';
 import { demandRoot, type BenchRun } from '../bench-run';
-import { answered, listening, transfer, type Way } from '../dataplane/transfer';
+import { listening, transfer, type Way } from '../dataplane/transfer';
 import { inAnyOrder } from '../dataplane/turns';
-import { Places, type Place } from '../docker/places';
+import { answered, Places, type Place } from '../docker/places';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';

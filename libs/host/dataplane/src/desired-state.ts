@@ -23,7 +23,7 @@ import type {
 } from './share';
 import type { TunnelPlan } from './tunnel/tunnel-plan';
 import { TunnelState } from './tunnel/tunnel-state';
-import { hasUplink } from './uplink/uplink-plan';
+import { hasUplink } from './uplink-plan';
 
 /** An endpoint before and after a change. Absent where it did not exist. */
 export interface EndpointChange {

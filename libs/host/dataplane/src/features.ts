@@ -2,7 +2,7 @@
 
 import type { Feature } from './share';
 import { balancer } from './services/balancer';
-import { containerPorts } from './uplink/container-ports';
+import { containerPorts } from './services/container-ports';
 import { fencing } from './overlay/fencing';
 import { floating } from './overlay/floating';
 import { memberFilter } from './overlay/member-filter';

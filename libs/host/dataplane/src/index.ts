@@ -54,4 +54,4 @@ export {
   hostLinkName,
   isUplinkAddress,
   uplinkOf,
-} from './uplink/uplink-plan';
+} from './uplink-plan';

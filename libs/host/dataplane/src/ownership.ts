@@ -5,7 +5,7 @@ import { memberTable } from './overlay/member-filter';
 import { portsTable } from './services/published-ports';
 import { uplinkTable } from './uplink/uplink-host';
 import { bridgeName, isVethName, isVxlanName } from './names';
-import { uplinkName } from './uplink/uplink-plan';
+import { uplinkName } from './uplink-plan';
 
 /** The start of the names of Skein's tables in a namespace. */
 export function tablePrefixIn(netns: string, netnsPrefix: string): string {

@@ -4,7 +4,7 @@ import type { KernelObject } from '@skein/kernel';
 import { bareAddress, isIpv6 } from './address-text';
 import { bridgeName } from './names';
 import type { Feature, OverlayNetwork } from './share';
-import { hasUplink } from './uplink/uplink-plan';
+import { hasUplink } from './uplink-plan';
 
 const isRouted = (network: OverlayNetwork): boolean =>
   network.services === 'vip' || hasUplink(network);

@@ -4,7 +4,7 @@ import type { AddressRecord } from '@skein/contracts';
 import type { Feeds } from '../feeds/feeds';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry } from '../state/entries';
-import { resumesIn } from './kept-endpoints';
+import { resumesIn } from '../hosts/kept-endpoints';
 
 export interface LastHolderOptions {
   readonly view: FreshView;

@@ -23,7 +23,7 @@ import type { AddressRelease } from './address-release';
 import { planned, type Planned } from './attachment-plan';
 import { isRefusal, Repeats, waitOf, type Attachments } from './attachments';
 import { describedRecord, longNameOf, type TakenName } from './described-record';
-import { keptRecord, resumesIn } from './kept-endpoints';
+import { keptRecord, resumesIn } from '../hosts/kept-endpoints';
 
 export interface OwnEndpointsOptions {
   readonly view: FreshView;

@@ -3,7 +3,7 @@
 // interrupted, the next registration continues it, also at another registry.
 
 import type { RequestContext } from '@skein/messaging';
-import { resumesIn } from '../endpoints/kept-endpoints';
+import { resumesIn } from './kept-endpoints';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { Registration } from './host-record';

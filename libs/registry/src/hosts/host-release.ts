@@ -4,7 +4,7 @@
 import { keys, maxBatch, SkeinError } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import type { Time } from '@skein/basics';
-import { keptRecord } from '../endpoints/kept-endpoints';
+import { keptRecord } from './kept-endpoints';
 import { batchesOf, type SendCommand } from '../network-commands';
 import type { EndpointEntry, HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';

@@ -19,7 +19,7 @@ import type { Managers } from '../managers/managers';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { holdingsOf } from '../views/holdings';
+import { holdingsOf } from '../state/holdings';
 import type { FenceReclaim } from './fence-reclaim';
 import { unchanged } from './host-record';
 import { tombstoneOf, type HostRegistry } from './host-registry';

@@ -18,7 +18,7 @@ import type { Feeds, Programmed } from '../feeds/feeds';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { EncryptionStages } from '../tunnel/encryption-stages';
-import { hostsOf, withDownHosts } from './network-hosts';
+import { hostsOf, withDownHosts } from '../state/network-hosts';
 
 export interface NetworkUpdatesOptions {
   readonly view: FreshView;

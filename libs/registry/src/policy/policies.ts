@@ -18,7 +18,7 @@ import { Mutex, unchanged, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds } from '../feeds/feeds';
-import { hostsOf, withDownHosts } from '../networks/network-hosts';
+import { hostsOf, withDownHosts } from '../state/network-hosts';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';

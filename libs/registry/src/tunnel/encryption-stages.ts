@@ -7,7 +7,7 @@ import { keys, storedNetwork, type NetworkRecord, type TunnelStatus } from '@ske
 import { Deadline, type Logger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Feeds, Programmed } from '../feeds/feeds';
-import { hostsOf, withDownHosts } from '../networks/network-hosts';
+import { hostsOf, withDownHosts } from '../state/network-hosts';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';

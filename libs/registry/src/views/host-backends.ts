@@ -3,7 +3,7 @@
 import { countConnectionsContract, maxListedHoldings, type HostBackends } from '@skein/contracts';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import type { Feeds } from '../feeds/feeds';
-import { hostsOf } from '../networks/network-hosts';
+import { hostsOf } from '../state/network-hosts';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 

@@ -69,11 +69,6 @@ export function selectsEndpoints(selector: Selector): boolean {
   return !('outside' in selector || 'host' in selector);
 }
 
-/** Whether hosts check the network's rules. */
-export function hasPolicy({ policy }: { readonly policy?: string | undefined }): boolean {
-  return policy === 'audit' || policy === 'deny';
-}
-
 export function prefixesOf({ outside }: { readonly outside: string }): string[] {
   return outside === 'any' ? ['0.0.0.0/0', '::/0'] : [outside];
 }

@@ -2,7 +2,7 @@
 
 import type { HostFact, NetworkFact } from '../facts';
 import { hostLabel } from '../host-labels';
-import { hasPolicy } from '../policy/policy';
+import { hasPolicy } from '../host-options';
 import type { PublishedPort, SharedPort } from './published-port';
 import { usesTunnel } from '../tunnel/tunnel';
 

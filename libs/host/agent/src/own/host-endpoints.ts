@@ -19,7 +19,6 @@ import {
 import type { Logger, Messenger } from '@skein/messaging';
 import { atMost, elapsed } from '@skein/basics';
 import { bare } from '../current-share';
-import type { StatementExchange } from '../peers/statement-exchange';
 import type { Programmer } from '../programmer';
 import {
   answerMs,
@@ -56,7 +55,8 @@ export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly isShareKnown: () => boolean;
   readonly own: OwnRecords;
   readonly reports: OwnReports;
-  readonly exchange: Pick<StatementExchange, 'told'>;
+  /** `told` resolves when the other hosts of the network have programmed what this host has told them, or after `waitMs`. */
+  readonly exchange: { told(networkId: string, waitMs: number): Promise<void> };
   /** Called before an endpoint is detached. */
   readonly onDetach: (endpointId: string) => void;
   readonly logger: Logger;

@@ -5,7 +5,7 @@ import type { Chain, Change, KernelObject, NamedSet } from '@skein/kernel';
 import { tunnelVxlanName, vethName, vxlanName } from '../names';
 import { vxlanMatch } from './paths';
 import type { Feature, HostedNetwork, NetworkPart } from '../share';
-import { hasUplink } from '../uplink/uplink-plan';
+import { hasUplink } from '../uplink-plan';
 import { priorities } from '../marks';
 import { probePort } from './probes';
 

@@ -21,13 +21,7 @@ import type {
   OverlaySettings,
   RemoteHost,
 } from '../share';
-import {
-  defaultPrefix,
-  familiesOf,
-  familyOfAddress,
-  hasOutbound,
-  isWatched,
-} from '../uplink/uplink-plan';
+import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound, isWatched } from '../uplink-plan';
 import { inHost, inTunnel } from './member-filter';
 import type { TablePlace } from '../tables';
 

@@ -26,7 +26,7 @@ import {
 import { hash32 } from '../names';
 import { outsideRangesOf, sourcesOf } from '../overlay/routed';
 import type { InNetwork, OverlayEndpoint } from '../share';
-import { familyOfAddress } from '../uplink/uplink-plan';
+import { familyOfAddress } from '../uplink-plan';
 
 export type Verb = 'want' | 'drop';
 type Keys = readonly string[];

@@ -9,7 +9,7 @@ import { formatAddress, lastAddress, type Cidr } from '@skein/ip';
 import { markText, type Family, type KernelObject } from '@skein/kernel';
 import { prefixOfPeer, type RulePort } from '@skein/share';
 import type { InNetwork, OverlayNetwork } from '../share';
-import { familyOfAddress, nftNames, uplinkName, uplinkRanges } from '../uplink/uplink-plan';
+import { familyOfAddress, nftNames, uplinkName, uplinkRanges } from '../uplink-plan';
 import { policyChains, policyPurpose, policyTable } from './policy';
 
 /** Lower numbers stand for the lengths of prefixes. */

@@ -7,13 +7,7 @@
 import { firstClientPort, markText, midwayMark, type KernelObject } from '@skein/kernel';
 import { hasPolicy } from '@skein/share';
 import type { Feature, OverlayNetwork } from '../share';
-import {
-  familyOfAddress,
-  hasEntries,
-  isWatched,
-  nftNames,
-  uplinkName,
-} from '../uplink/uplink-plan';
+import { familyOfAddress, hasEntries, isWatched, nftNames, uplinkName } from '../uplink-plan';
 import { trackingSettings } from '../services/balancer';
 import { marks, priorities } from '../marks';
 import { probePrefix } from '../overlay/probes';

@@ -5,7 +5,7 @@ import type { Family } from '@skein/kernel';
 import { canonical } from '../address-text';
 import { hash32 } from '../names';
 import type { OverlayService } from '../share';
-import { familyOfAddress } from '../uplink/uplink-plan';
+import { familyOfAddress } from '../uplink-plan';
 
 /** With affinity, up to this many backends share few slots. Clients move when a service crosses this number. */
 const fewBackends = 32;

@@ -11,7 +11,7 @@ import { entriesOf, isEntryHost } from './entry-plan';
 import { bridgeName, serviceMac, vethName } from '../names';
 import { mainDevice } from '../overlay/paths';
 import type { Feature, InNetwork, OverlayEndpoint, OverlayService } from '../share';
-import { entryRanges, familyOfAddress, nftNames } from '../uplink/uplink-plan';
+import { entryRanges, familyOfAddress, nftNames } from '../uplink-plan';
 import { marks, priorities } from '../marks';
 import { tableWith } from '../tables';
 

@@ -7,7 +7,7 @@ import { bindingNumber } from '@skein/share';
 import { canonical } from '../address-text';
 import { hash32 } from '../names';
 import type { OverlayNetwork, OverlayPort, OverlayService } from '../share';
-import { entryRanges, familiesOf, familyOfAddress } from '../uplink/uplink-plan';
+import { entryRanges, familiesOf, familyOfAddress } from '../uplink-plan';
 
 export const anyAddress = { ipv4: '0.0.0.0', ipv6: '::' } as const;
 

@@ -4,7 +4,7 @@
 import { hostLinkPrefix, hostNetns, keyOf, type Claim, type KernelObject } from '@skein/kernel';
 import { anyAddress, entriesOf, type Entry } from './entry-plan';
 import type { Feature, InNetwork, OverlaySettings } from '../share';
-import { nftNames, uplinkName, uplinkOf } from '../uplink/uplink-plan';
+import { nftNames, uplinkName, uplinkOf } from '../uplink-plan';
 import { priorities } from '../marks';
 import { tableWith } from '../tables';
 

@@ -21,7 +21,7 @@ import {
   hostNumber,
   nftNames,
   uplinkName,
-} from './uplink-plan';
+} from '../uplink-plan';
 import { marks, priorities } from '../marks';
 import { remoteRows } from '../overlay/overlay';
 import { tableWith } from '../tables';

@@ -8,7 +8,7 @@ import {
   type LanDevice,
 } from '@skein/kernel';
 import type { Feature, OverlaySettings } from '../share';
-import { entryRanges, familiesOf, hasUplink, nftNames, uplinkRanges } from './uplink-plan';
+import { entryRanges, familiesOf, hasUplink, nftNames, uplinkRanges } from '../uplink-plan';
 import { priorities } from '../marks';
 import { tableWith } from '../tables';
 

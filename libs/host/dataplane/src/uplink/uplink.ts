@@ -14,7 +14,7 @@ import {
   uplinkName,
   uplinkOf,
   type Uplink,
-} from './uplink-plan';
+} from '../uplink-plan';
 import { priorities } from '../marks';
 import { tableWith } from '../tables';
 import { uplinkTable } from './uplink-host';

@@ -1,0 +1,114 @@
+// skein address show, skein address audit, skein explain
+
+import type { HistoryGap, Holding } from '@skein/contracts';
+import { colors, time } from '@skein/cli-output';
+import { parseMoment } from '../output/moment';
+import type { Session } from '../framework/session';
+
+export async function show(
+  { api, out }: Session,
+  address: string,
+  options: { network?: string; at?: string },
+) {
+  const { network, at: moment } = options;
+  const at = moment === undefined ? undefined : parseMoment(moment, Date.now());
+  const found = await api.get('/v1/addresses/{address}', { address, network, at });
+  const head = ['network', 'holder', 'host', 'since', 'until', 'request'];
+  const row = (each: Holding) => [
+    each.network,
+    each.endpointName ?? each.endpointId ?? each.kind,
+    each.host,
+    `${time(each.since)} (${each.sinceRevision})`,
+    each.until === undefined ? undefined : `${time(each.until)} (${each.untilRevision})`,
+    each.request,
+  ];
+  out.show(found, () => {
+    const when = at === undefined ? 'now' : `at ${at}`;
+    const holders = out.table(head, found.holders.map(row), `${address} is not allocated ${when}`);
+    const before = `${colors.bold('before')}\n${out.table(head, found.past.map(row), '')}`;
+    const missing = (found.missing ?? []).map(gapText);
+    return [holders, found.past.length === 0 ? '' : before, missing.join('\n')]
+      .filter((part) => part !== '')
+      .join('\n\n');
+  });
+}
+
+function gapText({ fromRevision, throughRevision, since, until }: HistoryGap): string {
+  const start = since === undefined ? '' : `from ${time(since)} (${fromRevision}) `;
+  return `history is missing ${start}until ${time(until)} (${throughRevision})`;
+}
+
+/** Exit code 4 if differences remain. */
+export async function audit(
+  { api, out }: Session,
+  options: { network?: string; repair?: boolean; grace?: number },
+) {
+  const { network, repair, grace: graceMs } = options;
+  const asked = api.post('/v1/addresses:audit', { network, repair, graceMs });
+  const found = await out.progress(
+    'comparing the store, the services and the kernels of all hosts',
+    asked,
+  );
+  out.show(found, () => {
+    const examined = Object.entries(found.examined).map(([what, count]) => `${count} ${what}`);
+    const head = `checked ${examined.join(', ')} at revision ${found.revision}`;
+    const silent =
+      found.silent.length === 0
+        ? ''
+        : `\n${colors.yellow(`no answer from ${found.silent.join(', ')}`)}`;
+    const rows = found.findings.map((each) => [
+      each.kind,
+      each.subject,
+      each.outcome,
+      each.repair === undefined ? each.message : `${each.message}; ${each.repair}`,
+    ]);
+    const table = out.table(
+      ['finding', 'subject', 'outcome', 'details'],
+      rows,
+      'no differences found',
+    );
+    const left = found.findings.some((each) => each.outcome === 'repairable');
+    const hint = left ? '\nto repair them, run `skein address audit --repair`' : '';
+    return `${head}${silent}\n\n${table}${hint}`;
+  });
+  if (!found.ok) process.exitCode = 4;
+}
+
+/** Exit code 4 if the path is broken, 5 if a part of it is unknown. */
+export async function explain(
+  { api, out }: Session,
+  network: string,
+  from: string,
+  to: string,
+  { port }: { port?: string },
+) {
+  const asked = api.get('/v1/explain', { network, from, to, port });
+  const found = await out.progress('asking all hosts on the path', asked);
+  out.show(found, () => {
+    const steps = found.steps.map((each, at) => {
+      const mark = each.ok
+        ? colors.green('✔')
+        : each.isUnknown
+          ? colors.yellow('?')
+          : colors.red('✘');
+      const look = at === found.firstWrong ? colors.red('   ← look here first') : '';
+      return `${mark} ${colors.bold(each.step)}${look}\n    ${each.detail}`;
+    });
+    return `${steps.join('\n')}\n\n${verdictText(found)} at revision ${found.revision}`;
+  });
+  if (!found.ok) process.exitCode = found.isUnknown === true ? 5 : 4;
+}
+
+interface Verdict {
+  readonly ok: boolean;
+  readonly isUnknown?: boolean | undefined;
+  readonly firstWrong?: number | undefined;
+  readonly steps: readonly { readonly step: string }[];
+}
+
+export function verdictText({ ok, isUnknown, steps, firstWrong = -1 }: Verdict): string {
+  if (ok) return colors.green('the path is complete');
+  const at = steps[firstWrong]?.step;
+  if (isUnknown === true) return colors.yellow(`no fault found, but the state of ${at} is unknown`);
+  return colors.red(`the path is broken at ${at}`);
+}

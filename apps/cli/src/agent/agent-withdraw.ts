@@ -1,0 +1,39 @@
+// skein agent withdraw: takes containers of this host out of their services. systemd runs it before it stops Docker, and with `--host` as
+// the first step of a shutdown.
+
+import { createConnection } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { SkeinError } from '@skein/errors';
+import { stateDir } from '@skein/install';
+import { withdrawSocketName } from '@skein/machine';
+import { outputOf } from '../machine/programs';
+
+export interface WithdrawOptions {
+  readonly folder?: string;
+  readonly host?: boolean;
+}
+
+/** The stop waits for it. The agent needs up to 3 s for a host that does not answer. */
+const limitMs = 8_000;
+
+export async function withdraw({ folder = stateDir, host }: WithdrawOptions): Promise<void> {
+  // The unit also stops together with Skein, and the containers go on running then.
+  if (host === true && !(await isShuttingDown())) return;
+  const socket = createConnection({
+    path: join(folder, withdrawSocketName),
+    signal: AbortSignal.timeout(limitMs),
+  });
+  socket.write(host === true ? 'host\n' : 'engine\n');
+  const answer = await text(socket).catch((thrown: NodeJS.ErrnoException) =>
+    // Without an agent, there is nobody to tell.
+    ['ENOENT', 'ECONNREFUSED'].includes(thrown.code ?? '') ? 'done' : String(thrown),
+  );
+  if (answer !== 'done')
+    throw new SkeinError('unavailable', `The agent has not withdrawn the containers: ${answer}`);
+}
+
+async function isShuttingDown(): Promise<boolean> {
+  const state = await outputOf('systemctl', 'show', '--property=SystemState', '--value');
+  return state?.trim() === 'stopping';
+}

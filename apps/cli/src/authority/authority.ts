@@ -1,0 +1,95 @@
+// skein authority create: writes the keys of a cluster's authority on NATS, and everything signed with them, as files on this machine. Uses
+// no network.
+
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { isSeed } from '@skein/authority';
+import { fileError, readJson } from '@skein/machine';
+import { parseAddress } from '@skein/ip';
+import { counted, Output } from '@skein/cli-output';
+import { invalidField } from '../framework/invalid-field';
+import {
+  authorityFiles,
+  makeKeys,
+  renewable,
+  type Keys,
+  type Manager,
+  type Renewable,
+} from '@skein/install';
+
+export interface CreateOptions {
+  readonly json: boolean;
+  /** NATS servers that get a certificate: `nats-1`, or `nats-1=name,address` for a server with several names. */
+  readonly servers: readonly string[];
+  /** Machines that run all services, as `h1=192.0.2.1`. Each gets a folder for its /etc/skein. */
+  readonly managers: readonly string[];
+  /** Also create a token with which any host can join, as long as it is in the registry's settings. */
+  readonly joinToken: boolean;
+  readonly renew: readonly string[];
+}
+
+/** Keeps existing keys, except those to renew, and signs everything again, for example after an upgrade. */
+export async function create(folder: string, options: CreateOptions): Promise<void> {
+  const out = new Output(options.json);
+  const renew = options.renew.map(parseRenewable);
+  const servers = options.servers.map(parseServer);
+  const managers = options.managers.map(parseManager);
+  const dir = resolve(folder);
+  const keysPath = join(dir, 'keys.json');
+  mkdirSync(dir, { recursive: true, mode: 0o700 });
+  const isNew = !existsSync(keysPath);
+  const known = isNew ? {} : readKeys(keysPath);
+  const nowMs = Date.now();
+  const keys = await makeKeys(known, renew, nowMs);
+  // Written first, because credentials signed with lost keys could never be renewed.
+  write(keysPath, `${JSON.stringify(keys, null, 2)}\n`);
+  const { joinToken } = options;
+  const files = await authorityFiles(keys, { folder: dir, servers, managers, joinToken, nowMs });
+  // Copies keep the modes. Other users of a manager can read only the certificate.
+  for (const { id } of managers) mkdirSync(join(dir, id), { recursive: true, mode: 0o755 });
+  for (const [name, text] of Object.entries(files)) write(join(dir, name), text);
+  const written = {
+    folder: dir,
+    isNew,
+    renewed: renew,
+    files: ['keys.json', ...Object.keys(files)],
+  };
+  out.show(
+    written,
+    () =>
+      `${isNew ? 'keys created' : 'keys kept'}, ${counted(written.files.length, 'file')} in ${dir}`,
+  );
+}
+
+/** Missing keys are created. So any other JSON would replace the keys of the cluster, and lock out all its hosts. */
+export function readKeys(path: string): Partial<Keys> {
+  const keys = readJson(path) as Partial<Keys> | null;
+  if (keys !== null && isSeed('operator', keys.operator)) return keys;
+  const reason = 'contains no keys of an authority; restore it, or delete it to replace all keys';
+  throw fileError(path, undefined, reason);
+}
+
+/** Atomic, since a server may be reading the existing file. */
+function write(path: string, text: string): void {
+  writeFileSync(`${path}.new`, text, { mode: path.endsWith('/ca.pem') ? 0o644 : 0o600 });
+  renameSync(`${path}.new`, path);
+}
+
+function parseRenewable(text: string): Renewable {
+  const found = renewable.find((each) => each === text);
+  if (found !== undefined) return found;
+  throw invalidField('renew', `expected one of ${renewable.join(', ')}`);
+}
+
+function parseServer(text: string): { readonly id: string; readonly names: readonly string[] } {
+  const [, id = '', names = id] =
+    /^([a-z0-9][a-z0-9-]{0,62})(?:=([\w.:,-]{1,1000}))?$/.exec(text) ?? [];
+  if (id !== '') return { id, names: names.split(',') };
+  throw invalidField('server', 'expected a name such as nats-1 or nats-1=name,address');
+}
+
+function parseManager(text: string): Manager {
+  const [id = '', address = ''] = text.split('=');
+  if (/^[a-z0-9][a-z0-9-]{0,62}$/.test(id) && parseAddress(address).ok) return { id, address };
+  throw invalidField('manager', 'expected h1=192.0.2.1');
+}

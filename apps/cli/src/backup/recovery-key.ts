@@ -1,0 +1,56 @@
+// skein cluster recovery-key: shows or replaces the key that decrypts the cluster's keys in backups. The store has only its public half.
+
+import { colors } from '@skein/cli-output';
+import { keys, SkeinError } from '@skein/contracts';
+import { createRecoveryKey, recoveryKeyIdOf, type RecoveryKey } from '@skein/install';
+import type { Api } from '../client/api';
+import { demandConsent, type Session } from '../framework/session';
+
+const key = keys.recoveryKey;
+export const withoutRecoveryKey =
+  'the cluster has no recovery key, so no backup can bring it back after the loss of all managers: skein cluster recovery-key --new';
+
+/** Its public half. */
+export async function storedRecoveryKey(api: Api): Promise<string | undefined> {
+  return (await api.get('/v1/kv', { key })).kvs[0]?.value;
+}
+
+export async function replaceRecoveryKey(api: Api): Promise<RecoveryKey> {
+  const made = createRecoveryKey();
+  await api.post('/v1/kv/txn', { success: [{ type: 'put', key, value: made.publicKey }] });
+  return made;
+}
+
+export const recoveryKeyLines = ({ text }: RecoveryKey): string[] => [
+  'This is the recovery key. It is shown only now: keep it in a password manager, apart from the backups.',
+  '',
+  `  ${colors.bold(text)}`,
+  '',
+  'With it and one backup, a new machine brings the cluster back: skein init --restore FILE',
+];
+
+export async function recoveryKey({ api, out }: Session, options: { new?: true; yes?: boolean }) {
+  await demandOwnBackups(api);
+  const stored = await storedRecoveryKey(api);
+  const id = stored && recoveryKeyIdOf(stored);
+  if (options.new !== true) {
+    return out.show({ id: id ?? null }, () =>
+      id === undefined ? withoutRecoveryKey : `Backups need the key skein-recovery-${id}-…`,
+    );
+  }
+  const question = `Replace recovery key ${id}? Earlier backups will still need it.`;
+  if (id !== undefined && !(await demandConsent(question, options.yes))) return;
+  const made = await replaceRecoveryKey(api);
+  const next = 'It opens only new backups. To write one now, run: skein cluster backup';
+  out.show({ id: made.id, recoveryKey: made.text }, () =>
+    [...recoveryKeyLines(made), next].join('\n'),
+  );
+}
+
+export async function demandOwnBackups(api: Api): Promise<void> {
+  const { managers } = await api.get('/v1/managers');
+  if (managers.length > 0 && (await api.get('/v1/cluster')).store !== 'etcd') return;
+  const message = "Only managers of 'skein init' with a store of their own write backups";
+  const hint = "Run 'skein cluster backup' from a timer, or back up the external etcd.";
+  throw new SkeinError('invalid_configuration', message, { facts: { hint } });
+}

@@ -1,0 +1,332 @@
+// skein cluster status, members, transfer, alarms, quota: the managers and their state.
+
+import type { Alarm, ClusterConfiguration, ClusterStatus, MemberStatus } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import {
+  colors,
+  counted,
+  fields,
+  formatBytes,
+  parseBytes,
+  time,
+  type Cell,
+} from '@skein/cli-output';
+import { localManagers } from '../local/managers';
+import { pause, untilInterrupt } from '../framework/interrupt';
+import type { Session } from '../framework/session';
+import { marginText, quorumMargin } from './quorum';
+
+export interface StatusOptions {
+  readonly watch?: string | boolean;
+  /** `true`: all known replicas. Otherwise their ids, comma-separated. */
+  readonly local?: string | boolean;
+}
+
+export async function status(session: Session, { watch, local }: StatusOptions) {
+  const { out } = session;
+  const look =
+    local === undefined ? () => leaderView(session) : () => localView(session, idsOf(local));
+  if (watch === undefined) {
+    const seen = await look();
+    out.show(seen.value, () => seen.text());
+    if (seen.isIll) process.exitCode = 5;
+    return;
+  }
+  const intervalMs = secondsOf(watch) * 1_000;
+  const signal = untilInterrupt();
+  while (!signal.aborted) {
+    const seen = await look().catch((thrown: unknown) => {
+      const { code, message } = SkeinError.from(thrown);
+      return { value: { error: { code, message } }, text: () => colors.red(message), isIll: true };
+    });
+    if (out.json) out.line(JSON.stringify(seen.value));
+    else out.screen(`${time(Date.now())}\n${seen.text()}`);
+    await pause(intervalMs, signal);
+  }
+}
+
+interface View {
+  readonly value: unknown;
+  readonly text: () => string;
+  readonly isIll: boolean;
+}
+
+async function leaderView({ api, out }: Session): Promise<View> {
+  // The gateway would wait for the end of an election. A missing leader must be reported immediately instead.
+  const cluster = await api.ask('/v1/cluster', {});
+  const margin = quorumMargin(cluster.members, cluster.configuration);
+  return {
+    value: { ...cluster, quorum: margin },
+    isIll: false,
+    text: () =>
+      `${summary(cluster, marginText(margin))}\n\n${out.table(memberHead, cluster.members.map(memberRow), 'no members')}`,
+  };
+}
+
+function summary(cluster: ClusterStatus, quorum: string): string {
+  const { leaderId, term, commitIndex, appliedIndex, lastIndex, epoch, protocolVersion } = cluster;
+  const log = `last ${lastIndex}, committed ${commitIndex}, applied ${appliedIndex}`;
+  const size = storeText(cluster);
+  const etcd = `external etcd, ${size ?? 'which shows its leader, log and size only to root'}`;
+  return fields([
+    ['cluster', cluster.clusterName ?? cluster.clusterId],
+    ['leader', `${leaderId ?? colors.red('none')}, term ${term}`],
+    ['quorum', /no more|lost/.test(quorum) ? colors.yellow(quorum) : quorum],
+    ['log', cluster.isPartial === true ? undefined : log],
+    ['revision', revisionText(cluster)],
+    ['store', cluster.store === 'etcd' ? etcd : size],
+    ['epoch', epoch],
+    ['protocol', protocolVersion],
+    ['members', jointText(cluster.configuration)],
+    ['alarms', alarmsText(cluster.alarms)],
+  ]);
+}
+
+function revisionText({ revision, compactRevision = 0 }: ClusterStatus): string {
+  return compactRevision > 0 ? `${revision}, compacted up to ${compactRevision}` : `${revision}`;
+}
+
+interface StoreSize {
+  readonly keys?: number | undefined;
+  readonly bytes?: number | undefined;
+  readonly quotaBytes?: number | undefined;
+}
+
+function storeText({ keys, bytes, quotaBytes = 0 }: StoreSize): string | undefined {
+  if (bytes === undefined) return undefined;
+  const limit = quotaBytes > 0 ? ` of ${formatBytes(quotaBytes)}` : '';
+  return `${formatBytes(bytes)}${limit}${keys === undefined ? '' : `, ${counted(keys, 'key')}`}`;
+}
+
+function jointText(configuration: ClusterConfiguration | undefined): string | undefined {
+  if (configuration === undefined || configuration.outgoing.length === 0) return undefined;
+  return colors.yellow(
+    `voters ${configuration.outgoing.join(', ')} are being replaced by ${configuration.voters.join(', ')}`,
+  );
+}
+
+function alarmsText(alarms: Alarm[] | undefined): string | undefined {
+  if (alarms === undefined) return undefined;
+  if (alarms.length === 0) return 'none';
+  return colors.red(alarms.map(alarmText).join(', '));
+}
+
+function alarmText({ alarm, replica }: Alarm): string {
+  return replica === undefined ? alarm : `${alarm} (${replica})`;
+}
+
+const memberHead = [
+  'member',
+  'role',
+  'match index',
+  'lag',
+  'disk',
+  'snapshot',
+  'version',
+  'state',
+] as const;
+
+function memberRow(member: MemberStatus): Cell[] {
+  const { id, role, matchIndex, lag, diskLatencyMs, snapshotIndex, version } = member;
+  return [
+    id,
+    role,
+    matchIndex,
+    lag,
+    latency(diskLatencyMs),
+    snapshotIndex,
+    version,
+    stateText(member),
+  ];
+}
+
+function latency(ms: number | undefined): string | undefined {
+  return ms === undefined ? undefined : `${ms.toFixed(1)} ms`;
+}
+
+interface Health {
+  readonly healthy?: boolean | undefined;
+  readonly isLocked?: boolean | undefined;
+  readonly isRecovering?: boolean | undefined;
+  readonly isInstalling?: boolean | undefined;
+  readonly pendingSnapshotIndex?: number | undefined;
+}
+
+export function stateText(member: Health): string {
+  if (member.isLocked === true) return colors.yellow('locked');
+  if (member.isRecovering === true) return colors.yellow('recovering');
+  if ((member.pendingSnapshotIndex ?? 0) > 0) return colors.yellow('receiving snapshot');
+  if (member.isInstalling === true) return colors.yellow('installing snapshot');
+  return member.healthy === false ? colors.red('unreachable') : colors.green('healthy');
+}
+
+interface AbsentReplica {
+  readonly replicaId: string;
+  readonly error: { readonly code: string; readonly message: string };
+}
+
+/** Errors that mean that a requested replica is not reachable or not a member. */
+const absentCodes: ReadonlySet<string> = new Set([
+  'unavailable',
+  'deadline_exceeded',
+  'member_not_found',
+]);
+
+/** The status that each replica reports of itself. Works without a leader, if the gateway and NATS run. */
+async function localView(session: Session, named: string[] | undefined): Promise<View> {
+  const { api, out } = session;
+  const ids = named ?? (await knownReplicas(session));
+  const asked = ids.map(async (id): Promise<ClusterStatus | AbsentReplica> => {
+    try {
+      return await api.ask('/v1/cluster/replicas/{replica}', { replica: id });
+    } catch (thrown) {
+      const { code, message } = SkeinError.from(thrown);
+      if (!absentCodes.has(code)) throw thrown;
+      return { replicaId: id, error: { code, message } };
+    }
+  });
+  const replicas = await Promise.all(asked);
+  return {
+    value: { replicas },
+    isIll: replicas.every((replica) => 'error' in replica),
+    text: () => out.table(replicaHead, replicas.map(replicaRow), 'no replicas'),
+  };
+}
+
+const replicaHead = [
+  'replica',
+  'role',
+  'leader',
+  'term',
+  'last',
+  'committed',
+  'applied',
+  'revision',
+  'disk',
+  'snapshot',
+  'epoch',
+  'version',
+  'state',
+] as const;
+
+function replicaRow(replica: ClusterStatus | AbsentReplica): Cell[] {
+  if ('error' in replica) {
+    const state = replica.error.code === 'member_not_found' ? 'not a member' : 'unreachable';
+    return [replica.replicaId, ...Array<Cell>(11).fill(undefined), colors.red(state)];
+  }
+  const { replicaId, role, leaderId, term, lastIndex, commitIndex, appliedIndex } = replica;
+  return [
+    replicaId,
+    role,
+    leaderId,
+    term,
+    lastIndex,
+    commitIndex,
+    appliedIndex,
+    replica.revision,
+    latency(replica.diskLatencyMs),
+    replica.snapshotIndex,
+    replica.epoch,
+    replica.version,
+    stateText(replica),
+  ];
+}
+
+/** Asks the leader, or else the local cluster that the gateway belongs to. */
+async function knownReplicas({ api }: Session): Promise<string[]> {
+  try {
+    const { members } = await api.ask('/v1/cluster/members', {});
+    return members.map(({ id }) => id);
+  } catch (thrown) {
+    const local = await localManagers(api.address.url);
+    if (local !== undefined) return local;
+    if (SkeinError.from(thrown).code !== 'no_leader') throw thrown;
+    throw new SkeinError('no_leader', 'No leader: name the replicas to ask', {
+      facts: { example: 'skein cluster status --local m1,m2,m3' },
+      cause: thrown,
+    });
+  }
+}
+
+export async function members({ api, out }: Session) {
+  const found = await api.get('/v1/cluster/members');
+  out.show(found, () => {
+    const outgoing: string[] = found.configuration?.outgoing ?? [];
+    const rows = found.members.map((each) => [
+      each.id,
+      each.isLearner === true ? 'learner' : outgoing.includes(each.id) ? 'voter, leaving' : 'voter',
+      each.id === found.leaderId ? 'leader' : '',
+      each.priority,
+      each.matchIndex,
+      each.lag,
+      each.version,
+      stateText(each),
+    ]);
+    const head = ['member', 'part', '', 'priority', 'match index', 'lag', 'version', 'state'];
+    const margin = marginText(quorumMargin(found.members, found.configuration));
+    return `${out.table(head, rows, 'no members')}\n\n${margin}`;
+  });
+}
+
+export async function transfer({ api, out }: Session, to: string | undefined) {
+  const moved = api.post('/v1/cluster/leader', to === undefined ? {} : { to });
+  const done = await out.progress('transferring leadership', moved);
+  out.show(done, () => `leadership transferred from ${done.from} to ${done.to}, term ${done.term}`);
+}
+
+export async function alarms({ api, out }: Session) {
+  const found = await api.get('/v1/cluster/alarms');
+  out.show(found, () => {
+    const rows = found.alarms.map((each) => [each.alarm, each.replica, time(each.at)]);
+    const full = `store  ${storeText(found)}`;
+    return `${out.table(['alarm', 'replica', 'since'], rows, 'no alarms')}\n\n${full}`;
+  });
+}
+
+export async function clearAlarm(
+  { api, out }: Session,
+  alarm: string,
+  options: { replica?: string },
+) {
+  const done = await api.delete('/v1/cluster/alarms', { alarm, replica: options.replica });
+  out.show(done, () => (done.changed ? `alarm ${alarm} cleared` : `alarm ${alarm} was not active`));
+}
+
+export async function quota({ api, out }: Session, size: string | undefined) {
+  const quotaBytes = size === undefined || size === 'none' ? 0 : parseBytes(size, 'size');
+  const settings =
+    size === undefined
+      ? await api.get('/v1/cluster/settings')
+      : await api.post('/v1/cluster/settings', { quotaBytes });
+  out.show(settings, () =>
+    settings.quotaBytes === 0 ? 'no limit' : formatBytes(settings.quotaBytes),
+  );
+  if (size !== undefined && quotaBytes > 0) await warnOfUse({ api, out }, quotaBytes);
+}
+
+async function warnOfUse({ api, out }: Session, quotaBytes: number): Promise<void> {
+  const { bytes = 0 } = await api.get('/v1/cluster/alarms');
+  if (bytes < quotaBytes) return;
+  out.note(
+    `${colors.yellow('warning:')} the store already has ${formatBytes(bytes)}: the next write fails with no_space and ` +
+      'raises the alarm nospace; reads and deletes still work. Delete keys and compact (skein kv compact <revision>), ' +
+      'or raise the quota, then run: skein cluster alarms clear nospace',
+  );
+}
+
+function idsOf(local: string | boolean): string[] | undefined {
+  return typeof local === 'string' ? local.split(',').map((id) => id.trim()) : undefined;
+}
+
+function secondsOf(watch: string | boolean): number {
+  if (watch === true) return 1;
+  const seconds = Number(watch);
+  if (seconds > 0 && seconds <= 3_600) return seconds;
+  throw new SkeinError(
+    'invalid_request',
+    '--watch: expected seconds, more than 0 and at most 3600, such as 0.5',
+    {
+      field: 'watch',
+    },
+  );
+}

@@ -1,0 +1,160 @@
+// skein cluster add, promote, demote, remove: changes the managers one at a time, and waits for the end of each step.
+
+import type { changeMembersContract, ReplyOf } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import { counted } from '@skein/cli-output';
+import { NotYet, poll, within } from '../client/poll';
+import { dropManager, localCluster, startManager } from '../local/managers';
+import { demandConsent, type Session } from '../framework/session';
+import { marginText, quorumMargin } from './quorum';
+
+const pollMs = 250;
+
+type Changed = ReplyOf<typeof changeMembersContract>;
+
+export interface AddOptions {
+  /** False: it stays a learner. */
+  readonly promote: boolean;
+  /** How many seconds to wait until it has caught up. */
+  readonly wait: number;
+}
+
+export async function add(session: Session, id: string, { promote: isToVote, wait }: AddOptions) {
+  const { api, out } = session;
+  const added = await api.post('/v1/cluster/members', { id, learner: true });
+  const local = await localCluster(api.address.url);
+  if (local === undefined) {
+    if (out.json) return out.show({ ...added, started: false }, () => '');
+    return out.line(joinText(id, await api.get('/v1/cluster')));
+  }
+  try {
+    await out.progress(`starting ${id}`, startManager(local, id));
+  } finally {
+    local.detach();
+  }
+  if (!isToVote) {
+    return out.show({ ...added, started: true }, () => `${id} added as a learner`);
+  }
+  const promoted = await promoteWhenReady(session, id, wait);
+  out.show({ ...promoted, started: true }, () => `${id} is a voter; ${votersText(promoted)}`);
+}
+
+/** Instructions for the new manager's host. */
+export function joinText(id: string, cluster: { readonly clusterId: string }): string {
+  return `${id} was added to ${cluster.clusterId} as a learner. On its host, start it with an empty data directory:
+
+  SKEIN_CLUSTER_ID=${cluster.clusterId} SKEIN_REPLICA_ID=${id} SKEIN_JOIN=1 SKEIN_VOTERS=${id} \\
+  SKEIN_DATA_DIR=/var/lib/skein/${id} SKEIN_NATS_URL=<as on the other managers> node dist/consensus.js
+
+Then promote it to voter:
+
+  skein cluster promote ${id}`;
+}
+
+export async function promote(session: Session, id: string, { wait }: { wait: number }) {
+  const promoted = await promoteWhenReady(session, id, wait);
+  session.out.show(promoted, () => `${id} is a voter; ${votersText(promoted)}`);
+}
+
+export async function demote({ api, out }: Session, id: string) {
+  const done = await out.progress(
+    `demoting ${id}`,
+    api.post('/v1/cluster/members/{member}:demote', {}, { member: id }),
+  );
+  out.show(done, () => `${id} is a learner; ${votersText(done)}`);
+}
+
+/** Shows the remaining quorum before it asks for confirmation. A leader transfers its leadership first, to avoid an election. */
+export async function remove(session: Session, id: string, options: { yes?: boolean }) {
+  const { api, out } = session;
+  const { members, configuration, leaderId } = await api.get('/v1/cluster/members');
+  const rest = members.filter((each) => each.id !== id);
+  if (rest.length === members.length) {
+    throw new SkeinError('member_not_found', `Member '${id}' not found`, {
+      facts: { members: members.map((each) => each.id).join(', ') },
+    });
+  }
+  const left = configuration && {
+    voters: configuration.voters.filter((each) => each !== id),
+    outgoing: [],
+  };
+  out.note(`without ${id}: ${marginText(quorumMargin(rest, left))}`);
+  const question = `Remove manager ${id}? It cannot rejoin with its current data.`;
+  if (!(await demandConsent(question, options.yes))) return;
+  if (leaderId === id)
+    await out.progress('transferring leadership', api.post('/v1/cluster/leader', {}));
+  const removal = api.delete('/v1/cluster/members/{member}', { member: id });
+  const done = await out.progress(`removing ${id}`, removal);
+  const local = await localCluster(api.address.url);
+  const ended = local !== undefined && (await dropManager(local, id).finally(() => local.detach()));
+  out.show({ ...done, ended }, () => {
+    const next = ended ? '; its process is stopped and its data deleted' : '; now stop its process';
+    return `${id} removed${next}; ${votersText(done)}`;
+  });
+}
+
+/** Promotes a learner when it is close to the end of the leader's log. Until then the leader refuses. */
+async function promoteWhenReady(
+  session: Session,
+  id: string,
+  waitSeconds: number,
+): Promise<Changed> {
+  const { out } = session;
+  const bar = out.bar(`waiting for ${id} to catch up`);
+  try {
+    return await poll(within(waitSeconds * 1_000, pollMs), async () => {
+      const seen = await memberOf(session, id);
+      bar.at(seen.matchIndex, seen.lastIndex);
+      if (seen.healthy && seen.lag <= 1_000) {
+        const promoted = await tryPromote(session, id);
+        if (promoted !== undefined) return promoted;
+      }
+      return new NotYet(stillBehind(id, seen, waitSeconds));
+    });
+  } finally {
+    bar.end();
+  }
+}
+
+async function tryPromote({ api }: Session, id: string): Promise<Changed | undefined> {
+  try {
+    return await api.post('/v1/cluster/members/{member}:promote', {}, { member: id });
+  } catch (thrown) {
+    if (isTemporary(thrown)) return undefined;
+    throw thrown;
+  }
+}
+
+async function memberOf({ api }: Session, id: string) {
+  const cluster = await api.get('/v1/cluster');
+  const member = cluster.members.find((each) => each.id === id);
+  if (member !== undefined) {
+    const { matchIndex, lag, healthy } = member;
+    return { matchIndex, lag, healthy, lastIndex: cluster.lastIndex };
+  }
+  throw new SkeinError('member_not_found', `Member '${id}' not found`, {
+    facts: { members: cluster.members.map((each) => each.id).join(', ') },
+  });
+}
+
+function isTemporary(thrown: unknown): boolean {
+  const passing = ['learner_behind', 'change_in_progress', 'term_not_opened'];
+  return passing.includes(SkeinError.from(thrown).code);
+}
+
+function stillBehind(
+  id: string,
+  seen: { readonly healthy: boolean; readonly lag: number },
+  waitSeconds: number,
+): SkeinError {
+  const how = seen.healthy
+    ? `is ${counted(seen.lag, 'entry', 'entries')} behind`
+    : 'does not answer';
+  return new SkeinError('learner_behind', `Timed out after ${waitSeconds} s: ${id} ${how}`, {
+    facts: { lag: seen.lag, next: `skein cluster promote ${id}` },
+  });
+}
+
+function votersText({ configuration }: Changed): string {
+  return `voters: ${configuration.voters.join(', ')}`;
+}

@@ -1,0 +1,170 @@
+// skein cluster restore: creates data directories from a backup, for the local cluster of this clone or for one replica of another cluster,
+// while they are stopped. On a manager of `skein init` it restores the whole cluster.
+
+import { existsSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { SkeinError } from '@skein/errors';
+import { configFolder, descriptionName, readSetup } from '@skein/install';
+import { commandName, readOwnFile } from '@skein/machine';
+import { isAlive, listRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
+import { fields, formatBytes, time, Output } from '@skein/cli-output';
+import { localName } from '../local/cluster';
+import { loadBackup, markRestored, type LoadedBackup } from '../backup/restore-directory';
+import { planProtections, protectionsText } from '../backup/restore-protections';
+import { recordsOfBackup } from '../backup/restore-records';
+import { demandConsent } from '../framework/session';
+import { demandRootAndSystemd } from '../machine/machine-checks';
+import {
+  epochFor,
+  keyBytes,
+  writeTarget,
+  type RestoreOptions,
+  type Target,
+} from '../backup/restore-target';
+
+/** Does not use the gateway, which is not running. */
+export async function restore(json: boolean, home: string, file: string, options: RestoreOptions) {
+  const out = new Output(json);
+  const load = (reached?: number): Promise<LoadedBackup> => {
+    const [bar, total] = [out.bar('reading the backup'), sizeOf(file)];
+    const loading = loadBackup(file, options.bump, (bytes) => bar.at(bytes, total), reached);
+    return loading.finally(() => bar.end());
+  };
+  const isInstalled =
+    options.dataDir === undefined && existsSync(join(configFolder, descriptionName));
+  // A clone on such a machine may still have a local cluster.
+  if (isInstalled && !existsSync(join(runsDir(home), localName))) {
+    demandRootAndSystemd();
+    const { reachedRevision, restoreCluster } = await import('./restore-cluster');
+    return restoreCluster(out, readSetup()!, await load(await reachedRevision()), options);
+  }
+  const loaded = await load();
+  const target =
+    options.dataDir === undefined
+      ? localTarget(home)
+      : replicaTarget(options.dataDir, options, loaded);
+  const epoch = await epochFor(target, loaded, options.epoch);
+  // Each replica is restored by itself, and all must get the same state. So only the backup counts.
+  const { writes, reopened } = planProtections(
+    loaded.header,
+    recordsOfBackup(loaded.store),
+    undefined,
+  );
+  const plan = {
+    file,
+    takenAt: loaded.header.takenAt,
+    fromCluster: loaded.header.clusterId,
+    fromClusterName: loaded.header.clusterName,
+    clusterId: target.clusterId,
+    members: target.members,
+    directories: target.places.map(({ directory }) => directory),
+    epoch,
+    backupRevision: loaded.revision,
+    revision: loaded.store.status.revision,
+    keys: loaded.store.status.keys,
+    bytes: loaded.trailer.size,
+    reopened,
+  };
+  if (options.preview === true) return out.show({ ...plan, restored: false }, planText);
+  out.note(planText(plan));
+  const question = `Replace the current data with the backup of revision ${plan.backupRevision}?`;
+  if (!(await demandConsent(question, options.yes))) return;
+  const key = options.keyFile === undefined ? undefined : keyBytes(options.keyFile);
+  if (!markRestored(loaded.store, writes)) {
+    out.note(
+      'The store of the backup is full, so containers that started after it lose their addresses.',
+    );
+  }
+  writeTarget(target, loaded, epoch, key);
+  target.settle();
+  out.show({ ...plan, restored: true }, () => doneText(plan, options.dataDir !== undefined));
+}
+
+type Plan = Record<string, unknown> & {
+  members: readonly string[];
+  directories: readonly string[];
+  fromCluster: string;
+  fromClusterName: string | undefined;
+  epoch: number;
+  revision: number;
+  backupRevision: number;
+  keys: number;
+  bytes: number;
+  takenAt: number;
+  reopened: readonly string[];
+};
+
+function planText(plan: Plan): string {
+  return (
+    fields([
+      ['backup', `${plan['file']}, ${formatBytes(plan.bytes)}, checksum verified`],
+      [
+        'taken',
+        `${time(plan.takenAt)} from ${plan.fromClusterName ?? plan.fromCluster} at revision ${plan.backupRevision}`,
+      ],
+      ['keys', plan.keys],
+      ['cluster', plan['clusterId'] as string],
+      ['members', plan.members.join(', ')],
+      ['epoch', plan.epoch],
+      ['revision', `${plan.revision} after the restore, so that revisions never decrease`],
+      ['directories', plan.directories.join('\n             ')],
+    ]) + protectionsText({ kept: [], reopened: plan.reopened })
+  );
+}
+
+function doneText(plan: Plan, isSingle: boolean): string {
+  const next = isSingle
+    ? `Restore the other members from the same file with --epoch ${plan.epoch}, then start them all.`
+    : `The previous data was kept in each directory. Start the cluster with ${commandName()} up.`;
+  return `restored at revision ${plan.revision}, epoch ${plan.epoch}. ${next}`;
+}
+
+/** The cluster of `./skein up`, which must be stopped. */
+function localTarget(home: string): Target {
+  for (const { record } of listRuns(home)) {
+    if (record?.name !== localName || !isAlive(record.supervisor)) continue;
+    throw new SkeinError(
+      'replica_running',
+      `The local cluster is running; stop it with ${commandName(home)} down`,
+      {
+        facts: { url: record.url },
+      },
+    );
+  }
+  const dataDir = join(runsDir(home), localName);
+  const path = join(dataDir, 'layout.json');
+  if (!existsSync(path)) {
+    throw new SkeinError('invalid_request', 'Local cluster not found; give a --data-dir', {
+      field: 'data-dir',
+      facts: { hint: `Create a local cluster with ${commandName(home)} up.` },
+    });
+  }
+  const layout = JSON.parse(readOwnFile(path)) as LocalLayout;
+  return {
+    clusterId: layout.clusterId,
+    members: layout.managers,
+    places: layout.managers.map((id) => ({ replicaId: id, directory: join(dataDir, id) })),
+    // In the restored state, all of them are members from the first entry, so none joins.
+    settle: () => writeFileSync(path, JSON.stringify({ ...layout, joined: [] }), { mode: 0o600 }),
+  };
+}
+
+function replicaTarget(directory: string, options: RestoreOptions, loaded: LoadedBackup): Target {
+  const { replicaId, members: listed, clusterId = loaded.header.clusterId } = options;
+  if (replicaId === undefined || listed === undefined) {
+    const field = replicaId === undefined ? 'replica-id' : 'members';
+    throw new SkeinError('invalid_request', `--data-dir requires --${field}`, { field });
+  }
+  const members = listed.split(',').map((id) => id.trim());
+  if (!members.includes(replicaId)) {
+    throw new SkeinError('invalid_request', `'${replicaId}' is not in --members`, {
+      field: 'members',
+    });
+  }
+  return { clusterId, members, places: [{ replicaId, directory }], settle: () => undefined };
+}
+
+/** 0 if it is unknown. */
+function sizeOf(file: string): number {
+  return existsSync(file) ? statSync(file).size : 0;
+}

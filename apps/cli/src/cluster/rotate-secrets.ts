@@ -1,0 +1,108 @@
+// skein cluster rotate-secrets: replaces the admin token that root uses on managers. The other managers fetch it from this one.
+// With --all, replace-secrets.ts does the work.
+
+import { Output } from '@skein/cli-output';
+import type { ManagerView } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import {
+  hostAndPort,
+  isInterrupted,
+  readSetup,
+  refreshHost,
+  withNewAdminToken,
+} from '@skein/install';
+import { managerFile, managerGateway } from '../client/address';
+import { Api } from '../client/api';
+import { promoteAndWait } from '../host/host-role';
+import { invalidField } from '../framework/invalid-field';
+import { managerNeeds } from '../upkeep/manager-needs';
+import { savedList } from '../upkeep/upkeep';
+import { demandRootAndSystemd } from '../machine/machine-checks';
+import { replaceAllSecrets } from './replace-secrets';
+import { Steps } from '../output/steps';
+import { untilAnswered } from '../client/until-answered';
+
+export interface RotateOptions {
+  readonly json?: boolean;
+  readonly all?: boolean;
+  readonly without?: readonly string[];
+}
+
+export async function rotateSecrets(options: RotateOptions): Promise<void> {
+  if (options.without !== undefined && options.all !== true)
+    throw invalidField('without', 'needs --all');
+  const out = new Output(options.json === true);
+  const steps = new Steps(out);
+  demandRootAndSystemd();
+  const setup = readSetup();
+  if (setup?.manager === undefined) {
+    throw new SkeinError('invalid_request', 'This machine is not a manager', {
+      facts: {
+        hint: "In a cluster that was set up by hand, use 'skein authority create --renew'.",
+      },
+    });
+  }
+  if (options.all === true) return replaceAllSecrets(steps, options.without ?? []);
+  if (isInterrupted(setup.manager.secrets, savedList().rollout)) {
+    throw new SkeinError('change_in_progress', 'The replacement of all secrets is not finished', {
+      facts: { hint: 'Run this command with --all.' },
+    });
+  }
+  const secrets = withNewAdminToken(setup.manager.secrets, Date.now());
+  await refreshHost({ ...setup, manager: { ...setup.manager, secrets } });
+  await managerNeeds.untilReady();
+  const own = { ...managerGateway(), token: secrets.keys.adminToken };
+  const api = new Api(own);
+  const { managers } = await untilAnswered(() => api.get('/v1/managers'));
+  const { hostId, ports } = setup.host;
+  await updateManagers(managers, steps, {
+    update: (id) => out.progress(`updating ${id}`, promoteAndWait({ api, out }, id, {})),
+    useNewToken: ({ id, address }) => {
+      // A manager behind NAT may not reach its own public address.
+      const url = id === hostId ? own.url : `https://${hostAndPort(address, ports.gateway)}`;
+      const gateway = new Api({ ...own, url }, 1);
+      return out.progress(
+        `checking ${id}`,
+        untilAnswered(() => gateway.get('/v1/managers')),
+      );
+    },
+  });
+  out.show({ warnings: steps.warnings }, () => `The new admin token is in ${managerFile}.`);
+}
+
+interface Cluster {
+  /** Ends when the manager's upkeep has run. That proves nothing: it goes on with its own secrets if it gets no newer ones. */
+  update(id: string): Promise<unknown>;
+  /** Throws unless its gateway accepts the new token. A gateway has only one. */
+  useNewToken(manager: ManagerView): Promise<unknown>;
+}
+
+/** Tries all of them. Throws unless each has shown that it has loaded the new token (P11). */
+export async function updateManagers(
+  managers: readonly ManagerView[],
+  steps: Pick<Steps, 'done'>,
+  cluster: Cluster,
+): Promise<void> {
+  const faults: string[] = [];
+  for (const manager of managers) {
+    const { id, isUp, state } = manager;
+    if (!isUp || state === 'leaving' || state === 'left') {
+      faults.push(`${id}: it is ${isUp ? 'being demoted' : 'down'}`);
+      continue;
+    }
+    try {
+      await cluster.update(id);
+      await cluster.useNewToken(manager);
+      steps.done(`Updated ${id}`);
+    } catch (thrown) {
+      const { code, message } = SkeinError.from(thrown);
+      faults.push(
+        `${id}: ${code === 'unauthenticated' ? 'it has not loaded the new token' : message}`,
+      );
+    }
+  }
+  if (faults.length === 0) return;
+  const message = `The old admin token may still work on these managers:\n  ${faults.join('\n  ')}`;
+  const hint = `The new token is in ${managerFile}. A manager fetches it within an hour of reaching another. To be sure, remove the cause and run this command again.`;
+  throw new SkeinError('unavailable', message, { facts: { hint } });
+}

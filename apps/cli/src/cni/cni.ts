@@ -1,0 +1,72 @@
+// skein cni install: writes the CNI plugin, and a configuration that names the network.
+
+import { chmodSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { SkeinError } from '@skein/errors';
+import { readOwnFile } from '@skein/machine';
+import { cniConfigurationOf, plainValue } from '@skein/basics';
+import { Output } from '@skein/cli-output';
+import { invalidField } from '../framework/invalid-field';
+
+export interface CniOptions {
+  readonly home: string;
+  readonly network: string;
+  readonly name?: string | undefined;
+  readonly binDir: string;
+  readonly confDir: string;
+  readonly calls: string;
+  readonly netavarkDir?: string | undefined;
+  readonly dryRun?: boolean | undefined;
+  readonly json?: boolean | undefined;
+}
+
+export function installCni(options: CniOptions): void {
+  const { home, binDir, confDir, netavarkDir, calls, dryRun = false, json = false } = options;
+  const network = plainValue(options.network);
+  const name = plainValue(options.name ?? network);
+  if (!/^[A-Za-z0-9][\w.-]*$/.test(name)) {
+    throw invalidField(
+      'name',
+      'must begin with a letter or digit and contain only letters, digits, _ . -',
+    );
+  }
+  if (!/^\/[\w./-]+$/.test(calls)) throw invalidField('calls', 'must be an absolute path');
+  const template = readOwnFile(join(home, 'deploy/cni/skein'));
+  const script = { mode: 0o755, text: template.replace('/var/lib/skein-agent/cni', calls) };
+  const files = [
+    { ...script, path: join(binDir, 'skein') },
+    ...(netavarkDir === undefined ? [] : [{ ...script, path: join(netavarkDir, 'skein') }]),
+    {
+      path: join(confDir, `10-skein-${name}.conflist`),
+      mode: 0o644,
+      text: `${JSON.stringify(cniConfigurationOf(name, network), null, 2)}\n`,
+    },
+  ];
+  const steps = files.map(({ path, text }) => {
+    const isSame = existsSync(path) && readOwnFile(path) === text;
+    return { path, action: isSame ? 'keep' : existsSync(path) ? 'replace' : 'write' };
+  });
+  if (!dryRun) for (const file of files) put(file);
+  const hasAgent = existsSync(calls);
+  new Output(json).show({ dryRun, steps, hasAgent }, () =>
+    [
+      ...steps.map(({ path, action }) => `${action.padEnd(8)}${path}`),
+      ...(hasAgent ? [] : [`the agent does not take calls yet: set SKEIN_CNI_DIR=${calls} for it`]),
+      dryRun ? 'dry run: nothing was changed' : `containers can use the CNI network '${name}'`,
+    ].join('\n'),
+  );
+}
+
+/** Under another name first: a runtime that reads a half-written file may refuse the whole folder. */
+function put({ path, mode, text }: { path: string; mode: number; text: string }): void {
+  try {
+    mkdirSync(dirname(path), { recursive: true });
+    const partial = `${path}.new`;
+    writeFileSync(partial, text);
+    chmodSync(partial, mode);
+    renameSync(partial, path);
+  } catch (thrown) {
+    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    throw new SkeinError('forbidden', `Cannot write ${path}: ${reason}`, { cause: thrown });
+  }
+}

@@ -1,0 +1,130 @@
+// skein context …: the clusters that an administrator's machine uses.
+
+import { mkdirSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { Output, parseDuration } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
+import { hostAndPort, putFile, readDescription } from '@skein/install';
+import { readText, stdout } from '@skein/machine';
+import { addressOfContext, findGateway, gatewayUrl, managerFile } from '../client/address';
+import { Api } from '../client/api';
+import {
+  contextName,
+  contextsPath,
+  findContext,
+  isLogin,
+  readContexts,
+  type ClusterLogin,
+  type Contexts,
+} from '../client/contexts';
+import { invalidField } from '../framework/invalid-field';
+import type { Session } from '../framework/session';
+
+interface Options {
+  readonly json?: boolean;
+  readonly replace?: boolean;
+}
+
+export async function exportLogin(
+  { api }: Session,
+  name: string,
+  { role, ttl }: { readonly role: string; readonly ttl?: string },
+): Promise<void> {
+  const { url, urls = [url], ca, source } = api.address;
+  const host = source === managerFile ? readDescription() : undefined;
+  const ofManagers = host?.managers.map(
+    ({ address }) => `https://${hostAndPort(address, host.ports.gateway)}`,
+  );
+  const lifetime = ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') };
+  const { token } = await api.post('/v1/tokens', { name, role, ...lifetime });
+  stdout.write(`${JSON.stringify({ urls: ofManagers ?? urls, token, ca }, null, 2)}\n`);
+}
+
+/** The first context becomes the current one. */
+export async function add(typed: string, file: string | undefined, options: Options) {
+  const name = contextName(typed);
+  if (!/^[a-z0-9][\w.-]{0,62}$/.test(name))
+    throw invalidField('name', "expected up to 63 letters, digits, '.', '_' and '-'");
+  const context = { name, ...readLogin(file) };
+  const { role } = await new Api(addressOfContext(context)).get('/v1/tokens/self');
+  const { current, contexts } = readContexts(process.env);
+  const others = contexts.filter((each) => each.name !== name);
+  if (others.length < contexts.length && options.replace !== true)
+    throw invalidField('name', `context '${name}' exists; add --replace, or choose another name`);
+  const isCurrent = contexts.length === 0 || current === name;
+  write({ current: isCurrent ? name : current, contexts: [...others, context] });
+  new Output(options.json === true).show({ name, urls: context.urls, role, isCurrent }, () =>
+    [
+      `context ${name} added, with the role ${role}`,
+      isCurrent ? usage(name) : `to use it: skein context use ${name}`,
+    ].join('\n'),
+  );
+}
+
+function readLogin(file = '-'): ClusterLogin {
+  const expected = "expected the output of 'skein context export', run on a manager";
+  if (file === '-' && process.stdin.isTTY) throw invalidField('file', expected);
+  const text = readText(file, 'file');
+  let login: unknown;
+  try {
+    // A login shell may greet before it.
+    login = JSON.parse(text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1));
+  } catch {
+    // JSON's own error would quote the token.
+  }
+  if (!isLogin(login)) throw invalidField('file', expected);
+  const [first, ...others] = login.urls;
+  const urls = [checkedUrl(first), ...others.map(checkedUrl)] as const;
+  return { urls, token: login.token, ca: login.ca };
+}
+
+/** Plain HTTP only to this machine, as through a tunnel. */
+function checkedUrl(text: string): string {
+  const url = gatewayUrl(text, 'urls');
+  const { protocol, hostname } = new URL(url);
+  if (protocol === 'https:' || /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)) return url;
+  throw invalidField('urls', `${url} would get the token without encryption; use https://`);
+}
+
+export function list({ json = false }: Options): void {
+  const out = new Output(json);
+  const { current, contexts } = readContexts(process.env);
+  const shown = contexts.map(({ name, urls }) => ({ name, urls, isCurrent: name === current }));
+  out.show({ contexts: shown }, () =>
+    out.table(
+      ['name', 'current', 'gateways'],
+      shown.map(({ name, urls, isCurrent }) => [name, isCurrent ? 'yes' : '', urls.join(' ')]),
+      'no contexts; add one with `skein context add`',
+    ),
+  );
+}
+
+export function use(typed: string, { json = false }: Options): void {
+  const known = readContexts(process.env);
+  const { name } = findContext(known, typed);
+  write({ ...known, current: name });
+  new Output(json).show({ current: name }, () => usage(name));
+}
+
+/** No other context becomes the current one, so that no command goes to a cluster that nobody chose. */
+export function remove(typed: string, { json = false }: Options): void {
+  const known = readContexts(process.env);
+  const { name } = findContext(known, typed);
+  const contexts = known.contexts.filter((each) => each.name !== name);
+  write({ current: known.current === name ? undefined : known.current, contexts });
+  new Output(json).show({ name }, () => `context ${name} deleted`);
+}
+
+function usage(name: string): string {
+  const { url, source } = findGateway(process.env, process.cwd());
+  if (source === `context ${name}`) return `commands now use ${name}`;
+  return `${name} is the current context, but commands here use ${url} (${source})`;
+}
+
+function write(contexts: Contexts): void {
+  const path = contextsPath(process.env);
+  if (path === undefined)
+    throw new SkeinError('invalid_request', 'Contexts need a folder: set HOME or XDG_CONFIG_HOME');
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  putFile('/', { path, mode: 0o600, text: `${JSON.stringify(contexts, null, 2)}\n` });
+}

@@ -1,0 +1,151 @@
+// The part of `skein doctor` that asks each manager by itself, so that it can name the missing ones while the cluster cannot answer.
+
+import { SkeinError } from '@skein/errors';
+import { hostAndPort, type HostDescription } from '@skein/install';
+import type { GatewayAddress } from '../client/address';
+import type { Api } from '../client/api';
+import { movedManagersHint } from '../machine/choices';
+import { listed, run, startSkein, type Finding } from './finding';
+import { openPorts } from './peer-checks';
+import { probeGateway, probePort, type GatewayState, type PortState } from './probes';
+
+export interface ProbedManager {
+  /** A context knows only addresses. */
+  readonly id: string;
+  readonly address: string;
+  readonly gateway: GatewayState;
+  /** Absent on a machine outside the cluster, which need not reach it. */
+  readonly nats?: { readonly port: number; readonly state: PortState };
+  /** Its copy of the store does not answer. */
+  readonly isStoreSilent?: boolean;
+}
+
+const silentCodes: readonly string[] = ['unavailable', 'deadline_exceeded', 'member_not_found'];
+
+/** `api`: the gateway of this host, if it is a manager. */
+export async function probeManagers(
+  host: HostDescription,
+  ca: string,
+  api: Api | undefined,
+): Promise<ProbedManager[]> {
+  const { managers, ports, hostId, store } = host;
+  const isSilent = async (replica: string): Promise<boolean> => {
+    try {
+      if (store === undefined) await api?.get('/v1/cluster/replicas/{replica}', { replica });
+      return false;
+    } catch (thrown) {
+      return silentCodes.includes(SkeinError.from(thrown).code);
+    }
+  };
+  const probed = await Promise.all(
+    managers.map(async ({ id, address: listedAddress }) => {
+      const address = id === hostId ? host.address : listedAddress;
+      const [gateway, state, isStoreSilent] = await Promise.all([
+        probeGateway(`https://${hostAndPort(address, ports.gateway)}`, ca),
+        probePort({ address, port: ports.nats, greets: true }),
+        isSilent(id),
+      ]);
+      return { id, address, gateway, nats: { port: ports.nats, state }, isStoreSilent };
+    }),
+  );
+  // If not even this host's own copy answers, the silence of the others says nothing about them.
+  const isBlind = probed.some(({ id, isStoreSilent }) => id === hostId && isStoreSilent);
+  return probed.map((each) => ({ ...each, isStoreSilent: each.isStoreSilent && !isBlind }));
+}
+
+export const probeGateways = ({
+  url,
+  urls = [url],
+  ca,
+}: GatewayAddress): Promise<ProbedManager[]> =>
+  Promise.all(
+    urls.map(async (each) => {
+      const address = new URL(each).hostname.replace(/^\[|\]$/g, '');
+      return { id: address, address, gateway: await probeGateway(each, ca) };
+    }),
+  );
+
+export interface Viewpoint {
+  /** The host on which `doctor` runs. The checks of its units tell more about it than a probe. */
+  readonly hostId?: string;
+  readonly hasEtcd?: boolean;
+  /** The command that takes the cluster's new certificate from the manager at this address. Absent on a manager. */
+  readonly renewal?: ((address: string) => string) | undefined;
+}
+
+/** Pure. */
+export function quorumFindings(
+  managers: readonly ProbedManager[],
+  { hostId, hasEtcd = false, renewal }: Viewpoint,
+): Finding[] {
+  const others = managers.filter(({ id }) => id !== hostId);
+  const findings = others.flatMap((each) => troubleOf(each) ?? []);
+  if (managers.some(({ gateway }) => gateway === 'ready')) return findings;
+  const stranger = others.find(({ gateway }) => gateway === 'untrusted');
+  if (stranger !== undefined && renewal !== undefined) {
+    const detail = `${stranger.id} has a certificate that this machine does not know: the cluster has probably replaced its secrets without this machine`;
+    const remedy = [run(renewal(stranger.address))];
+    return [
+      { check: 'certificate', state: 'broken', detail, problem: 'certificate_unknown', remedy },
+      ...findings,
+    ];
+  }
+  const missing = others.filter(isMissing).map(({ id }) => id);
+  const left = managers.length - missing.length;
+  const needed = hasEtcd ? 1 : Math.floor(managers.length / 2) + 1;
+  if (left >= needed) return findings;
+  const absent = `${listed(missing)} ${missing.length === 1 ? 'does' : 'do'} not answer`;
+  const detail =
+    left > 0
+      ? `${absent}, and the cluster needs ${needed} of its ${managers.length} managers; if they are lost for good, see skein cluster recover --help`
+      : `${absent}, so no manager is left; if they run, check the network of this machine${hostId === undefined ? '' : `; ${movedManagersHint}`}`;
+  const remedy = findings
+    .filter(({ hosts = [] }) => missing.includes(hosts[0] ?? ''))
+    .flatMap((each) => each.remedy ?? []);
+  return [
+    { check: 'managers', state: 'broken', detail, problem: 'quorum_lost', hosts: missing, remedy },
+    ...findings,
+  ];
+}
+
+function isMissing({ gateway, nats, isStoreSilent = false }: ProbedManager): boolean {
+  if (nats === undefined) return ['refused', 'silent', 'unreachable'].includes(gateway);
+  return nats.state !== 'open' || isStoreSilent;
+}
+
+function troubleOf({
+  id,
+  address,
+  gateway,
+  nats,
+  isStoreSilent,
+}: ProbedManager): Finding | undefined {
+  const about = { check: `manager ${id}`, state: 'warning', hosts: [id] } as const;
+  const states = [gateway, nats?.state];
+  if (gateway === 'unreachable' && (nats?.state ?? gateway) === 'unreachable') {
+    const detail = `nothing answers at ${address}: the machine is off or cut off; if it is lost for good: skein host remove ${nats === undefined ? 'HOST' : id}`;
+    return { ...about, detail, problem: 'host_off', remedy: [{ action: 'boot', host: id }] };
+  }
+  if (nats?.state === 'unreachable') {
+    const detail = `runs, but a firewall on it or before it drops port ${nats.port}/tcp of ${address}`;
+    return {
+      ...about,
+      detail,
+      problem: 'nats_port_closed',
+      remedy: [run(openPorts('tcp', [nats.port]), id)],
+    };
+  }
+  if (states.includes('refused')) {
+    const detail = `the machine runs, but ${nats?.state === 'refused' ? 'Skein' : 'its gateway'} does not`;
+    return { ...about, detail, problem: 'host_stopped', remedy: [run(startSkein, id)] };
+  }
+  if (!states.includes('silent') && isStoreSilent !== true) return undefined;
+  const part =
+    nats?.state === 'silent'
+      ? 'NATS server'
+      : gateway === 'silent'
+        ? 'gateway'
+        : 'copy of the store';
+  const detail = `the machine runs, but its ${part} does not answer`;
+  return { ...about, detail, problem: 'host_silent', remedy: [run('skein doctor', id)] };
+}

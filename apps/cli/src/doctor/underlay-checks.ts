@@ -1,0 +1,84 @@
+// The checks of `skein doctor` about the underlay of hosts: whether it limits the MTU of a network, whether it could use BIG TCP, and
+// what runs WireGuard.
+
+import type { Feature, HostView, NetworkView } from '@skein/contracts';
+import { mtuIn, usesTunnel, type Encryption } from '@skein/share';
+import { programCost } from '../machine/wireguard-cost';
+import { listed, run, type Finding } from './finding';
+
+type Network = Pick<NetworkView, 'name' | 'mtu' | 'hosts'> & Encryption;
+type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu'>;
+
+export function mtuFindings(networks: readonly Network[], hosts: readonly Host[]): Finding[] {
+  const byId = new Map(hosts.map((host) => [host.id, host]));
+  return networks.flatMap((network) => {
+    const own = network.hosts.flatMap((id) => byId.get(id) ?? []);
+    return mtuFinding(network, own) ?? [];
+  });
+}
+
+function mtuFinding(network: Network, hosts: readonly Host[]): Finding | undefined {
+  const { name, mtu } = network;
+  const sizes = hosts.map((host) => mtuIn(network, host));
+  const [least, most] = [Math.min(...sizes), Math.max(...sizes)];
+  const tight = hosts.filter((host) => mtuIn(network, host) < (mtu ?? most));
+  if (tight.length === 0) return undefined;
+  const underlay = `the underlay of ${named(tight)}`;
+  const check = `network ${name}`;
+  if (mtu === undefined) {
+    const detail = `has an MTU of ${least} because of ${underlay}; other hosts support ${most}`;
+    return { check, state: 'warning', detail };
+  }
+  // A sender's kernel reports a frame that its own underlay can't carry. A switch drops one for another host in silence.
+  const isLost = least < most;
+  const effect = isLost ? 'larger frames are lost' : 'larger frames must be sent again in parts';
+  return {
+    check,
+    state: isLost ? 'broken' : 'warning',
+    detail: `has an MTU of ${mtu}, but ${underlay} supports only ${least}, so ${effect}: raise the MTU there, or let Skein choose that of the network`,
+    problem: 'mtu_too_high',
+    hosts: tight.map(({ id }) => id),
+    remedy: [run(`skein network update ${name} --mtu auto`)],
+  };
+}
+
+/** Hosts without BIG TCP work well, so this is only advice. */
+export function bigTcpFindings(hosts: readonly Pick<HostView, 'name' | 'features'>[]): Finding[] {
+  const untuned = hosts.filter(
+    ({ features = [] }) => features.includes('big-tcp-capable') && !features.includes('big-tcp'),
+  );
+  if (untuned.length === 0) return [];
+  const detail =
+    `possible but off on ${named(untuned)}: with SKEIN_TUNE_UNDERLAY=true the agent tunes the network card, ` +
+    'and TCP between such hosts is about 1.5 times as fast where the processor limits it';
+  return [{ check: 'BIG TCP', state: 'ok', detail }];
+}
+
+/** A cluster that encrypts nothing needs no WireGuard. */
+export function wireguardFindings(
+  networks: readonly (Pick<NetworkView, 'hosts'> & Parameters<typeof usesTunnel>[0])[],
+  hosts: readonly Pick<HostView, 'id' | 'name' | 'features'>[],
+): Finding[] {
+  const encrypted = networks.filter(usesTunnel);
+  const members = new Set(encrypted.flatMap((network) => network.hosts));
+  const has = (host: (typeof hosts)[number], feature: Feature) => host.features?.includes(feature);
+  const slow = hosts.filter(
+    (host) => members.has(host.id) && has(host, 'encryption') && !has(host, 'wireguard-module'),
+  );
+  const unable = encrypted.length === 0 ? [] : hosts.filter((host) => !has(host, 'encryption'));
+  const warning = (of: typeof hosts, detail: string): Finding[] =>
+    of.length === 0 ? [] : [{ check: 'WireGuard', state: 'warning', detail }];
+  return [
+    ...warning(
+      slow,
+      `runs on ${named(slow)} as ${programCost}: use a kernel with the module wireguard (Linux 5.6 or newer)`,
+    ),
+    ...warning(
+      unable,
+      `is missing on ${named(unable)}, which can't join encrypted networks: upgrade the agent, and install the kernel module wireguard or the package wireguard-go`,
+    ),
+  ];
+}
+
+const named = (hosts: readonly Pick<HostView, 'name'>[]): string =>
+  listed(hosts.map(({ name }) => name));

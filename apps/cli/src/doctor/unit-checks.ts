@@ -1,0 +1,84 @@
+// The part of `skein doctor` that looks at the systemd units of this machine.
+
+import { unitsOf, type HostDescription } from '@skein/install';
+import { readText } from '@skein/machine';
+import { agentUnit, loggedError } from '../client/local-agent';
+import { outputOf } from '../machine/programs';
+import { listed, run, startSkein, type Finding, type RemedyStep } from './finding';
+
+/** A service logs a repeated error only once. */
+const logAgeMs = 3_600_000;
+
+export interface UnitState {
+  readonly unit: string;
+  /** `failing`: it has ended by itself, and systemd starts it again. */
+  readonly state: 'running' | 'stopped' | 'masked' | 'frozen' | 'failing';
+}
+
+export async function stateOfUnit(unit: string): Promise<UnitState> {
+  const properties = '--property=LoadState,ActiveState,SubState,FreezerState,MainPID';
+  const shown = (await outputOf('systemctl', 'show', properties, unit)) ?? '';
+  const valueOf = (name: string): string =>
+    new RegExp(`^${name}=(.*)$`, 'm').exec(shown)?.[1] ?? '';
+  if (['inactive', 'failed'].includes(valueOf('ActiveState')))
+    return { unit, state: valueOf('LoadState') === 'masked' ? 'masked' : 'stopped' };
+  if (valueOf('SubState').startsWith('auto-restart')) return { unit, state: 'failing' };
+  const isFrozen = valueOf('FreezerState') === 'frozen' || isSuspended(valueOf('MainPID'));
+  return { unit, state: isFrozen ? 'frozen' : 'running' };
+}
+
+function isSuspended(pid: string): boolean {
+  try {
+    return /^State:\s+T/m.test(readText(`/proc/${pid}/status`));
+  } catch {
+    return false;
+  }
+}
+
+export const isStopped = ({ state }: UnitState): boolean =>
+  state === 'stopped' || state === 'masked';
+
+export function startRemedy(units: readonly UnitState[]): RemedyStep[] {
+  const masked = units.filter(({ state }) => state === 'masked').map(({ unit }) => unit);
+  return [
+    ...(masked.length === 0 ? [] : [run(`systemctl unmask ${masked.join(' ')}`)]),
+    run(startSkein),
+  ];
+}
+
+/** Empty if it has logged none. */
+export function lastErrorText(unit: string): string {
+  const cause = loggedError(Date.now() - logAgeMs, unit)?.text;
+  return cause === undefined ? '' : `; its last error: ${cause}`;
+}
+
+/** The services of a manager. They are warnings while other managers do their work. */
+export async function checkServices(host: HostDescription): Promise<Finding[]> {
+  const units = await Promise.all(
+    unitsOf(host)
+      .filter((unit) => unit !== agentUnit)
+      .map(stateOfUnit),
+  );
+  const about = { check: 'services', state: 'warning', hosts: [host.hostId] } as const;
+  const findings = units.flatMap(({ unit, state }): Finding[] => {
+    if (state === 'frozen')
+      return [
+        {
+          ...about,
+          detail: `${unit} is frozen`,
+          problem: 'service_frozen',
+          remedy: [run(`systemctl restart ${unit}`)],
+        },
+      ];
+    if (state !== 'failing') return [];
+    const detail = `${unit} has failed, and systemd starts it again: see journalctl -u ${unit}${lastErrorText(unit)}`;
+    return [{ ...about, detail, problem: 'service_stopped' }];
+  });
+  const stopped = units.filter(isStopped);
+  if (stopped.length === 0) return findings;
+  const detail = `${listed(stopped.map(({ unit }) => unit))} ${stopped.length === 1 ? 'is' : 'are'} stopped`;
+  return [
+    { ...about, detail, problem: 'service_stopped', remedy: startRemedy(stopped) },
+    ...findings,
+  ];
+}

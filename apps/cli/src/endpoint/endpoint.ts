@@ -1,0 +1,176 @@
+// skein endpoint …, skein attach, skein detach
+
+import type { EndpointSpec, EndpointView } from '@skein/contracts';
+import type { AttachedEndpoint } from '@skein/gateway-client';
+import { colors, fields, time } from '@skein/cli-output';
+import { faultsOfLabels, ignoredOptionWarnings, shownNameOf } from '@skein/share';
+import { SkeinError } from '@skein/errors';
+import { programmedText } from '../output/programmed-text';
+import { demandConsent, type Session } from '../framework/session';
+
+export interface AttachOptions {
+  readonly host: string;
+  readonly name?: string;
+  readonly alias?: string[];
+  readonly service?: string;
+  readonly address?: string[];
+  readonly allowAddress?: string[];
+  readonly mac?: string;
+  readonly family?: EndpointSpec['families'];
+  readonly netns?: string;
+  readonly interface?: string;
+  readonly label?: Record<string, string>;
+  readonly wait?: number;
+}
+
+export async function attach({ api, out }: Session, network: string, options: AttachOptions) {
+  const { host, name, netns, wait } = options;
+  const body = {
+    host,
+    name,
+    service: options.service,
+    mac: options.mac,
+    aliases: options.alias,
+    addresses: options.address,
+    allowedAddresses: options.allowAddress,
+    families: options.family,
+    labels: options.label,
+    sandbox: netns === undefined ? undefined : { netns, interface: options.interface },
+  };
+  const created = api.post('/v1/networks/{network}/endpoints', body, { network, wait });
+  const made = await out.progress(`attaching ${name ?? 'an endpoint'} to ${network}`, created);
+  out.show(made, describe);
+  for (const fault of made.faults ?? []) {
+    out.note(
+      `${colors.yellow('warning:')} ${host} failed to create the interface: ${fault.message} (${fault.code})`,
+    );
+  }
+  for (const { host: other, message, code } of made.hostFaults ?? []) {
+    if (other === made.host && made.faults !== undefined) continue;
+    out.note(
+      `${colors.yellow('warning:')} ${other} failed to program network ${made.network}: ${message} (${code})`,
+    );
+  }
+}
+
+export async function list(
+  { api, out }: Session,
+  network: string | undefined,
+  { stopped }: { readonly stopped?: boolean } = {},
+) {
+  const networks =
+    network === undefined
+      ? (await api.list('/v1/networks', 'networks')).map((each) => each.name)
+      : [network];
+  const endpoints: EndpointView[] = [];
+  for (const each of networks) {
+    const place = '/v1/networks/{network}/endpoints';
+    endpoints.push(...(await api.list(place, 'endpoints', { network: each, stopped })));
+  }
+  out.show({ endpoints }, () =>
+    out.table(
+      ['name', 'network', 'host', 'container', 'addresses', 'mac', 'state', 'id'],
+      endpoints.map((each) => [
+        each.shared?.name ?? each.name,
+        each.network,
+        each.host,
+        containerText(each, shortId),
+        each.addresses.join(', '),
+        each.mac,
+        stopped ? 'stopped' : stateText(each.state),
+        each.id,
+      ]),
+      stopped
+        ? 'no host keeps an endpoint for a stopped container'
+        : 'no endpoints; create one with `skein attach <network> --host <host>`',
+    ),
+  );
+}
+
+export async function show({ api, out }: Session, network: string, endpoint: string) {
+  out.show(
+    await api.get('/v1/networks/{network}/endpoints/{endpoint}', { network, endpoint }),
+    describe,
+  );
+}
+
+export async function update(
+  { api, out }: Session,
+  network: string,
+  endpoint: string,
+  { allowAddress, wait }: { allowAddress?: string[] | false; wait?: number },
+) {
+  if (allowAddress === undefined) {
+    throw new SkeinError('invalid_request', 'Give --allow-address or --no-allow-address');
+  }
+  const place = '/v1/networks/{network}/endpoints/{endpoint}';
+  const body = { allowedAddresses: allowAddress || [] };
+  const changing = api.patch(place, body, { network, endpoint, wait });
+  out.show(await out.progress(`updating ${endpoint}`, changing), describe);
+}
+
+export async function detach(
+  { api, out }: Session,
+  network: string,
+  endpoint: string,
+  options: { yes?: boolean; wait?: number },
+) {
+  if (!(await demandConsent(`Detach ${endpoint} from ${network}?`, options.yes))) return;
+  const detached = api.delete('/v1/networks/{network}/endpoints/{endpoint}', {
+    network,
+    endpoint,
+    wait: options.wait,
+  });
+  const gone = await out.progress(`detaching ${endpoint}`, detached);
+  out.show(
+    gone,
+    () => `detached ${endpoint} at revision ${gone.revision}${behindText(gone.behind)}`,
+  );
+}
+
+function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
+  return fields([
+    ['name', shownNameOf(endpoint)],
+    ['id', endpoint.id],
+    ['network', endpoint.network],
+    ['host', endpoint.host],
+    ['addresses', endpoint.addresses.join(', ')],
+    ['IPv6', endpoint.isIpv6Disabled && 'disabled in its container'],
+    ['allowed', endpoint.allowedAddresses?.join(', ')],
+    ['address label', endpoint.addressLabelFault && `no effect: ${endpoint.addressLabelFault}`],
+    ['mac', endpoint.mac],
+    ['unique name', endpoint.shared?.name && endpoint.name],
+    ['not ready', endpoint.unready],
+    ['aliases', endpoint.aliases.length === 0 ? undefined : endpoint.aliases.join(', ')],
+    ['service', endpoint.service],
+    ['container', containerText(endpoint)],
+    ['sandbox', endpoint.sandbox?.netns],
+    ['state', stateText(endpoint.state)],
+    ['created', `${time(endpoint.created.at)} by ${endpoint.created.request}`],
+    ['revision', endpoint.revision],
+    ['programmed', endpoint.behind && programmedText(endpoint.behind)],
+    ...[
+      ...faultsOfLabels(endpoint.labels),
+      ...ignoredOptionWarnings('its container', endpoint.labels),
+    ].map((fault): [string, string] => ['fault', colors.red(fault)]),
+    ...(endpoint.faults ?? []).map(({ message, code }): [string, string] => [
+      'fault',
+      colors.red(`${message} (${code})`),
+    ]),
+  ]);
+}
+
+/** Container runtimes print this many characters of an id. */
+const shortId = 12;
+
+function containerText({ container }: EndpointView, length?: number): string | undefined {
+  return container && `${container.runtime} ${container.id.slice(0, length)}`;
+}
+
+function behindText(behind: readonly string[]): string {
+  return behind.length === 0 ? '' : `, ${colors.yellow('not yet removed on')} ${behind.join(', ')}`;
+}
+
+function stateText(state: string): string {
+  return state === 'live' ? colors.green(state) : colors.yellow(state);
+}

@@ -1,0 +1,79 @@
+// Prints a list again whenever it changes: after each event of the gateway, and periodically for changes without an event. An unchanged
+// list is not printed again.
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { SkeinError } from '@skein/errors';
+import { colors, Output, time } from '@skein/cli-output';
+import { followEvents } from '../client/event-stream';
+import type { Session } from './session';
+
+/** Minimum interval, even with many events. */
+const minIntervalMs = 200;
+const everyMs = 5_000;
+
+/** Runs until Ctrl-C. Rejects if the first reading fails, because there is nothing to watch then, and when the token is revoked. */
+export async function watchList(
+  { api, out }: Session,
+  look: (session: Session) => Promise<void>,
+): Promise<void> {
+  const control = new AbortController();
+  const { signal } = control;
+  let wake: () => void = () => undefined;
+  const stop = (): void => {
+    control.abort();
+    wake();
+  };
+  process.once('SIGINT', stop);
+  const watched = new WatchedOutput(out.json);
+  await look({ api, out: watched });
+  // Events during a reading cause another one.
+  let isDue = false;
+  const onEvent = (): void => {
+    isDue = true;
+    wake();
+  };
+  const following = followEvents(api, {
+    signal,
+    isPatient: true,
+    onEvent,
+    onOpen: onEvent,
+  }).finally(stop);
+  // The error is thrown where this is awaited, after the last reading.
+  following.catch(() => undefined);
+  while (!signal.aborted) {
+    if (!isDue)
+      await new Promise<void>((resolve) => {
+        const timer = setTimeout(resolve, everyMs);
+        wake = () => {
+          clearTimeout(timer);
+          resolve();
+        };
+      });
+    if (signal.aborted) break;
+    isDue = false;
+    await look({ api, out: watched }).catch((thrown: unknown) => watched.fail(thrown));
+    await delay(minIntervalMs);
+  }
+  await following;
+}
+
+/** Prints only the first of several equal answers, as a line of JSON or as a screen. */
+class WatchedOutput extends Output {
+  #last = '';
+
+  override show<T>(value: T, render: (value: T) => string): void {
+    this.#print(this.json ? JSON.stringify(value) : render(value));
+  }
+
+  fail(thrown: unknown): void {
+    const { code, message } = SkeinError.from(thrown);
+    this.#print(this.json ? JSON.stringify({ error: { code, message } }) : colors.red(message));
+  }
+
+  #print(text: string): void {
+    if (text === this.#last) return;
+    this.#last = text;
+    if (this.json) this.line(text);
+    else this.screen(`${colors.dim(time(Date.now()) ?? '')}\n${text}`);
+  }
+}

@@ -1,0 +1,78 @@
+// skein host matrix: which hosts reach each other over the overlay.
+
+import type { HostFault, reachabilityContract, ReplyOf } from '@skein/contracts';
+import { pathRemedy } from '@skein/errors';
+import { colors } from '@skein/cli-output';
+import type { Session } from '../framework/session';
+
+type Matrix = ReplyOf<typeof reachabilityContract>;
+type Pair = Matrix['pairs'][number];
+/** The fields of a host that are used here. */
+interface NamedHost {
+  readonly id: string;
+  readonly name: string;
+  readonly faults?: readonly HostFault[] | undefined;
+}
+
+const colours: Readonly<Record<string, (text: string) => string>> = {
+  ok: colors.green,
+  damaged: colors.red,
+  small: colors.yellow,
+  none: colors.red,
+};
+
+export async function matrix({ api, out }: Session) {
+  const found = await api.get('/v1/reachability');
+  const known = await api.list('/v1/hosts', 'hosts');
+  out.show(found, () => {
+    const { hosts, pairs } = found;
+    const cells = new Map(pairs.map((pair) => [`${pair.from} ${pair.to}`, pair]));
+    const rows = hosts.map((from) => [
+      from.name,
+      ...hosts.map((to) => cell(from, to, cells.get(`${from.id} ${to.id}`))),
+    ]);
+    const heads = ['from \\ to', ...hosts.map(({ name }) => name)];
+    const shown = out.table(heads, rows, 'no hosts; a host registers when its agent starts');
+    const faulty = pairs.filter(({ state }) => state !== 'ok');
+    const legend = pairs.some(({ path }) => path)
+      ? [colors.dim('in brackets: the time since the last handshake')]
+      : [];
+    return [shown, ...legend, ...faulty.map((pair) => sentence(pair, known))].join('\n');
+  });
+}
+
+function cell(from: NamedHost, to: NamedHost, pair: Pair | undefined): string {
+  if (from.id === to.id) return colors.dim('–');
+  if (pair === undefined) return colors.dim('·');
+  const time =
+    pair.state !== 'ok' || pair.rttMs === undefined ? '' : ` ${pair.rttMs.toFixed(1)} ms`;
+  return `${(colours[pair.state] ?? colors.red)(`${pair.state}${time}`)} ${pathText(pair)}`;
+}
+
+function pathText({ path, relay, handshakeAgoMs }: Pair): string {
+  if (path === undefined) return 'clear';
+  const age = handshakeAgoMs === undefined ? 'never' : `${Math.round(handshakeAgoMs / 1_000)} s`;
+  return `${path === 'relayed' ? `relayed by ${relay}` : path} (${age})`;
+}
+
+/** The fault between two hosts and what to check. A fault that one of the hosts reports comes first. */
+export function sentence(pair: Pair, hosts: readonly NamedHost[]): string {
+  const [from, to] = [pair.from, pair.to].map((id) => hosts.find((host) => host.id === id));
+  const own = [from, to].map((host) => causeAt(host, pair.network)).find(Boolean);
+  const head = `${from?.name ?? pair.from} → ${to?.name ?? pair.to} on ${pair.network}`;
+  return `${head}: ${own ?? pathRemedy(pair)}`;
+}
+
+/** These concern no path between hosts, but the traffic between a network and the outside, or an endpoint that is gone. */
+const unrelatedFault = /^(firewall_|host_access_|port_|attach_|host_draining$)/;
+
+/** A fault of the host or of its network that explains the broken path. */
+function causeAt(host: NamedHost | undefined, network: string): string | undefined {
+  const fault = host?.faults?.find(
+    (each) =>
+      !unrelatedFault.test(each.code) &&
+      each.endpoint === undefined &&
+      [undefined, network].includes(each.network),
+  );
+  return fault && `${host?.name} reports: ${fault.message}`;
+}

@@ -1,0 +1,59 @@
+// skein host token …: join tokens.
+
+import { counted, parseDuration, time } from '@skein/cli-output';
+import type { Session } from '../framework/session';
+
+interface CreateOptions {
+  readonly host?: string;
+  readonly ttl?: string;
+  readonly uses?: number;
+  readonly declaresNetworks?: boolean;
+  readonly manager?: boolean;
+  readonly label?: Record<string, string>;
+}
+
+export async function create({ api, out }: Session, options: CreateOptions) {
+  const { host, ttl, uses, declaresNetworks, label, manager = false } = options;
+  const made = await api.post('/v1/join-tokens', {
+    ...(host === undefined ? {} : { host }),
+    ...(ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') }),
+    ...(uses === undefined ? {} : { uses }),
+    ...(declaresNetworks === undefined ? {} : { declares: declaresNetworks }),
+    ...(manager ? { manager } : {}),
+    ...(label === undefined ? {} : { trustedLabels: label }),
+  });
+  const whom = made.host === undefined ? counted(made.uses, 'host') : `host ${made.host}`;
+  const facts = `join token for ${whom}, valid until ${time(made.expiresAt)}; it is not shown again`;
+  const lines =
+    made.clusterToken === undefined
+      ? [
+          ...[made.token, '', facts],
+          `on the host, set SKEIN_JOIN_TOKEN or write it to the file join-token in the agent's state folder`,
+        ]
+      : [`skein join ${made.clusterToken}${manager ? ' --manager' : ''}`];
+  out.show(made, () => lines.join('\n'));
+  // Not on standard output, which a script may write into a file for `skein join`.
+  if (made.clusterToken !== undefined) out.note(`\n${facts}`);
+}
+
+export async function list({ api, out }: Session) {
+  const found = { tokens: await api.list('/v1/join-tokens', 'tokens') };
+  out.show(found, () => {
+    const rows = found.tokens.map((each) => [
+      each.id,
+      `${each.host ?? 'any'}${each.manager === true ? ', as manager' : ''}`,
+      each.state,
+      `${each.usesLeft} of ${each.uses}`,
+      time(each.expiresAt),
+    ]);
+    return out.table(['id', 'host', 'state', 'uses left', 'expires'], rows, 'no join tokens');
+  });
+}
+
+export async function revoke({ api, out }: Session, id: string) {
+  const gone = await api.delete('/v1/join-tokens/{token}', { token: id });
+  out.show(
+    gone,
+    () => `join token ${id} revoked; hosts that have joined with it stay in the cluster`,
+  );
+}

@@ -1,0 +1,273 @@
+// skein host …
+
+import { versionOf } from '@skein/basics';
+import type { HostFault, HostHoldings, HostView } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import { stderr } from '@skein/machine';
+import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
+import { labelChanges } from '../framework/command-options';
+import { demandConsent, type Session } from '../framework/session';
+
+export async function list({ api, out }: Session) {
+  const hosts = await api.list('/v1/hosts', 'hosts');
+  const { unregistered = [] } = await api.get('/v1/hosts', { limit: 1 });
+  // Only a cluster of `init` has a list of its managers.
+  const { managers } = await api.get('/v1/managers').catch(() => ({ managers: [] }));
+  const ids = managers.map(({ id }) => id);
+  const role = (text: string | undefined) => (ids.length > 0 ? [text] : []);
+  const more = {
+    ...(ids.length > 0 && { managers: ids }),
+    ...(unregistered.length > 0 && { unregistered }),
+  };
+  out.show({ hosts, ...more }, () =>
+    out.table(
+      [
+        'name',
+        'state',
+        'vtep',
+        ...(ids.length > 0 ? ['role'] : []),
+        'networks',
+        'endpoints',
+        'programmed',
+        'repairs',
+        'since',
+        'version',
+      ],
+      [
+        ...hosts.map((each) => [
+          each.name,
+          stateText(each),
+          each.vtep,
+          ...role(ids.includes(each.id) ? 'manager' : 'worker'),
+          each.networks,
+          each.endpoints,
+          each.programmed,
+          each.repairs,
+          time(each.since),
+          versionOf(each),
+        ]),
+        ...unregistered.map(({ id, joinedAt }) => [
+          id,
+          'not registered',
+          undefined,
+          ...role(undefined),
+          0,
+          0,
+          0,
+          0,
+          time(joinedAt),
+          undefined,
+        ]),
+      ],
+      'no hosts; a host registers when its agent starts',
+    ),
+  );
+}
+
+export async function show({ api, out }: Session, host: string) {
+  out.show(await api.get('/v1/hosts/{host}', { host }), (found) =>
+    fields([
+      ['name', found.name],
+      ['id', found.id],
+      ['state', `${stateText(found)} since ${time(found.since)}`],
+      ['reason', found.reason],
+      ['recent downs', flapText(found)],
+      ['vtep', found.vtep],
+      ['behind NAT at', found.publicAddress],
+      ['gossip', found.gossip],
+      ['udp blocked', blockedText(found.udpBlockedFrom)],
+      ['underlay mtu', found.underlayMtu],
+      ['version', versionOf(found)],
+      ['features', featuresText(found)],
+      ['own labels', labelsText(found.labels)],
+      ['trusted labels', labelsText(found.trustedLabels)],
+      ['peers report', opinionsText(found.opinions)],
+      ['lease', leaseText(found.lease, found.epoch)],
+      ['boot', `${found.bootId} (epoch ${found.epoch})`],
+      ['networks', found.networks],
+      ['endpoints', found.endpoints],
+      ['programmed', found.programmed],
+      ['repairs', found.repairs],
+      ['dropped', droppedText(found.dropped)],
+      ['revision', found.revision],
+      ...(found.faults ?? []).map((fault): [string, string] => [
+        'fault',
+        colors.red(hostFaultText(fault)),
+      ]),
+    ]),
+  );
+}
+
+export async function update(
+  { api, out }: Session,
+  host: string,
+  flags: Parameters<typeof labelChanges>[0],
+) {
+  const trustedLabels = labelChanges(flags);
+  if (Object.keys(trustedLabels).length === 0)
+    throw new SkeinError('invalid_request', 'Nothing to change: use --label or --remove-label');
+  const done = await api.patch('/v1/hosts/{host}', { trustedLabels }, { host });
+  out.show(
+    done,
+    () => `trusted labels of ${done.name}: ${labelsText(done.trustedLabels) ?? 'none'}`,
+  );
+}
+
+function labelsText(labels: Readonly<Record<string, string>> = {}): string | undefined {
+  return (
+    Object.entries(labels)
+      .map(([name, value]) => `${name}=${value}`)
+      .join(', ') || undefined
+  );
+}
+
+function featuresText({ features, areFeaturesAssumed }: HostView): string | undefined {
+  const text = features?.length === 0 ? 'none' : features?.join(', ');
+  return areFeaturesAssumed === true ? `${text} (assumed: its agent reports none)` : text;
+}
+
+/** What the host failed to program, and why. */
+export function hostFaultText({ network, endpoint, code, message }: HostFault): string {
+  const where = endpoint === undefined ? network : `${endpoint} on ${network}`;
+  return `${where === undefined ? '' : `${where}: `}${message} (${code})`;
+}
+
+/** Undefined if no frames were dropped. */
+export function droppedText(dropped: HostView['dropped']): string | undefined {
+  const { spoofed = 0, strangers = 0 } = dropped ?? {};
+  const texts = [
+    ...(spoofed === 0
+      ? []
+      : [`${counted(spoofed, 'frame')} from its endpoints with a spoofed source address`]),
+    ...(strangers === 0 ? [] : [`${counted(strangers, 'frame')} from outside the network`]),
+  ];
+  return texts.length === 0 ? undefined : texts.join(', ');
+}
+
+/** Lists what will be removed with the host before it asks for confirmation. */
+export async function remove(
+  { api, out }: Session,
+  host: string,
+  options: { yes?: boolean; dryRun?: boolean },
+) {
+  if (options.dryRun === true) {
+    const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });
+    out.show(preview, () => holdingsText(out, preview, 'the host has no endpoints'));
+    return;
+  }
+  const isAsked = options.yes !== true && process.stdin.isTTY && stderr.isTerminal;
+  if (isAsked) {
+    const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });
+    stderr.line(holdingsText(out, preview, 'the host has no endpoints'));
+    stderr.write(
+      'Containers still running on it keep using these addresses: make sure that the host is off.\n',
+    );
+  }
+  const question = `Remove host ${host} and all of its endpoints?`;
+  if (!(await demandConsent(question, options.yes))) return;
+  const gone = await api.delete('/v1/hosts/{host}', { host });
+  out.show(gone, () => `host ${host} and ${counted(gone.releasedEndpoints, 'endpoint')} removed`);
+}
+
+export async function readmit({ api, out }: Session, host: string) {
+  const done = await api.post('/v1/hosts/{host}:readmit', {}, { host });
+  out.show(done, () => `${host} may register again; its former endpoints stay removed`);
+}
+
+export async function relay({ api, out }: Session, host: string, { off }: { off?: boolean }) {
+  const done = await api.post(
+    `/v1/hosts/{host}:${off === true ? 'stop' : 'start'}-relay`,
+    {},
+    { host },
+  );
+  out.show(done, () =>
+    off === true
+      ? `${done.name} does not relay`
+      : `${done.name} relays for hosts that do not reach each other; all of them must reach its tunnel ports at ${done.publicAddress ?? done.vtep}`,
+  );
+}
+
+export function holdingsText(
+  out: Session['out'],
+  held: HostHoldings | undefined,
+  nothing: string,
+): string {
+  if (held === undefined || held.counts.endpoints === 0) return nothing;
+  const rows = held.endpoints.map((each) => [
+    each.network,
+    each.name,
+    each.addresses.join(' '),
+    each.names.join(' '),
+  ]);
+  const { networks, endpoints, addresses, names } = held.counts;
+  const counts =
+    `${counted(endpoints, 'endpoint')}, ${counted(addresses, 'address', 'addresses')} and ` +
+    `${counted(names, 'name')} on ${counted(networks, 'network')}`;
+  const more = endpoints - held.endpoints.length;
+  const tail = more > 0 ? `\n… and ${counted(more, 'more endpoint')}` : '';
+  return `${out.table(['network', 'endpoint', 'addresses', 'names'], rows, nothing)}${tail}\n\n${counts}`;
+}
+
+export async function networks({ api, out }: Session, host: string) {
+  const found = await api.get('/v1/hosts/{host}/networks', { host });
+  out.show(found, () => {
+    const rows = found.networks.map((each) => [each.name, each.id, each.vni, each.endpoints]);
+    const shown = out.table(
+      ['name', 'id', 'vni', 'endpoints'],
+      rows,
+      'no endpoints on any network',
+    );
+    return `${shown}\n\nprogrammed revision ${found.programmed} of ${found.revision}`;
+  });
+}
+
+/** Undefined: the line is omitted. */
+function blockedText(from: readonly string[] | undefined): string | undefined {
+  if (from === undefined) return undefined;
+  return colors.yellow(
+    `from ${from.join(', ')}: only TCP works, so VXLAN (UDP) may be blocked too`,
+  );
+}
+
+function stateText(host: HostView): string {
+  const { state, isDraining, isTrafficDrained, isRelay, brokenPathsTo } = host;
+  const drained = isTrafficDrained ? 'drained with traffic' : 'drained';
+  const broken = brokenPathsTo && colors.red(`, ${counted(brokenPathsTo.length, 'broken path')}`);
+  const text = state === 'up' ? colors.green(state) + (broken ?? '') : colors.red(state);
+  return [text, ...(isDraining ? [drained] : []), ...(isRelay ? ['relay'] : [])].join(', ');
+}
+
+function opinionsText(opinions: HostView['opinions']): string | undefined {
+  if (opinions === undefined) return undefined;
+  const { alive, suspect, dead } = opinions;
+  const doubts = [
+    ...(suspect.length === 0 ? [] : [`suspect: ${suspect.join(', ')}`]),
+    ...(dead.length === 0 ? [] : [`dead: ${dead.join(', ')}`]),
+  ];
+  const text = [`alive: ${alive}`, ...doubts].join('; ');
+  return doubts.length === 0 ? text : colors.yellow(text);
+}
+
+/** `epoch` is the host's current one. A lease of an earlier boot has another. */
+export function leaseText(lease: HostView['lease'], epoch: number): string | undefined {
+  if (lease === undefined) return undefined;
+  const { leftMs, lastsMs, fences } = lease;
+  const full = formatDuration(lastsMs);
+  const left =
+    leftMs === 0
+      ? `expired; the next heartbeat renews it for ${full}`
+      : `expires in ${formatDuration(leftMs)}; each heartbeat renews it for ${full}`;
+  const needed =
+    fences.length === 0
+      ? 'no network of the host requires it'
+      : `required to send on ${fences.join(', ')}`;
+  const earlier = lease.epoch === epoch ? '' : ` (granted to epoch ${lease.epoch})`;
+  return `${left}; ${needed}${earlier}`;
+}
+
+function flapText({ flaps, heldBackMs }: HostView): string | undefined {
+  if (flaps === undefined) return undefined;
+  return heldBackMs === undefined
+    ? String(flaps)
+    : `${flaps}; flapping, stays down for ${formatDuration(heldBackMs)} more`;
+}

@@ -1,0 +1,214 @@
+// skein kv get, put, del, txn, compact: current keys. See kv-history.ts for earlier revisions and changes.
+
+import { unchanged } from '@skein/basics';
+import type { KeyValue, OperationResult, ReplyOf, transactionContract } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import { readBytes } from '@skein/machine';
+import { counted, parseDuration } from '@skein/cli-output';
+import { demandConsent, type Session } from '../framework/session';
+import { hintOnShape, parseTransaction, readInput } from './kv-input';
+import { parseCompare, parseOperation } from './txn-text';
+
+/** Skein's own state. Services do not expect changes by users. */
+const ownPrefix = '/skein/';
+
+export interface GetOptions {
+  readonly prefix?: boolean;
+  readonly rangeEnd?: string;
+  readonly limit?: number;
+  readonly revision?: number;
+  readonly keysOnly?: boolean;
+  readonly countOnly?: boolean;
+  readonly sort?: string;
+  readonly order?: string;
+  readonly consistency?: string;
+  readonly maxStaleness?: string;
+  readonly replica?: string;
+  readonly minModRevision?: number;
+  readonly maxModRevision?: number;
+  readonly minCreateRevision?: number;
+  readonly maxCreateRevision?: number;
+}
+
+export async function get({ api, out }: Session, key: string, options: GetOptions) {
+  const { prefix, maxStaleness, ...rest } = options;
+  const span = prefix === true ? { prefix: key } : { key };
+  const bound =
+    maxStaleness === undefined
+      ? {}
+      : { maxStalenessMs: parseDuration(maxStaleness, 'max-staleness') };
+  const found = await api.get('/v1/kv', { ...span, ...rest, ...bound });
+  const isOne = prefix !== true && options.rangeEnd === undefined;
+  if (found.kvs.length === 0 && options.countOnly !== true) process.exitCode = 3;
+  if (options.countOnly === true) return out.show(found, () => String(found.count));
+  if (options.keysOnly === true)
+    return out.showData(found, found.kvs.map((kv) => kv.key).join('\n'));
+  if (isOne)
+    return out.showData(
+      found,
+      found.kvs[0]?.value ?? `key not found at revision ${found.revision}`,
+    );
+  out.show(found, () => {
+    const rows = found.kvs.map((kv) => [kv.key, kv.modRevision, kv.version, kv.lease, kv.value]);
+    const shown = out.table(
+      ['key', 'revision', 'version', 'lease', 'value'],
+      rows,
+      'no keys found',
+    );
+    return found.more ? `${shown}\n… ${found.kvs.length} of ${found.count} keys` : shown;
+  });
+}
+
+export interface PutOptions {
+  readonly lease?: string;
+  readonly previous?: boolean;
+  readonly keepLease?: boolean;
+  /** 0: only if the key does not exist. */
+  readonly ifRevision?: number;
+  readonly yes?: boolean;
+}
+
+/** Exit code 4 if the key has another revision than required. */
+export async function put(
+  { api, out }: Session,
+  key: string,
+  value: string,
+  { lease, previous, keepLease, ifRevision, yes }: PutOptions,
+) {
+  if (!(await mayTouch(key, yes))) return;
+  const operation = {
+    type: 'put',
+    key,
+    value: value === '-' ? readInput('-') : value,
+    ...(lease === undefined ? {} : { lease }),
+    ...(previous === true ? { previous } : {}),
+    ...(keepLease === true ? { ignoreLease: true } : {}),
+  };
+  const compare = ifRevision === undefined ? [] : [unchanged(key, ifRevision)];
+  const failure = compare.length === 0 ? [] : [{ type: 'range', key }];
+  const reply = await api.post('/v1/kv/txn', { compare, success: [operation], failure });
+  out.show(reply, () => {
+    const [result] = reply.results;
+    if (!reply.succeeded)
+      return `not written: ${actualText(result?.type === 'range' ? result.kvs[0] : undefined)}`;
+    const before = result?.type === 'put' ? result.previous : undefined;
+    return `revision ${reply.revision}${before === undefined ? '' : `, previous value ${before.value}`}`;
+  });
+  if (reply.succeeded !== true) process.exitCode = 4;
+}
+
+function actualText(kv: KeyValue | undefined): string {
+  return kv === undefined ? 'the key does not exist' : `the key has revision ${kv.modRevision}`;
+}
+
+export interface DeleteOptions {
+  readonly prefix?: boolean;
+  readonly rangeEnd?: string;
+  readonly previous?: boolean;
+  readonly yes?: boolean;
+}
+
+export async function del({ api, out }: Session, key: string, options: DeleteOptions) {
+  const { prefix, rangeEnd, previous, yes } = options;
+  if (!(await mayTouch(key, yes))) return;
+  const isMany = prefix === true || rangeEnd !== undefined;
+  if (isMany && !(await demandConsent(await manyText(api, key, options), yes))) return;
+  const operation = {
+    type: 'delete',
+    key,
+    ...(prefix === true ? { prefix } : {}),
+    ...(rangeEnd === undefined ? {} : { rangeEnd }),
+    ...(previous === true ? { previous } : {}),
+  };
+  const reply = await api.post('/v1/kv/txn', { success: [operation] });
+  const [result] = reply.results;
+  const { deleted, previous: gone = [] } =
+    result?.type === 'delete' ? result : { deleted: 0, previous: [] };
+  out.show(reply, () => {
+    const rows = gone.map((kv) => [kv.key, kv.modRevision, kv.value]);
+    const shown = previous === true ? `\n${out.table(['key', 'revision', 'value'], rows, '')}` : '';
+    return `${deleted} deleted, revision ${reply.revision}${rows.length === 0 ? '' : shown}`;
+  });
+}
+
+async function manyText(api: Session['api'], key: string, options: DeleteOptions) {
+  const span = options.prefix === true ? { prefix: key } : { key, rangeEnd: options.rangeEnd };
+  const { count } = await api.get('/v1/kv', { ...span, countOnly: true });
+  return `Delete ${counted(count, 'key')}?`;
+}
+
+/** Asks for confirmation before changes to Skein's own keys. */
+async function mayTouch(key: string, yes: boolean | undefined): Promise<boolean> {
+  if (!key.startsWith(ownPrefix) && key !== '') return true;
+  return demandConsent(
+    `Keys under ${ownPrefix} are internal state of Skein. Change them anyway?`,
+    yes ?? false,
+  );
+}
+
+export interface TransactionOptions {
+  readonly if?: string[];
+  readonly then?: string[];
+  readonly else?: string[];
+}
+
+/** The transaction is JSON from a file or standard input, or given as `--if`, `--then`, `--else`. Exit code 4 if the comparison failed. */
+export async function txn(
+  { api, out }: Session,
+  file: string | undefined,
+  options: TransactionOptions,
+) {
+  const isTyped = [options.if, options.then, options.else].some((each) => each !== undefined);
+  if (isTyped && file !== undefined) {
+    throw new SkeinError(
+      'invalid_request',
+      'A file cannot be combined with --if, --then or --else',
+      {
+        field: 'file',
+      },
+    );
+  }
+  const body = isTyped
+    ? {
+        compare: (options.if ?? []).map(parseCompare),
+        success: (options.then ?? []).map((each) => parseOperation(each, 'then')),
+        failure: (options.else ?? []).map((each) => parseOperation(each, 'else')),
+      }
+    : readTransaction(file);
+  const reply = await api.post('/v1/kv/txn', body).catch((thrown: unknown) => {
+    throw isTyped ? thrown : hintOnShape(thrown);
+  });
+  out.show(reply, () => (isTyped ? replyText(reply) : JSON.stringify(reply, null, 2)));
+  if (reply.succeeded !== true) process.exitCode = 4;
+}
+
+function readTransaction(file: string | undefined): unknown {
+  const bytes = readBytes(file ?? '-', 'file');
+  try {
+    return parseTransaction(bytes, file);
+  } catch (thrown) {
+    throw hintOnShape(thrown);
+  }
+}
+
+function replyText(reply: ReplyOf<typeof transactionContract>): string {
+  const head = `${reply.succeeded ? 'succeeded' : 'failed'}, revision ${reply.revision}`;
+  const lines = reply.results.flatMap((result: OperationResult) => {
+    if (result.type === 'put') return ['put'];
+    if (result.type === 'delete') return [`deleted ${result.deleted}`];
+    if (result.type !== 'range') return [JSON.stringify(result)];
+    if (result.kvs.length === 0) return ['key not found'];
+    return result.kvs.map((kv) => `${kv.key} = ${kv.value} (revision ${kv.modRevision})`);
+  });
+  return [head, ...lines].join('\n');
+}
+
+export async function compact({ api, out }: Session, revision: number, options: { yes?: boolean }) {
+  const question = `Discard the history up to revision ${revision}?`;
+  if (!(await demandConsent(question, options.yes))) return;
+  const done = await out.progress('compacting', api.post('/v1/kv:compact', { revision }));
+  out.show(
+    done,
+    () => `compacted up to revision ${done.compactRevision}, current revision ${done.revision}`,
+  );
+}

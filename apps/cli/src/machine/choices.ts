@@ -1,0 +1,139 @@
+// The id and the address of a new host, from its options or from the machine.
+
+import { hostname, networkInterfaces } from 'node:os';
+import { plainValue } from '@skein/basics';
+import { dnsNameSchema, nameSchema } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import type { HostDescription } from '@skein/install';
+import { formatAddress, parseAddress } from '@skein/ip';
+import { stderr } from '@skein/machine';
+import { invalidField } from '../framework/invalid-field';
+
+export interface HostOptions {
+  readonly json?: boolean;
+  readonly dryRun?: boolean;
+  readonly address?: string;
+  /** False: none. */
+  readonly dnsName?: string | false;
+  readonly hostId?: string;
+  readonly gossipPort?: number;
+}
+
+export interface OwnAddress {
+  readonly device: string;
+  readonly address: string;
+}
+
+/** Devices of container runtimes, virtual machines and other overlays. Other hosts don't reach their addresses. */
+const localDevices =
+  /^(docker|br-[0-9a-f]{12}$|veth|virbr|lx[cd]br|incusbr|podman|cni|nerdctl|flannel|cali|tunl|vxlan|cilium|weave|kube-|skup|skein)/;
+
+export function ownAddresses(): (OwnAddress & { readonly mac: string })[] {
+  return Object.entries(networkInterfaces()).flatMap(([device, all = []]) =>
+    all
+      .filter(({ address }) => !/^(127\.|169\.254\.|fe80:|::1$)/.test(address))
+      .map(({ address, mac }) => ({ device, mac, address })),
+  );
+}
+
+/** Undefined while this machine has the host's address. */
+export function addressFault(
+  { address, role }: Pick<HostDescription, 'address' | 'role'>,
+  own: readonly OwnAddress[] = ownAddresses(),
+): { readonly text: string; readonly command: string } | undefined {
+  if (own.some((each) => each.address === address)) return undefined;
+  const candidates = candidatesOf(own);
+  const next = candidates.length === 1 ? candidates[0]?.address : 'ADDRESS';
+  const command = `skein ${role === 'manager' ? 'init' : 'join'} --address ${next}`;
+  const text = `no interface that is up has the address ${address}; this machine has ${listed(candidates)}: restore it, or move the host`;
+  return { text, command };
+}
+
+/** For a worker that reaches no manager. */
+export const movedManagersHint =
+  "if the managers have new addresses, run 'skein host token create' on one, and here the 'skein join' that it prints";
+
+export function hostIdOf(given: string | undefined, machine = hostname()): string {
+  const [short = ''] = machine.split('.');
+  const id = plainValue(given ?? short.replaceAll('_', '-')).toLowerCase();
+  if (nameSchema.safeParse(id).success) return id;
+  const cause = given === undefined ? `the hostname '${machine}' cannot be used: ` : '';
+  throw invalidField('host-id', `${cause}expected a–z 0–9 and - between them, at most 63`);
+}
+
+/** IPv6 addresses only if there is no IPv4 address. */
+function preferred(addresses: readonly OwnAddress[]): readonly OwnAddress[] {
+  const ipv4 = addresses.filter(({ address }) => !address.includes(':'));
+  return ipv4.length > 0 ? ipv4 : addresses;
+}
+
+export const candidatesOf = (own: readonly OwnAddress[]): readonly OwnAddress[] =>
+  preferred(own.filter(({ device }) => !localDevices.test(device)));
+
+const listed = (addresses: readonly OwnAddress[]): string =>
+  addresses.map(({ address, device }) => `${address} (${device})`).join(', ') || 'none';
+
+/** `given`: an address of this machine, or the name of its interface. */
+export function givenAddress(given: string, own: readonly OwnAddress[] = ownAddresses()): string {
+  const text = plainValue(given);
+  const parsed = parseAddress(text.replace(/\/\d+$/, '').replace(/^\[(.*)\]$/, '$1'));
+  const wanted = parsed.ok ? formatAddress(parsed.value) : undefined;
+  const [found] = preferred(own.filter((each) => each.address === wanted || each.device === text));
+  if (found !== undefined) return found.address;
+  const problem = `'${text}' is not an address or interface at which other hosts can reach this machine`;
+  throw invalidField('address', `${problem}; it has ${listed(candidatesOf(own))}`);
+}
+
+export function givenPublicAddress(given: string): string {
+  const text = plainValue(given);
+  const parsed = parseAddress(text.replace(/\/(32|128)$/, '').replace(/^\[(.*)\]$/, '$1'));
+  const address = parsed.ok ? formatAddress(parsed.value) : '';
+  if (parsed.ok && !/^(0\.|127\.|169\.254\.|2(2[4-9]|[3-5]\d)\.|fe80:|ff|::1?$)/.test(address))
+    return address;
+  const problem = `'${text}' is not an IP address at which other hosts can reach this machine`;
+  throw invalidField('public-address', problem);
+}
+
+export function givenDnsName(given: string): string {
+  const name = plainValue(given).toLowerCase().replace(/\.$/, '');
+  if (dnsNameSchema.safeParse(name).success && !/(^|\.)localhost$/.test(name)) return name;
+  throw invalidField('dns-name', `'${given}' is not a name such as m1.example.com`);
+}
+
+/** `usual`: the address that this machine already uses in another cluster. */
+export async function chooseAddress(usual: string | undefined, mayAsk: boolean): Promise<string> {
+  const own = ownAddresses();
+  if (usual !== undefined && own.some(({ address }) => address === usual)) return usual;
+  const candidates = candidatesOf(own);
+  if (candidates.length === 1) return candidates[0]?.address ?? '';
+  if (candidates.length === 0 || !mayAsk || !process.stdin.isTTY || !stderr.isTerminal) {
+    const message = `Cannot choose the address at which other hosts reach this machine; it has ${listed(candidates)}`;
+    const facts = { hint: 'Give one with --address.' };
+    throw new SkeinError('invalid_request', message, { field: 'address', facts });
+  }
+  for (const [at, each] of candidates.entries()) stderr.line(`  ${at + 1}  ${listed([each])}`);
+  const answer = await stderr.ask('At which address do other hosts reach this machine? ');
+  const numbered = /^\s*\d+\s*$/.test(answer) ? candidates[Number(answer) - 1] : undefined;
+  return numbered?.address ?? givenAddress(answer, own);
+}
+
+/** For a repeated command: only the addresses of a host can change. */
+export function demandSameChoices(
+  host: HostDescription,
+  options: HostOptions & { readonly store?: string | undefined },
+): void {
+  const { hostId, gossipPort, store } = options;
+  const choices = [
+    ['host-id', hostId === undefined ? undefined : hostIdOf(hostId), host.hostId],
+    ['gossip-port', gossipPort, host.ports.gossip],
+    ['store', store, host.store ?? 'its own'],
+  ] as const;
+  for (const [field, given, kept] of choices) {
+    if (given === undefined || given === kept) continue;
+    const message = `This machine is already set up, with another ${field}: ${kept}`;
+    throw new SkeinError('already_set_up', message, { field });
+  }
+}
+
+export const dryRunText = ({ hostId, address }: Pick<HostDescription, 'hostId' | 'address'>) =>
+  `dry run for host ${hostId} at ${address}: nothing was changed`;

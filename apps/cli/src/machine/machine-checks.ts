@@ -1,0 +1,171 @@
+// The checks of this machine before `init` and `join`. They change nothing.
+
+import { existsSync } from 'node:fs';
+import { SkeinError } from '@skein/errors';
+import type { Ports } from '@skein/install';
+import { cidr, isCatchAll } from '@skein/ip';
+import { defaultTunnelPort } from '@skein/share';
+import { demandFreePort, demandVxlanPort, holderOf } from './agent-start';
+import { programCost } from './wireguard-cost';
+import { invalidField } from '../framework/invalid-field';
+import { hasProgram, outputOf } from './programs';
+import { refusedRules } from './rule-checks';
+import type { Steps } from '../output/steps';
+
+export function checkFailed(message: string, hint: string): SkeinError {
+  return new SkeinError('host_check_failed', message, { facts: { hint } });
+}
+
+export function demandRootAndSystemd(): void {
+  if (process.getuid?.() !== 0) {
+    const facts = { hint: 'Run it again with sudo.' };
+    throw new SkeinError('forbidden', 'This command must be run as root', { facts });
+  }
+  if (existsSync('/run/systemd/system')) return;
+  throw checkFailed(
+    'This machine does not run systemd',
+    "To try Skein here, use 'skein demo' or 'skein up'.",
+  );
+}
+
+/** What each needs, as a command. They run in a network namespace that ends with them. */
+const kernelFeatures = {
+  'network namespaces': 'true',
+  bridges: 'ip link add name br0 type bridge',
+  'veth devices': 'ip link add name veth0 type veth peer name veth1',
+  VXLAN: 'ip link add name vxlan0 type vxlan id 1 dstport 4789',
+};
+
+const modulesHint =
+  "Install the kernel's modules, and reboot if it has been upgraded. In a container, Skein needs all privileges.";
+
+export async function checkKernel(steps: Steps): Promise<{ hasWireguard: boolean }> {
+  const packages = { ip: 'iproute2', ss: 'iproute2', nft: 'nftables', unshare: 'util-linux' };
+  for (const [program, name] of Object.entries(packages)) {
+    if (await hasProgram(program)) continue;
+    throw checkFailed(`The program ${program} is missing`, `Install the package ${name}.`);
+  }
+  for (const [feature, command] of Object.entries(kernelFeatures)) {
+    if ((await outputOf('unshare', '--net', 'sh', '-c', command)) !== undefined) continue;
+    throw checkFailed(`The kernel does not offer ${feature}`, modulesHint);
+  }
+  await checkRules(steps);
+  const found = { hasWireguard: await checkWireguard(steps) };
+  if (existsSync('/proc/sys/net/bridge')) return found;
+  if ((await outputOf('modprobe', '--dry-run', 'br_netfilter')) !== undefined) return found;
+  steps.warn('The kernel lacks the module br_netfilter, which service addresses need');
+  return found;
+}
+
+async function checkRules(steps: Steps): Promise<void> {
+  for (const { feature, reason } of await refusedRules()) {
+    if (feature !== undefined) {
+      steps.warn(
+        `This host cannot have ${feature}, because nftables refuses their rules (${reason})`,
+      );
+      continue;
+    }
+    const hint = reason.includes('syntax error')
+      ? 'This release of Skein does not work with this release of nftables: upgrade Skein.'
+      : modulesHint;
+    throw checkFailed(`nftables refuses rules that every network needs (${reason})`, hint);
+  }
+}
+
+async function checkWireguard(steps: Steps): Promise<boolean> {
+  const add = ['ip', 'link', 'add', 'name', 'wg0', 'type', 'wireguard'];
+  if ((await outputOf('unshare', '--net', ...add)) !== undefined) return true;
+  const lack = 'The kernel lacks the module wireguard';
+  const needs = `${lack}, which encrypted networks and hosts behind NAT need`;
+  const [hasGo, hasTun] = [await hasProgram('wireguard-go'), existsSync('/dev/net/tun')];
+  if (!hasGo) steps.warn(`${needs}: install it, or the package wireguard-go`);
+  else if (!hasTun) steps.warn(`${needs}, and wireguard-go lacks /dev/net/tun`);
+  else steps.warn(`${lack}, so encrypted networks will use ${programCost}`);
+  return hasGo && hasTun;
+}
+
+export async function checkClock(steps: Steps): Promise<void> {
+  const answer = await outputOf('timedatectl', 'show', '--property=NTPSynchronized', '--value');
+  if (answer?.trim() !== 'no') return;
+  steps.warn(
+    'The clock is not synchronized, and credentials depend on it: timedatectl set-ntp true',
+  );
+}
+
+/** Docker Swarm has 7946, and its documentation suggests 7947 for other uses. */
+const gossipPorts = [7_946, 7_948, 7_949, 7_950];
+
+/** `ofCluster` comes first, since firewalls are likely to be open for it. */
+export function chooseGossipPort(
+  address: string,
+  { given, ofCluster }: { readonly given: number | undefined; readonly ofCluster?: number },
+): number {
+  if (given !== undefined && (given < 1 || given > 65_535)) {
+    throw invalidField('gossip-port', 'expected a port from 1 to 65535');
+  }
+  const candidates = given === undefined ? [ofCluster ?? [], gossipPorts].flat() : [given];
+  const port = candidates.find((each) => holderOf(address, each) === undefined) ?? candidates[0]!;
+  demandFreePort(address, port, 'Choose another port with --gossip-port.');
+  return port;
+}
+
+/** As `4222/tcp`. */
+export function portsToOpen(ports: Ports, isManager: boolean): string[] {
+  const ofManager = [ports.nats, ports.routes, ports.gateway].map((port) => `${port}/tcp`);
+  const ofUdp = [ports.gossip, ports.vxlan, defaultTunnelPort, defaultTunnelPort + 1];
+  const ofAll = [`${ports.gossip}/tcp`, ...ofUdp.map((port) => `${port}/udp`)];
+  return isManager ? [...ofManager, ...ofAll] : ofAll;
+}
+
+export function demandFreePorts(address: string, ports: Ports, isManager: boolean): void {
+  demandVxlanPort(ports.vxlan);
+  if (!isManager) return;
+  const hint = 'A manager needs this port: stop that program.';
+  for (const port of [ports.nats, ports.routes, ports.gateway]) demandFreePort(address, port, hint);
+  demandFreePort('127.0.0.1', ports.gateway, hint);
+}
+
+/** Only warns: rules can allow a port in more ways than this can read. */
+export async function checkFirewall(steps: Steps, ports: readonly string[]): Promise<void> {
+  const [ufw, firewalld, nftables, iptables] = await Promise.all([
+    outputOf('ufw', 'status'),
+    outputOf('firewall-cmd', '--list-all'),
+    outputOf('nft', 'list', 'ruleset'),
+    outputOf('iptables-save'),
+  ]);
+  const advice = firewallAdvice({ ufw, firewalld, rules: `${nftables}\n${iptables}` }, ports);
+  if (advice !== undefined) steps.warn(advice);
+}
+
+export function firewallAdvice(
+  {
+    ufw,
+    firewalld,
+    rules,
+  }: { ufw?: string | undefined; firewalld?: string | undefined; rules: string },
+  ports: readonly string[],
+): string | undefined {
+  const isUfw = ufw?.includes('Status: active') === true;
+  const drops = /hook input[^\n]*policy drop|^:INPUT DROP|^-A INPUT -j (DROP|REJECT)/m.test(rules);
+  if (!isUfw && firewalld === undefined && !drops) return undefined;
+  const text = isUfw ? ufw : (firewalld ?? rules);
+  const closed = ports.filter((port) => !new RegExp(`\\b${parseInt(port, 10)}\\b`).test(text));
+  if (closed.length === 0) return undefined;
+  const start = `The firewall may block ${closed.join(', ')}. Open them for the other hosts`;
+  if (isUfw) return `${start}: ${closed.map((port) => `ufw allow ${port}`).join('; ')}`;
+  if (firewalld === undefined) return start;
+  const added = closed.map((port) => `--add-port=${port}`).join(' ');
+  return `${start}: firewall-cmd --permanent ${added}; firewall-cmd --reload`;
+}
+
+const maxRoutes = 256;
+
+/** The prefixes that this machine routes, without default routes. */
+export async function routedPrefixes(): Promise<string[]> {
+  const tables = await Promise.all(['-4', '-6'].map((family) => outputOf('ip', family, 'route')));
+  const prefixes = tables.join('\n').match(/^[0-9a-f.:]+\/\d+(?= )/gm) ?? [];
+  const own = prefixes.filter(
+    (prefix) => !/^(fe80:|169\.254\.)/.test(prefix) && !isCatchAll(cidr(prefix)),
+  );
+  return [...new Set(own)].slice(0, maxRoutes);
+}

@@ -1,0 +1,69 @@
+// skein nats credentials: signs credentials for the NATS CLI with the key that managers have. Uses no network.
+
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { inboxPrefixOf, viewerCredentials } from '@skein/authority';
+import { Output, parseDuration, time } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
+import { authorityPath, natsUrlsOf, readSetup } from '@skein/install';
+import { fileError, readOwnFile } from '@skein/machine';
+import { invalidField } from '../framework/invalid-field';
+
+export interface CredentialsOptions {
+  readonly output: string;
+  readonly ttl: string;
+  readonly json?: boolean;
+}
+
+/** Clocks differ by seconds, and nothing can end a credential early. */
+const ttlLimitsMs = { min: 60_000, max: 365 * 86_400_000 };
+
+export async function credentials(options: CredentialsOptions, root = '/'): Promise<void> {
+  const ttlMs = parseDuration(options.ttl, 'ttl');
+  if (ttlMs < ttlLimitsMs.min || ttlMs > ttlLimitsMs.max)
+    throw invalidField('ttl', 'expected 1m to 365d');
+  const { host, secrets } = readManager(root);
+  const expiresAt = Date.now() + ttlMs;
+  const file = resolve(options.output);
+  write(file, await viewerCredentials(secrets.keys, expiresAt));
+  const servers = natsUrlsOf(host);
+  const ca = join(root, authorityPath);
+  const inboxPrefix = inboxPrefixOf('viewer');
+  const command = `nats context add skein --server ${quoted(servers)} --creds ${quoted(file)} --tlsca ${ca} --inbox-prefix ${inboxPrefix} --select`;
+  const out = new Output(options.json === true);
+  out.show(
+    { file, expiresAt, servers: servers.split(','), ca, inboxPrefix, command },
+    () => command,
+  );
+  out.note(
+    `\nwrote ${file}, valid until ${time(expiresAt)}; for another machine, copy it and ${ca}`,
+  );
+}
+
+function readManager(root: string) {
+  const setup = readSetup(root);
+  if (setup?.manager !== undefined) return { host: setup.host, secrets: setup.manager.secrets };
+  const hint =
+    "Run this as root on a manager. A local cluster, and one that was set up by hand, has 'people.creds' instead.";
+  throw new SkeinError('invalid_request', 'This machine is not a manager', { facts: { hint } });
+}
+
+/** Replaces only a file that this command has written, and never one such as a service's credentials. */
+function write(file: string, text: string): void {
+  const heading = '# Written by skein nats credentials. Can read, and change nothing.\n';
+  try {
+    if (existsSync(file) && readOwnFile(file).startsWith(heading)) rmSync(file);
+    writeFileSync(file, heading + text, { mode: 0o600, flag: 'wx' });
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    const reason =
+      code === 'EEXIST'
+        ? 'exists and has other content: choose another name'
+        : `cannot be written (${code})`;
+    throw fileError(file, 'output', reason, cause);
+  }
+}
+
+/** For a shell. */
+const quoted = (word: string): string =>
+  /^[\w./:,-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;

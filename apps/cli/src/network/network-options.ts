@@ -1,0 +1,92 @@
+// The options of a network that hosts put into effect: their flags, and their lines in the output.
+
+import { parseVariableNames, type HostOptions } from '@skein/share';
+import { InvalidArgumentError } from 'commander';
+import type { SkeinCommand } from '../framework/skein-command';
+
+interface NetworkOption {
+  /** The option's name, in the spelling of a flag. */
+  readonly flag: string;
+  readonly help: string;
+  /** The first is the default. Absent: the option is on or off. */
+  readonly values?: readonly [string, ...string[]];
+  /** For an option that takes a list of names. Returns undefined if the text is invalid. */
+  readonly parse?: (text: string) => string | undefined;
+  /** How it is shown when it is off, and when it is on. Default: no and yes. */
+  readonly shown?: readonly [string, string];
+}
+
+const networkOptions: Record<keyof HostOptions, NetworkOption> = {
+  encrypted: { flag: 'encrypted', help: 'encrypt traffic between hosts with WireGuard' },
+  multicast: {
+    flag: 'multicast',
+    help: 'forward broadcast and multicast between hosts',
+    shown: ['within a host only', 'between hosts'],
+  },
+  onHostLoss: {
+    flag: 'on-host-loss',
+    help: 'keep the addresses of a host that is down, or fence it and free them',
+    values: ['keep', 'fence'],
+  },
+  services: {
+    flag: 'services',
+    help: 'resolve the name of a service to its backends, or to a virtual address',
+    values: ['dns', 'vip'],
+  },
+  outbound: { flag: 'outbound', help: 'let containers reach the outside through their host' },
+  hostAccess: { flag: 'host-access', help: 'let programs on its hosts reach its containers' },
+  allowsAddressLabels: {
+    flag: 'allows-address-labels',
+    help: 'let containers ask for further addresses with the label skein.allow-address',
+  },
+  policy: {
+    flag: 'policy',
+    help: 'accept, count or refuse the connections that no rule allows',
+    values: ['allow', 'audit', 'deny'],
+  },
+  flows: { flag: 'flows', help: 'count who connects to whom' },
+  discovery: { flag: 'discovery', help: 'show its containers to proxies such as Traefik' },
+  discoveryEnv: {
+    flag: 'discovery-env',
+    help: "environment variables that proxies may see, separated by commas; '' for none",
+    parse: parseVariableNames,
+  },
+};
+
+export function oneOf(values: readonly string[]): (text: string) => string {
+  return (text) => {
+    const value = text.trim().toLowerCase();
+    if (values.includes(value)) return value;
+    throw new InvalidArgumentError(`Expected ${values.join(' or ')}.`);
+  };
+}
+
+export function mtuOrAuto(text: string): number | 'auto' {
+  const value = text.trim().toLowerCase();
+  if (value === 'auto') return value;
+  if (/^\d{1,15}$/.test(value)) return Number(value);
+  throw new InvalidArgumentError('Expected a number of bytes, or auto.');
+}
+
+function refuseNames(): never {
+  throw new InvalidArgumentError('Expected names separated by commas, such as VIRTUAL_HOST.');
+}
+
+export function withNetworkOptions(command: SkeinCommand): SkeinCommand {
+  for (const { flag, help, values, parse } of Object.values(networkOptions)) {
+    if (parse !== undefined) {
+      command.option(`--${flag} <names>`, help, (text) => parse(text) ?? refuseNames());
+    } else if (values === undefined) {
+      command.option(`--${flag}`, help).option(`--no-${flag}`, `turn --${flag} off`);
+    } else command.option(`--${flag} <${values.join('|')}>`, help, oneOf(values));
+  }
+  return command;
+}
+
+export function optionLines(options: HostOptions): [string, string | boolean][] {
+  return Object.entries(networkOptions).map(([name, { flag, values, shown, parse }]) => {
+    const off = values?.[0] ?? (parse === undefined ? false : 'none');
+    const value = options[name as keyof HostOptions] || off;
+    return [flag.replaceAll('-', ' '), shown?.[Number(value)] ?? value];
+  });
+}

@@ -1,0 +1,269 @@
+// skein network …
+
+import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
+import { colors, fields, time } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
+import type { HostOptions } from '@skein/share';
+import { programmedText } from '../output/programmed-text';
+import { labelChanges } from '../framework/command-options';
+import { invalidField } from '../framework/invalid-field';
+import { optionLines } from './network-options';
+import { demandConsent, type Session } from '../framework/session';
+
+export interface CreateOptions extends HostOptions {
+  readonly subnet?: string[];
+  readonly range?: string;
+  readonly gateway?: string;
+  readonly reserve?: Record<string, string>;
+  readonly ipv6?: boolean;
+  readonly ipv4?: boolean;
+  readonly allowOverlap?: boolean;
+  readonly vni?: number;
+  readonly mtu?: number;
+  readonly internal?: boolean;
+  readonly label?: Record<string, string>;
+  readonly wait?: number;
+}
+
+/** The gateway's limit. Checked here too, since the network exists when the gateway sees it. */
+const maxWaitMs = 30_000;
+
+export async function create(session: Session, name: string, options: CreateOptions) {
+  const { api, out } = session;
+  const { subnet, range, gateway, reserve, label, ipv4, ipv6, wait, ...rest } = options;
+  if ((wait ?? 0) > maxWaitMs) throw invalidField('wait', `expected at most ${maxWaitMs}`);
+  const subnets = subnet?.map((cidr, index) =>
+    index === 0 ? { cidr, range, gateway, reserved: reserve } : { cidr },
+  );
+  const families = (['ipv4', 'ipv6'] as const).filter(
+    (family) => ({ ipv4, ipv6 })[family] === true,
+  );
+  const body = {
+    name,
+    ...rest,
+    subnets,
+    labels: label,
+    families: families.length > 0 ? families : undefined,
+  };
+  const made = await out.progress(`creating ${name}`, api.post('/v1/networks', body));
+  if (options.encrypted === true && made.encryptedSince === undefined) {
+    const message = `Network ${name} was created, but is not encrypted: delete it, and upgrade all managers`;
+    throw new SkeinError('feature_missing', message);
+  }
+  const unconfirmed = wait === 0 ? [] : await awaitRuntimes(session, made.id, wait);
+  out.show({ ...made, ...(unconfirmed.length > 0 && { unconfirmed }) }, () => describe(made));
+  for (const { host, reason } of unconfirmed) {
+    out.note(`${colors.yellow('warning:')} ${host} has not confirmed the network: ${reason}`);
+  }
+}
+
+/** Never rejects, since the network exists. */
+async function awaitRuntimes(
+  { api, out }: Session,
+  network: string,
+  wait?: number,
+): Promise<NetworkInRuntimes['unconfirmed']> {
+  try {
+    const asked = api.get('/v1/networks/{network}/runtimes', { network, wait });
+    return (await out.progress('waiting for the hosts', asked)).unconfirmed;
+  } catch (thrown) {
+    const { code, message } = SkeinError.from(thrown);
+    // An older gateway cannot wait.
+    if (code !== 'route_not_found')
+      out.note(`${colors.yellow('warning:')} no host has confirmed the network: ${message}`);
+    return [];
+  }
+}
+
+interface UpdateOptions extends HostOptions {
+  readonly mtu?: number | 'auto';
+  readonly label?: Record<string, string>;
+  readonly removeLabel?: string[];
+  readonly wait?: number;
+}
+
+/** For all stages of turning encryption on or off. Long enough for a second attempt of a handshake. */
+const stagesWaitMs = 10_000;
+
+export async function update(session: Session, network: string, options: UpdateOptions) {
+  const { wait = options.encrypted === undefined ? undefined : stagesWaitMs, ...given } = options;
+  if (Object.keys(given).length === 0) {
+    const message = 'Nothing to change: see `skein network update --help` for the options';
+    throw new SkeinError('invalid_request', message);
+  }
+  const { mtu, label, removeLabel, ...rest } = given;
+  const labels = labelChanges({ label, removeLabel });
+  const body = { ...rest, mtu: mtu === 'auto' ? null : mtu, labels };
+  const made = await change(session, network, body, wait);
+  if (options.encrypted !== undefined && made.encryptionStage !== undefined && wait !== 0) {
+    const hosts = made.behind.length > 0 ? made.behind.join(', ') : 'its hosts';
+    const message = `Network ${made.name} is not ${made.encrypted ? 'encrypted' : 'clear'} yet: the stage ${made.encryptionStage} waits for ${hosts}`;
+    const hint = 'The cluster keeps trying, and traffic goes on. Repeat the command to wait.';
+    throw new SkeinError('deadline_exceeded', message, { facts: { hint, hosts: made.behind } });
+  }
+  session.out.show(made, () => describe(made, made.behind));
+}
+
+export async function change({ api, out }: Session, network: string, body: object, wait?: number) {
+  const changing = api.patch('/v1/networks/{network}', body, { network, wait });
+  const made = await out.progress(`updating ${network}`, changing);
+  for (const { host, message, code } of made.hostFaults ?? []) {
+    out.note(`${colors.yellow('warning:')} ${host} failed to program it: ${message} (${code})`);
+  }
+  return made;
+}
+
+export async function defaults({ api, out }: Session, options: HostOptions) {
+  const place = '/v1/cluster/defaults';
+  const found = await (Object.keys(options).length > 0
+    ? api.patch(place, options)
+    : api.get(place));
+  out.show(found, () => fields(optionLines(found)));
+}
+
+export async function list({ api, out }: Session) {
+  const networks = await api.list('/v1/networks', 'networks');
+  out.show({ networks }, () =>
+    out.table(
+      ['name', 'id', 'vni', 'subnets', 'endpoints', 'hosts'],
+      networks.map((each) => [
+        each.name,
+        each.id,
+        each.vni,
+        cidrs(each),
+        each.endpoints,
+        each.hosts.length,
+      ]),
+      'no networks; create one with `skein network create <name>`',
+    ),
+  );
+}
+
+export async function show({ api, out }: Session, network: string) {
+  out.show(await api.get('/v1/networks/{network}', { network }), describe);
+}
+
+export async function remove(
+  { api, out }: Session,
+  network: string,
+  options: { force?: boolean; yes?: boolean },
+) {
+  if (!(await demandConsent(`Delete network ${network}?`, options.yes))) return;
+  const gone = await api.delete('/v1/networks/{network}', { network, force: options.force });
+  out.show(gone, () => `deleted ${network} at revision ${gone.revision}`);
+}
+
+export async function addSubnet(
+  { api, out }: Session,
+  network: string,
+  cidr: string,
+  options: { range?: string; gateway?: string; reserve?: Record<string, string> },
+) {
+  const { range, gateway, reserve: reserved } = options;
+  const body = { cidr, range, gateway, reserved };
+  out.show(await api.post('/v1/networks/{network}/subnets', body, { network }), describe);
+}
+
+export async function exclusions({ api, out }: Session) {
+  const found = { exclusions: await api.list('/v1/exclusions', 'exclusions') };
+  out.show(found, () =>
+    out.table(
+      ['prefix', 'excluded by', 'reason', 'since'],
+      found.exclusions.map((each) => [
+        each.cidr,
+        each.host === undefined ? each.excludedBy : `host ${each.host}`,
+        each.reason,
+        time(each.created?.at),
+      ]),
+      'no excluded prefixes',
+    ),
+  );
+}
+
+export async function exclude({ api, out }: Session, cidr: string, options: { reason?: string }) {
+  const made = await api.post('/v1/exclusions', { cidr, reason: options.reason });
+  out.show(made, () => `${made.exclusion.cidr} excluded: new networks cannot use it`);
+}
+
+export async function include({ api, out }: Session, cidr: string) {
+  const gone = await api.delete('/v1/exclusions', { cidr });
+  out.show(gone, () => `exclusion of ${gone.exclusion.cidr} removed`);
+}
+
+export async function addresses({ api, out }: Session, network: string) {
+  const place = '/v1/networks/{network}/addresses';
+  let page = await api.get(place, { network, limit: 1_000 });
+  const { cursor: _cursor, ...first } = page;
+  const usage = { ...first, holders: [...first.holders] };
+  while (page.cursor !== undefined) {
+    page = await api.get(place, { network, limit: 1_000, cursor: page.cursor });
+    usage.holders.push(...page.holders);
+  }
+  out.show(usage, () => {
+    const subnets = out.table(
+      ['subnet', 'total', 'used', 'resting', 'reserved'],
+      usage.subnets.map((each) => [each.cidr, each.total, each.used, each.resting, each.reserved]),
+      'no subnets',
+    );
+    const holders = out.table(
+      ['address', 'state', 'holder', 'host', 'since', 'request'],
+      usage.holders.map((each) => [
+        each.address,
+        each.state,
+        each.endpointId ??
+          (each.service && `service ${each.service}`) ??
+          each.reservedAs ??
+          each.kind,
+        each.host,
+        time(each.cause?.at),
+        each.cause?.request,
+      ]),
+      'no addresses in use',
+    );
+    return `${subnets}\n\n${holders}`;
+  });
+}
+
+const pendingFence =
+  'not all hosts have confirmed; repeat `skein network update --on-host-loss fence`';
+
+function describe(network: NetworkView, behind?: readonly string[]): string {
+  const labels = Object.entries(network.labels).map(([name, value]) => `${name}=${value}`);
+  return fields([
+    ['name', network.name],
+    ['id', network.id],
+    ['vni', network.vni],
+    ['subnets', cidrs(network)],
+    ['gateways', network.subnets.map((subnet) => subnet.gateway).join(', ')],
+    ['mtu', mtuText(network)],
+    ['internal', network.internal],
+    ...optionLines(network).filter(([name]) => name !== 'encrypted'),
+    ['encrypted', encryptionText(network)],
+    ['fence pending', network.isFencePending && pendingFence],
+    ['labels', labels.length === 0 ? undefined : labels.join(', ')],
+    ['endpoints', network.endpoints],
+    ['hosts', network.hosts.join(', ')],
+    ['created', `${time(network.created.at)} by ${network.created.request}`],
+    ['revision', network.revision],
+    ['programmed', behind && programmedText(behind)],
+  ]);
+}
+
+function encryptionText({ encrypted, encryptionStage, encryptedSince }: NetworkView) {
+  if (encryptionStage !== undefined)
+    return `being turned ${encrypted ? 'on' : 'off'}, in the stage ${encryptionStage}`;
+  // Earlier releases accept the option without effect.
+  if (encryptedSince === undefined) return false;
+  const { at, revision } = encryptedSince;
+  return `yes, since ${revision === undefined ? 'its creation' : `${time(at)} (revision ${revision})`}`;
+}
+
+function mtuText({ mtu, effectiveMtu }: NetworkView): string | number {
+  if (mtu !== undefined) return mtu;
+  const origin = 'the largest that all its hosts support';
+  return effectiveMtu === undefined ? origin : `${effectiveMtu}, ${origin}`;
+}
+
+function cidrs(network: NetworkView): string {
+  return network.subnets.map((subnet) => subnet.cidr).join(', ');
+}

@@ -1,0 +1,121 @@
+// skein flows and skein policy suggest: who has talked to whom, and the rules that would allow it.
+
+import type { FlowCoverage, FlowList, LeftOutFlow } from '@skein/contracts';
+import { colors, counted, time, type Output } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
+import { coverageWarnings, verdictText } from '@skein/gateway-client';
+import { printableLine, stderr } from '@skein/machine';
+import { flowKey, flowPortText, peerText, policyFileText, type Flow } from '@skein/share';
+import { pause, untilInterrupt } from '../framework/interrupt';
+import type { Session } from '../framework/session';
+
+interface FlowsOptions {
+  readonly follow?: boolean;
+  readonly denied?: boolean;
+  readonly endpoints?: boolean;
+}
+
+const followEveryMs = 1_000;
+
+export async function flows({ api, out }: Session, network: string, options: FlowsOptions) {
+  const { follow: isFollowing, ...query } = options;
+  const look = (): Promise<FlowList> =>
+    api.get('/v1/networks/{network}/flows', { network, ...query });
+  const list = await look();
+  if (isFollowing === true) return follow(out, list, look, (each) => coverageNotes(each, network));
+  const none = options.denied === true ? 'no refused flows' : 'no flows';
+  out.show(list, () => flowTable(out, list.flows, none));
+  for (const note of [...sinceNote(list), ...coverageNotes(list, network)]) out.note(note);
+}
+
+export function flowTable(out: Output, all: readonly Flow[], none: string): string {
+  const rows = all.map((flow) => [
+    peerText(flow.from),
+    peerText(flow.to),
+    flowPortText(flow),
+    flow.count,
+    time(flow.lastAt),
+    coloredVerdict(flow),
+  ]);
+  return out.table(['from', 'to', 'port', 'count', 'last seen', 'verdict'], rows, none);
+}
+
+function coloredVerdict(flow: Flow): string {
+  const text = verdictText(flow);
+  if (flow.verdict === 'allowed' || flow.rule !== undefined) return text;
+  return flow.verdict === 'denied' ? colors.red(text) : colors.yellow(text);
+}
+
+function sinceNote({ since }: FlowCoverage): string[] {
+  return since === undefined ? [] : [`collected since ${time(since)}`];
+}
+
+export function coverageNotes(coverage: FlowCoverage, network: string): string[] {
+  const command = `skein network update ${network} --flows`;
+  const notes = {
+    all: [],
+    denied: [`only denied and open connections are collected; for all, run: ${command}`],
+    none: [`${network} collects no flows; to start, run: ${command}`],
+  };
+  return [...notes[coverage.collected], ...coverageWarnings(coverage)];
+}
+
+/** Prints a line for each flow, and again when it has new connections. Only a refusal of the gateway ends it. */
+async function follow(
+  out: Output,
+  first: FlowList,
+  look: () => Promise<FlowList>,
+  notesIn: (list: FlowList) => string[],
+): Promise<void> {
+  const signal = untilInterrupt();
+  let counts = new Map<string, number>();
+  let told: string[] = [];
+  const tell = (notes: string[]): void => {
+    for (const note of notes) if (!told.includes(note)) stderr.line(note);
+    told = notes;
+  };
+  const print = (list: FlowList): void => {
+    for (const flow of list.flows.toSorted((a, b) => a.lastAt - b.lastAt)) {
+      if (flow.count === counts.get(flowKey(flow))) continue;
+      out.line(out.json ? JSON.stringify(flow) : flowLine(flow));
+    }
+    // The flows of a host that did not answer are not new when it answers again.
+    const kept = list.silent.length > 0 ? counts : [];
+    counts = new Map([...kept, ...list.flows.map((flow) => [flowKey(flow), flow.count] as const)]);
+    tell(notesIn(list));
+  };
+  print(first);
+  for (await pause(followEveryMs, signal); !signal.aborted; await pause(followEveryMs, signal)) {
+    await look().then(print, (thrown: unknown) => {
+      const { retryable, message } = SkeinError.from(thrown);
+      if (!retryable) throw thrown;
+      tell([`${message}; trying again`]);
+    });
+  }
+}
+
+function flowText(flow: Flow): string {
+  return printableLine(`${peerText(flow.from)} → ${peerText(flow.to)} ${flowPortText(flow)}`);
+}
+
+function flowLine(flow: Flow): string {
+  return `${colors.dim(time(flow.lastAt) ?? '')}  ${flowText(flow)}  ${coloredVerdict(flow)}  ${flow.count} in all`;
+}
+
+export async function suggest({ api, out }: Session, network: string, query: { denied?: boolean }) {
+  const path = '/v1/networks/{network}/policy/suggestion';
+  const suggestion = await api.get(path, { network, ...query });
+  out.show(suggestion, ({ rules }) => policyFileText(rules).trimEnd());
+  const { rules, added, leftOut = [] } = suggestion;
+  out.note(`${counted(added.length, 'new rule')}, ${rules.length - added.length} kept`);
+  for (const note of [...sinceNote(suggestion), ...coverageNotes(suggestion, network)])
+    out.note(note);
+  for (const note of leftOutNotes(leftOut)) out.note(note);
+}
+
+function leftOutNotes(all: readonly LeftOutFlow[]): string[] {
+  return [...new Set(all.map(({ detail }) => detail))].flatMap((detail) => [
+    `${colors.yellow('left out:')} ${printableLine(detail)}`,
+    ...all.filter((flow) => flow.detail === detail).map((flow) => `  ${flowText(flow)}`),
+  ]);
+}

@@ -1,0 +1,138 @@
+// skein service …: names for several endpoints of a network.
+
+import type { ServiceView } from '@skein/contracts';
+import { fields, time } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
+import { portsText, reasonText } from '@skein/gateway-client';
+import { formatServiceCheck, parseServiceCheck, shownNameOf } from '@skein/share';
+import { labelChanges } from '../framework/command-options';
+import { demandConsent, type Session } from '../framework/session';
+import { warningLines } from './service-ports';
+
+interface ServiceFlags {
+  readonly affinity?: 'client' | 'none';
+  readonly preferLocal?: boolean;
+  readonly check?: string;
+  readonly label?: Record<string, string>;
+  readonly removeLabel?: string[];
+}
+
+export async function list({ api, out }: Session, network: string) {
+  const services = await api.list('/v1/networks/{network}/services', 'services', { network });
+  out.show({ services }, () =>
+    out.table(
+      ['service', 'live', 'suspended', 'backends', 'declared', 'addresses', 'ports', 'expires'],
+      services.map((each) => [
+        each.name,
+        each.live,
+        each.suspended,
+        each.backends
+          .map(({ name, sharedName, host }) =>
+            shownNameOf({ name, host, shared: { name: sharedName } }),
+          )
+          .join(', '),
+        time(each.declared?.at),
+        each.addresses?.join(', '),
+        portsText(each.publishing),
+        time(each.expiresAt),
+      ]),
+      'no services; create one with `skein attach … --service <name>`',
+    ),
+  );
+}
+
+export async function show({ api, out }: Session, network: string, service: string) {
+  const found = await api.get('/v1/networks/{network}/services/{service}', { network, service });
+  out.show(found, () => describe(found, out));
+}
+
+export async function declare(
+  { api, out }: Session,
+  network: string,
+  name: string,
+  flags: ServiceFlags,
+) {
+  const given = Object.entries(optionsOf(flags)).filter(([, value]) => value != null);
+  const options = given.length === 0 ? undefined : Object.fromEntries(given);
+  const body = { name, labels: flags.label, options };
+  const made = await api.post('/v1/networks/{network}/services', body, { network });
+  const addresses = made.addresses?.length ? ` with ${made.addresses.join(', ')}` : '';
+  out.show(made, () =>
+    [
+      `service ${name} created at revision ${made.revision}${addresses}`,
+      ...warningLines(made),
+    ].join('\n'),
+  );
+}
+
+export async function update(
+  { api, out }: Session,
+  network: string,
+  service: string,
+  flags: ServiceFlags,
+) {
+  if (Object.keys(flags).length === 0) {
+    const message = 'Nothing to change: see `skein service update --help` for the options';
+    throw new SkeinError('invalid_request', message);
+  }
+  const body = { options: optionsOf(flags), labels: labelChanges(flags) };
+  const place = '/v1/networks/{network}/services/{service}';
+  const changed = await api.patch(place, body, { network, service });
+  out.show(changed, () => describe(changed, out));
+}
+
+export async function withdraw(
+  { api, out }: Session,
+  network: string,
+  service: string,
+  { yes = false }: { yes?: boolean },
+) {
+  if (!(await demandConsent(`Delete service ${service} of ${network}?`, yes))) return;
+  const gone = await api.delete('/v1/networks/{network}/services/{service}', {
+    network,
+    service,
+  });
+  out.show(gone, () => `service ${service} deleted at revision ${gone.revision}`);
+}
+
+/** Null: turned off. */
+function optionsOf({ affinity, preferLocal, check }: ServiceFlags) {
+  const isUnchecked = check?.trim().toLowerCase() === 'none';
+  return {
+    affinity: affinity === 'none' ? null : affinity,
+    prefersLocal: preferLocal,
+    check: isUnchecked ? null : check === undefined ? undefined : parseServiceCheck(check),
+  };
+}
+
+function describe(service: ServiceView, out: Session['out']): string {
+  const { addresses = [], options = {}, labels = {}, declared, expiresAt } = service;
+  const listed = (texts: string[]) => (texts.length === 0 ? undefined : texts.join(', '));
+  const facts = fields([
+    ['service', service.name],
+    ['network', service.network],
+    ['addresses', listed(addresses)],
+    ['ports', portsText(service.publishing)],
+    ['affinity', options.affinity],
+    ['prefer local', options.prefersLocal],
+    ['check', options.check && formatServiceCheck(options.check)],
+    ['labels', listed(Object.entries(labels).map(([name, value]) => `${name}=${value}`))],
+    ['live', service.live],
+    ['suspended', service.suspended],
+    ['declared', declared && `${time(declared.at)} by ${declared.request}`],
+    ['expires', expiresAt && `${time(expiresAt)}, unless it gets a backend`],
+    ['revision', service.revision],
+  ]);
+  const backends = out.table(
+    ['backend', 'host', 'addresses', 'state', 'reason'],
+    service.backends.map((each) => [
+      each.sharedName ?? each.name,
+      each.host,
+      each.addresses.join(', '),
+      each.state,
+      reasonText(each),
+    ]),
+    'no backends',
+  );
+  return [facts, backends, warningLines(service).join('\n')].filter(Boolean).join('\n\n');
+}

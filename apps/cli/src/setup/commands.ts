@@ -1,0 +1,81 @@
+// Commands that make this machine a host of a cluster, and undo that.
+
+import { Option } from 'commander';
+import { count, repeat } from '../framework/command-options';
+import type { InitOptions } from './init';
+import type { JoinOptions } from './join';
+import type { LeaveOptions } from './leave';
+import type { SkeinCommand } from '../framework/skein-command';
+
+const withHostOptions = (command: SkeinCommand): SkeinCommand =>
+  command
+    .option(
+      '--address <address|interface>',
+      'address at which other hosts reach this one; a new one moves the host',
+    )
+    .option('--dns-name <name>', 'name by which other hosts reach this one while it is a manager')
+    .option('--no-dns-name', 'let them use its address again')
+    .option(
+      '--host-id <id>',
+      'id of this host, which cannot be changed later; default: its hostname',
+    )
+    .option('--gossip-port <port>', 'default: 7946, or 7948 on a Docker Swarm node', count)
+    .option('--dry-run', 'only run the checks')
+    .outputOptions();
+
+export function registerSetupCommands(program: SkeinCommand): void {
+  withHostOptions(program.command('init'))
+    .description('create or restore a cluster with this machine as its first manager')
+    .option('--store <url>', 'keep the state in an external etcd: etcd://HOST:2379,HOST:2379')
+    .option('--public-address <address>', 'behind 1:1 NAT or forwarded ports: the address outside')
+    .option('--encrypted', 'encrypt new networks; default: if the address is public')
+    .option('--no-encrypted', 'do not encrypt new networks')
+    .addOption(
+      new Option(
+        '--layout <layout>',
+        "a manager's services in one process, or in one each; default: combined",
+      ).choices(['combined', 'separate']),
+    )
+    .option('--manager <id=address>', 'another manager that has moved too; repeatable', repeat)
+    .option('--restore <file>', 'bring back the cluster of this backup, whose managers are lost')
+    .option('--recovery-key-file <file>', 'for --restore; - is standard input; default: ask')
+    .option(
+      '--bump <n>',
+      'for --restore: how much to increase the revision; default: at least 17000000',
+      count,
+    )
+    .examples(
+      'skein init',
+      'skein init --address 192.0.2.1 --dns-name m1.example.com',
+      'skein init --restore monday.skein-backup',
+    )
+    .action(async (options: InitOptions) => (await import('./init')).init(options));
+  withHostOptions(program.command('join [token]'))
+    .description('add this machine to a cluster; the token - is read from standard input')
+    .option('--token-file <file>', 'read the token from this file')
+    .option('--manager', 'join as a manager; needs a token that was created with --manager')
+    .examples(
+      'skein join skein1-…',
+      'skein join --token-file /run/secrets/skein',
+      'skein join --address 192.0.2.12',
+    )
+    .action(async (token: string | undefined, options: JoinOptions) =>
+      (await import('./join')).join(token, options),
+    );
+  program
+    .command('leave')
+    .description('remove this machine from its cluster, with its keys and networks')
+    .option(
+      '--force',
+      'also with containers, without an answer of the cluster, or as its only manager',
+    )
+    .yesOption()
+    .outputOptions()
+    .examples('skein leave')
+    .action(async (options: LeaveOptions) => (await import('./leave')).leave(options));
+  program
+    .command('upkeep', { hidden: true })
+    .description('make this host match its role and renew its certificate; systemd runs it')
+    .examples('skein upkeep')
+    .action(async () => (await import('../upkeep/upkeep')).upkeep());
+}

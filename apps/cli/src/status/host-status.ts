@@ -1,0 +1,59 @@
+// skein status on a host of a cluster: its role, its units and its agent. It asks only this machine.
+
+import { colors, Output } from '@skein/cli-output';
+import { readDescription, stateDir, unitsOf } from '@skein/install';
+import { askAgent } from '../client/local-agent';
+import { savedStateText } from '../doctor/agent-checks';
+import { drainText, isDrainFault, undrainCommand } from '../doctor/peer-checks';
+import { hostFaultText } from '../host/host';
+import { addressFault, movedManagersHint } from '../machine/choices';
+import { demandRootAndSystemd } from '../machine/machine-checks';
+import { outputOf } from '../machine/programs';
+
+export async function hostStatus(json: boolean): Promise<void> {
+  demandRootAndSystemd();
+  const host = readDescription()!;
+  const agent = await askAgent(stateDir);
+  const units = await Promise.all(
+    unitsOf(host).map(async (unit) => {
+      const state = await outputOf('systemctl', 'show', '--property=SubState', '--value', unit);
+      return { unit, state: state?.trim() ?? 'unknown' };
+    }),
+  );
+  const moved = addressFault(host);
+  const fault = moved && `${moved.text}: ${moved.command}`;
+  const trouble = fault ?? (agent === null ? 'the agent does not answer' : agent.trouble);
+  const isCutOff = host.role === 'worker' && trouble !== fault && agent?.awaitsRestore !== true;
+  const { faults = [], paths = [], withoutManagerSince, isDrained = false } = agent ?? {};
+  const savedState = agent === null ? undefined : savedStateText(agent);
+  const { hostId, address, role, clusterId, managers } = host;
+  const status = { hostId, address, role, clusterId, managers, isUp: trouble === undefined };
+  const broken = paths.filter(({ state }) => state !== 'ok').map((path) => path.host);
+  const rows = [
+    ['host', `${hostId} at ${address}, a ${role} of cluster ${clusterId}`],
+    ['state', trouble === undefined ? colors.green('up') : colors.red(`not up: ${trouble}`)],
+    ...(savedState === undefined ? [] : [['', colors.yellow(savedState)]]),
+    ...(isDrained
+      ? [
+          ['drain', colors.yellow(`${hostId} ${drainText(faults)}`)],
+          ['', `to end it, run on a manager: ${undrainCommand(hostId)}`],
+        ]
+      : []),
+    ['managers', managers.map((each) => `${each.id} (${each.address})`).join(', ')],
+    ...(isCutOff ? [['', movedManagersHint]] : []),
+    [
+      'units',
+      units
+        .map(({ unit, state }) => `${unit.replace(/^skein.|\.service$/g, '')} ${state}`)
+        .join(', '),
+    ],
+    ...faults
+      .filter((fault) => !isDrained || !isDrainFault(fault))
+      .map((fault) => ['fault', hostFaultText(fault)]),
+    ...(broken.length === 0 ? [] : [['paths', `broken to ${broken.join(', ')}: see skein doctor`]]),
+  ];
+  new Output(json).show(
+    { ...status, trouble, withoutManagerSince, isDrained, units, faults, paths },
+    () => rows.map(([name = '', text]) => `${colors.dim(name.padEnd(9))} ${text}`).join('\n'),
+  );
+}

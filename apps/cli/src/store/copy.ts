@@ -1,0 +1,33 @@
+// skein store copy: moves a cluster between its own managers and an etcd.
+
+import { SkeinError } from '@skein/errors';
+import { parseEtcdAddress } from '@skein/basics';
+import { ownEtcd } from '@skein/local-cluster';
+import type { Session } from '../framework/session';
+import type { CopyOptions } from './texts';
+
+const managers = 'managers';
+
+export async function copy(session: Session, options: CopyOptions): Promise<void> {
+  const { from, to } = options;
+  if ((from === managers) === (to === managers)) {
+    const message = `Either --from or --to must be '${managers}', and the other one an etcd`;
+    throw new SkeinError('invalid_request', message, { field: 'to' });
+  }
+  const field = from === managers ? 'to' : 'from';
+  demandAddress(options[field], field);
+  if (field === 'to') {
+    const { copyToEtcd } = await import('./to-etcd');
+    return copyToEtcd(session, options);
+  }
+  const { copyToManagers } = await import('./to-managers');
+  return copyToManagers(session, options);
+}
+
+function demandAddress(text: string, field: string): void {
+  try {
+    if (text !== ownEtcd) parseEtcdAddress(text);
+  } catch (thrown) {
+    throw new SkeinError('invalid_request', `--${field}: ${(thrown as Error).message}`, { field });
+  }
+}

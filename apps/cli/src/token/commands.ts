@@ -1,0 +1,45 @@
+// Commands for API tokens.
+
+import { Option } from 'commander';
+import { count } from '../framework/command-options';
+import type { SkeinCommand } from '../framework/skein-command';
+
+export function registerTokenCommands(program: SkeinCommand): void {
+  const token = program.command('token').description('manage API tokens');
+  const load = () => import('./token');
+  token
+    .command('create <name>')
+    .description('create a token; it is only shown once')
+    .addOption(
+      new Option(
+        '--role <role>',
+        'viewer can read, operator can also change networks and endpoints, admin can do everything',
+      )
+        .choices(['viewer', 'operator', 'admin'])
+        .default('viewer'),
+    )
+    .option(
+      '--ttl <duration>',
+      'how long the token is valid, such as 30m, 12h or 90d; default: until revoked',
+    )
+    .option('--rate <n>', 'maximum number of requests per second', count)
+    .option('--max-body <bytes>', 'maximum size of a request body, such as 4096 or 64KiB')
+    .examples(
+      'skein token create ci --role operator --ttl 90d',
+      'skein token create wallboard --rate 20',
+    )
+    .runs(load, 'create');
+  token
+    .command('list')
+    .alias('ls')
+    .description('list tokens and when each was last used')
+    .examples('skein token list')
+    .lists(load, 'list');
+  token
+    .command('revoke <id>')
+    .alias('rm')
+    .description('revoke a token; this takes effect immediately')
+    .yesOption()
+    .examples('skein token revoke k7q2mzra --yes')
+    .runs(load, 'revoke');
+}

@@ -1,0 +1,62 @@
+// skein token …: API tokens for the gateway.
+
+import { parseBytes, parseDuration, time } from '@skein/cli-output';
+import { demandConsent, type Session } from '../framework/session';
+
+interface CreateOptions {
+  readonly role: string;
+  readonly ttl?: string;
+  readonly rate?: number;
+  readonly maxBody?: string;
+}
+
+export async function create({ api, out }: Session, name: string, options: CreateOptions) {
+  const { role, ttl, rate, maxBody } = options;
+  const made = await api.post('/v1/tokens', {
+    name,
+    role,
+    ...(ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') }),
+    ...(rate === undefined ? {} : { requestsPerSecond: rate }),
+    ...(maxBody === undefined ? {} : { maxBodyBytes: parseBytes(maxBody, 'max-body') }),
+  });
+  const until =
+    made.expiresAt === undefined ? 'valid until revoked' : `valid until ${time(made.expiresAt)}`;
+  out.show(made, () =>
+    [
+      made.token,
+      '',
+      `${role} ${made.name} (${made.id}), ${until}; it is not shown again`,
+      'use it as SKEIN_TOKEN on the command line, or as the HTTP header Authorization: Bearer <token>',
+    ].join('\n'),
+  );
+}
+
+export async function list({ api, out }: Session) {
+  const tokens = await api.list('/v1/tokens', 'tokens');
+  out.show({ tokens }, () =>
+    out.table(
+      ['id', 'name', 'role', 'state', 'created', 'by', 'expires', 'last used'],
+      tokens.map((each) => [
+        each.id,
+        each.name,
+        each.role,
+        each.state,
+        time(each.created.at),
+        each.by,
+        time(each.expiresAt),
+        time(each.lastUsedAt),
+      ]),
+      'no tokens except those in the configuration; create one with `skein token create <name> --role viewer`',
+    ),
+  );
+}
+
+export async function revoke(
+  { api, out }: Session,
+  id: string,
+  { yes = false }: { yes?: boolean },
+) {
+  if (!(await demandConsent(`Revoke token ${id}?`, yes))) return;
+  const gone = await api.delete('/v1/tokens/{token}', { token: id });
+  out.show(gone, () => `token ${id} revoked`);
+}

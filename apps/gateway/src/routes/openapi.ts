@@ -1,0 +1,162 @@
+// Generates the OpenAPI 3.1 document from the schemas that validate requests. zod-openapi is loaded only when it is needed.
+
+import { errorCodes, type ErrorCode } from '@skein/contracts';
+import * as z from 'zod';
+import type { oas31, ZodOpenApiOperationObject, ZodOpenApiResponsesObject } from 'zod-openapi';
+import { problemSchema, problemType } from '../errors/problem';
+import { takesKey, type TaggedRoute } from './route';
+
+/** Errors that any route can return. */
+const alwaysPossible: readonly ErrorCode[] = [
+  'invalid_request',
+  'headers_too_large',
+  'request_timeout',
+  'unauthenticated',
+  'forbidden',
+  'overloaded',
+  'unavailable',
+  'no_leader',
+  'deadline_exceeded',
+  'internal',
+];
+const withBody: readonly ErrorCode[] = [
+  'malformed_json',
+  'payload_too_large',
+  'unsupported_media_type',
+];
+const onEtag: readonly ErrorCode[] = ['precondition_failed'];
+const onPost: readonly ErrorCode[] = [
+  'idempotency_key_reused',
+  'request_superseded',
+  'unknown_outcome',
+];
+
+export async function openApiDocument(
+  routes: readonly TaggedRoute[],
+): Promise<oas31.OpenAPIObject> {
+  const { createDocument } = await import('zod-openapi');
+  const paths: Record<string, Record<string, ZodOpenApiOperationObject>> = {};
+  for (const route of routes) {
+    const operations = (paths[route.path] ??= {});
+    operations[route.method.toLowerCase()] = operationOf(route);
+  }
+  return createDocument({
+    openapi: '3.1.0',
+    info: {
+      title: 'Skein',
+      version: '1',
+      description:
+        'Overlay networks for container hosts. Networks, endpoints and hosts can be given by name or by id. ' +
+        'Times are in milliseconds since the Unix epoch. Errors are returned as problem+json; /docs/errors explains each code.',
+    },
+    servers: [{ url: '/' }],
+    security: [{ token: [] }],
+    paths,
+    components: {
+      schemas: { Problem: problemSchema },
+      securitySchemes: {
+        token: { type: 'http', scheme: 'bearer', description: 'Roles: viewer, operator, admin.' },
+      },
+    },
+  });
+}
+
+function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
+  return {
+    operationId: route.operation,
+    tags: [route.tag],
+    summary: route.summary,
+    description: `${route.description ?? route.summary} ${route.role === 'none' ? 'Needs no bearer token.' : `Requires the role \`${route.role}\`.`}`,
+    ...(route.role === 'none' ? { security: [] } : {}),
+    requestParams: {
+      path: route.params as z.ZodObject,
+      query: route.query as z.ZodObject,
+      header: headersOf(route),
+    },
+    ...(route.body === undefined
+      ? {}
+      : {
+          requestBody: {
+            required: true,
+            content: {
+              'application/json': {
+                schema: route.body,
+                ...(route.bodyExample === undefined ? {} : { example: route.bodyExample }),
+              },
+            },
+          },
+        }),
+    responses: {
+      [String(route.status)]: {
+        description: route.returns,
+        content: {
+          [route.mediaType ?? 'application/json']: { schema: route.reply, example: route.example },
+          ...(route.asJson === undefined ? {} : { 'application/json': route.asJson }),
+        },
+      },
+      ...(route.isStill === true
+        ? { 304: { description: 'Not modified: `If-None-Match` has the current ETag.' } }
+        : {}),
+      ...problemReplies(errorsOf(route)),
+    },
+  };
+}
+
+function headersOf(route: TaggedRoute): z.ZodObject {
+  const requestId = z
+    .string()
+    .optional()
+    .meta({ description: 'Id of the request, returned in the answer and written to all logs.' });
+  const ifMatch = z
+    .string()
+    .optional()
+    .meta({ description: 'Fails unless the resource still has this ETag.' });
+  const key = z.string().min(1).max(255).optional().meta({
+    description: 'A request repeated with the same key within 24 hours is only carried out once.',
+  });
+  return z.object({
+    'X-Request-Id': requestId,
+    ...(takesKey(route) ? { 'Idempotency-Key': key } : {}),
+    ...(errorsOf(route).includes('precondition_failed') ? { 'If-Match': ifMatch } : {}),
+  });
+}
+
+export function errorsOf(route: TaggedRoute): ErrorCode[] {
+  return [
+    ...new Set([
+      // `HeadersInterceptor` compares `If-Match` for every read that has an ETag.
+      ...(route.method === 'GET' && route.hasEtag === true ? onEtag : []),
+      ...route.errors,
+      ...alwaysPossible,
+      // Even a route without a body parses what it gets, and then refuses it.
+      ...(route.method === 'GET' ? [] : withBody),
+      ...(takesKey(route) ? onPost : []),
+    ]),
+  ];
+}
+
+function problemReplies(codes: readonly ErrorCode[]): ZodOpenApiResponsesObject {
+  const byStatus = new Map<string, ErrorCode[]>();
+  for (const code of codes) {
+    const status = String(errorCodes[code].status);
+    byStatus.set(status, [...(byStatus.get(status) ?? []), code]);
+  }
+  const replies = [...byStatus].map(([status, some]) => [
+    status,
+    {
+      description: some.map((code) => `\`${code}\`: ${errorCodes[code].title}.`).join(' '),
+      content: {
+        'application/problem+json': {
+          schema: problemSchema,
+          examples: Object.fromEntries(some.map((code) => [code, { value: exampleOf(code) }])),
+        },
+      },
+    },
+  ]);
+  return Object.fromEntries(replies) as ZodOpenApiResponsesObject;
+}
+
+function exampleOf(code: ErrorCode): object {
+  const { title, status } = errorCodes[code];
+  return { type: problemType(code), title, status, code, detail: title };
+}

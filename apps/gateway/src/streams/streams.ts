@@ -1,0 +1,59 @@
+// Opens the answers that are streamed: events, watches and backups.
+
+import type { ServerResponse } from 'node:http';
+import { Inject, Injectable } from '@nestjs/common';
+import { SkeinError } from '@skein/contracts';
+import { routeOf, type RouteContext } from '../routes/route';
+import { TokenCache } from '../access/token-cache';
+
+export interface StreamContext extends Pick<RouteContext, 'ask' | 'requestId'> {
+  readonly response: ServerResponse;
+  /** Must be called before the first byte is sent. Errors thrown earlier are answered as usual. */
+  readonly takeOver: () => void;
+  /** Aborts when the caller's token is no longer valid, with the error as its reason. The stream must then end. */
+  readonly tokenEnd: AbortSignal;
+}
+
+@Injectable()
+export class Streams {
+  constructor(@Inject(TokenCache) private readonly tokens: TokenCache) {}
+
+  /** Resolves when `write` has ended the answer; nothing is left for Nest to send. */
+  async open(
+    { request, reply, caller, ask, requestId }: RouteContext,
+    write: (stream: StreamContext) => Promise<void>,
+  ): Promise<''> {
+    const { role, mediaType = 'application/json' } = routeOf(request);
+    // A stream may never end, so HEAD does not open it.
+    if (request.method === 'HEAD') {
+      void reply.type(mediaType);
+      return '';
+    }
+    const token = new AbortController();
+    const needed = role === 'none' ? caller.role : role;
+    const cancel = this.tokens.onEnd(caller, needed, (refusal) => token.abort(refusal));
+    reply.raw.once('close', cancel);
+    const takeOver = (): void => void reply.hijack();
+    await write({ ask, requestId, response: reply.raw, takeOver, tokenEnd: token.signal });
+    return '';
+  }
+}
+
+export function beginEvents(response: ServerResponse, requestId: string): void {
+  response.writeHead(200, {
+    'content-type': 'text/event-stream; charset=utf-8',
+    'cache-control': 'no-store',
+    'x-accel-buffering': 'no',
+    'x-request-id': requestId,
+  });
+}
+
+/** The revision after `Last-Event-ID`; undefined without the header. */
+export function resumeRevision({ request }: RouteContext): number | undefined {
+  const text = request.headers['last-event-id'];
+  if (text === undefined || text === '') return undefined;
+  if (typeof text === 'string' && /^\d{1,15}$/.test(text)) return Number(text) + 1;
+  throw new SkeinError('invalid_request', 'Invalid Last-Event-ID: expected a revision', {
+    field: 'Last-Event-ID',
+  });
+}

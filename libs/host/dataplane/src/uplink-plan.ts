@@ -1,0 +1,100 @@
+// Which networks have a link to their host, and its names and addresses. They are derived from the share, so nothing allocates them.
+
+import {
+  address,
+  addressBytes,
+  addressFromBytes,
+  cidr,
+  contains,
+  formatAddress,
+  parseAddress,
+} from '@skein/ip';
+import { hostLinkPrefix, type Family } from '@skein/kernel';
+import { hasPolicy } from '@skein/share';
+import { isIpv6 } from './address-text';
+import { hash32 } from './names';
+import type { OverlayNetwork, OverlaySettings } from './share';
+
+/** The end in the network's namespace. */
+export const uplinkName = 'up0';
+export const hostLinkName = (vni: number): string => `${hostLinkPrefix}${vni}`;
+
+/** Hosts masquerade these addresses, so no other machine routes them. The first is reserved, and has a /31 for each VNI. */
+export const uplinkRanges = { ipv4: '246.0.0.0/7', ipv6: 'fd53:6b65:6970:2::/64' } as const;
+
+/** The host translates each published port to an address in these. */
+export const entryRanges = { ipv4: '240.0.0.0/6', ipv6: 'fd53:6b65:6970:e::/64' } as const;
+
+export const hasOutbound = ({ outbound, internal }: OverlayNetwork): boolean =>
+  outbound === true && internal !== true;
+
+/** Connections may enter the network on one host and be served on another. */
+export const hasEntries = ({ hostAccess, entryHosts = [] }: OverlayNetwork): boolean =>
+  hostAccess === true || entryHosts.length > 0;
+
+export const hasUplink = (network: OverlayNetwork): boolean =>
+  hasOutbound(network) || hasEntries(network);
+
+/** Whether bridged frames must pass the IP firewall for the network's policy or flows. */
+export const isWatched = (network: OverlayNetwork): boolean =>
+  hasPolicy(network) || network.flows === true;
+
+export const familyOfAddress = (text: string): Family => (isIpv6(text) ? 'ipv6' : 'ipv4');
+
+export function familiesOf({ subnets }: OverlayNetwork): Family[] {
+  return [...new Set(subnets.map(({ cidr }) => familyOfAddress(cidr)))];
+}
+
+export const defaultPrefix = { ipv4: '0.0.0.0/0', ipv6: '::/0' } as const;
+/** The names of a family's header and addresses in nftables. */
+export const nftNames = {
+  ipv4: { header: 'ip', type: 'ipv4_addr' },
+  ipv6: { header: 'ip6', type: 'ipv6_addr' },
+} as const;
+
+export interface UplinkAddresses {
+  readonly family: Family;
+  /** Of the end in the network's namespace, and of the host's end. */
+  readonly inner: string;
+  readonly outer: string;
+  readonly prefixLength: number;
+}
+
+export interface Uplink {
+  readonly hostDevice: string;
+  /** For each family of the network. */
+  readonly families: readonly UplinkAddresses[];
+}
+
+/** 32 bits that tell a host from the others. Of an IPv4 address, the last bits do that best. */
+export function hostNumber(vtep: string): number {
+  if (isIpv6(vtep)) return hash32(vtep);
+  return addressBytes(address(vtep)).reduce((sum, byte) => sum * 256 + byte, 0);
+}
+
+export function uplinkOf(network: OverlayNetwork, { vtep }: Pick<OverlaySettings, 'vtep'>): Uplink {
+  // Containers see `outer` as the address of the host, so it differs between hosts.
+  const first = ((network.vni + hostNumber(vtep)) % 2 ** 24) * 2;
+  const addressAt = (family: Family, offset: number): string => {
+    const bytes = Uint8Array.from(addressBytes(address(uplinkRanges[family].split('/')[0] ?? '')));
+    const view = new DataView(bytes.buffer, bytes.length - 4);
+    view.setUint32(0, view.getUint32(0) + offset);
+    return formatAddress(addressFromBytes(bytes));
+  };
+  return {
+    hostDevice: hostLinkName(network.vni),
+    families: familiesOf(network).map((family) => ({
+      family,
+      inner: addressAt(family, first + 1),
+      outer: addressAt(family, first),
+      prefixLength: family === 'ipv4' ? 31 : 127,
+    })),
+  };
+}
+
+const ranges = Object.values(uplinkRanges).map((range) => cidr(range));
+
+export function isUplinkAddress(text: string): boolean {
+  const parsed = parseAddress(text);
+  return parsed.ok && ranges.some((range) => contains(range, parsed.value));
+}
