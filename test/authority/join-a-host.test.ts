@@ -1,4 +1,4 @@
-// Runs docs/getting-started/install.md and docs/runbooks/join-a-host.md: keys from the command line, a NATS server and services that use them, and a real
+// Runs docs/guides/without-init.md: keys from the command line, a NATS server and services that use them, and a real
 // agent that joins with a token. All on loopback; no endpoint is attached, so the kernel is not changed.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';

@@ -56,14 +56,12 @@ describe('docs/reference/nats.md', () => {
 
 describe.each([
   'docs/getting-started/tour.md',
-  'docs/getting-started/install.md',
   'docs/guides/access.md',
   'docs/guides/networks.md',
   'docs/runbooks/backup.md',
   'docs/runbooks/upgrade.md',
-  'docs/runbooks/rotate-secrets.md',
   'docs/runbooks/join-a-host.md',
-  'docs/runbooks/replace-a-manager.md',
+  'docs/guides/without-init.md',
 ])('%s', (document) => {
   let shell: DocumentShell;
   beforeAll(() => {

@@ -55,9 +55,9 @@ describe('docs/concepts/consensus.md', () => {
   });
 });
 
-describe('docs/runbooks/restore.md', () => {
+describe('docs/guides/without-init.md', () => {
   it('restores a local cluster from a backup, and creates a data directory for another host', async () => {
-    const [local = [], elsewhere = []] = blocks('docs/runbooks/restore.md', 6);
+    const [local = [], elsewhere = []] = blocks('docs/guides/without-init.md', 10);
     await typed('./skein up');
     await typed('skein kv put kept yes');
     await typed('skein cluster backup monday.skein-backup');
@@ -84,7 +84,9 @@ describe('docs/runbooks/lost-quorum.md', () => {
     control.close();
     const { code, said } = await reader.type('skein kv put refused yes');
     expect({ code, said }).not.toMatchObject({ code: 0 });
-    await follow(blocks('docs/runbooks/lost-quorum.md', 7).flat());
+    await follow(blocks('docs/runbooks/lost-quorum.md', 4).flat());
+    const [, , newMembers = []] = blocks('docs/guides/without-init.md', 10);
+    await follow(newMembers);
     expect((await typed('skein kv get kept')).said).toBe('yes\n');
     await typed('skein kv put after yes');
   });

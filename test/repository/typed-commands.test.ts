@@ -133,7 +133,6 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'docs/runbooks/join-a-host.md': {
     'skein join': 'lab/application/src/host-setup.ts',
     'skein leave': 'lab/application/src/member-steps.ts',
-    'skein agent': 'test/authority/join-a-host.test.ts',
     'skein host remove': 'lab/application/src/member-steps.ts',
   },
   'docs/runbooks/backup.md': { skein: 'lab/application/src/address-steps.ts' },
@@ -149,7 +148,6 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'docs/runbooks/layout.md': { 'skein cluster layout': 'lab/application/src/layout-step.ts' },
   'docs/runbooks/rotate-secrets.md': {
     'skein cluster rotate-secrets': 'lab/application/src/secrets-step.ts',
-    'docker-compose': 'test/deploy/compose.trial.test.ts',
   },
   'docs/guides/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.trial.test.ts' },
   'docs/runbooks/replace-a-manager.md': {
@@ -159,6 +157,9 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'docs/runbooks/upgrade.md': {
     'apt-mark': 'not tried: it is a command of apt alone',
     apt: 'lab/application/src/release/upgrade-part.ts',
+  },
+  'docs/guides/without-init.md': {
+    'skein agent': 'test/authority/join-a-host.test.ts',
     'skein cluster adopt': 'lab/application/src/member-steps.ts',
   },
 };
