@@ -58,9 +58,11 @@ const groups = [
   registerDemoCommands,
   registerLocalCommands,
   registerLabCommands,
-  // These are last, because help and completion need all other commands.
-  registerHelpCommands,
-  registerCompletionCommands,
+  // These come last and together, because both need all other commands.
+  (program: SkeinCommand): void => {
+    registerHelpCommands(program);
+    registerCompletionCommands(program);
+  },
 ];
 
 /** With the name of a command, leaves out the groups of commands after its own: defining all takes a tenth of a short call. */

@@ -27,7 +27,7 @@ describe('skein help', () => {
 
   it.each(['help', 'completion', 'names-for', '--help', 'netwrok'])(
     'knows all commands if the first word is %s',
-    async (word) => {
+    (word) => {
       expect(makeProgram(word).commands).toHaveLength(program.commands.length);
     },
   );

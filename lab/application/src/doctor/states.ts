@@ -315,6 +315,8 @@ export const brokenStates: readonly BrokenState[] = [
   {
     title: 'a manager was installed again',
     cause: async (operator) => {
+      // The worker has been down so often that the cluster holds it back for a while.
+      await operator.untilHealthy();
       await operator.skein(`host promote ${worker}`);
       await operator.hosts.destroy(worker);
       await operator.addMachine(worker);
