@@ -146,6 +146,7 @@ export const lostManagers: Step = {
   run: async (operator) => {
     const { hosts, client } = operator;
     const [before, from] = [await identities(operator), client.sent];
+    const units = String(await operator.serviceUnits('h1'));
     await hosts.destroy('h1');
     await operator.addMachine('h1');
     await setAddress(operator, 'h1', otherAddressOf('h1'));
@@ -164,6 +165,7 @@ export const lostManagers: Step = {
       },
     );
     demandEqual('keys and containers', await identities(operator), before);
+    demandEqual('the units of the manager', String(await operator.serviceUnits('h1')), units);
     const failed = Object.values((await client.since(from)).failed).reduce((a, b) => a + b, 0);
     demand(failed <= maxFailed, `${failed} requests failed instead of at most ${maxFailed}`);
     const needed = await operator.skein('cluster recovery-key --json');

@@ -1,5 +1,6 @@
 // The client that sends requests to the application all the time, and the outcomes of its requests.
 
+import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
@@ -32,6 +33,20 @@ interface Request {
 /** TCP repeats a lost SYN after this time. Such a request succeeds, but its user has noticed the outage. */
 const lateMs = 1_000;
 const steadySeconds = 3;
+/** Low enough for a slow machine, and high enough that the requests outweigh the idle work. */
+const probeRate = 100;
+/**
+ * All hosts share this machine's processors. At this part of what they carry, a fault leaves room for the work that it causes, such as
+ * the start of a container. Above it, requests are late because of the machine, and the trial would blame Skein.
+ */
+export const loadShare = 1 / 3;
+
+/** The processors' time since the boot, in milliseconds. */
+function processorTimes(): { readonly all: number; readonly idle: number } {
+  const times = cpus().map((each) => each.times);
+  const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
+  return { all: sum(times.flatMap(Object.values)), idle: sum(times.map(({ idle }) => idle)) };
+}
 
 export class Client {
   /** In the order in which they were sent. */
@@ -61,6 +76,18 @@ export class Client {
   setRate(rate: number): void {
     this.#rate = rate;
     this.#input.write(`${rate}\n`);
+  }
+
+  /** The requests a second that would take all processors, judged by some seconds without a fault. */
+  async measureCapacity(): Promise<number> {
+    const rate = this.#rate;
+    this.setRate(probeRate);
+    const before = processorTimes();
+    await this.untilServed();
+    const after = processorTimes();
+    this.setRate(rate);
+    const busy = 1 - (after.idle - before.idle) / (after.all - before.all);
+    return Math.round(probeRate / busy);
   }
 
   /** Resolves when the requests to the former address have ended. */

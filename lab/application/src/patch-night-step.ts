@@ -64,7 +64,7 @@ async function drainAndReboot(operator: Operator, host: HostId): Promise<void> {
   await reboot(operator, host);
   await soon(async () => {
     // A host that reaches no manager in time starts the containers that it had.
-    if ((await operator.replicas(host)).length === 2) return;
+    if ((await operator.replicas(host).catch(() => [])).length === 2) return;
     const shown = await operator.skein('status', host);
     demand(shown.includes(operator.containerOf('web')), `status names no container: ${shown}`);
   });
@@ -119,6 +119,8 @@ export const patchNight: Step = {
     return [];
   },
   tidy: async (operator) => {
+    // A failure may have left the host drained.
+    await operator.skein('host undrain h2');
     await operator.compose('h3', 'rm --stop --force nginx');
     await operator.compose('h1', 'rm --stop --force web');
     await operator.skein('service update shop-front nginx --check none');

@@ -59,7 +59,7 @@ export interface Step {
   readonly isFor?: (variant: Variant) => boolean;
   /** The later steps build on it, so `--only` does not leave it out before one of them. */
   readonly isNeeded?: true;
-  /** Requests a second. */
+  /** Requests a second. A slow machine gets fewer, but at least the usual rate. */
   readonly rate?: number;
   /** Requests may fail during the step: any, or within these limits. They must succeed again after it. */
   readonly interrupts?: true | Pick<Requests, 'outageMs' | 'slowestMs'>;

@@ -1,4 +1,4 @@
-// The secrets of a cluster that is restored from a backup from the middle of their replacement.
+// A cluster that is restored from a backup: its secrets if they were being replaced, and its layout.
 
 import { expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
@@ -39,5 +39,15 @@ it.each([0, 1, 2, 3])(
     expect(JSON.parse(list ?? '')).toMatchObject({
       rollout: { generation: last.generation, waiting: [], isFinished: false },
     });
+  },
+);
+
+it.each(['combined', 'separate', undefined] as const)(
+  'a restored manager has the layout %s of the managers in the backup',
+  async (layout) => {
+    const { secrets, access } = await createCluster(Date.now());
+    const list = { managers: managers.map((each) => ({ ...each, layout })) };
+    const { setup } = await restoredHost({ host, access, secrets }, list, place, Date.now());
+    expect(setup.host.layout).toBe(layout);
   },
 );

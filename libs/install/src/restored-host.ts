@@ -34,6 +34,8 @@ export async function restoredHost(
   const others = list.filter(({ id }) => id !== hostId);
   const routed = others.filter(({ state }) => state !== 'joining');
   const { isBehindNat: _, isVoter: __, hasRoutePings: ___, link: ____, ...ofCluster } = writer;
+  // Only the list has the layout: the gateway that wrote the backup does not know it.
+  const layout = list.find(({ state }) => state === 'active')?.layout;
   const host = movedTo(
     {
       ...ofCluster,
@@ -41,6 +43,7 @@ export async function restoredHost(
       address,
       ports,
       restoredFrom,
+      ...(layout && { layout }),
       voters: [hostId],
       managers: [{ id: hostId, address }, ...routed.map(({ id, address }) => ({ id, address }))],
     },
