@@ -17,7 +17,9 @@ const jest = [
   createRequire(import.meta.url).resolve('jest/bin/jest'),
 ];
 const work = mkdtempSync(join(tmpdir(), 'skein-test-'));
-const given = process.argv.slice(2);
+/** For CI, whose machine must be able to run every test. */
+const failsOnSkip = process.argv.includes('--fail-on-skip');
+const given = process.argv.slice(2).filter((word) => word !== '--fail-on-skip');
 const hasTrials = given.some((word) => !word.startsWith('-'));
 /** Jest reports the tests that `-t` leaves out as skipped, although this machine could run them. */
 const isSelectedByName = given.some((word) => /^(-t|--testNamePattern)(=|$)/.test(word));
@@ -131,8 +133,10 @@ try {
     for (const text of failures) console.log(`failed: ${path}: ${text}`);
   const passed = tests.filter(({ status }) => status === 'passed').length;
   const failures = files.reduce((sum, file) => sum + file.failures.length, 0);
+  const hasForbiddenSkips = failsOnSkip && skipped.length > 0;
+  if (hasForbiddenSkips) console.log('failed: no test may be skipped here');
   console.log(`${passed} passed, ${failures} failed, ${skipped.length} skipped`);
-  process.exitCode = failures === 0 && passed > 0 ? 0 : 1;
+  process.exitCode = failures === 0 && passed > 0 && !hasForbiddenSkips ? 0 : 1;
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -104,6 +104,15 @@ describe('tools/test.mjs', () => {
   );
 
   it(
+    'fails for a skipped test if it is told to',
+    async () => {
+      const { code, lines } = await run({ 'libs/a': always }, '--fail-on-skip');
+      expect([code, lines.at(-2)]).toEqual([1, 'failed: no test may be skipped here']);
+    },
+    limitMs,
+  );
+
+  it(
     'starts no further phase after an interruption',
     async () => {
       const interrupted = `it('waits', (done) => void process.kill(process.pid, 'SIGINT'));`;

@@ -4,6 +4,8 @@ import { resolve } from 'node:path';
 import { colors, type Output } from '@skein/cli-output';
 import { architectures, kinds, makeRelease, type Release } from '@skein/release';
 import { chosenNames } from './known-names';
+import { cleanCommit, resultsOn, resultsTable } from './trial-record';
+import { chosenTrials, trials } from './trials';
 import { runProof } from './verify-run';
 
 export interface ReleaseFlags {
@@ -22,20 +24,37 @@ export async function release(home: string, folder: string, flags: ReleaseFlags)
     architectures: chosenNames('Processor type', 'arch', flags.arch, architectures),
     kinds: chosenNames('Kind', 'only', flags.only, kinds),
   };
+  const results = resultsOn(home, cleanCommit(home));
+  const notPassed = chosenTrials({})
+    .map(({ name }) => name)
+    .filter((name) => !results.some((each) => each.name === name && each.result === 'passed'));
+  const trialsTable = resultsTable(trials, results);
   return runProof(
     'steps',
     { home, path: '', seconds: 0, json },
     async (run) => ({
       passed: true,
-      ...(await makeRelease({ ...run, ...choices, key, url, isQuick })),
+      ...(await makeRelease({ ...run, ...choices, key, url, isQuick, trialsTable })),
+      notPassed,
     }),
     (_: Output, made) => reportText(made, folder),
   );
 }
 
-function reportText({ version, modified, files, fingerprint }: Release, folder: string): string {
+function reportText(
+  {
+    version,
+    modified,
+    files,
+    fingerprint,
+    notPassed,
+  }: Release & { readonly notPassed: readonly string[] },
+  folder: string,
+): string {
   const notes = [
     modified && 'The clone has changes that are not committed, so nobody can repeat this build.',
+    notPassed.length > 0 &&
+      `These trials have not passed on this commit: ${notPassed.join(', ')}. Run ./skein verify all.`,
     version.includes('-dev.') && 'This is a build between releases. A release needs its tag.',
     fingerprint === undefined &&
       'Nothing is signed, and there is no apt repository: that needs --key.',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { breakText, failedTest } from './sabotage';
+import { breakText, failedTest, onlyHangs } from './sabotage';
 
 describe('sabotage', () => {
   it('changes a text only if it occurs exactly once', () => {
@@ -11,6 +11,17 @@ describe('sabotage', () => {
 
   it('inserts the replacement literally', () => {
     expect(breakText('x', { find: 'x', replace: '$&$1' })).toBe('$&$1');
+  });
+
+  const timedOut = '  ● waits\n\n    thrown: "Exceeded timeout of 20000 ms for a test.\n';
+  const failed = '  ● votes once\n\n    expect(received).toBe(expected)\n';
+  it.each([
+    ['was ended at the limit without a failure', null, '', true],
+    ["has only reached Jest's own limit", 1, timedOut, true],
+    ['has also failed an assertion', 1, timedOut + failed, false],
+    ['has failed before it was ended', null, failed, false],
+  ])('tells whether a run that %s only hangs', (_title, code, output, hangs) => {
+    expect(onlyHangs({ code, output })).toBe(hangs);
   });
 
   it('reports the failed test', () => {

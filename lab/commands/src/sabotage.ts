@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { SkeinError } from '@skein/errors';
 import { readJson, readOwnFile } from '@skein/machine';
 import * as z from 'zod';
@@ -32,7 +33,7 @@ export type Sabotage = z.output<typeof sabotageSchema> & {
 interface Outcome {
   readonly id: string;
   readonly rule: string;
-  readonly outcome: 'caught' | 'missed' | 'stale';
+  readonly outcome: 'caught' | 'hung' | 'missed' | 'stale';
   /** The failed test, or why there is none. */
   readonly by: string;
 }
@@ -174,8 +175,9 @@ async function testWith(copy: Tree, each: Sabotage): Promise<Outcome> {
     if (/^No tests found/m.test(output)) {
       return { id, rule, outcome: 'missed', by: 'Jest found none of the tests' };
     }
-    const by = failedTest(output) + (code === null ? '; it did not end in time' : '');
-    return { id, rule, outcome: 'caught', by };
+    if (onlyHangs({ code, output }))
+      return { id, rule, outcome: 'hung', by: 'the tests only ran out of time' };
+    return { id, rule, outcome: 'caught', by: failedTest(output) };
   } finally {
     await writeFile(target, original);
   }
@@ -206,8 +208,15 @@ async function test(copy: Tree, paths: readonly string[]): Promise<Ended> {
 /** System tests run the built programs. */
 const isSystemTest = (path: string): boolean => path.startsWith('test/');
 
+/** A time limit can also end a sound test on a slow machine, so it does not show that a test protects the rule. */
+export function onlyHangs({ code, output }: Ended): boolean {
+  const [, ...failures] = stripVTControlCharacters(output).split(/^\s*● (?!Console)/m);
+  if (failures.length === 0) return code === null;
+  return failures.every((text) => text.includes('Exceeded timeout of'));
+}
+
 export function failedTest(output: string): string {
-  const plain = output.replace(/\x1b\[[0-9;]*m/g, '');
+  const plain = stripVTControlCharacters(output);
   const title = /^\s*● (?!Console)(.+)$/m.exec(plain)?.[1];
   if (title !== undefined) return title.trim();
   return /^FAIL .*$/m.exec(plain)?.[0] ?? 'the test run failed';

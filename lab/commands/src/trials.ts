@@ -114,6 +114,8 @@ export const trials: readonly Trial[] = [
 export interface TrialChoices {
   readonly only?: readonly string[] | undefined;
   readonly skip?: readonly string[] | undefined;
+  /** Also runs the trials that have passed on this commit. */
+  readonly again?: boolean | undefined;
 }
 
 /** Throws `invalid_request` for an unknown name. */

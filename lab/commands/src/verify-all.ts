@@ -1,4 +1,5 @@
-// skein verify all: runs the long trials one after the other, also after one has failed, and prints a table.
+// skein verify all: runs the long trials one after the other, also after one has failed, and prints a table. It leaves out those that
+// have passed on this commit, so an interrupted run can be continued.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,31 +9,39 @@ import { counted, type Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
 import { provided } from './provided';
+import { cleanCommit, remember, resultsOn, type TrialResult } from './trial-record';
 import { chosenTrials, type Trial, type TrialChoices } from './trials';
 import { mark, runProof, type ProofOptions, type ProofRun } from './verify-run';
 
-interface Outcome {
-  readonly result: 'passed' | 'failed' | 'not run';
-  /** The command's last line, or why it did not run. */
-  readonly detail: string;
-}
+type Outcome = Pick<TrialResult, 'result' | 'detail'>;
 
 interface Report {
   readonly passed: boolean;
-  readonly trials: readonly (Outcome & { name: string; command: string; seconds: number })[];
+  readonly trials: readonly TrialResult[];
 }
 
 export function verifyAll(options: Omit<ProofOptions, 'seconds'> & TrialChoices): Promise<void> {
   const chosen = chosenTrials(options);
-  return runProof('trials', { ...options, seconds: 0 }, (run) => runAll(chosen, run), reportText);
+  const all = (run: ProofRun): Promise<Report> => runAll(chosen, run, options.again === true);
+  return runProof('trials', { ...options, seconds: 0 }, all, reportText);
 }
 
-async function runAll(chosen: readonly Trial[], run: ProofRun): Promise<Report> {
-  const trials: Report['trials'][number][] = [];
+async function runAll(chosen: readonly Trial[], run: ProofRun, again: boolean): Promise<Report> {
+  const commit = cleanCommit(run.home);
+  if (commit === undefined)
+    run.detail('the clone has changes that are not committed, so no result is remembered');
+  const earlier = again ? [] : resultsOn(run.home, commit);
+  const trials: TrialResult[] = [];
   for (const [at, trial] of chosen.entries()) {
     const { name } = trial;
     const command = `./skein ${trial.command}`;
     run.step(`trial ${at + 1} of ${chosen.length}, ${name}: ${command}`);
+    const passed = earlier.find((each) => each.name === name && each.result === 'passed');
+    if (passed !== undefined) {
+      run.detail('it has passed on this commit; --again repeats it');
+      trials.push(passed);
+      continue;
+    }
     const startedAt = performance.now();
     const outcome = await runTrial(trial, run).catch((thrown: unknown): Outcome => ({
       result: 'failed',
@@ -40,7 +49,9 @@ async function runAll(chosen: readonly Trial[], run: ProofRun): Promise<Report> 
     }));
     run.signal.throwIfAborted();
     const seconds = Math.round((performance.now() - startedAt) / 1_000);
-    trials.push({ name, command, seconds, ...outcome });
+    const result = { name, command, seconds, ...outcome };
+    trials.push(result);
+    remember(run.home, commit, result);
   }
   const has = (wanted: Outcome['result']): boolean =>
     trials.some(({ result }) => result === wanted);

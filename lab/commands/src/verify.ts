@@ -72,7 +72,7 @@ export type Verifiable =
   | 'release';
 
 const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
-  all: ['only', 'skip'],
+  all: ['only', 'skip', 'again'],
   consensus: ['seconds', 'only'],
   system: ['seconds', 'seed', 'store'],
   encryption: ['seconds', 'seed'],

@@ -35,6 +35,8 @@ export interface ReleaseOptions {
   readonly variables?: Readonly<Record<string, string>>;
   /** Where the folder will be served. */
   readonly url?: string | undefined;
+  /** The results of `skein verify all`, in Markdown. */
+  readonly trialsTable?: string;
   readonly isQuick: boolean;
   readonly signal: AbortSignal;
   readonly step: (text: string) => void;
@@ -47,6 +49,7 @@ export interface Release extends Build {
 }
 
 const publicKeyFile = 'skein.gpg';
+const trialsFile = 'TRIALS.md';
 
 export async function makeRelease(options: ReleaseOptions): Promise<Release> {
   const { home, out, isQuick, signal, step } = options;
@@ -78,7 +81,7 @@ export async function makeRelease(options: ReleaseOptions): Promise<Release> {
   try {
     const job = { home, build, work, out, isQuick, run };
     const packages = await makePackages(job, options);
-    const files = await finishFolder(job, packages, key, options.url);
+    const files = await finishFolder(job, packages, options, key);
     return { ...build, files, ...(key && { fingerprint: key.fingerprint }) };
   } finally {
     rmSync(work, { recursive: true, force: true });
@@ -125,11 +128,15 @@ async function makePackages(
 async function finishFolder(
   job: Job,
   packages: readonly Package[],
+  { url, trialsTable }: ReleaseOptions,
   key?: SigningKey,
-  url?: string,
 ): Promise<string[]> {
   const { out } = job;
   const files = [...packages.map(({ name }) => name), writeBillOfMaterials(job, packages)];
+  if (trialsTable !== undefined) {
+    put(join(out, trialsFile), `# Trials of Skein ${job.build.version}\n\n${trialsTable}`);
+    files.push(trialsFile);
+  }
   if (key !== undefined) {
     await key.exportPublicKey(join(out, publicKeyFile));
     files.push(publicKeyFile);

@@ -67,6 +67,7 @@ export function registerProofCommands(program: SkeinCommand): void {
       commaList,
     )
     .option('--skip <trials>', 'all: leave these trials out', commaList)
+    .option('--again', 'all: also run the trials that have passed on this commit')
     .option(
       '--seed <n>',
       'system, encryption: the order of faults and attaches; gateway, etcd-api: the requests; policy: the rules and changes; changes: the first sequence',

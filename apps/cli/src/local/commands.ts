@@ -44,7 +44,7 @@ export function registerLocalCommands(program: SkeinCommand): void {
     .option('--retry', 'has no effect: a failed test is never repeated')
     .addHelpText(
       'after',
-      '\nFurther arguments are passed to Jest: ./skein test libs/consensus/raft',
+      '\nWith --fail-on-skip, a test that this machine cannot run is a failure.\nFurther arguments are passed to Jest: ./skein test libs/consensus/raft',
     )
     .action(async (_options: unknown, command: SkeinCommand) => {
       process.exitCode = await runProgram(process.execPath, [
