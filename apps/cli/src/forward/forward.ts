@@ -7,7 +7,7 @@ import { stdout } from '@skein/machine';
 import { pause } from '../framework/interrupt';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
-import { carry, patiently } from './tunnel';
+import { carry, cutOff, patiently } from './tunnel';
 
 export interface PortPair {
   /** 0: any free port. */
@@ -60,8 +60,7 @@ export async function forward(
     } catch (thrown) {
       const error = SkeinError.from(thrown);
       report({ event: 'failed', port, error: error.toBody() }, `port ${port}: ${error.message}`);
-      // An orderly end would make a part of a dump look like the whole.
-      if (!socket.destroyed) socket.resetAndDestroy();
+      cutOff(socket);
       if (error.code === 'unauthenticated') stop.abort(error);
     } finally {
       sockets.delete(socket);
@@ -79,7 +78,7 @@ export async function forward(
     await whileTokenIsValid(session, stop);
   } finally {
     for (const server of servers) server.close();
-    for (const socket of sockets) if (!socket.destroyed) socket.resetAndDestroy();
+    for (const socket of sockets) cutOff(socket);
   }
 }
 

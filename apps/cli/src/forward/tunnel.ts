@@ -96,6 +96,13 @@ export async function carry(api: Api, local: Socket, opened: OpenedForward): Pro
   }
 }
 
+/** Resets the connection, because an orderly end would make a part of a dump look like the whole. */
+export function cutOff(socket: Socket): void {
+  // After `end`, the client has got all data. Node cannot reset a socket that is shutting down, and would then never exit.
+  if (socket.writableEnded) socket.destroy();
+  else if (!socket.destroyed) socket.resetAndDestroy();
+}
+
 /** False if the socket has neither got data nor ended within this time. */
 function changesWithin(socket: Socket, limitMs: number): Promise<boolean> {
   const events = ['readable', 'end', 'close'];
