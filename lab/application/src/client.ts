@@ -34,18 +34,38 @@ interface Request {
 const lateMs = 1_000;
 const steadySeconds = 3;
 /** Low enough for a slow machine, and high enough that the requests outweigh the idle work. */
-const probeRate = 100;
+export const probeRate = 100;
 /**
  * All hosts share this machine's processors. At this part of what they carry, a fault leaves room for the work that it causes, such as
  * the start of a container. Above it, requests are late because of the machine, and the trial would blame Skein.
  */
-export const loadShare = 1 / 3;
+const loadShare = 1 / 3;
 
 /** The processors' time since the boot, in milliseconds. */
 function processorTimes(): { readonly all: number; readonly idle: number } {
   const times = cpus().map((each) => each.times);
   const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
   return { all: sum(times.flatMap(Object.values)), idle: sum(times.map(({ idle }) => idle)) };
+}
+
+/** The requests a second that would take all processors. `probe` waits while a client sends at the `probeRate`. */
+export async function capacityDuring(probe: () => Promise<unknown>): Promise<number> {
+  const before = processorTimes();
+  await probe();
+  const after = processorTimes();
+  const busy = 1 - (after.idle - before.idle) / (after.all - before.all);
+  return Math.round(probeRate / busy);
+}
+
+/** `wanted`, or less if this machine would be overloaded by it. */
+export function bearableRate(
+  capacity: number,
+  wanted: number,
+  saw: (line: string) => void,
+): number {
+  const rate = Math.min(wanted, Math.max(rates.usual, Math.round(capacity * loadShare)));
+  saw(`this machine carries about ${capacity} requests a second, and the step sends ${rate}`);
+  return rate;
 }
 
 export class Client {
@@ -82,12 +102,9 @@ export class Client {
   async measureCapacity(): Promise<number> {
     const rate = this.#rate;
     this.setRate(probeRate);
-    const before = processorTimes();
-    await this.untilServed();
-    const after = processorTimes();
+    const capacity = await capacityDuring(() => this.untilServed());
     this.setRate(rate);
-    const busy = 1 - (after.idle - before.idle) / (after.all - before.all);
-    return Math.round(probeRate / busy);
+    return capacity;
   }
 
   /** Resolves when the requests to the former address have ended. */

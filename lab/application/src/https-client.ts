@@ -23,10 +23,13 @@ export interface HttpsClientOptions {
 }
 
 export class HttpsClient {
+  /** Requests a second. */
+  readonly rate: number;
   readonly #input: Writable;
   readonly #lines: AsyncIterator<string>;
 
   constructor(hosts: Hosts, { home, certificate, name, rate }: HttpsClientOptions) {
+    this.rate = rate;
     const program = join(home, 'lab/application/https-client.mjs');
     const args = [certificate, name, String(rate), ...hostIds.map(addressOf)];
     const { stdin, stdout } = hosts.startOutside([process.execPath, program, ...args]);

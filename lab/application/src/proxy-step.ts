@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import type { DiscoveryReport } from '@skein/contracts';
 import { demand, demandEqual, soon, within } from './checks';
-import { rates } from './client';
+import { bearableRate, capacityDuring, probeRate, rates } from './client';
 import { Guide, makeImage } from './guide';
 import { hostIds, internetAddress } from './hosts';
 import { HttpsClient } from './https-client';
@@ -31,17 +31,22 @@ export const proxy: Step = {
   // Traefik takes port 80 from the shop.
   interrupts: true,
   prepare: prepareHosts,
-  run: async (operator) => {
+  run: async (operator, { saw }) => {
     await operator.compose('h1', 'rm --stop --force nginx');
     try {
       await start(operator);
-      return [
-        await routes(operator),
-        ...(await withClient(operator, 'hello', (client) => redeploy(operator, client))),
-        ...(await withClient(operator, 'hello', (client) => restartAgents(operator, client))),
-        ...(await withClient(operator, 'blog', (client) => stopSkein(operator, client))),
-        await loseHost(operator),
-      ];
+      saw(await routes(operator));
+      const rate = bearableRate(await measureCapacity(operator), rates.busy, saw);
+      const parts = [
+        ['hello', redeploy],
+        ['hello', restartAgents],
+        ['blog', stopSkein],
+      ] as const;
+      for (const [application, work] of parts) {
+        const client = await clientOf(operator, application, rate);
+        for (const line of await withClient(client, () => work(operator, client))) saw(line);
+      }
+      return [await loseHost(operator)];
     } catch (thrown) {
       const { stdout } = await operator.trySkein('discovery list');
       throw new Error(`${String(thrown)}\n${stdout}`, { cause: thrown });
@@ -140,22 +145,41 @@ async function routes(operator: Operator): Promise<string> {
   return `Traefik ${version} routes by name to containers of Docker and Podman, and they see the client's address`;
 }
 
-/** Runs the work while a client asks the application. Throws if a request fails. `work` returns what it has done, and further lines. */
-async function withClient(
+async function clientOf(
   operator: Operator,
   application: string,
-  work: (client: HttpsClient) => Promise<readonly [string, ...string[]]>,
-): Promise<string[]> {
-  const client = new HttpsClient(operator.hosts, {
-    home: operator.sources.home,
-    certificate: await certificateOf(operator),
+  rate: number,
+): Promise<HttpsClient> {
+  const { home } = operator.sources;
+  const certificate = await certificateOf(operator);
+  return new HttpsClient(operator.hosts, {
+    home,
+    certificate,
     name: `${application}.example.com`,
-    rate: rates.busy,
+    rate,
   });
+}
+
+async function measureCapacity(operator: Operator): Promise<number> {
+  const client = await clientOf(operator, 'hello', probeRate);
   try {
-    await client.untilEnded(rates.busy);
-    const [done, ...more] = await work(client);
-    const { ended, failed } = await client.untilEnded(rates.busy);
+    // The first requests also pay for the start of the client and for the handshakes.
+    await client.untilEnded(probeRate);
+    return await capacityDuring(() => client.untilEnded(3 * probeRate));
+  } finally {
+    client.end();
+  }
+}
+
+/** Runs the work, and then ends the client. Throws if a request fails. `work` returns what it has done, and further lines. */
+async function withClient(
+  client: HttpsClient,
+  work: () => Promise<readonly [string, ...string[]]>,
+): Promise<string[]> {
+  try {
+    await client.untilEnded(client.rate);
+    const [done, ...more] = await work();
+    const { ended, failed } = await client.untilEnded(client.rate);
     const failures = Object.entries(failed).map(([reason, count]) => `${count} ${reason}`);
     demand(
       failures.length === 0,
@@ -219,7 +243,7 @@ async function restartAgents({ hosts }: Operator, client: HttpsClient): Promise<
       const before = await hosts.on(host, `${inode}; ${ways[rounds % ways.length]}`);
       await soon(() => hosts.on(host, `[ "$(${inode})" != ${before} ]`));
       // Until Traefik has read the new socket.
-      await client.untilEnded(3 * rates.busy);
+      await client.untilEnded(3 * client.rate);
     }
   }
   await soon(() => hosts.onAll("[ $(pgrep -fc 'dist/[d]iscovery.js') = 1 ]"));
@@ -241,9 +265,9 @@ async function stopSkein(operator: Operator, client: HttpsClient): Promise<[stri
   try {
     await hosts.on('h3', 'systemctl stop skein-agent');
     await soon(async () => demand((await operator.hostStates()).includes('h3 down'), 'h3 is up'));
-    await client.untilEnded(3 * rates.busy);
+    await client.untilEnded(3 * client.rate);
     await hosts.onAll('systemctl stop skein.target');
-    await client.untilEnded(stoppedSeconds * rates.busy);
+    await client.untilEnded(stoppedSeconds * client.rate);
     demandEqual('the containers without Skein', String(await listed(operator)), before);
   } finally {
     await hosts.onAll('systemctl start skein.target');

@@ -6,7 +6,7 @@ import { lostManagers, managerAddress, oneManagerAddress, workerAddress } from '
 import { firstPing, fullDisk, restartAgents, restartAll, stopAgent, upgrade } from './agent-steps';
 import { busy } from './busy-step';
 import { secondsSince } from './checks';
-import { Client, loadShare, rates, type Requests } from './client';
+import { bearableRate, Client, rates, type Requests } from './client';
 import { clusterTest } from './cluster-test-step';
 import { doctor } from './doctor/step';
 import { warningsOf } from './host-setup';
@@ -199,7 +199,11 @@ async function runStep(
   let [from, startedAt] = [client.sent, performance.now()];
   try {
     await prepare?.(operator);
-    client.setRate(rate > rates.usual ? await bearableRate(client, rate, findings) : rate);
+    client.setRate(
+      rate > rates.usual
+        ? bearableRate(await client.measureCapacity(), rate, findings.saw)
+        : rate,
+    );
     [from, startedAt] = [client.sent, performance.now()];
     seen.push(...(await run(operator, findings)));
     if (step !== uninstall) await client.untilServed();
@@ -220,14 +224,6 @@ async function runStep(
   for (const problem of problemsOf(requests, step)) findings.failed(problem);
   await tidy?.(operator).catch(note);
   return { name, title, passed: problems.length === 0, seconds, ...requests, seen, problems };
-}
-
-/** `wanted`, or less if this machine would be overloaded by it. */
-async function bearableRate(client: Client, wanted: number, { saw }: Findings): Promise<number> {
-  const capacity = await client.measureCapacity();
-  const rate = Math.min(wanted, Math.max(rates.usual, Math.round(capacity * loadShare)));
-  saw(`this machine carries about ${capacity} requests a second, and the step sends ${rate}`);
-  return rate;
 }
 
 function problemsOf({ failed, outageMs, slowestMs }: Requests, { interrupts }: Step): string[] {
