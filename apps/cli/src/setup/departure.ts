@@ -3,7 +3,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostInboxPrefix, inboxPrefixOf, publicKeyOf } from '@skein/authority';
-import { leaveHostContract, renewCredentialContract, SkeinError } from '@skein/contracts';
+import {
+  leaveHostContract,
+  RegistryProtocol,
+  renewCredentialContract,
+  SkeinError,
+} from '@skein/contracts';
 import { authorityPath, natsUrlsOf, stateDir, type HostSetup } from '@skein/install';
 import { readOwnFile, readValue } from '@skein/machine';
 import { Messenger, parseCredentials } from '@skein/messaging';
@@ -35,13 +40,9 @@ export async function tellCluster({ host, access }: HostSetup, dryRun: boolean):
       credentials: { jwt: () => jwt, seed },
       inboxPrefix: hostInboxPrefix(host.hostId),
     };
-    const request = { host: host.hostId, dryRun };
-    await Messenger.requestOnce(own, leaveHostContract, { ...request, bootId: bootId() }).catch(
-      (thrown: unknown) => {
-        // An older registry does not know the boot id.
-        if (SkeinError.from(thrown).code !== 'invalid_request') throw thrown;
-        return Messenger.requestOnce(own, leaveHostContract, request);
-      },
+    const request = { host: host.hostId, dryRun, bootId: bootId() };
+    await new RegistryProtocol().request(leaveHostContract, request, (known) =>
+      Messenger.requestOnce(own, leaveHostContract, known),
     );
   } catch (thrown) {
     if (SkeinError.from(thrown).code !== 'host_not_joined') throw thrown;

@@ -30,6 +30,7 @@ import { StatementExchange, type PeerLink, type Sealing } from './peers/statemen
 import type { ChangeWatch, Names } from './ports';
 import { Programmer } from './programmer';
 import { Reconciler } from './reconciler';
+import { withRegistryProtocol } from './registry-protocol';
 import { SavedStart } from './saved-start';
 import { SavedState, type StateFile } from './saved-state';
 import { ServiceLedger, type ServiceStorage } from './services/service-ledger';
@@ -97,8 +98,8 @@ export type Agent = ReturnType<typeof assembleAgent>;
 
 /** Calls no port but the files. Nothing runs before `start`. */
 export function assembleAgent(ports: AgentPorts) {
-  const { bootId, settings, messenger, kernel, files, followers, isOfRuntime, time, logger } =
-    ports;
+  const { bootId, settings, kernel, files, followers, isOfRuntime, time, logger } = ports;
+  const messenger = withRegistryProtocol(ports.messenger);
   const { self: hostId, netnsPrefix } = settings;
   const common = { hostId, bootId, messenger, kernel, time, logger };
 
@@ -220,6 +221,7 @@ export function assembleAgent(ports: AgentPorts) {
     },
     onTurn: () => link.update(),
     onDismissed: (refusal) => withdraw(refusal),
+    onTooOld: (refusal) => programmer.refusePushes(refusal),
     onEnrolment: ports.onEnrolment,
     onManagers: ports.onManagers,
     needsLease: () => reconciler.guarded.length > 0,
@@ -228,7 +230,7 @@ export function assembleAgent(ports: AgentPorts) {
   const link: ManagerLink = new ManagerLink({
     time,
     aloneSince: saved.loaded?.aloneSince,
-    isAnswered: () => messenger.connected && heartbeats.isAnswered && committed.revision > 0,
+    isAnswered: () => ports.messenger.connected && heartbeats.isAnswered && committed.revision > 0,
     ask: () => void heartbeats.endRest(),
     onChange: () => {
       saved.note({ aloneSince: link.aloneSince ?? null });
@@ -279,7 +281,7 @@ export function assembleAgent(ports: AgentPorts) {
     own,
     waitsForManager: ports.waitsForManager,
     programmedIds: ledger.programmedIds,
-    isConnected: () => messenger.connected,
+    isConnected: () => ports.messenger.connected,
     run: async () => {
       link.goAlone();
       await programmer.refresh();

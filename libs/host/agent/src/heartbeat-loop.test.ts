@@ -16,6 +16,7 @@ let leases: [number, number, number][];
 let dismissed: string[];
 let repairs: Record<string, number>;
 let needsLease: boolean;
+let refusesPushes: boolean;
 let heartbeats: HeartbeatLoop;
 
 beforeEach(() => {
@@ -26,7 +27,7 @@ beforeEach(() => {
   answers = [];
   leases = [];
   dismissed = [];
-  [repairs, needsLease] = [{}, false];
+  [repairs, needsLease, refusesPushes] = [{}, false, false];
   const registration = { id: 'h1', name: 'h1', vtep: '192.0.2.1', gossip: '', underlayMtu: 1500 };
   heartbeats = new HeartbeatLoop({
     messenger: {
@@ -68,6 +69,7 @@ beforeEach(() => {
     needsLease: () => needsLease,
     onRegistered: () => undefined,
     onLease: (sentAt, leaseMs) => leases.push([sentAt.monotonicMs, sentAt.wallMs, leaseMs]),
+    onTooOld: () => void (refusesPushes = true),
     onDismissed: ({ code }) => dismissed.push(code),
   });
   heartbeats.start();
@@ -128,8 +130,8 @@ describe('heartbeat loop', () => {
     expect(leases).toEqual([[sentAt, sentAt + 1_000_000, 5_000]]);
   });
 
-  it('announces its stop with a last heartbeat, also to a registry that refuses the field', async () => {
-    answers = [welcome, new SkeinError('invalid_request', 'unknown field')];
+  it('announces its stop with a last heartbeat', async () => {
+    answers = [welcome, {}];
     await next();
     await heartbeats.announceStop();
     expect(asked).toEqual(['register-host', 'heartbeat']);
@@ -137,28 +139,13 @@ describe('heartbeat loop', () => {
     expect(timers).toEqual([]);
   });
 
-  it('leaves out its features for a registry that refuses them, and offers them again', async () => {
-    const older = new SkeinError('invalid_request', 'unknown field', { field: 'features' });
-    answers = [older, welcome, older, { revision: 1, registerAgain: false, leaseMs: 5_000 }];
-    for (let step = 0; step < 3; step += 1) await next();
-    expect(asked).toEqual(['register-host', 'register-host', ...Array(3).fill('heartbeat')]);
-    expect(requests.map((each) => 'features' in each)).toEqual([true, false, true, false, true]);
-    expect(leases).toHaveLength(1);
-  });
-
-  it('leaves out only what an older registry refuses, also in its last heartbeat', async () => {
-    const refuses = (field: string) => new SkeinError('invalid_request', 'unknown', { field });
-    answers = [refuses('features'), refuses('version'), welcome, refuses('version'), {}];
+  it('says why it waits under a registry that is too old, and registers after the upgrade', async () => {
+    answers = [welcome, new SkeinError('version_unsupported', 'upgrade them'), welcome];
+    for (let step = 0; step < 2; step += 1) await next();
+    expect(heartbeats.trouble).toBe('upgrade them (version_unsupported)');
+    expect([dismissed, refusesPushes]).toEqual([[], true]);
     await next();
-    await heartbeats.announceStop();
-    const optional = ['features', 'version', 'isStopping'];
-    expect(requests.map((each) => optional.filter((field) => field in each).join())).toEqual([
-      'features,version',
-      'version',
-      '',
-      'features,version,isStopping',
-      'features,isStopping',
-    ]);
+    expect(asked).toEqual(['register-host', 'heartbeat', 'register-host']);
   });
 
   it('ignores an answer without a lease, or one that asks it to register again', async () => {

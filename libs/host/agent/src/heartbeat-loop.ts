@@ -5,6 +5,7 @@
 import {
   asksForRetry,
   heartbeatContract,
+  hostProtocolVersion as protocolVersion,
   pauseMs,
   registerHostContract,
   SkeinError,
@@ -37,6 +38,8 @@ export interface HeartbeatLoopOptions {
   readonly onManagers?: ((areNew: boolean) => void) | undefined;
   /** The registry refuses this boot of the host, so its endpoints must be withdrawn. Called at each such refusal. */
   readonly onDismissed?: ((refusal: SkeinError) => void) | undefined;
+  /** The registry is too old for this agent, so the host must change nothing until it has registered again. */
+  readonly onTooOld?: ((refusal: SkeinError) => void) | undefined;
 }
 
 const dismissals: ReadonlySet<string> = new Set(['host_removed', 'boot_replaced']);
@@ -150,12 +153,9 @@ export class HeartbeatLoop {
     if (!this.#isRegistered) return;
     const endMs = time.monotonicMs() + stopNoticeMs;
     const remainingMs = (): number => Math.ceil(endMs - time.monotonicMs());
-    const last = { ...heartbeat(), isStopping: true as const };
+    const last = { ...heartbeat(), protocolVersion, isStopping: true as const };
     await withRetry(
-      () =>
-        withKnownFields(last, (request) =>
-          messenger.request(heartbeatContract, request, { timeoutMs: remainingMs() }),
-        ),
+      () => messenger.request(heartbeatContract, last, { timeoutMs: remainingMs() }),
       {
         mayRepeat: asksForRetry,
         pause: (ms) => elapsed(time, ms),
@@ -197,6 +197,10 @@ export class HeartbeatLoop {
         return;
       }
       const { code, message, facts } = refusal;
+      if (code === 'version_unsupported') {
+        this.#isRegistered = false;
+        this.#options.onTooOld?.(refusal);
+      }
       if (code === 'boot_unconfirmed') this.#replaces = String(facts['registered']);
       else this.#options.logger.warn({ code, fault: message }, 'request to the registry failed');
       this.#failures += 1;
@@ -223,9 +227,10 @@ export class HeartbeatLoop {
   async #register(): Promise<void> {
     const { messenger, registration, onRegistered, logger } = this.#options;
     const replaces = this.#replaces === undefined ? {} : { replaces: this.#replaces };
-    const reply = await withKnownFields({ ...registration(), ...replaces }, (request) =>
-      messenger.request(registerHostContract, request, { timeoutMs: registrationTimeoutMs }),
-    );
+    const request = { ...registration(), protocolVersion, ...replaces };
+    const reply = await messenger.request(registerHostContract, request, {
+      timeoutMs: registrationTimeoutMs,
+    });
     this.#isRegistered = true;
     this.#rest = undefined;
     this.#wasDismissed = false;
@@ -236,13 +241,13 @@ export class HeartbeatLoop {
   async #heartbeat(): Promise<void> {
     const { messenger, heartbeat, time, onLease, onEnrolment } = this.#options;
     const sentAt = { monotonicMs: time.monotonicMs(), wallMs: time.wallMs() };
-    const report = heartbeat();
+    const report = { ...heartbeat(), protocolVersion };
     const news = newsOf(report);
     if (this.#isResting(news, sentAt.monotonicMs)) return this.#options.onManagers?.(false);
     this.#isCalled = false;
-    const reply = await withKnownFields(report, (request) =>
-      messenger.request(heartbeatContract, request, { timeoutMs: heartbeatTimeoutMs }),
-    );
+    const reply = await messenger.request(heartbeatContract, report, {
+      timeoutMs: heartbeatTimeoutMs,
+    });
     // The last turn before the end of the rest sends the next heartbeat.
     const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - heartbeatMs;
     this.#rest = reply.restMs === undefined ? undefined : { untilMs, news };
@@ -265,23 +270,4 @@ function newsOf(heartbeat: RequestOf<typeof heartbeatContract>): string {
   const { programmed: _revision, digest: _digest, reachability = [], ...rest } = heartbeat;
   const paths = reachability.map(({ rttMs: _rtt, handshakeAgoMs: _ago, ...path }) => path);
   return JSON.stringify([rest, paths]);
-}
-
-/**
- * Older registries refuse the features and the version. Each request tries them, so that the host's record is corrected as soon as a newer
- * one is active.
- */
-async function withKnownFields<Request extends object, Reply>(
-  request: Request,
-  send: (request: Request) => Promise<Reply>,
-): Promise<Reply> {
-  try {
-    return await send(request);
-  } catch (thrown) {
-    const { code, field = '' } = SkeinError.from(thrown);
-    const mayGo = ['features', 'version'].includes(field) && field in request;
-    if (code !== 'invalid_request' || !mayGo) throw thrown;
-    const older = Object.entries(request).filter(([name]) => name !== field);
-    return withKnownFields(Object.fromEntries(older) as Request, send);
-  }
 }

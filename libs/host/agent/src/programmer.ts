@@ -112,8 +112,8 @@ export class Programmer {
   /** Two outdated checks in a row have found the same difference, so it is probably drift. */
   #isDriftLikely = false;
   #cancelLook: (() => void) | undefined;
-  /** Why the registry has refused this host. */
-  #dismissal: Error | undefined;
+  /** Why this host takes no pushes. */
+  #refusal: Error | undefined;
   #isStopped = false;
   #programmed = { revision: 0, digest: '' };
   /** Undefined until this process has registered. */
@@ -170,13 +170,13 @@ export class Programmer {
    */
   registered(minRevision = 0): void {
     this.#minRevision = Math.max(this.#minRevision ?? 0, minRevision);
-    this.#dismissal = undefined;
+    this.#refusal = undefined;
     for (const resume of this.#awaitingRegistration) resume();
   }
 
   /** A part of a push is answered at once. The last part is answered when the whole push is programmed. */
   program(request: ProgramRequest): Promise<ProgramReply> {
-    if (this.#dismissal !== undefined) return Promise.reject(this.#dismissal);
+    if (this.#refusal !== undefined) return Promise.reject(this.#refusal);
     if (this.#minRevision === undefined) return this.#programWhenRegistered(request);
     const push = request.revision < this.#minRevision ? null : this.#parts.take(request);
     if (push === null) return Promise.resolve(this.#reply({ snapshotWanted: true }));
@@ -184,9 +184,14 @@ export class Programmer {
     return this.#enqueue(push);
   }
 
+  /** Refuses pushes until the host has registered again. The kernel stays as it is. */
+  refusePushes(refusal: Error): void {
+    this.#refusal = refusal;
+  }
+
   /** Removes everything: this host no longer has endpoints. Pushes are refused until it has registered again. */
   async withdraw(dismissal: Error): Promise<void> {
-    this.#dismissal = dismissal;
+    this.refusePushes(dismissal);
     const share: Share = { hosts: [], networks: [], endpoints: [] };
     const { revision } = this.#intake;
     await this.#enqueue({ kind: 'snapshot', revision, digest: digestOf(share), share });

@@ -152,7 +152,7 @@ export const agentStatusContract = defineContract({
   request: z.strictObject({
     network: z.string().max(64).optional(),
     rows: z.boolean().default(false),
-    /** With `rows`: only those with these MACs, addresses or names of links. Agents of release 0.1 refuse it. */
+    /** With `rows`: only those with these MACs, addresses or names of links. Agents before protocol version 1 refuse it. */
     keys: z.array(z.string().max(64)).max(256).optional(),
   }),
   reply: z.object({

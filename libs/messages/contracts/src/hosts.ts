@@ -19,7 +19,7 @@ import { page, pageReply } from './page';
 import { ifRevisionsSchema } from './precondition';
 import { reachabilitySchema } from './reachability';
 import { digestSchema } from './share';
-import { featuresSchema, hostRecordSchema, publicPortsSchema, versionSchema } from './state';
+import { hostRecordSchema, publicPortsSchema } from './state';
 
 const service = 'registry';
 
@@ -85,6 +85,10 @@ export const opinionSchema = z.object({
 });
 export type Opinion = z.output<typeof opinionSchema>;
 
+const { features, version, protocolVersion } = hostRecordSchema.shape;
+/** What an agent tells about its release. */
+const releaseShape = { features, version, protocolVersion };
+
 export const registerHostContract = defineContract({
   service,
   verb: 'register-host',
@@ -102,19 +106,17 @@ export const registerHostContract = defineContract({
     labels: labelsSchema.default({}),
     /** Prefixes that the host routes, except its default route. No network may use them. Absent: unchanged. */
     routes: z.array(cidrSchema).max(256).optional(),
-    /** What its release and its kernel can do. Older registries refuse the field. */
-    features: featuresSchema.optional(),
-    /** Of the agent. Older registries refuse the field. */
-    version: versionSchema.optional(),
-    /** Its address outside its NAT. Absent: it is not behind NAT. Older registries refuse the field. */
+    ...releaseShape,
+    /** Its address outside its NAT. Absent: it is not behind NAT. */
     publicAddress: addressSchema.optional(),
   }),
   speaker: 'id',
   reply: z.object({
     host: hostRecordSchema,
     revision: revisionSchema,
-    /** The agent refuses pushes of lower revisions: they may be older than its kernel's state. Absent in release 0.1. */
+    /** The agent refuses pushes of lower revisions: they may be older than its kernel's state. */
     minRevision: revisionSchema.optional(),
+    protocolVersion,
     /** `address:port` of other hosts' SWIM members. */
     peers: z.array(z.object({ host: idSchema, gossip: z.string() })),
   }),
@@ -140,11 +142,9 @@ export const heartbeatContract = defineContract({
     faults: z.array(agentFaultSchema).max(maxListedFaults).optional(),
     /** Mark of the enrolment that it has. Absent: it does not ask for changes. */
     enrolment: z.string().max(128).optional(),
-    /** The last heartbeat of an agent that was told to stop, usually for a restart. Older registries refuse it. */
+    /** The last heartbeat of an agent that was told to stop, usually for a restart. */
     isStopping: z.literal(true).optional(),
-    /** Both as in its registration. Older registries refuse the fields. */
-    features: featuresSchema.optional(),
-    version: versionSchema.optional(),
+    ...releaseShape,
   }),
   speaker: 'host',
   reply: z.object({
@@ -154,6 +154,7 @@ export const heartbeatContract = defineContract({
      * version in its record: the host must register again.
      */
     registerAgain: z.boolean(),
+    protocolVersion,
     /** Duration of the host's lease, counted from when this heartbeat was sent. Absent: none is granted now. */
     leaseMs: z.int().min(1).optional(),
     /** The enrolment has changed since the one that the host has. */

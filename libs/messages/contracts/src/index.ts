@@ -27,6 +27,7 @@ export * from './forwards';
 export * from './restore';
 export * from './runtimes';
 export * from './metrics';
+export * from './host-protocol';
 export * from './host-selector';
 export * from './network-changes';
 export * from './idempotency';

@@ -80,9 +80,9 @@ export const createJoinTokenContract = defineContract({
     uses: z.int().min(1).max(1_000).default(1),
     /** Whether container engines of these hosts may create networks in the cluster. */
     declares: z.boolean().default(false),
-    /** Whether these hosts may join as managers. Older registries refuse the field. */
+    /** Whether these hosts may join as managers. */
     manager: z.boolean().optional(),
-    /** Labels that these hosts get and can't change. Older registries refuse the field. */
+    /** Labels that these hosts get and can't change. */
     trustedLabels: trustedLabelsSchema.optional(),
   }),
   reply: joinTokenViewSchema.extend({ token: z.string(), revision: revisionSchema }),

@@ -1,7 +1,6 @@
 // Lists that a program needs as a whole, although they may exceed a message. They travel in pages if the caller asks for that: an older
 // caller would take the first page for the whole list.
 
-import { SkeinError } from '@skein/errors';
 import { page, pageOf, pageReply, type Page } from './page';
 
 /** The cursor is empty for the first page. Without one, the answer has the whole list. */
@@ -27,11 +26,7 @@ export async function readLongList<
   List extends string,
   Reply extends LongListPart & Readonly<Record<List, readonly unknown[]>>,
 >(list: List, ask: (part: LongListPart) => Promise<Reply>): Promise<Omit<Reply, 'cursor'>> {
-  const first = await ask({ cursor: '' }).catch((thrown: unknown) => {
-    // Older services have no pages.
-    if (SkeinError.from(thrown).code !== 'invalid_request') throw thrown;
-    return ask({});
-  });
+  const first = await ask({ cursor: '' });
   const pages = [first];
   for (let last = first; last.cursor !== undefined; pages.push(last)) {
     last = await ask({ cursor: last.cursor });

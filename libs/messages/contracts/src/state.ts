@@ -133,6 +133,8 @@ export const hostRecordSchema = z.object({
   features: featuresSchema.optional(),
   /** Of its agent. Absent: 0.1.0, which reports none. */
   version: versionSchema.optional(),
+  /** Absent: its agent does not tell it; see `protocolVersionOf`. */
+  protocolVersion: z.int().min(0).optional(),
   /** Absent until it first needs the tunnel. */
   tunnel: hostTunnelSchema.optional(),
   /** Its address outside its NAT. Absent: it is not behind NAT. */

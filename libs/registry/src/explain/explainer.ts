@@ -5,6 +5,7 @@ import {
   addressRecordSchema,
   agentStatusContract,
   keys,
+  protocolVersionOf,
   SkeinError,
   type ParsedRequestOf,
   type ReplyOf,
@@ -37,7 +38,7 @@ import {
   tracedBackends,
   type Balanced,
 } from './service-step';
-import type { AgentStatus, End, HostEnd, Step } from './step';
+import type { End, HostEnd, Step } from './step';
 
 export interface ExplainerOptions {
   readonly store: Store;
@@ -321,18 +322,14 @@ export class Explainer {
   ): Promise<End['status']> {
     const timeoutMs = Math.min(agentTimeoutMs, context.deadline.remainingMs() / 2);
     const { requestId } = context;
-    const ask = (filter: { keys?: string[] }): Promise<AgentStatus> =>
-      this.#options.messenger.request(
+    const host = this.#options.view.state.host(instance);
+    const canFilter = host !== undefined && protocolVersionOf(host) >= 1;
+    try {
+      return await this.#options.messenger.request(
         agentStatusContract,
-        { network, rows: true, ...filter },
+        { network, rows: true, ...(canFilter && { keys: rowKeys }) },
         { instance, timeoutMs, requestId },
       );
-    try {
-      return await ask({ keys: rowKeys }).catch((thrown: unknown) => {
-        // An agent of release 0.1 cannot filter.
-        if (SkeinError.from(thrown).code === 'invalid_request') return ask({});
-        throw thrown;
-      });
     } catch (thrown) {
       return { unreachable: SkeinError.from(thrown).message };
     }

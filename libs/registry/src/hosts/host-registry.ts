@@ -3,6 +3,7 @@
 
 import {
   demandRevision,
+  hostProtocolVersion,
   keys,
   removedHostRecordSchema,
   SkeinError,
@@ -135,12 +136,14 @@ export class HostRegistry {
     roster.heartbeat(heartbeat, time.monotonicMs());
     const { programmed, digest, faults } = heartbeat;
     feeds.feed(heartbeat.host)?.heartbeat({ revision: programmed, digest }, faults);
-    // An older registry drops features and version from a record that it writes, and keeps outdated ones in a record that it does not write.
+    // The record may be wrong about the agent's release if the host has registered at an older registry, which does not store all of it.
     const reply = {
       revision,
+      protocolVersion: hostProtocolVersion,
       registerAgain:
         known.features?.join() !== heartbeat.features?.join() ||
-        known.version !== heartbeat.version,
+        known.version !== heartbeat.version ||
+        known.protocolVersion !== heartbeat.protocolVersion,
     };
     if (!this.#mayGrantLease(heartbeat)) return reply;
     roster.granted(heartbeat.host, time.monotonicMs());
@@ -268,6 +271,7 @@ export class HostRegistry {
       host: recordOf(entry),
       revision: entry.revision,
       minRevision,
+      protocolVersion: hostProtocolVersion,
       peers: this.#peersOf(entry),
     };
   }

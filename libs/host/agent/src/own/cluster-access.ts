@@ -141,11 +141,7 @@ export class ClusterAccess {
     const { networks } = await this.ask(
       ({ messenger }, timeoutMs) => messenger.request(enrolmentContract, body, { timeoutMs }),
       limit,
-    ).catch((cause: unknown) => {
-      if (SkeinError.from(cause).code !== 'invalid_request') throw cause;
-      const message = 'The registry is too old to look up a network: upgrade the managers';
-      throw new SkeinError('version_unsupported', message, { cause });
-    });
+    );
     const [found] = networks;
     if (found === undefined) throw networkNotFound(network);
     return found;

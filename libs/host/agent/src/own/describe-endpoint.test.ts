@@ -17,13 +17,3 @@ it("commits a container's own name if its service gets no address, and still fai
   await expect(describing).rejects.toMatchObject({ code: 'pool_exhausted' });
   expect(committed).toEqual([own]);
 });
-
-it('sends the names to a registry that does not know the readiness', async () => {
-  const request = async (_: unknown, body: object) => {
-    if ('readiness' in body) throw new SkeinError('invalid_request', 'simulated');
-    return body;
-  };
-  const own = { host: 'h1', network: 'web', endpointId: 'e1', name: 'api-1' };
-  const messenger = { request } as unknown as Messenger;
-  expect(await describeEndpoint(messenger, { ...own, readiness: 'ready' })).toEqual(own);
-});

@@ -20,7 +20,6 @@ export function mayPass(error: SkeinError): boolean {
   return error.retryable || asksForRetry(error) || unanswered.includes(error.code);
 }
 
-/** Older registries refuse listings, and the first ones also readiness and default routes. They still get the names. */
 export async function describeEndpoint(
   messenger: Pick<Messenger, 'request'>,
   description: Description,
@@ -34,12 +33,7 @@ export async function describeEndpoint(
       const { service: _service, aliases: _aliases, ...own } = description;
       await messenger.request(describeOwnContract, own);
     }
-    const { listings, ...unlisted } = description;
-    if (listings !== undefined && code === 'invalid_request')
-      return describeEndpoint(messenger, unlisted);
-    const { readiness, defaultRoutes: _, ...older } = description;
-    if (readiness === undefined || code !== 'invalid_request') throw thrown;
-    return messenger.request(describeOwnContract, older);
+    throw thrown;
   }
 }
 

@@ -479,11 +479,7 @@ export class HostEndpoints {
         return await messenger.request(attachOwnContract, body, { timeoutMs });
       } catch (thrown) {
         if (leavesOpen(SkeinError.from(thrown))) onUnknownOutcome?.();
-        const { preferredAddresses, ...older } = body;
-        // Older registries refuse the field.
-        if (preferredAddresses === undefined || SkeinError.from(thrown).code !== 'invalid_request')
-          throw thrown;
-        return this.#askAttach(older, limit, onUnknownOutcome);
+        throw thrown;
       }
     }, limit);
   }

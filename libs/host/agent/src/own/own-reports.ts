@@ -50,6 +50,14 @@ const retryMs = 250;
 /** How long the registry waits until released addresses are free, so that a container can ask for them right afterwards. */
 const freeWithinMs = 3_000;
 
+/** The registry or ipam is of an older release, this host's share is outdated, or another host has just reported the same name. */
+const temporaryRefusals = [
+  'version_unsupported',
+  'invalid_request',
+  'precondition_failed',
+  'endpoint_name_taken',
+];
+
 export class OwnReports {
   /** The endpoints whose runtimes still wait for their start, each with the registry's refusal if there is one. */
   readonly starting = new Map<string, SkeinError | undefined>();
@@ -212,13 +220,13 @@ export class OwnReports {
     if (mayPass(error)) return false;
     if (own.state === 'released') return false;
     if (own.state === 'stopped') {
-      // Older managers keep nothing.
+      // The managers do not keep the addresses, for example because their release is too old.
       all.release(own);
     } else if (own.id === stored.id) {
       for (const listener of this.#listeners.get(key) ?? []) listener(error);
       all.forgetDescription(key, sent.description);
-    } else if (['invalid_request', 'precondition_failed', 'endpoint_name_taken'].includes(code)) {
-      // The managers are older, or the share is, or another host has reported the same name just now. The container runs on.
+    } else if (temporaryRefusals.includes(code)) {
+      // The container keeps running, and the report is sent again.
       return false;
     } else if (this.starting.has(own.id)) {
       this.starting.set(own.id, error);

@@ -24,8 +24,6 @@ it.each([
   ['host_not_enrolled', 50],
   ['unavailable', 51],
   ['host_not_found', 51],
-  // An older registry does not know the question.
-  ['invalid_request', 0],
 ] as const)('answers %s with code %i', async (error, code) => {
   expect(await status(error)).toBe(code);
 });

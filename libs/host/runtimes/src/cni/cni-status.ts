@@ -25,7 +25,6 @@ export async function demandReady(
     await cluster.findNetwork(network, limit);
   } catch (thrown) {
     const { code, message } = SkeinError.from(thrown);
-    if (code === 'version_unsupported') return;
     throw new CniError(
       networkErrors.has(code) ? cniCodes.notReady : cniCodes.cutOff,
       message,

@@ -119,16 +119,6 @@ it('waits longer for a busy host', async () => {
   expect(attaches).toEqual([attaches[0], attaches[0]]);
 });
 
-it('says that the managers must be upgraded if the registry knows only Docker', async () => {
-  beforeAttach = async () => {
-    throw new SkeinError('invalid_request', "Field 'engine': missing", { field: 'engine' });
-  };
-  await expect(interfaces.attach(spec, '1', wanted)).rejects.toMatchObject({
-    code: 'version_unsupported',
-    message: expect.stringContaining('upgrade the managers'),
-  });
-});
-
 it('collects nothing if the runtime has given up while the agent waited for its share', async () => {
   await interfaces.attach(spec, '1', wanted);
   let isWaiting = true;

@@ -215,7 +215,7 @@ export class ContainerInterfaces {
     } catch (thrown) {
       await detachOwn().catch(() => undefined);
       if (!isWanted()) return undefined;
-      throw forRuntime(thrown);
+      throw thrown;
     }
   }
 
@@ -307,14 +307,6 @@ function usableNames({ name, aliases }: InterfaceSpec): { name?: string; aliases
     ...(own === undefined ? {} : { name: own }),
     aliases: [...others].slice(0, maxAliases),
   };
-}
-
-/** Registries of release 0.1.0 attach only endpoints of Docker. */
-function forRuntime(thrown: unknown): unknown {
-  const { code, field } = SkeinError.from(thrown);
-  if (code !== 'invalid_request' || field !== 'engine') return thrown;
-  const message = 'The registry is too old for containers of this runtime: upgrade the managers';
-  return new SkeinError('version_unsupported', message, { cause: thrown });
 }
 
 export const idStart = 'cni-';

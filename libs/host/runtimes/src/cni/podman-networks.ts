@@ -114,12 +114,7 @@ export class PodmanNetworks {
         this.#reported = undefined;
         return messenger.request(declareNetworkContract, body, { timeoutMs });
       });
-    await endpoints.cluster.ask(send, limit).catch((cause: unknown) => {
-      const { code, message } = SkeinError.from(cause);
-      if (code !== 'invalid_request' || !/\bengine\b/.test(message)) throw cause;
-      const advice = 'The registry is too old to create networks for Podman: upgrade the managers';
-      throw new SkeinError('version_unsupported', advice, { cause });
-    });
+    await endpoints.cluster.ask(send, limit);
   }
 
   async #tryPass(): Promise<void> {
