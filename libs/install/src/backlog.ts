@@ -75,6 +75,20 @@ export class Backlog {
     this.#save();
   }
 
+  /** Stops the unit for the work. If this run is killed, the next one starts the unit again. */
+  async whileStopped(unit: string, work: () => void): Promise<void> {
+    const { mustStart } = this.#content;
+    this.add([], true);
+    await this.machine.systemctl('stop', unit);
+    try {
+      work();
+    } finally {
+      await this.machine.systemctl('start', unit);
+    }
+    this.#content.mustStart = mustStart;
+    this.#save();
+  }
+
   #save(): void {
     const text = JSON.stringify(this.#content);
     if (text === this.#saved) return;

@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import { SkeinError } from '@skein/errors';
 import { fileError, readJson, readOwnFile, readText } from '@skein/machine';
 import { settingsPath } from './agent-files';
 import { Backlog } from './backlog';
@@ -65,6 +66,32 @@ export function readSetup(root = '/'): HostSetup | undefined {
   const certificate = { certificate: read('nats.pem'), key: read('nats.key') };
   return { host, access, manager: { secrets, certificate } };
 }
+
+export type ManagerSetup = HostSetup & { readonly manager: NonNullable<HostSetup['manager']> };
+
+/** Throws if this machine is not a manager. */
+export function readManagerSetup(root = '/'): ManagerSetup {
+  const setup = readSetup(root);
+  if (setup?.manager !== undefined) return { ...setup, manager: setup.manager };
+  throw new SkeinError('invalid_request', 'This machine is not a manager');
+}
+
+/** Gives the work the set-up as it is once the lock is held, so that the work does not undo a change of the upkeep. */
+export const changeManager = <Result>(
+  work: (setup: ManagerSetup) => Promise<Result>,
+  machine = thisMachine,
+): Promise<Result> => machine.locked(() => work(readManagerSetup(machine.root)));
+
+/** Replaces the secrets of this manager, and returns the new ones. */
+export const changeSecrets = (
+  change: (setup: ManagerSetup) => ManagerSecrets | Promise<ManagerSecrets>,
+  machine = thisMachine,
+): Promise<ManagerSecrets> =>
+  changeManager(async (setup) => {
+    const secrets = await change(setup);
+    await refreshHost({ ...setup, manager: { ...setup.manager, secrets } }, machine);
+    return secrets;
+  }, machine);
 
 /** Makes this machine match. Touches only the units that have not loaded their files, or that should or should not run. */
 export const ensureHost = (setup: HostSetup, machine = thisMachine): Promise<void> =>

@@ -13,6 +13,7 @@ import { managerOnlyNames, type HostSetup } from './host-files';
 import { thisMachine, type Machine } from './machine';
 import { ensureUnits } from './units';
 import {
+  consensusFolder,
   noteUnfinished,
   readUnfinished,
   stopHost,
@@ -21,7 +22,7 @@ import {
   type WipeNeeds,
 } from './wipe';
 
-/** Only the time is over. Nothing shows that the host cannot come up. */
+/** The wait for the host has timed out without any error, so the host may still come up. */
 export class NotUpYet extends SkeinError {}
 
 /** What these commands need besides files and units. */
@@ -32,7 +33,7 @@ export interface HostNeeds extends WipeNeeds {
     warn(text: string): void;
   };
   findNatsServer(): string | undefined;
-  /** Calls `start`, and waits until the agent says that the host is up. Throws `NotUpYet` if only the time is over. */
+  /** Calls `start`, and waits until the agent says that the host is up. Throws `NotUpYet` after a timeout. */
   bringUp(setup: HostSetup, start: () => Promise<void>): Promise<void>;
   /** Removes the host from the cluster. Does nothing if the cluster does not know it. */
   tellCluster(setup: HostSetup, dryRun: boolean): Promise<void>;
@@ -60,9 +61,7 @@ export function demandUnused(isManager: boolean, root = '/'): void {
       : `Keep it, or stop skein.target and empty ${configFolder}.`;
     throw refusal('This machine was set up by hand', hint);
   }
-  const folder = [`${stateDir}/host.nk`, '/var/lib/private/skein-consensus']
-    .find(has)
-    ?.replace('/host.nk', '');
+  const folder = [`${stateDir}/host.nk`, consensusFolder].find(has)?.replace('/host.nk', '');
   if (folder !== undefined) {
     throw refusal(
       `This machine has data of an earlier cluster in ${folder}`,

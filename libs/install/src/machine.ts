@@ -1,10 +1,13 @@
 // The machine that Skein is installed on. This library writes, removes and calls systemctl through this port, so that tests can use a folder.
 
 import { execFile } from 'node:child_process';
-import { chmodSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
+import { stderr } from '@skein/machine';
 import type { InstalledFile } from './agent-files';
+import { lockPath, whileLocked } from './host-lock';
 import { putFile } from './put-file';
 
 export interface Machine {
@@ -14,6 +17,10 @@ export interface Machine {
   chmod(path: string, mode: number): void;
   /** Removes a file, or a folder with all that is in it. It need not exist. */
   remove(path: string): void;
+  /** Renames a file or a folder. A missing parent is created for root alone. */
+  move(from: string, to: string): void;
+  /** Runs work that reads the host's set-up and then changes it. No other command or upkeep does so meanwhile. */
+  locked<Result>(work: () => Promise<Result>): Promise<Result>;
   /** Returns its output. */
   systemctl(...words: string[]): Promise<string>;
 }
@@ -22,10 +29,10 @@ export async function systemctl(...words: string[]): Promise<string> {
   try {
     return (await promisify(execFile)('systemctl', words)).stdout;
   } catch (thrown) {
-    const { stderr = '', message } = thrown as Error & { stderr?: string };
+    const { stderr: errors = '', message } = thrown as Error & { stderr?: string };
     throw new SkeinError(
       'unavailable',
-      `systemctl ${words.join(' ')}: ${stderr.trim() || message}`,
+      `systemctl ${words.join(' ')}: ${errors.trim() || message}`,
     );
   }
 }
@@ -35,5 +42,13 @@ export const thisMachine: Machine = {
   put: (file) => putFile('/', file),
   chmod: chmodSync,
   remove: (path) => rmSync(path, { recursive: true, force: true }),
+  move(from, to) {
+    mkdirSync(dirname(to), { recursive: true, mode: 0o700 });
+    renameSync(from, to);
+  },
+  locked: (work) =>
+    whileLocked(lockPath, work, () =>
+      stderr.line('waiting for another command of Skein, or for its upkeep'),
+    ),
   systemctl,
 };

@@ -1,8 +1,9 @@
-// P11 for a move and a restore, as in life-cycle.test.ts: each step fails or is killed in turn, and the next run must finish the work. For
+// P11 for a move, a restore, the upkeep and a new admin token, as in life-cycle.test.ts: each step fails or is killed in turn, and the next run must finish the work. For
 // another seed, set SKEIN_SEED.
 
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import * as authority from '@skein/authority';
 import type { ManagerEntry } from '@skein/contracts';
@@ -10,8 +11,8 @@ import type { FakeMachine } from '../test/fake-machine';
 import type { HostDescription } from './host-description';
 import type { HostSetup } from './host-files';
 import type { HostNeeds } from './life-cycle';
-import type { ManagerNeeds } from './match-role';
 import type { Move } from './move-host';
+import type { UpkeepNeeds } from './upkeep';
 
 // Signing would take half of the time. All machines here have the same keys, so each result is computed once.
 const signed = new Map<string, unknown>();
@@ -39,7 +40,8 @@ const address = '192.0.2.11';
 const dnsName = 'm1.example.com';
 const link = { device: 'eth0', mac: '02:00:00:00:00:01', address: h1.address };
 const backupPath = '/var/lib/skein-backups/2027-01-01T0300Z.skein-backup';
-const storePath = '/var/lib/private/skein-consensus/raft-log';
+const storePath = join(install.consensusFolder, 'raft-log');
+const sidecarPath = join(install.consensusFolder, 'raft-log.json');
 const homeFolder = (): string => join(import.meta.dirname, '../../..');
 const described: HostDescription = {
   format: 1,
@@ -93,14 +95,22 @@ const move =
   };
 
 /** With a list that still has the old address. */
-const upkeep: Run = (machine) => {
-  const needs: Partial<ManagerNeeds> = {
-    findLinks: () => [{ ...link, address }],
-    untilReady: async () => machine.step('wait for the gateway', () => undefined),
-    findRoutePings: async () => false,
+const upkeepWith =
+  (more: (machine: FakeMachine) => Partial<UpkeepNeeds>): Run =>
+  async (machine) => {
+    const needs: Partial<UpkeepNeeds> = {
+      findLinks: () => [{ ...link, address }],
+      untilReady: async () => machine.step('wait for the gateway', () => undefined),
+      findRoutePings: async () => false,
+      hasEndedHistory: async () => false,
+      readBackupSchedule: async () => ({ everyMs: 1, keep: 0 }),
+      note: () => undefined,
+      ...more(machine),
+    };
+    const [fault] = await install.runUpkeep(needs as UpkeepNeeds, machine);
+    if (fault !== undefined) throw fault;
   };
-  return install.matchRole({ managers: list }, needs as ManagerNeeds, machine);
-};
+const upkeep = upkeepWith(() => ({}));
 
 const restore: Run = async (machine) => {
   await install.removeUnfinished(needsOf(machine), machine);
@@ -197,18 +207,21 @@ const endings = [
   ['is killed', 'reboot'],
 ] as const;
 
-it.each(Object.entries(commands))(
-  `%s: the next run finishes each step that fails (seed ${seed})`,
-  async (name, command) => {
-    const { from, run, next = run } = command;
-    const first = await machineOf(from);
-    const whole = first.clone();
-    machines.push(whole);
-    await run(whole);
-    expect(whole.steps.length).toBeGreaterThan(5);
-    for (const [at, step] of whole.steps.entries()) {
-      const drawn = createHash('sha256').update(`${seed} ${name} ${at}`).digest().readUInt32BE();
-      const [kind, event] = endings[drawn % endings.length]!;
+/** Lets each step of `run` fail in turn. `demand` checks the machine after `next`, and after a run that reports success. */
+async function failEachStep(
+  name: string,
+  first: FakeMachine,
+  { run, next = run }: Pick<Command, 'run' | 'next'>,
+  demand: (machine: FakeMachine) => void,
+  isExhaustive = false,
+): Promise<void> {
+  const whole = first.clone();
+  machines.push(whole);
+  await run(whole);
+  expect(whole.steps.length).toBeGreaterThan(5);
+  for (const [at, step] of whole.steps.entries()) {
+    const drawn = createHash('sha256').update(`${seed} ${name} ${at}`).digest().readUInt32BE();
+    for (const [kind, event] of isExhaustive ? endings : [endings[drawn % endings.length]!]) {
       const machine = first.clone();
       machines.push(machine);
       try {
@@ -218,19 +231,131 @@ it.each(Object.entries(commands))(
           () => false,
         );
         machine.fault = undefined;
-        if (hasSucceeded) demandEnd(command, machine, first);
+        if (hasSucceeded) demand(machine);
         if (event !== undefined) machine[event]();
         await next(machine);
-        demandEnd(command, machine, first);
+        demand(machine);
       } catch (thrown) {
         (thrown as Error).stack =
           `'${step}' ${kind}, then ${event ?? 'nothing'}\n${(thrown as Error).stack}`;
         throw thrown;
       }
     }
+  }
+}
+
+it.each(Object.entries(commands))(
+  `%s: the next run finishes each step that fails (seed ${seed})`,
+  async (name, command) => {
+    const first = await machineOf(command.from);
+    await failEachStep(name, first, command, (machine) => demandEnd(command, machine, first));
   },
   timeoutMs,
 );
+
+describe('a manager with data', () => {
+  async function managerWithLog(): Promise<FakeMachine> {
+    const machine = await machineOf({ ...described, voters: ['h1'] });
+    for (const path of [storePath, sidecarPath]) machine.put({ path, mode: 0o600, text: 'old' });
+    return machine;
+  }
+  function demandRunning(machine: FakeMachine): void {
+    const units = install.unitsOf(readSetup(machine.root)!.host);
+    expect([...machine.running.keys()].sort()).toEqual(units.sort());
+  }
+  const restoreWith =
+    (writeLog: (machine: FakeMachine) => void): Run =>
+    (machine) =>
+      install.restoreStore(
+        {
+          ...needsOf(machine),
+          holdsLog: () => machine.has(storePath),
+          writeLog: async () => (writeLog(machine), 1),
+        },
+        machine,
+      );
+  const restoreLog = restoreWith((machine) =>
+    machine.put({ path: storePath, mode: 0o600, text: 'restored' }),
+  );
+  const rejoin = upkeepWith((machine) => ({
+    hasEndedHistory: async () => machine.files()[storePath] === 'old',
+  }));
+
+  it(
+    'follows a restore on another manager and keeps its former data whole, whichever step fails',
+    async () => {
+      const demand = (machine: FakeMachine): void => {
+        const kept = Object.entries(machine.files()).filter(([, text]) => text === 'old');
+        expect(kept.map(([path]) => dirname(path))).toEqual(Array(2).fill(install.replacedFolder));
+        expect(readSetup(machine.root)!.host.voters).toBeUndefined();
+        demandRunning(machine);
+      };
+      await failEachStep('rejoin', await managerWithLog(), { run: rejoin }, demand, true);
+    },
+    timeoutMs,
+  );
+
+  it(
+    'is restored by a repeated command, whichever step has failed',
+    async () => {
+      await failEachStep('restore', await managerWithLog(), { run: restoreLog }, (machine) => {
+        expect(machine.files()[storePath]).toBe('restored');
+        demandRunning(machine);
+      });
+    },
+    timeoutMs,
+  );
+
+  it('starts no empty cluster if it has lost its log and the restore fails', async () => {
+    const machine = await managerWithLog();
+    machine.remove(storePath);
+    const failing = restoreWith(() => {
+      throw new Error('The disk is full');
+    });
+    await expect(failing(machine)).rejects.toThrow('full');
+    expect(machine.running.has('skein@consensus.service')).toBe(false);
+  });
+
+  it('does not set aside a log that was restored while its upkeep asked about the former one', async () => {
+    const machine = await managerWithLog();
+    await upkeepWith(() => ({
+      async hasEndedHistory() {
+        const isOld = machine.files()[storePath] === 'old';
+        if (isOld) await restoreLog(machine);
+        return isOld;
+      },
+    }))(machine);
+    expect(machine.files()[storePath]).toBe('restored');
+  });
+
+  const newToken: Run = (machine) =>
+    install.changeSecrets(
+      ({ manager }) => install.withNewAdminToken(manager.secrets, Date.now()),
+      machine,
+    );
+  const tokenOf = (machine: FakeMachine): string =>
+    readSetup(machine.root)!.manager!.secrets.keys.adminToken;
+
+  it(
+    'loads a new admin token with a repeated command, whichever step has failed',
+    async () => {
+      const first = await managerWithLog();
+      await failEachStep('token', first, { run: newToken }, (machine) => {
+        expect(tokenOf(machine)).not.toBe(tokenOf(first));
+        expect(machine.outdated()).toEqual([]);
+      });
+    },
+    timeoutMs,
+  );
+
+  it('does not get its old admin token back from an upkeep that began before the change', async () => {
+    const machine = await managerWithLog();
+    const before = tokenOf(machine);
+    const slow = upkeepWith(() => ({ findRoutePings: () => setImmediate(false) }));
+    await Promise.all([slow(machine), newToken(machine)]);
+    expect(tokenOf(machine)).not.toBe(before);
+  });
+});
 
 it('a new name restarts neither NATS nor consensus, and enters the certificate', async () => {
   const machine = await machineOf(described);

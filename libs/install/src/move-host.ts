@@ -61,7 +61,7 @@ export async function moveHost(
   const setup = { ...before, host };
   const hasOtherManagers = !isDeepStrictEqual(before.host.managers, host.managers);
   if (hasMoved(before.host, host) || hasOtherManagers) {
-    // An upkeep that has read the old address would write it back, and the agent starts upkeeps.
+    // The agent would overwrite the files that tell it about the move.
     await machine.systemctl('stop', 'skein-upkeep.*', 'skein-agent.service');
     if (host.role === 'manager') tellAgent(host, machine);
     else if (hasOtherManagers) forgetManagers(machine);

@@ -16,6 +16,11 @@ import { removeUnits, runningUnits } from './units';
 export const unfinishedPath = '/var/lib/skein-unfinished.json';
 const descriptionPath = join(configFolder, descriptionName);
 
+/** Where systemd keeps the folder of a service with a dynamic user. */
+export const consensusFolder = '/var/lib/private/skein-consensus';
+/** The name of that folder while it is set aside. */
+export const movingFolder = `${consensusFolder}.replaced`;
+
 const managerUnits = ['nats', 'manager', 'services', 'consensus', 'ipam', 'registry', 'gateway'];
 /** Without the backups: they may be all that is left of a cluster, and only a purge of the package deletes them. */
 const managerFolders = managerUnits.flatMap((name) =>
@@ -35,7 +40,7 @@ export interface WipeNeeds {
 }
 
 export function deleteManagerData(machine: Machine): void {
-  for (const folder of managerFolders) machine.remove(folder);
+  for (const folder of [...managerFolders, movingFolder]) machine.remove(folder);
 }
 
 export function noteUnfinished(setup: HostSetup, machine: Machine): void {

@@ -4,13 +4,16 @@ import {
   chmodSync,
   cpSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
+import { Mutex } from '@skein/basics';
 import { putFile, settingsIn, type InstalledFile, type Machine } from '../src';
 
 /** `fails late`: the step has its effect, and reports an error. After a kill, no step has an effect. */
@@ -82,6 +85,8 @@ export class FakeMachine implements Machine {
   /** Two units would then use the same data folder. */
   hasRunServiceTwice = false;
 
+  readonly #lock = new Mutex();
+
   has = (path: string): boolean => existsSync(join(this.root, path));
   put = (file: InstalledFile): void =>
     this.step(`put ${file.path}`, () => putFile(this.root, file));
@@ -91,6 +96,13 @@ export class FakeMachine implements Machine {
     if (this.has(path))
       this.step(`remove ${path}`, () => rmSync(join(this.root, path), { recursive: true }));
   }
+  move(from: string, to: string): void {
+    this.step(`move ${from}`, () => {
+      mkdirSync(dirname(join(this.root, to)), { recursive: true });
+      renameSync(join(this.root, from), join(this.root, to));
+    });
+  }
+  locked = <Result>(work: () => Promise<Result>): Promise<Result> => this.#lock.pass(work);
   delete = (): void => rmSync(this.root, { recursive: true });
 
   step<T>(name: string, effect: () => T): T {

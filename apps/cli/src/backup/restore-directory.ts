@@ -18,7 +18,7 @@ import { BackupReader, type Backup } from './backup-reader';
 
 const sliceBytes = 256 * 1_024;
 /** File in which a replica stores a key that it created itself. */
-export const keyFileName = 'raft-log.key';
+const keyFileName = 'raft-log.key';
 
 export interface LoadedBackup extends Backup {
   readonly store: Store;

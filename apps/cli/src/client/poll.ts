@@ -17,14 +17,23 @@ export function within(limitMs: number, pauseMs: number | (() => number)): Deadl
     performance.now() < endMs && delay(typeof pauseMs === 'number' ? pauseMs : pauseMs(), true);
 }
 
-/** Looks at least once. An error that `look` throws ends the wait at once. */
+/** Looks at least once, and returns what it saw last, also if the time is over. An error that `look` throws ends the wait at once. */
+export async function pollWhile<Seen>(
+  deadline: Deadline,
+  look: () => Seen | Promise<Seen>,
+  isPending: (seen: Seen) => boolean,
+): Promise<Seen> {
+  let seen = await look();
+  while (isPending(seen) && (await deadline())) seen = await look();
+  return seen;
+}
+
+/** Looks until the result is not `NotYet`, and throws its error if the time is over first. */
 export async function poll<Result>(
   deadline: Deadline,
   look: () => Result | NotYet | Promise<Result | NotYet>,
 ): Promise<Result> {
-  for (;;) {
-    const seen = await look();
-    if (!(seen instanceof NotYet)) return seen;
-    if (!(await deadline())) throw seen.error;
-  }
+  const seen = await pollWhile(deadline, look, (each) => each instanceof NotYet);
+  if (seen instanceof NotYet) throw seen.error;
+  return seen;
 }

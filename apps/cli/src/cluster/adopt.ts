@@ -10,6 +10,7 @@ import {
   managerSecretsOf,
   readSetup,
   setupByHand,
+  thisMachine,
   type HostSetup,
   type Keys,
 } from '@skein/install';
@@ -41,7 +42,7 @@ export async function adopt(folder: string, options: { readonly json?: boolean }
     const secrets = await managerSecretsOf(keys, keys.certificates);
     await steps.run(
       `restarting ${hostId}`,
-      becomeManager(setup, secrets, managerNeeds),
+      thisMachine.locked(() => becomeManager(setup, secrets, managerNeeds)),
       () => `Restarted the services of ${hostId}`,
     );
   }

@@ -2,17 +2,16 @@
 // no connection works then.
 
 import { Output } from '@skein/cli-output';
-import { SkeinError } from '@skein/errors';
-import { ensureHost, readSetup, withRenewedAuthority } from '@skein/install';
+import { changeManager, ensureHost, withRenewedAuthority } from '@skein/install';
 import { demandRootAndSystemd } from '../machine/machine-checks';
 
 export async function renewAuthority(options: { readonly json?: boolean }): Promise<void> {
   demandRootAndSystemd();
-  const setup = readSetup();
-  if (setup?.manager === undefined)
-    throw new SkeinError('invalid_request', 'This machine is not a manager');
-  const renewed = await withRenewedAuthority({ ...setup, manager: setup.manager }, Date.now());
-  await ensureHost(renewed);
+  const renewed = await changeManager(async (before) => {
+    const setup = await withRenewedAuthority(before, Date.now());
+    await ensureHost(setup);
+    return setup;
+  });
   new Output(options.json === true).show({ ca: renewed.access.ca }, () =>
     [
       'This manager has a valid certificate authority again. Next:',

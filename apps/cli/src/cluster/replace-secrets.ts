@@ -4,12 +4,11 @@ import { counted } from '@skein/cli-output';
 import type { Rollout } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import {
+  changeSecrets,
   generationOf,
-  readSetup,
-  refreshHost,
+  readManagerSetup,
   replaceSecrets,
   withStages,
-  type HostSetup,
 } from '@skein/install';
 import { NotYet, poll, within } from '../client/poll';
 import { managerFile, managerGateway } from '../client/address';
@@ -25,39 +24,35 @@ const hostsShown = 10;
 /** The token and the certificate change while the command runs. */
 const gateway = (): Api => new Api(managerGateway(), 1);
 
-function ownSetup(): HostSetup & { manager: NonNullable<HostSetup['manager']> } {
-  const setup = readSetup();
-  if (setup?.manager !== undefined) return { ...setup, manager: setup.manager };
-  throw new SkeinError('configuration_changed', 'This host has been demoted meanwhile');
-}
-
 /** `without`: workers that are not waited for. */
 export async function replaceAllSecrets(steps: Steps, without: readonly string[]): Promise<void> {
-  const { hostId } = ownSetup().host;
+  const { hostId } = readManagerSetup().host;
   const { managers, rollout } = await gateway().get('/v1/managers');
   const others = managers.map(({ id }) => id).filter((id) => id !== hostId);
   await demandAllHosts(managers, without);
   // Before the new secrets exist, and again afterwards: a thief may join while the old ones still work.
   let revoked = await endJoining(steps);
   await replaceSecrets([hostId, ...others], rollout, {
-    readSecrets: () => ownSetup().manager.secrets,
+    readSecrets: () => readManagerSetup().manager.secrets,
     async plan() {
-      const setup = ownSetup();
-      const secrets = await withStages(setup.manager.secrets, setup.access, Date.now());
-      await refreshHost({ ...setup, manager: { ...setup.manager, secrets } });
+      await changeSecrets(({ manager, access }) => withStages(manager.secrets, access, Date.now()));
     },
-    announce: (next) => patiently(() => gateway().post('/v1/managers:roll-out', next)),
+    announce: (next) => retryAnyError(() => gateway().post('/v1/managers:roll-out', next)),
     untilLoaded: (announced) =>
       steps.out.progress(
         `waiting for ${announced.waiting[0] ?? 'all hosts'}`,
-        patiently(() => demandLoaded(announced, without)),
+        retryAnyError(() => demandLoaded(announced, without)),
       ),
     done: (text) => steps.done(text),
   });
   revoked += await endJoining(steps);
   if (revoked > 0) steps.done(`Revoked ${counted(revoked, 'join token')}`);
   for (const id of without) steps.warn(`${id} is locked out until you run 'skein join' there`);
-  const result = { generation: generationOf(ownSetup()), revoked, warnings: steps.warnings };
+  const result = {
+    generation: generationOf(readManagerSetup()),
+    revoked,
+    warnings: steps.warnings,
+  };
   steps.out.show(result, () =>
     [
       '',
@@ -112,7 +107,7 @@ async function demandLoaded(
 }
 
 /** Repeats after any error: while a gateway restarts, it may also refuse the token or have another certificate. */
-async function patiently(work: () => Promise<unknown>): Promise<void> {
+async function retryAnyError(work: () => Promise<unknown>): Promise<void> {
   await poll(within(limitMs, pollMs), async () => {
     try {
       return await work();

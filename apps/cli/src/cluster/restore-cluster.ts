@@ -1,22 +1,21 @@
 // skein cluster restore on a manager of `skein init`: makes it the only voter, with the data of the backup. The registry then adds the other
 // managers again, whose `skein upkeep` sets their data aside.
 
-import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { publicKeyOf } from '@skein/authority';
 import { fields, time, type Output } from '@skein/cli-output';
 import { hostIdentityRecordSchema, keys, SkeinError, type ManagerEntry } from '@skein/contracts';
 import {
-  consensusUnitOf,
-  ensureHost,
-  ensureUnits,
+  consensusFolder,
   listedAddressOf,
+  restoreStore,
+  savedList,
   stateDir,
-  systemctl,
   type HostSetup,
 } from '@skein/install';
 import { homeFolder, readValue } from '@skein/machine';
-import { NotYet, poll, within } from '../client/poll';
+import { holdsLog } from '@skein/raft-sqlite';
+import { pollWhile, within } from '../client/poll';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { epochFor, keyBytes, writeTarget, type RestoreOptions } from '../backup/restore-target';
@@ -29,8 +28,6 @@ import {
 } from '../backup/restore-protections';
 import { recordsOfBackup, recordsOfCluster } from '../backup/restore-records';
 import { demandConsent } from '../framework/session';
-import { consensusFolder } from '../upkeep/store-tasks';
-import { savedList } from '../upkeep/upkeep';
 import { findNatsServer } from '../machine/manager-programs';
 import { Steps } from '../output/steps';
 import { untilAnswered } from '../client/until-answered';
@@ -178,22 +175,17 @@ async function replaceStore(
     members: [replicaId],
     places: [{ replicaId, directory: consensusFolder }],
   };
-  // The machine may be a new one, with the files of a lost manager.
-  await ensureUnits(homeFolder(), findNatsServer());
-  const hadData = existsSync(consensusFolder);
-  const unit = consensusUnitOf(setup.host);
-  await systemctl('stop', unit);
-  let epoch: number;
-  try {
-    mkdirSync(consensusFolder, { recursive: true, mode: 0o700 });
-    epoch = await epochFor(target, loaded, wantedEpoch);
-    if (!hadData && wantedEpoch === undefined) epoch += unknownEpochs;
-    writeTarget(target, loaded, epoch, key);
-  } catch (thrown) {
-    if (hadData) await systemctl('start', unit);
-    throw thrown;
-  }
-  await ensureHost(setup);
+  const epoch = await restoreStore({
+    homeFolder,
+    findNatsServer,
+    holdsLog: () => holdsLog(consensusFolder),
+    async writeLog(hadLog) {
+      const known = await epochFor(target, loaded, wantedEpoch);
+      const chosen = hadLog || wantedEpoch !== undefined ? known : known + unknownEpochs;
+      writeTarget(target, loaded, chosen, key);
+      return chosen;
+    },
+  });
   await untilAnswered(() => statusIn(epoch));
   return epoch;
 }
@@ -208,13 +200,11 @@ async function statusIn(epoch: number) {
 }
 
 /** Returns the ids of those that do not vote yet. */
-async function untilVoters(managers: readonly ManagerEntry[], epoch: number): Promise<string[]> {
-  let missing = managers;
-  await poll(within(rejoinWithinMs, pollMs), async () => {
+function untilVoters(managers: readonly ManagerEntry[], epoch: number): Promise<string[]> {
+  const findMissing = async (): Promise<string[]> => {
     const cluster = await statusIn(epoch).catch(() => undefined);
     const voters = cluster?.members.filter(({ isLearner }) => isLearner !== true) ?? [];
-    missing = managers.filter(({ id }) => !voters.some((each) => each.id === id));
-    return missing.length === 0 || new NotYet(undefined);
-  }).catch(() => undefined);
-  return missing.map(({ id }) => id);
+    return managers.map(({ id }) => id).filter((id) => !voters.some((each) => each.id === id));
+  };
+  return pollWhile(within(rejoinWithinMs, pollMs), findMissing, (missing) => missing.length > 0);
 }

@@ -5,10 +5,11 @@ import { Output } from '@skein/cli-output';
 import type { ManagerView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import {
+  changeSecrets,
   hostAndPort,
   isInterrupted,
   readSetup,
-  refreshHost,
+  savedList,
   withNewAdminToken,
 } from '@skein/install';
 import { managerFile, managerGateway } from '../client/address';
@@ -16,7 +17,6 @@ import { Api } from '../client/api';
 import { promoteAndWait } from '../host/host-role';
 import { invalidField } from '../framework/invalid-field';
 import { managerNeeds } from '../upkeep/manager-needs';
-import { savedList } from '../upkeep/upkeep';
 import { demandRootAndSystemd } from '../machine/machine-checks';
 import { replaceAllSecrets } from './replace-secrets';
 import { Steps } from '../output/steps';
@@ -43,13 +43,13 @@ export async function rotateSecrets(options: RotateOptions): Promise<void> {
     });
   }
   if (options.all === true) return replaceAllSecrets(steps, options.without ?? []);
-  if (isInterrupted(setup.manager.secrets, savedList().rollout)) {
+  const secrets = await changeSecrets(({ manager }) => {
+    if (!isInterrupted(manager.secrets, savedList().rollout))
+      return withNewAdminToken(manager.secrets, Date.now());
     throw new SkeinError('change_in_progress', 'The replacement of all secrets is not finished', {
       facts: { hint: 'Run this command with --all.' },
     });
-  }
-  const secrets = withNewAdminToken(setup.manager.secrets, Date.now());
-  await refreshHost({ ...setup, manager: { ...setup.manager, secrets } });
+  });
   await managerNeeds.untilReady();
   const own = { ...managerGateway(), token: secrets.keys.adminToken };
   const api = new Api(own);

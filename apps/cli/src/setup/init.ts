@@ -25,6 +25,7 @@ import {
   removeUnfinished,
   rootKeysName,
   setUpHost,
+  thisMachine,
   type HostDescription,
   type HostSetup,
   type Ports,
@@ -91,24 +92,12 @@ export async function init(given: InitOptions): Promise<void> {
   const steps = new Steps(new Output(options.json === true));
   demandRootAndSystemd();
   const docker = await findDocker();
-  if (options.dryRun !== true) await removeUnfinished(hostNeeds(steps));
-  const existing = readSetup();
-  if (existing?.host.role === 'worker') {
-    const message = `This machine is already a worker of the cluster ${existing.host.clusterId}`;
-    const hint = 'To give it another address, run: skein join --address ADDRESS';
-    const isMove = options.address !== undefined && options.restore === undefined;
-    throw new SkeinError('already_set_up', message, isMove ? { facts: { hint } } : {});
-  }
-  const plan =
-    existing === undefined
-      ? await planNew(steps, options, docker)
-      : await planAgain(steps, existing, options);
+  const { existing, plan } = await thisMachine.locked(() => setUpManager(steps, options, docker));
   const { hostId, address, ports } = plan.place;
   if (options.dryRun === true) {
     const { warnings } = steps;
     return steps.out.show({ hostId, address, ports, warnings }, () => dryRunText(plan.place));
   }
-  await plan.carryOut();
 
   const host = readDescription()!;
   const api = new Api(managerGateway());
@@ -223,6 +212,28 @@ async function planNew(steps: Steps, options: InitOptions, docker?: Docker): Pro
   await checkDnsName(steps, { ...place, managers: [], isBehindNat: true }, false);
   const carryOut = () => restore.restoreHost(steps, backup, place);
   return { place, outcome: `Cluster restored. ${toReturn}`, setsDefaults: false, carryOut };
+}
+
+/** Plans a new manager or the changes to an existing one, and carries the plan out unless this is a dry run. */
+async function setUpManager(
+  steps: Steps,
+  options: InitOptions,
+  docker: Docker | undefined,
+): Promise<{ existing: HostSetup | undefined; plan: Plan }> {
+  if (options.dryRun !== true) await removeUnfinished(hostNeeds(steps));
+  const existing = readSetup();
+  if (existing?.host.role === 'worker') {
+    const message = `This machine is already a worker of the cluster ${existing.host.clusterId}`;
+    const hint = 'To give it another address, run: skein join --address ADDRESS';
+    const isMove = options.address !== undefined && options.restore === undefined;
+    throw new SkeinError('already_set_up', message, isMove ? { facts: { hint } } : {});
+  }
+  const plan =
+    existing === undefined
+      ? await planNew(steps, options, docker)
+      : await planAgain(steps, existing, options);
+  if (options.dryRun !== true) await plan.carryOut();
+  return { existing, plan };
 }
 
 async function planAgain(steps: Steps, existing: HostSetup, options: InitOptions): Promise<Plan> {

@@ -15,6 +15,7 @@ import {
   setUpHost,
   stateDir,
   systemctl,
+  thisMachine,
   type HostSetup,
 } from '@skein/install';
 import { readText } from '@skein/machine';
@@ -62,6 +63,37 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   const token = needsToken ? parseClusterToken(tokenText(given, options.tokenFile)) : undefined;
   const steps = new Steps(new Output(options.json === true));
   demandRootAndSystemd();
+  const { setup, isNew, isUp, isMove } = await thisMachine.locked(() =>
+    setUpMember(steps, token, options),
+  );
+  const { hostId, address, ports, clusterId } = setup.host;
+  const result = { isNew, hostId, address, ports, clusterId };
+  const { warnings } = steps;
+  if (options.dryRun === true) {
+    return steps.out.show({ ...result, warnings }, () => dryRunText(result));
+  }
+  if (setup.manager !== undefined)
+    await untilListed(steps, new Api(managerGateway()), setup.host, isMove);
+  const runtimes = await connectRuntimes(steps, await findDocker());
+  if (options.manager === true) {
+    const promotion = promoteOwnHost(hostId);
+    await steps.run('becoming a manager', promotion, () => `Host ${hostId} is a manager`);
+  }
+  steps.out.show({ ...result, runtimes, warnings }, () =>
+    result.isNew
+      ? `\nHost ${hostId} has joined the cluster.\nTo test it with real traffic, run on a manager: skein cluster test`
+      : isMove && setup.manager !== undefined
+        ? `\nManager ${hostId} has moved. A worker that finds no manager needs the command that this prints: skein host token create`
+        : `\nHost ${hostId} is ${isMove ? `now at ${address}` : isUp ? 'already in the cluster' : 'back in the cluster'}.`,
+  );
+}
+
+/** Checks this machine, and sets it up as a host of the cluster unless this is a dry run. `isUp` is from before any change. */
+async function setUpMember(
+  steps: Steps,
+  token: ClusterToken | undefined,
+  options: JoinOptions,
+): Promise<{ setup: HostSetup; isNew: boolean; isUp: boolean; isMove: boolean }> {
   if (options.dryRun !== true) await removeUnfinished(hostNeeds(steps));
   const existing = readSetup();
   const isUp = existing !== undefined && isInCluster(await askAgent(stateDir));
@@ -77,12 +109,8 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   const isMove = placed !== undefined && hasMoved(existing!.host, placed.host);
   let setup = placed ?? (await check(steps, token!, options));
   if (isCutOff && token !== undefined) setup = await refreshed(setup, token);
-  const { hostId, address, ports, clusterId } = setup.host;
-  const result = { isNew: existing === undefined, hostId, address, ports, clusterId };
-  const { warnings } = steps;
-  if (options.dryRun === true) {
-    return steps.out.show({ ...result, warnings }, () => dryRunText(result));
-  }
+  const found = { isNew: existing === undefined, isUp, isMove };
+  if (options.dryRun === true) return { ...found, setup };
   // Only a starting agent asks for a credential at once.
   if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
   if (existing !== undefined) setup = await moveHost({ ...setup, host: existing.host }, setup.host);
@@ -91,20 +119,7 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
     token === undefined ? {} : { joinToken: token.joinToken },
     hostNeeds(steps),
   );
-  if (setup.manager !== undefined)
-    await untilListed(steps, new Api(managerGateway()), setup.host, isMove);
-  const runtimes = await connectRuntimes(steps, await findDocker());
-  if (options.manager === true) {
-    const promotion = promoteOwnHost(hostId);
-    await steps.run('becoming a manager', promotion, () => `Host ${hostId} is a manager`);
-  }
-  steps.out.show({ ...result, runtimes, warnings }, () =>
-    result.isNew
-      ? `\nHost ${hostId} has joined the cluster.\nTo test it with real traffic, run on a manager: skein cluster test`
-      : isMove && setup.manager !== undefined
-        ? `\nManager ${hostId} has moved. A worker that finds no manager needs the command that this prints: skein host token create`
-        : `\nHost ${hostId} is ${isMove ? `now at ${address}` : isUp ? 'already in the cluster' : 'back in the cluster'}.`,
-  );
+  return { ...found, setup };
 }
 
 function tokenText(given: string | undefined, file: string | undefined): string {

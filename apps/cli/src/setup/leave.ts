@@ -4,7 +4,14 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { configFolder, leaveHost, readSetup, removeUnfinished, rootKeysName } from '@skein/install';
+import {
+  configFolder,
+  leaveHost,
+  readSetup,
+  removeUnfinished,
+  rootKeysName,
+  thisMachine,
+} from '@skein/install';
 import { demandConsent } from '../framework/session';
 import { hostNeeds } from './host-needs';
 import { demandRootAndSystemd } from '../machine/machine-checks';
@@ -20,7 +27,7 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
   const steps = new Steps(new Output(json));
   demandRootAndSystemd();
   const needs = hostNeeds(steps);
-  const unfinished = await removeUnfinished(needs);
+  const unfinished = await thisMachine.locked(() => removeUnfinished(needs));
   if (unfinished !== undefined) {
     const { hostId } = unfinished.setup.host;
     const result = { hostId, isRemoved: false, left: unfinished.left, warnings: steps.warnings };
@@ -52,7 +59,7 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
     : `Remove manager ${hostId} without a demotion?`;
   if (role === 'manager' && !(await demandConsent(question, yes))) return;
 
-  const { isRemoved, left } = await leaveHost(setup, force, needs);
+  const { isRemoved, left } = await thisMachine.locked(() => leaveHost(setup, force, needs));
   for (const { path, reason } of left) steps.warn(`Left ${path}: ${reason}`);
   steps.out.show({ hostId, isRemoved, left, warnings: steps.warnings }, () => {
     if (isLast && setup.host.store !== undefined)

@@ -13,7 +13,7 @@ import {
   type Move,
 } from '@skein/install';
 import { formatAddress, parseAddress } from '@skein/ip';
-import { NotYet, poll, within } from '../client/poll';
+import { pollWhile, within } from '../client/poll';
 import type { Api } from '../client/api';
 import { demandFreePort } from '../machine/agent-start';
 import { invalidField } from '../framework/invalid-field';
@@ -109,25 +109,25 @@ export async function untilListed(
   const { hostId } = host;
   const wanted = listedAddressOf(host);
   // Each new revision of the list starts the upkeep, which reports the address.
-  let { managers } = await untilAnswered(() =>
+  const { managers } = await untilAnswered(() =>
     api.post('/v1/hosts/{host}:promote', {}, { host: hostId }),
   );
-  const own = () => managers.find(({ id }) => id === hostId);
-  if (!isMove && own()?.address === wanted) return;
-  const hint =
-    'Upgrade all managers, and run the command again. The log: journalctl -u skein-upkeep';
-  const late = new SkeinError('unavailable', 'Not all managers have the new list yet');
-  const listed = poll(within(listedWithinMs, pollMs), async () => {
-    ({ managers } = await untilAnswered(() => api.get('/v1/managers')));
-    if (own()?.address !== wanted) {
-      const message = `The list of managers still has ${hostId} at ${own()?.address}`;
-      return new NotYet(new SkeinError('unavailable', message, { facts: { hint } }));
-    }
-    const isAwaited = managers.some((each) => each.isUp && !each.isCurrent && !each.fault);
-    return isAwaited ? new NotYet(late) : undefined;
-  }).catch((thrown: unknown) => {
+  const addressIn = (list: typeof managers): string | undefined =>
+    list.find(({ id }) => id === hostId)?.address;
+  if (!isMove && addressIn(managers) === wanted) return;
+  const listed = pollWhile(
+    within(listedWithinMs, pollMs),
+    async () => (await untilAnswered(() => api.get('/v1/managers'))).managers,
+    (list) =>
+      addressIn(list) !== wanted ||
+      list.some((each) => each.isUp && !each.isCurrent && !each.fault),
+  ).then((list) => {
     // The move is done when the list has the address. A slow manager follows by itself.
-    if (thrown !== late) throw thrown;
+    if (addressIn(list) === wanted) return;
+    const message = `The list of managers still has ${hostId} at ${addressIn(list)}`;
+    const hint =
+      'Upgrade all managers, and run the command again. The log: journalctl -u skein-upkeep';
+    throw new SkeinError('unavailable', message, { facts: { hint } });
   });
   await steps.run('telling the cluster', listed, () => `The cluster knows ${hostId} at ${wanted}`);
 }

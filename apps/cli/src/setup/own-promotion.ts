@@ -3,10 +3,9 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError, upkeepFiles, upkeepResultSchema } from '@skein/contracts';
-import { putFile, stateDir } from '@skein/install';
+import { putFile, savedList, stateDir } from '@skein/install';
 import { readJson, readText } from '@skein/machine';
 import { NotYet, poll, within } from '../client/poll';
-import { savedList } from '../upkeep/upkeep';
 
 const limitMs = 120_000;
 

@@ -5,6 +5,7 @@ import { time } from '@skein/cli-output';
 import { keys, managersRecordSchema, SkeinError } from '@skein/contracts';
 import type { BackupHeader, HostRecord, ManagerList } from '@skein/contracts';
 import {
+  consensusFolder,
   openKeys,
   restoredHost,
   setUpHost,
@@ -24,7 +25,6 @@ import {
   type Records,
   type Write,
 } from '../backup/restore-records';
-import { consensusFolder } from '../upkeep/store-tasks';
 import { managerAt } from '../machine/gateway-contact';
 import { hostNeeds } from './host-needs';
 import { checkFailed } from '../machine/machine-checks';

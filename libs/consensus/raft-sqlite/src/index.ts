@@ -9,7 +9,7 @@
 
 export { openRaftLog, RaftLog } from './raft-log';
 export type { LogSize } from './log-database';
-export type { RepairReport } from './open-database';
+export { holdsLog, type RepairReport } from './open-database';
 export { RaftLogError, type RaftLogErrorCode } from './raft-log-error';
 export { createReplicaDirectory } from './replica-directory';
 export { logFileName, type LogLocation } from './schema';
