@@ -56,7 +56,7 @@ const types = {
   page: ['core', 'contract'],
   // Of the lab, only its commands, which the command line loads on demand.
   app: [...base, 'platform', 'domain', 'component', 'commands'],
-  // The lab: simulations, the packages of a release, runs of real clusters, benchmarks, and the commands that start them.
+  // The packager, and the lab: simulations, runs of real clusters, benchmarks, and the commands that start them.
   simulation: [...base, 'platform', 'domain'],
   packaging: base,
   proof: [...base, 'platform', 'domain', 'simulation', 'packaging'],
@@ -131,7 +131,7 @@ export default tseslint.config(
     rules: { 'skein/one-reader': 'error', 'skein/one-writer': 'error' },
   },
   {
-    files: ['{apps,libs,lab}/**/src/**/*.{ts,tsx}'],
+    files: ['{apps,libs,lab,tools}/**/src/**/*.{ts,tsx}'],
     ignores: ['**/*.test.ts'],
     plugins: { folders: { rules: { 'no-circles': noFolderCircles } } },
     rules: { 'folders/no-circles': 'error' },
@@ -150,7 +150,7 @@ export default tseslint.config(
     rules: { 'skein/one-reader': 'off', 'skein/one-writer': 'off' },
   },
   {
-    files: ['{apps,libs,lab}/**/src/**/*.ts'],
+    files: ['{apps,libs,lab,tools}/**/src/**/*.ts'],
     ignores: ['**/*.test.ts', 'libs/messages/messaging/**', '**/service-transport.ts'],
     rules: { 'no-restricted-syntax': ['error', zodImport, spreadLiteral, serveCall] },
   },

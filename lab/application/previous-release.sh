@@ -1,16 +1,19 @@
 #!/bin/bash
-# `previous-release.sh COMMIT` prints the path of the Debian package of a commit from before `skein release`, and builds it first if need be.
-# The package gets this clone's Node and nats-server, so that nothing comes from the sources that the commit has used for them.
+# Prints the path of an earlier release, and makes it from its commit first if need be:
+#   previous-release.sh build COMMIT     a folder with its dist/, built for the Node in PATH
+#   previous-release.sh package COMMIT   its Debian package, for a commit from before `skein release`
 set -euo pipefail
 home=$(cd "$(dirname "$0")/../.." && pwd)
-cache=${XDG_CACHE_HOME:-~/.cache}/skein/releases/$1
+kind=$1 commit=$2
+cache=${XDG_CACHE_HOME:-~/.cache}/skein/releases/$kind-$commit-$(node --version)
 
-if [ ! -e "$cache" ]; then
-  mkdir -p "${cache%/*}"
-  work=$(mktemp -d "$cache.XXXXXX")
-  trap 'rm -rf "$work"' EXIT
-  git -C "$home" archive "$1" | tar -x -C "$work"
-  cd "$work"
+build() {
+  npm ci --workspaces=false --legacy-peer-deps --loglevel=error
+  node tools/build.mjs
+}
+
+# The package gets this clone's Node and nats-server, so that nothing comes from the sources that the commit has used for them.
+package() {
   mkdir -p .skein/tools
   for name in node-26 nats-portable; do
     node "$home/tools/setup/provide.mjs" "$name" >/dev/null
@@ -20,9 +23,20 @@ if [ ! -e "$cache" ]; then
   # That package has Node as /usr/lib/skein/node, which finds its libraries in a folder `lib` beside it.
   mv .skein/tools/node-26/lib lib
   npm pkg set 'files[]=lib'
-  npm ci --workspaces=false --legacy-peer-deps --loglevel=error >&2
-  node tools/build.mjs >&2
-  node tools/debian-package.mjs --quick out >&2
-  mv out "$cache"
+  build
+  node tools/debian-package.mjs --quick out
+}
+
+if [ ! -e "$cache" ]; then
+  mkdir -p "${cache%/*}"
+  work=$(mktemp -d "$cache.XXXXXX")
+  trap 'rm -rf "$work"' EXIT
+  git -C "$home" archive "$commit" | tar -x -C "$work"
+  cd "$work"
+  case $kind in
+    build) build >&2; mv "$work" "$cache" ;;
+    package) package >&2; mv out "$cache" ;;
+    *) echo "unknown kind: $kind" >&2 && exit 2 ;;
+  esac
 fi
-echo "$cache"/*.deb
+if [ "$kind" = package ]; then echo "$cache"/*.deb; else echo "$cache"; fi

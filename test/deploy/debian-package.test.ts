@@ -14,6 +14,7 @@ import {
   quickPackage,
   system,
 } from '@skein/application';
+import { eventually } from '@skein/waiting';
 import { newLogFolder } from '../support/save-logs';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
@@ -186,6 +187,21 @@ describeWherePossible(lacking, 'the Debian package', () => {
       expect(await manages()).toBe(true);
       await hosts.on('h1', 'skein host demote h2');
       expect(await manages()).toBe(false);
+    });
+
+    it('restores a backup under a running container, and keeps a revoked token revoked', async () => {
+      const token = await hosts.on('h1', 'skein token create stolen --role admin | head -n 1');
+      await hosts.on('h1', 'skein cluster backup /root/backup && skein network create newer');
+      await hosts.on('h1', `skein token revoke --yes ${token.split('-')[1]}`);
+      await hosts.on('h1', 'skein cluster restore /root/backup --yes');
+      const listed: unknown = JSON.parse(await hosts.on('h1', 'skein network list --json'));
+      expect(listed).toMatchObject({ networks: [{ name: 'web' }] });
+      const asThief = `. /etc/skein/client.env; SKEIN_URL=$SKEIN_URL SKEIN_CA=$SKEIN_CA SKEIN_TOKEN=${token}`;
+      expect((await hosts.try('h1', `${asThief} skein host list 2>&1`)).stdout).toContain(
+        'Invalid token',
+      );
+      const fetch = 'docker run --rm --network web busybox timeout 30 wget -qO- http://server/';
+      await eventually(async () => expect(await hosts.on('h1', fetch)).toBe('hello'), 60_000);
     });
 
     it('lets the worker leave, and then knows only the manager', async () => {

@@ -76,7 +76,7 @@ export class ReconciledHost {
       for (let read = 0; read <= this.#networks; read += namespacesPerCheck) {
         const look = await this.reconciler.look();
         if (look === null) throw new Error('the reconciler has nothing to check');
-        repairs.push(...(await this.reconciler.mend(look)));
+        repairs.push(...(await this.reconciler.repair(look)));
       }
       return repairs;
     });

@@ -9,7 +9,7 @@ const root = new URL('../..', import.meta.url).pathname;
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 const { options } = ts.parseJsonConfigFileContent(JSON.parse(read('tsconfig.json')), ts.sys, root);
 const files = ts.sys
-  .readDirectory(root, ['.ts', '.tsx'], ['**/generated'], ['apps', 'libs', 'lab'])
+  .readDirectory(root, ['.ts', '.tsx'], ['**/generated'], ['apps', 'libs', 'lab', 'tools/release'])
   .map((path) => relative(root, path));
 
 const isTest = (file: string): boolean => file.endsWith('.test.ts');

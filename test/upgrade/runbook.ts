@@ -68,6 +68,12 @@ export class Runbook {
     if (name !== 'gateway') await this.restart(`${name}-2`);
   }
 
+  /** All that runs on managers, except NATS and the agents. */
+  async services(build: string): Promise<void> {
+    await this.managers(build);
+    for (const name of ['ipam', 'registry', 'gateway'] as const) await this.service(name, build);
+  }
+
   async agents(build: string): Promise<void> {
     this.cluster.installation.use('host-agent', build);
     const hasResolver = existsSync(join(build, 'dist', 'resolver.js'));

@@ -1,4 +1,4 @@
-// skein release: makes the files of a release, and lists them. The implementation is in lab/release.
+// skein release: makes the files of a release, and lists them. The implementation is in tools/release.
 
 import { resolve } from 'node:path';
 import { colors, type Output } from '@skein/cli-output';

@@ -68,7 +68,7 @@ export class SimulatedNetwork<T> {
     });
   }
 
-  /** Cuts one direction. Cuts are counted: each needs its own `mend`. */
+  /** Cuts one direction. Cuts are counted: each needs its own `heal`. */
   cut(from: string, to: string): void {
     const direction = `${from}>${to}`;
     this.cuts.set(direction, (this.cuts.get(direction) ?? 0) + 1);
@@ -78,7 +78,7 @@ export class SimulatedNetwork<T> {
     return this.cuts.has(`${from}>${to}`);
   }
 
-  mend(from: string, to: string): void {
+  heal(from: string, to: string): void {
     const direction = `${from}>${to}`;
     const left = (this.cuts.get(direction) ?? 0) - 1;
     if (left > 0) this.cuts.set(direction, left);

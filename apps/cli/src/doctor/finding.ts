@@ -1,6 +1,6 @@
 // One result of `skein doctor`.
 
-/** A cause comes before all that can follow from it. Of independent problems, the earlier one should be mended first. */
+/** A cause comes before all that can follow from it. Of independent problems, the earlier one should be fixed first. */
 export const problems = [
   'no_cluster',
   'authority_expired',

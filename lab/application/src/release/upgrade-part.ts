@@ -18,7 +18,7 @@ const previous = { commit: '5db8bd9', version: '0.1.0', distribution: 'debian-12
 const buildTimeoutMs = 1_800_000;
 
 async function previousPackage({ home, signal }: RunOptions): Promise<string> {
-  const command = [join(home, 'lab/application/previous-release.sh'), previous.commit];
+  const command = [join(home, 'lab/application/previous-release.sh'), 'package', previous.commit];
   return succeeded(await execute(command, { signal, timeoutMs: buildTimeoutMs }));
 }
 

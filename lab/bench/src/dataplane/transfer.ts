@@ -90,7 +90,8 @@ export async function transfer(
 export function listening(output: NodeJS.ReadableStream | null): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(
-      () => reject(new SkeinError('unavailable', 'the server did not listen')),
+      () =>
+        reject(new SkeinError('unavailable', 'iperf3 did not start its server: is it installed?')),
       listenLimitMs,
     );
     createInterface({ input: output as NodeJS.ReadableStream }).on('line', (line) => {

@@ -141,7 +141,7 @@ export class ClusterFaults extends Faults<ClusterFaultKind> {
     const { network } = this.world;
     for (const [from, to] of pairs) network.cut(from.id, to.id);
     this.afterwards(durationMs, () => {
-      for (const [from, to] of pairs) network.mend(from.id, to.id);
+      for (const [from, to] of pairs) network.heal(from.id, to.id);
     });
   }
 

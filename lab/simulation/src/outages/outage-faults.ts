@@ -151,7 +151,7 @@ export class OutageFaults extends Faults<OutageFaultKind> {
     const { network } = this.world.nats;
     const directions = [[id, natsName] as const, [natsName, id] as const];
     for (const [from, to] of directions) network.cut(from, to);
-    this.afterwards(durationMs, () => directions.forEach(([from, to]) => network.mend(from, to)));
+    this.afterwards(durationMs, () => directions.forEach(([from, to]) => network.heal(from, to)));
   }
 
   private cutOverlay(host: Host, durationMs: number): void {
@@ -159,7 +159,7 @@ export class OutageFaults extends Faults<OutageFaultKind> {
     const other = this.random.pick(this.hosts);
     disturbed(host, durationMs);
     overlay.cut(host.id, other.id);
-    this.afterwards(durationMs, () => overlay.mend(host.id, other.id));
+    this.afterwards(durationMs, () => overlay.heal(host.id, other.id));
   }
 
   private crashAgent(host: Host, durationMs: number): void {

@@ -198,13 +198,13 @@ export class SystemFaults extends Faults<SystemFaultKind> {
   private cut(name: string, durationMs: number): void {
     const { nats, random } = this.world;
     const ways = random.pick([['in'], ['out'], ['in', 'out']] as const);
-    const [mends, { network }] = [[] as (() => void)[], nats];
+    const [heals, { network }] = [[] as (() => void)[], nats];
     for (const way of ways) {
       const [from, to] = way === 'in' ? [natsName, name] : [name, natsName];
       network.cut(from, to);
-      mends.push(() => network.mend(from, to));
+      heals.push(() => network.heal(from, to));
     }
-    this.afterwards(durationMs, () => mends.forEach((mend) => mend()));
+    this.afterwards(durationMs, () => heals.forEach((heal) => heal()));
   }
 
   private natsDown(durationMs: number): void {
@@ -240,7 +240,7 @@ export class SystemFaults extends Faults<SystemFaultKind> {
     );
     for (const [from, to] of pairs) gossip.cut(from?.id ?? '', to?.id ?? '');
     this.afterwards(durationMs, () => {
-      for (const [from, to] of pairs) gossip.mend(from?.id ?? '', to?.id ?? '');
+      for (const [from, to] of pairs) gossip.heal(from?.id ?? '', to?.id ?? '');
     });
   }
 

@@ -78,7 +78,8 @@ export function sweepRested(
   view: NetworkView,
   { monotonicMs, limit, restMs }: { monotonicMs: number; limit: number; restMs: number },
 ): number {
-  // After a short rest, the two detaches that a record can name may still be repeated.
+  // A record names up to two detaches: that of its endpoint, and that of the previous one. After a short rest, a client may still repeat
+  // either. So both are remembered in records of their own, which makes three changes for each address.
   const isShort = restMs < repeatMs;
   const most = isShort ? Math.floor(limit / 3) : limit;
   const rested: string[] = [];

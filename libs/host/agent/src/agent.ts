@@ -191,7 +191,7 @@ export function assembleAgent(ports: AgentPorts) {
     },
     onDone: () => exchange.programmed(),
     onRepair: ports.onRepair,
-    onGuardMended: () => guard.reopen(),
+    onGuardRepaired: () => guard.reopen(),
     hostFaults: () => [
       ...followers.flatMap((follower) => follower.faults?.() ?? []),
       ...tunnel.faults,

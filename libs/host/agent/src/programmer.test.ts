@@ -22,7 +22,7 @@ let programMs: number;
 let lookMs: number;
 /** What a check finds if pushes have outdated it. Undefined: there is nothing to read. */
 let suspects: (() => string[]) | undefined;
-let mended: number;
+let repaired: number;
 let programmer: Programmer;
 /** Whether a request is answered when a share arrives. */
 let isAwaited: boolean;
@@ -68,7 +68,7 @@ function start(): void {
   timers = [];
   looks = [];
   soon = [];
-  programmed = mended = 0;
+  programmed = repaired = 0;
   suspects = undefined;
   isAwaited = false;
   const reconciler = {
@@ -84,7 +84,7 @@ function start(): void {
       return suspects === undefined ? null : new Map();
     },
     suspectsIn: () => new Set(suspects?.()),
-    mend: async () => ((mended += 1), []),
+    repair: async () => ((repaired += 1), []),
   };
   programmer = new Programmer({
     hostId: 'h1',
@@ -184,18 +184,18 @@ describe('the check for drift', () => {
   it.each([
     ['holds back no push while it finds only their changes', () => [`row ${now}`], 0],
     ['holds back pushes to repair a difference that stays', () => ['row 1'], 1],
-  ])('%s, if it takes long', async (_, found, isMended) => {
+  ])('%s, if it takes long', async (_, found, isRepaired) => {
     [lookMs, suspects] = [200, found];
     void push();
     await pass(reconcileMs + 2 * lookMs);
-    let longestMs = (mended = 0);
+    let longestMs = (repaired = 0);
     for (let ms = 0; ms < 20 * reconcileMs; ms += 100) {
       const sentAt = now;
       void push().then(() => (longestMs = Math.max(longestMs, now - sentAt)));
       await turn();
       await pass(100);
     }
-    expect([Math.sign(longestMs), Math.sign(mended)]).toEqual([isMended, isMended]);
+    expect([Math.sign(longestMs), Math.sign(repaired)]).toEqual([isRepaired, isRepaired]);
   });
 
   it('runs as soon as the kernel is free, if it was due during a change', async () => {

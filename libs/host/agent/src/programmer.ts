@@ -59,7 +59,7 @@ export interface ProgrammerOptions {
   /** Faults that concern the whole host, in addition to those of its kernel. */
   readonly hostFaults?: (() => readonly AgentFault[]) | undefined;
   /** Guards were created again. */
-  readonly onGuardMended?: (() => Promise<void>) | undefined;
+  readonly onGuardRepaired?: (() => Promise<void>) | undefined;
   readonly logger: Logger;
 }
 
@@ -396,7 +396,7 @@ export class Programmer {
     const startMs = time.monotonicMs();
     this.#isLooking = true;
     try {
-      await this.#lookAndMend();
+      await this.#lookAndRepair();
     } catch (thrown) {
       const fault = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
       logger.error({ fault }, 'check for drift failed');
@@ -411,7 +411,7 @@ export class Programmer {
    * Does not delay pushes that arrive while the kernel is read: the result then repairs nothing. While pushes go on, they
    * wait now and then for a short check, and for a long one only if there is drift to repair.
    */
-  async #lookAndMend(): Promise<void> {
+  async #lookAndRepair(): Promise<void> {
     const { reconciler, onRepair, time } = this.#options;
     const pushes = this.#pushes;
     const startMs = time.monotonicMs();
@@ -435,10 +435,10 @@ export class Programmer {
       if (isStale) return;
       isOwner = true;
       this.#isBusy = true;
-      for (const repair of await reconciler.mend(look)) {
+      for (const repair of await reconciler.repair(look)) {
         this.#repairs[repair.kind] = (this.#repairs[repair.kind] ?? 0) + repair.count;
         onRepair(repair);
-        if (repair.kind === 'guard') await this.#options.onGuardMended?.();
+        if (repair.kind === 'guard') await this.#options.onGuardRepaired?.();
       }
       this.#noteProgrammed([]);
     } finally {

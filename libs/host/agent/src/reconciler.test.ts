@@ -66,7 +66,7 @@ async function check(times = 1): Promise<Repair[]> {
   const repairs: Repair[] = [];
   for (let done = 0; done < times; done += 1) {
     const look = await reconciler.look();
-    if (look !== null) repairs.push(...(await reconciler.mend(look)));
+    if (look !== null) repairs.push(...(await reconciler.repair(look)));
   }
   return repairs;
 }

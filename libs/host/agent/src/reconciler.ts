@@ -69,7 +69,7 @@ interface Pass {
   /** By namespace: the changes that were made at their first attempt. */
   readonly made: ReadonlyMap<string, readonly Change[]>;
   /** Namespaces in which a change has failed for the first time. */
-  readonly surprised: readonly string[];
+  readonly newlyFailed: readonly string[];
   readonly narrowed: readonly Narrowed[];
 }
 
@@ -216,7 +216,7 @@ export class Reconciler {
   }
 
   /** Repairs the differences that were found, and returns those caused by drift. No share may be programmed since the look began. */
-  async mend(look: Look): Promise<Repair[]> {
+  async repair(look: Look): Promise<Repair[]> {
     this.#observe(look);
     const { made } = await this.#pass();
     for (const [netns, changes] of made) {
@@ -312,7 +312,7 @@ export class Reconciler {
     const failing = this.#underlays().filter((netns) => this.#failed.has(netns));
     const first = await this.#pass();
     const made = [...first.made.values()];
-    if (first.surprised.length > 0 || failing.some((netns) => !this.#failed.has(netns))) {
+    if (first.newlyFailed.length > 0 || failing.some((netns) => !this.#failed.has(netns))) {
       this.#observe(await this.#readAll(this.#failed.keys()));
       made.push(...(await this.#pass()).made.values());
     }
@@ -332,7 +332,7 @@ export class Reconciler {
     const faults = changes.length === 0 ? [] : await kernel.apply(changes);
     const faultOf = new Map(faults.map(({ at, ...fault }) => [changes[at], fault]));
     const made = new Map<string, readonly Change[]>();
-    const surprised = new Set<string>();
+    const newlyFailed = new Set<string>();
     for (const [netns, own] of byNetns) {
       const earlier = new Set(this.#failed.get(netns)?.map(({ change }) => keyOf(change.object)));
       const isFirstTry = ({ object }: Change) => earlier.size === 0 || !earlier.has(keyOf(object));
@@ -344,7 +344,7 @@ export class Reconciler {
       for (const { change, code, message } of failed.filter(isReported)) {
         if (!isFirstTry(change)) continue;
         logger.warn({ change: `${netns} ${keyOf(change.object)}`, code, message }, 'change failed');
-        if (code === 'program_failed') surprised.add(netns);
+        if (code === 'program_failed') newlyFailed.add(netns);
       }
       made.set(
         netns,
@@ -361,7 +361,7 @@ export class Reconciler {
     this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
       this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),
     );
-    return { made, surprised: [...surprised], narrowed };
+    return { made, newlyFailed: [...newlyFailed], narrowed };
   }
 
   /** The ports come up again with the changes that restore their filters. */

@@ -30,7 +30,7 @@ export class LivenessLoop {
   #checkedAt: number;
   #cutsAt: number[] = [];
   /** The hosts that the last check has left up because of the limit. */
-  #braked = new Set<string>();
+  #postponed = new Set<string>();
   readonly #rounds: Rounds;
 
   constructor(options: LivenessOptions) {
@@ -65,13 +65,16 @@ export class LivenessLoop {
     const { view, roster, registry, time, logger, limits } = this.#options;
     const now = time.monotonicMs();
     if (now - this.#checkedAt > stallMs) this.#holdDown();
-    this.#cutsAt = this.#cutsAt.filter((at) => now - at < limits.brakeMs);
+    this.#cutsAt = this.#cutsAt.filter((at) => now - at < limits.limitWindowMs);
     const hosts = roster.observe(view.state.hosts());
     const holdDownUntil = this.#holdDownUntil;
     const cut = decideCut({ now, holdDownUntil, hosts, cutsAt: this.#cutsAt }, limits);
-    if (cut.braked.some((host) => !this.#braked.has(host)))
-      logger.warn({ hosts: cut.braked }, 'too many hosts went down at once: these stay up for now');
-    this.#braked = new Set(cut.braked);
+    if (cut.postponed.some((host) => !this.#postponed.has(host)))
+      logger.warn(
+        { hosts: cut.postponed },
+        'too many hosts went down at once: these stay up for now',
+      );
+    this.#postponed = new Set(cut.postponed);
     if (cut.down.length === 0) return [];
     const down = cut.down.slice(0, maxDownAtOnce);
     if (!(await registry.takeDown(down))) return [];

@@ -169,7 +169,7 @@ describe('liveness rule', () => {
     ];
     const cut = decideCut(seen(hosts), defaultLivenessLimits);
     expect(cut.down.map((each) => each.host)).toEqual(['b', 'c']);
-    expect(cut.braked).toEqual(['a']);
+    expect(cut.postponed).toEqual(['a']);
   });
 
   it('returns the reason', () => {

@@ -15,7 +15,7 @@ export interface LivenessLimits {
   /** Number of hosts that must report a host as dead. */
   readonly accusers: number;
   /** Time window of the limit on hosts that are marked as down. */
-  readonly brakeMs: number;
+  readonly limitWindowMs: number;
 }
 
 /** How long a host may rest between heartbeats in a cluster of up to 250 hosts. */
@@ -27,7 +27,7 @@ export const defaultLivenessLimits: LivenessLimits = {
   loneSilenceMs: 10_000,
   restartMs: 20_000,
   accusers: 2,
-  brakeMs: 10_000,
+  limitWindowMs: 10_000,
 };
 
 export interface ObservedHost {
@@ -60,17 +60,17 @@ export interface Observation {
 export interface Cut {
   readonly down: readonly { readonly host: string; readonly reason: string }[];
   /** Further hosts that stay up because of the limit. */
-  readonly braked: readonly string[];
+  readonly postponed: readonly string[];
 }
 
 export function decideCut(seen: Observation, limits: LivenessLimits): Cut {
-  if (seen.now < seen.holdDownUntil) return { down: [], braked: [] };
+  if (seen.now < seen.holdDownUntil) return { down: [], postponed: [] };
   const up = seen.hosts.filter((host) => host.state === 'up');
   const silentMsOf = (host: ObservedHost): number => Math.floor(seen.now - host.lastHeardAt);
   const silent = up.filter(
     (host) => silentMsOf(host) >= (host.isStopping === true ? limits.restartMs : limits.silenceMs),
   );
-  if (silent.length === 0) return { down: [], braked: [] };
+  if (silent.length === 0) return { down: [], postponed: [] };
   const judges = up.filter((host) => silentMsOf(host) < limits.silenceMs);
   const needed = Math.min(limits.accusers, judges.length);
   const condemned = reportsAbout(silent, judges)
@@ -80,10 +80,10 @@ export function decideCut(seen: Observation, limits: LivenessLimits): Cut {
       return reason === undefined ? [] : [{ host, reason }];
     })
     .sort((a, b) => a.host.lastHeardAt - b.host.lastHeardAt || (a.host.id < b.host.id ? -1 : 1));
-  const allowed = brakeAllows(seen, limits);
+  const allowed = allowedByLimit(seen, limits);
   return {
     down: condemned.slice(0, allowed).map(({ host, reason }) => ({ host: host.id, reason })),
-    braked: condemned.slice(allowed).map(({ host }) => host.id),
+    postponed: condemned.slice(allowed).map(({ host }) => host.id),
   };
 }
 
@@ -132,7 +132,7 @@ function reasonAgainst(
 }
 
 /** At most half of all hosts are marked as down within the window, but always at least one. */
-function brakeAllows(seen: Observation, limits: LivenessLimits): number {
-  const recent = seen.cutsAt.filter((at) => seen.now - at < limits.brakeMs).length;
+function allowedByLimit(seen: Observation, limits: LivenessLimits): number {
+  const recent = seen.cutsAt.filter((at) => seen.now - at < limits.limitWindowMs).length;
   return Math.max(0, Math.max(1, Math.floor(seen.hosts.length / 2)) - recent);
 }

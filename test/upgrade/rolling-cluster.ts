@@ -1,0 +1,123 @@
+// A local cluster of an earlier release, with traffic, for the trials of a rolling upgrade.
+
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect } from '@jest/globals';
+import type { HostView } from '@skein/contracts';
+import { ControlClient, createLayout } from '@skein/local-cluster';
+import { RunningBuild } from '../compatibility/running-build';
+import { Runbook } from './runbook';
+import { Traffic, type Report } from './traffic';
+
+export const thisBuild = join(import.meta.dirname, '..', '..');
+/** Enough for the download of an earlier release's packages, and its build. */
+const startLimitMs = 900_000;
+/** Errors that any restart causes: a host without its agent accepts no endpoints, and clients send a DELETE only once. */
+const expectedErrors = /^(POST 409 host_not_up|DELETE (0|50\d) .*)$/;
+
+class RollingCluster {
+  readonly traffic: Traffic;
+  readonly runbook: Runbook;
+
+  constructor(
+    /** The folder of the earlier release. */
+    readonly old: string,
+    readonly cluster: RunningBuild,
+    readonly control: ControlClient,
+  ) {
+    this.traffic = new Traffic(cluster, control);
+    this.runbook = new Runbook(cluster, control);
+  }
+
+  async hosts(): Promise<HostView[]> {
+    return (
+      ((await this.cluster.rest('GET', '/v1/hosts')).body as { hosts?: HostView[] }).hosts ?? []
+    );
+  }
+
+  upgradeUnharmed(): Promise<void> {
+    const { cluster, runbook } = this;
+    return this.unharmed('upgrade', async () => {
+      await runbook.backup(join(cluster.dataDir, 'before-upgrade.skein-backup'));
+      await runbook.authority();
+      await runbook.services(thisBuild);
+      await runbook.agents(thisBuild);
+      cluster.installation.use('cli', thisBuild);
+      await runbook.doctor();
+    });
+  }
+
+  returnUnharmed(): Promise<void> {
+    const { cluster, runbook, old } = this;
+    cluster.installation.use('cli', old);
+    return this.unharmed('return', async () => {
+      await runbook.agents(old);
+      for (const name of ['gateway', 'registry', 'ipam'] as const) await runbook.service(name, old);
+      await runbook.managers(old);
+    });
+  }
+
+  async unharmed(what: string, steps: () => Promise<void>): Promise<void> {
+    const { pings, lost, failed } = await this.during(what, steps);
+    expect(pings.filter((pair) => pair.sent === 0 || pair.lost > 0)).toEqual([]);
+    expect(lost).toEqual([]);
+    expect(Object.keys(failed).filter((error) => !expectedErrors.test(error))).toEqual([]);
+  }
+
+  /** Prints the figures, which are useful for operators. */
+  async during(what: string, steps: () => Promise<void>): Promise<Report> {
+    const { traffic } = this;
+    const startedAt = performance.now();
+    traffic.start();
+    // Otherwise the traffic of a failed test would go on during the next.
+    await steps().catch(async (thrown: unknown) => {
+      await traffic.stop();
+      throw thrown;
+    });
+    const report = await traffic.stop();
+    const { pings, ...requests } = report;
+    const sum = (counts: number[]) => counts.reduce((total, each) => total + each, 0);
+    const figures = {
+      seconds: Math.round((performance.now() - startedAt) / 1_000),
+      pings: sum(pings.map(({ sent }) => sent)),
+      lostPings: sum(pings.map(({ lost }) => lost)),
+      ...requests,
+    };
+    process.stderr.write(`${what}: ${JSON.stringify(figures)}\n`);
+    return report;
+  }
+}
+
+/** Starts a cluster of this commit before the tests of the current group, and stops it after them. */
+export function clusterOf(commit: string): () => RollingCluster {
+  let rolling: RollingCluster;
+  beforeAll(async () => {
+    const script = join(thisBuild, 'lab/application/previous-release.sh');
+    const old = (await promisify(execFile)(script, ['build', commit])).stdout.trim();
+    const cluster = await startOf(old);
+    const control = await ControlClient.connect(join(cluster.dataDir, 'control.sock'));
+    rolling = new RollingCluster(old, cluster, control);
+    await rolling.traffic.prepare();
+  }, startLimitMs);
+  afterAll(async () => {
+    rolling?.control.close();
+    await rolling?.cluster.stop();
+  });
+  return () => rolling;
+}
+
+async function startOf(build: string): Promise<RunningBuild> {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-rolling-'));
+  const data = join(folder, 'data');
+  try {
+    mkdirSync(data);
+    const layout = createLayout({ managers: 3, hosts: 3, replicas: 2 });
+    writeFileSync(join(data, 'layout.json'), JSON.stringify(layout));
+    return await RunningBuild.start(build, { data });
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
