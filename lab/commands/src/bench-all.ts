@@ -13,7 +13,8 @@ export interface BenchAllOptions extends BenchOptions {
   readonly write?: string;
 }
 
-const head = ['measurement', 'Skein', 'compared with', 'ratio', 'goal', 'result'];
+const figuresHead = ['measurement', 'Skein', 'compared with', 'ratio'];
+const head = [...figuresHead, 'goal', 'result'];
 const startMarker = '<!-- bench all: start -->';
 const endMarker = '<!-- bench all: end -->';
 
@@ -53,13 +54,16 @@ function reportIn(file: string): AllReport {
   throw new SkeinError('invalid_request', message, { field: 'from' });
 }
 
-/** Replaces the text between the page's markers. */
+/** Replaces the text between the page's markers. The page has the figures and ratios, without the goals. */
 export function withTable(page: string, report: AllReport): string {
   const [before, after] = aroundTable(page);
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
-  const rows = report.rows.map((row) => line(cellsOf(row)));
-  const table = [line(head), '|---|---:|---:|---:|---:|---|', ...rows].join('\n');
+  const rows = report.rows.map((row) => {
+    const [title, skein, peer, ratio] = figuresOf(row);
+    return line([title, skein, peer || missingOf(row), ratio]);
+  });
+  const table = [line(figuresHead), '|---|---:|---:|---:|', ...rows].join('\n');
   return [before, table, footOf(report), after].join('\n\n');
 }
 
@@ -71,21 +75,27 @@ function aroundTable(page: string): [before: string, after: string] {
 }
 
 function cellsOf(row: GoalRow): string[] {
-  const { title, skein, peer, peerName, ratio, ratioError, goal, met, notMeasured } = row;
+  const verdict = row.met === null ? '' : row.met ? 'met' : 'missed';
+  const result = [verdict, missingOf(row)].filter((text) => text !== '').join('; ');
+  return [...figuresOf(row), row.goal ?? '', result];
+}
+
+function figuresOf(row: GoalRow): [title: string, skein: string, peer: string, ratio: string] {
+  const { title, skein, peer, peerName, ratio, ratioError } = row;
   const figure = (median: number): string => spread(row, { median, least: median, most: median });
-  const results = met === null ? [] : [met ? 'met' : 'missed'];
-  if (notMeasured !== null) {
-    const missing = skein === null ? 'not measured' : `${peerName} not measured`;
-    results.push(`${missing}: ${notMeasured.replaceAll(/\s+/g, ' ')}`);
-  }
   return [
     title,
     skein === null ? '' : figure(skein.median),
     peer === null ? '' : `${peerName} ${figure(peer.median)}`,
     ratio !== null && ratioError === null ? `${ratio.toFixed(2)}×` : ratioText(row),
-    goal ?? '',
-    results.join('; '),
   ];
+}
+
+/** Why a figure is missing. Empty if none is. */
+function missingOf({ skein, peerName, notMeasured }: GoalRow): string {
+  if (notMeasured === null) return '';
+  const missing = skein === null ? 'not measured' : `${peerName} not measured`;
+  return `${missing}: ${notMeasured.replaceAll(/\s+/g, ' ')}`;
 }
 
 function footOf({ build, machine, engine, quick }: AllReport): string {
