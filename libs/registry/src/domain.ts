@@ -28,7 +28,6 @@ import { HostRegistry, type Admit } from './hosts/host-registry';
 import { HostRemoval, type HostRemovalOptions } from './hosts/host-removal';
 import { HostRelease } from './hosts/host-release';
 import { LivenessLoop } from './hosts/liveness-loop';
-import { defaultLivenessLimits } from './hosts/liveness-rule';
 import { Roster } from './hosts/roster';
 import { UnregisteredHosts } from './hosts/unregistered-hosts';
 import type { SendCommand } from './network-commands';
@@ -257,7 +256,6 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       registry,
       time,
       logger,
-      limits: defaultLivenessLimits,
       holdDownMs: config.holdDownMs,
     }),
     addressRelease,

@@ -34,11 +34,7 @@ export function networkCommands(messenger: Pick<Messenger, 'request'>, time: Tim
         onRepeat: context?.onRepeat,
       });
     } catch (thrown) {
-      const { code, facts } = SkeinError.from(thrown);
-      if (code !== 'deadline_exceeded') throw thrown;
-      // An earlier attempt may have been committed.
-      const message = 'The outcome of the request is unknown';
-      throw new SkeinError('unknown_outcome', message, { facts, cause: thrown });
+      return unknownIfLate(thrown);
     }
   };
 }
@@ -46,6 +42,14 @@ export function networkCommands(messenger: Pick<Messenger, 'request'>, time: Tim
 /** An earlier attempt of the command may have been committed. */
 export function unknownOutcome(cause: unknown): never {
   throw new SkeinError('unknown_outcome', 'The outcome of the request is unknown', { cause });
+}
+
+/** If the actor or the store does not answer in time, it is unknown whether an earlier attempt was committed. */
+export function unknownIfLate(thrown: unknown): never {
+  const { code, facts } = SkeinError.from(thrown);
+  if (code !== 'deadline_exceeded') throw thrown;
+  const message = 'The outcome of the request is unknown';
+  throw new SkeinError('unknown_outcome', message, { facts, cause: thrown });
 }
 
 export const replaced = 'Another replica of the registry is now active';

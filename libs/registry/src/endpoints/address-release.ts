@@ -17,6 +17,8 @@ export interface AddressReleaseOptions {
 }
 
 const intervalMs = 400;
+/** How long a detach tries to release the addresses, also after its answer. Later, the periodic task does it. */
+export const releaseWithinMs = 15_000;
 /** A detached id that never had an endpoint is kept for this long, because an attach may still arrive. */
 const refusalMs = 60_000;
 

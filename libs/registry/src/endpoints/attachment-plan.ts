@@ -20,7 +20,7 @@ import { allowedIn, isProtected } from '@skein/share';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry, NetworkEntry } from '../state/entries';
-import { describedRecord, longNameOf } from './described-record';
+import { describedRecord, longNameOf, type Draft } from './described-record';
 import { demandRouting } from './routing-need';
 
 /** An endpoint to attach: the request's specification, with id, name and host. */
@@ -55,11 +55,7 @@ export interface Once {
   readonly refusedAt: number;
 }
 
-export interface Cause {
-  readonly request: string;
-  readonly at: number;
-  readonly command?: string;
-}
+type Cause = EndpointRecord['created'];
 
 export function planned(spec: EndpointSpec, host: HostEntry, id: string, index: number): Planned {
   return { id, name: spec.name ?? `ep-${id.slice(0, 8)}`, spec, host, index };
@@ -239,8 +235,6 @@ function allocationRequest({ id, spec, host, ranges }: Planned): AllocationReque
   if (spec.mac !== undefined) request.mac = spec.mac;
   return request;
 }
-
-type Draft = Omit<EndpointRecord, 'addresses' | 'mac'>;
 
 /** The endpoint's record without the fields that the network's actor adds. */
 export function draftOf(plan: Planned, networkId: string, created: Cause): Draft {

@@ -20,7 +20,12 @@ import type { Store } from '@skein/store-client';
 import { unchanged, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
-import { unknownOutcome, type CommandContext, type SendCommand } from '../network-commands';
+import {
+  unknownIfLate,
+  unknownOutcome,
+  type CommandContext,
+  type SendCommand,
+} from '../network-commands';
 import type { IdGenerator } from '../ports';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -363,12 +368,4 @@ export function waitOf({ waitMs }: { waitMs: number }, { deadline }: RequestCont
 export function isRefusal(thrown: unknown): boolean {
   const { code } = SkeinError.from(thrown);
   return errorCodes[code].status < 500 && !errorCodes[code].retryable;
-}
-
-/** If the store can't be read in time, it is unknown whether an earlier attempt was committed. */
-function unknownIfLate(thrown: unknown): never {
-  const { code, facts } = SkeinError.from(thrown);
-  if (code !== 'deadline_exceeded') throw thrown;
-  const message = 'The outcome of the request is unknown';
-  throw new SkeinError('unknown_outcome', message, { facts, cause: thrown });
 }

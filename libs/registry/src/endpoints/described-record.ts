@@ -4,7 +4,7 @@
 import type { EndpointDescription, EndpointRecord } from '@skein/contracts';
 import { hashText, hashToHex } from '@skein/share';
 
-type Draft = Omit<EndpointRecord, 'addresses' | 'mac'>;
+export type Draft = Omit<EndpointRecord, 'addresses' | 'mac'>;
 
 export interface TakenName {
   readonly name: string;

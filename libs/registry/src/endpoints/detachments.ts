@@ -16,7 +16,7 @@ import type { CommandFence } from '../command-fence';
 import type { Feeds, Programmed } from '../feeds/feeds';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import type { AddressRelease } from './address-release';
+import { releaseWithinMs, type AddressRelease } from './address-release';
 import { answerMs, waitOf } from './attachments';
 
 export interface DetachmentsOptions {
@@ -34,9 +34,6 @@ export interface Detached extends Omit<Programmed, 'faults'> {
 }
 
 type DeleteRequest = ParsedRequestOf<typeof deleteEndpointContract>;
-
-/** How long a detach tries to release the addresses, also after its answer. Later, the periodic task of `AddressRelease` does it. */
-const releaseWithinMs = 15_000;
 
 export class Detachments {
   readonly #options: DetachmentsOptions;

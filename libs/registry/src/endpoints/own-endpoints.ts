@@ -19,7 +19,7 @@ import type { Programmed } from '../feeds/feeds';
 import { unknownOutcome, type SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import type { AddressRelease } from './address-release';
+import { releaseWithinMs, type AddressRelease } from './address-release';
 import { planned, type Planned } from './attachment-plan';
 import { isRefusal, Repeats, waitOf, type Attachments } from './attachments';
 import { describedRecord, longNameOf, type TakenName } from './described-record';
@@ -47,8 +47,6 @@ export interface Described {
 }
 
 const maxAttempts = 3;
-/** How long a detach tries to release the addresses, also after its answer. Later, the periodic task of `AddressRelease` does it. */
-const releaseWithinMs = 15_000;
 const outdatedCodes: ReadonlySet<string> = new Set(['precondition_failed', 'endpoint_name_taken']);
 
 export class OwnEndpoints {

@@ -15,30 +15,18 @@ export interface HostRebootOptions {
   readonly takeDown: (host: string, reason: string) => Promise<boolean>;
 }
 
-export class HostReboot {
-  readonly #options: HostRebootOptions;
-
-  constructor(options: HostRebootOptions) {
-    this.#options = options;
-  }
-
-  /** Does nothing for a known boot. Stops if the host's record changes meanwhile, and leaves the rest to the next attempt. */
-  async releaseBefore(
-    { id, bootId, features }: Pick<Registration, 'id' | 'bootId' | 'features'>,
-    context: RequestContext,
-  ): Promise<void> {
-    const { view, release, takeDown } = this.#options;
-    const known = view.state.host(id);
-    if (known === undefined || known.bootId === bootId) return;
-    // First down, so that nothing more is attached to the host and the view contains all its endpoints.
-    if (known.state === 'up' && !(await takeDown(id, 'rebooted'))) return;
-    const host = view.state.host(id);
-    const isKept = ({ engine, container, networkId }: EndpointEntry): boolean =>
-      (engine ?? container) !== undefined && resumesIn({ features }, view.state.network(networkId));
-    if (host?.state === 'down') await release.release(host, () => true, context, isKept);
-  }
-
-  isReleased(hostId: string): boolean {
-    return this.#options.release.endpointsOf(hostId).length === 0;
-  }
+/** Does nothing for a known boot. Stops if the host's record changes meanwhile, and leaves the rest to the next attempt. */
+export async function releaseFormerBoot(
+  { view, release, takeDown }: HostRebootOptions,
+  { id, bootId, features }: Pick<Registration, 'id' | 'bootId' | 'features'>,
+  context: RequestContext,
+): Promise<void> {
+  const known = view.state.host(id);
+  if (known === undefined || known.bootId === bootId) return;
+  // First down, so that nothing more is attached to the host and the view contains all its endpoints.
+  if (known.state === 'up' && !(await takeDown(id, 'rebooted'))) return;
+  const host = view.state.host(id);
+  const isKept = ({ engine, container, networkId }: EndpointEntry): boolean =>
+    (engine ?? container) !== undefined && resumesIn({ features }, view.state.network(networkId));
+  if (host?.state === 'down') await release.release(host, () => true, context, isKept);
 }

@@ -30,7 +30,7 @@ import type { FreshView } from '../state/fresh-view';
 import type { DownSightings } from './down-sightings';
 import { flapsAfterDown, flapsAfterReboot, holdBackMs } from './flap-rule';
 import type { HeartbeatPace } from './heartbeat-pace';
-import { HostReboot } from './host-reboot';
+import { releaseFormerBoot } from './host-reboot';
 import {
   absent,
   isSameRecord,
@@ -87,15 +87,10 @@ const maxAttempts = 4;
 
 export class HostRegistry {
   readonly #options: HostRegistryOptions;
-  readonly #reboot: HostReboot;
   readonly #mutex = new Mutex();
 
   constructor(options: HostRegistryOptions) {
     this.#options = options;
-    const { view, release } = options;
-    const takeDown = (host: string, reason: string) =>
-      this.takeDown([{ host, reason }], flapsAfterReboot);
-    this.#reboot = new HostReboot({ view, release, takeDown });
   }
 
   /**
@@ -103,15 +98,18 @@ export class HostRegistry {
    * Throws `host_conflict`, `host_removed`, `boot_replaced`, `boot_unconfirmed` or `host_held_back`.
    */
   async register(registration: Registration, context: RequestContext): Promise<Registered> {
+    const { view, release } = this.#options;
+    const takeDown = (host: string, reason: string) =>
+      this.takeDown([{ host, reason }], flapsAfterReboot);
     return withAttempts(maxAttempts, async () => {
-      const known = this.#options.view.state.host(registration.id);
+      const known = view.state.host(registration.id);
       refuseDeadBoot(registration, known);
       refuseUnconfirmed(registration, known);
       this.#refuseWhileOtherBootRuns(registration);
-      await this.#reboot.releaseBefore(registration, context);
+      await releaseFormerBoot({ view, release, takeDown }, registration, context);
       const reply = await this.#mutex.pass(() => this.#tryRegister(registration, context));
       if (reply !== undefined) return reply;
-      await this.#options.view.refresh(keys.hosts, context.deadline);
+      await view.refresh(keys.hosts, context.deadline);
       return outdated('Timed out while registering the host');
     });
   }
@@ -282,7 +280,7 @@ export class HostRegistry {
     known: HostEntry | undefined,
     context: RequestContext,
   ): Promise<number | undefined> {
-    const { store, time, fence } = this.#options;
+    const { store, release, time, fence } = this.#options;
     const removed = known === undefined ? await this.#removed(registration.id, context) : undefined;
     refuseRemoved(registration, removed?.record);
     refuseDeadBoot(registration, known ?? removed?.record);
@@ -298,7 +296,7 @@ export class HostRegistry {
       return confirmed.succeeded ? known.revision : undefined;
     }
     if (known !== undefined && known.bootId !== record.bootId) {
-      if (known.state === 'up' || !this.#reboot.isReleased(known.id)) return undefined;
+      if (known.state === 'up' || release.endpointsOf(known.id).length > 0) return undefined;
     }
     const tombstone = keys.removedHost(record.id);
     const { succeeded, revision } = await store.txn(

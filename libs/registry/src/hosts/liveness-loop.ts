@@ -5,7 +5,7 @@ import type { Logger } from '@skein/messaging';
 import { Rounds, type Time } from '@skein/basics';
 import type { FreshView } from '../state/fresh-view';
 import type { HostRegistry } from './host-registry';
-import { decideCut, type LivenessLimits } from './liveness-rule';
+import { decideCut, limits } from './liveness-rule';
 import type { Roster } from './roster';
 
 export interface LivenessOptions {
@@ -14,7 +14,6 @@ export interface LivenessOptions {
   readonly registry: HostRegistry;
   readonly time: Time;
   readonly logger: Logger;
-  readonly limits: LivenessLimits;
   readonly holdDownMs: number;
 }
 
@@ -62,13 +61,13 @@ export class LivenessLoop {
   }
 
   async #check(): Promise<string[]> {
-    const { view, roster, registry, time, logger, limits } = this.#options;
+    const { view, roster, registry, time, logger } = this.#options;
     const now = time.monotonicMs();
     if (now - this.#checkedAt > stallMs) this.#holdDown();
     this.#cutsAt = this.#cutsAt.filter((at) => now - at < limits.limitWindowMs);
     const hosts = roster.observe(view.state.hosts());
     const holdDownUntil = this.#holdDownUntil;
-    const cut = decideCut({ now, holdDownUntil, hosts, cutsAt: this.#cutsAt }, limits);
+    const cut = decideCut({ now, holdDownUntil, hosts, cutsAt: this.#cutsAt });
     if (cut.postponed.some((host) => !this.#postponed.has(host)))
       logger.warn(
         { hosts: cut.postponed },

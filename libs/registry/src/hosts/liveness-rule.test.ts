@@ -1,12 +1,7 @@
 // Table of the rule that decides from heartbeats and gossip which hosts are down.
 
 import { describe, expect, it } from '@jest/globals';
-import {
-  decideCut,
-  defaultLivenessLimits,
-  type Observation,
-  type ObservedHost,
-} from './liveness-rule';
+import { decideCut, type Observation, type ObservedHost } from './liveness-rule';
 
 const now = 100_000;
 
@@ -155,7 +150,7 @@ const table: [string, Observation, string[]][] = [
 
 describe('liveness rule', () => {
   it.each(table)('%s', (_name, observation, down) => {
-    const cut = decideCut(observation, defaultLivenessLimits);
+    const cut = decideCut(observation);
     expect(cut.down.map((each) => each.host)).toEqual(down);
   });
 
@@ -167,14 +162,14 @@ describe('liveness rule', () => {
       host('d', accusing('a', 'b', 'c')),
       host('e', accusing('a', 'b', 'c')),
     ];
-    const cut = decideCut(seen(hosts), defaultLivenessLimits);
+    const cut = decideCut(seen(hosts));
     expect(cut.down.map((each) => each.host)).toEqual(['b', 'c']);
     expect(cut.postponed).toEqual(['a']);
   });
 
   it('returns the reason', () => {
     const hosts = [host('a', silent), host('c', accusing('a')), host('b', accusing('a'))];
-    const [first] = decideCut(seen(hosts), defaultLivenessLimits).down;
+    const [first] = decideCut(seen(hosts)).down;
     expect(first?.reason).toBe('no heartbeat for 2000 ms, reported dead by b, c');
   });
 });

@@ -1,34 +1,25 @@
 // Decides from heartbeats and gossip which hosts are committed as `down`. Pure.
 
-export interface LivenessLimits {
+export const limits = {
   /** A host is not marked as down while its last heartbeat is younger, and its reports about others count only while it is. */
-  readonly silenceMs: number;
+  silenceMs: 1_500,
   /**
    * After this time without a heartbeat, suspicions count like reports of a dead host, if more hosts suspect it than report it alive.
    * Heartbeats and gossip take different paths, and both have failed.
    */
-  readonly suspectSilenceMs: number;
+  suspectSilenceMs: 3_500,
   /** After this time without a heartbeat, a host is down unless another host reports it alive. */
-  readonly loneSilenceMs: number;
+  loneSilenceMs: 10_000,
   /** A host whose agent has announced its stop is not marked as down before this time, so that a restart withdraws no name. */
-  readonly restartMs: number;
+  restartMs: 20_000,
   /** Number of hosts that must report a host as dead. */
-  readonly accusers: number;
+  accusers: 2,
   /** Time window of the limit on hosts that are marked as down. */
-  readonly limitWindowMs: number;
-}
+  limitWindowMs: 10_000,
+} as const;
 
 /** How long a host may rest between heartbeats in a cluster of up to 250 hosts. */
 export const shortestRestMs = 5_000;
-
-export const defaultLivenessLimits: LivenessLimits = {
-  silenceMs: 1_500,
-  suspectSilenceMs: 3_500,
-  loneSilenceMs: 10_000,
-  restartMs: 20_000,
-  accusers: 2,
-  limitWindowMs: 10_000,
-};
 
 export interface ObservedHost {
   readonly id: string;
@@ -63,7 +54,7 @@ export interface Cut {
   readonly postponed: readonly string[];
 }
 
-export function decideCut(seen: Observation, limits: LivenessLimits): Cut {
+export function decideCut(seen: Observation): Cut {
   if (seen.now < seen.holdDownUntil) return { down: [], postponed: [] };
   const up = seen.hosts.filter((host) => host.state === 'up');
   const silentMsOf = (host: ObservedHost): number => Math.floor(seen.now - host.lastHeardAt);
@@ -76,11 +67,11 @@ export function decideCut(seen: Observation, limits: LivenessLimits): Cut {
   const condemned = reportsAbout(silent, judges)
     .flatMap((reports) => {
       const { host } = reports;
-      const reason = reasonAgainst(reports, silentMsOf(host), needed, limits);
+      const reason = reasonAgainst(reports, silentMsOf(host), needed);
       return reason === undefined ? [] : [{ host, reason }];
     })
     .sort((a, b) => a.host.lastHeardAt - b.host.lastHeardAt || (a.host.id < b.host.id ? -1 : 1));
-  const allowed = allowedByLimit(seen, limits);
+  const allowed = allowedByLimit(seen);
   return {
     down: condemned.slice(0, allowed).map(({ host, reason }) => ({ host: host.id, reason })),
     postponed: condemned.slice(allowed).map(({ host }) => host.id),
@@ -114,7 +105,6 @@ function reasonAgainst(
   { host, dead, doubted, alive }: Reports,
   silentMs: number,
   needed: number,
-  limits: LivenessLimits,
 ): string | undefined {
   if (dead.size > 0 && dead.size >= needed) {
     return `no heartbeat for ${silentMs} ms, reported dead by ${[...dead].sort().join(', ')}`;
@@ -132,7 +122,7 @@ function reasonAgainst(
 }
 
 /** At most half of all hosts are marked as down within the window, but always at least one. */
-function allowedByLimit(seen: Observation, limits: LivenessLimits): number {
+function allowedByLimit(seen: Observation): number {
   const recent = seen.cutsAt.filter((at) => seen.now - at < limits.limitWindowMs).length;
   return Math.max(0, Math.max(1, Math.floor(seen.hosts.length / 2)) - recent);
 }

@@ -4,6 +4,7 @@
 import { SkeinError } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import {
+  append,
   formatPort,
   isOneOff,
   parsePorts,
@@ -81,9 +82,7 @@ export class PortLabels {
       const key = `${networkId} ${service} ${project}`;
       const id = ids.get(key) ?? serviceId(networkId, this.#nameFor(networkId, service, project));
       ids.set(key, id);
-      const others = asking.get(id);
-      if (others === undefined) asking.set(id, [endpoint]);
-      else others.push(endpoint);
+      append(asking, id, endpoint);
     }
     return asking;
   }

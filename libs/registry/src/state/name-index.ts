@@ -12,15 +12,11 @@ export class NameIndex {
   readonly #labels = new NamesOfNetworks();
   /** Ids of the endpoints that have the label for further addresses, or addresses from it. */
   readonly withAddressLabels = new Set<string>();
-  readonly #sharing = new Set<string>();
+  /** Ids of the endpoints that share names with their holders. */
+  readonly sharing = new Set<string>();
 
   /** Ids of the endpoints with a label that publishes ports. */
   readonly publishing = new Set<string>();
-
-  /** Ids of the endpoints that share names with their holders. */
-  get sharing(): ReadonlySet<string> {
-    return this.#sharing;
-  }
 
   network(name: string): string | undefined {
     return this.#networks.get(name);
@@ -65,8 +61,8 @@ export class NameIndex {
   }
 
   #replaceEndpoint(id: string, known: EndpointEntry | null, record: EndpointEntry | null): void {
-    if (record?.shared === undefined) this.#sharing.delete(id);
-    else this.#sharing.add(id);
+    if (record?.shared === undefined) this.sharing.delete(id);
+    else this.sharing.add(id);
     if (record?.labels[allowAddressLabel] !== undefined || record?.isAllowedByLabel)
       this.withAddressLabels.add(id);
     else this.withAddressLabels.delete(id);

@@ -41,15 +41,8 @@ export class StoreFollower {
   }
 
   /** Resolves when the state has been read. Retries until then. */
-  async start(): Promise<void> {
-    while (!this.#stopped) {
-      try {
-        return await this.#readAndWatch();
-      } catch (thrown) {
-        this.#logger.warn({ error: String(thrown) }, 'failed to read the state from the store');
-        await this.#pause();
-      }
-    }
+  start(): Promise<void> {
+    return this.#untilRead(() => this.#readAndWatch());
   }
 
   /** Like `start`, with the store's current state. */
@@ -89,16 +82,22 @@ export class StoreFollower {
   }
 
   /** The next revisions are compacted: reads the current state and reports the gap. */
-  async #restartAfterCompaction(): Promise<void> {
+  #restartAfterCompaction(): Promise<void> {
     this.#watch?.close();
+    return this.#untilRead(async () => {
+      const { revision, kvs } = await this.#readState();
+      const addresses = await this.#readPrefix(keys.allAddresses, revision);
+      if (this.#stopped) return;
+      this.#following.onGap(revision, addresses);
+      this.#following.onState(revision, kvs);
+      this.#watchFrom(revision + 1);
+    });
+  }
+
+  async #untilRead(read: () => Promise<void>): Promise<void> {
     while (!this.#stopped) {
       try {
-        const { revision, kvs } = await this.#readState();
-        const addresses = await this.#readPrefix(keys.allAddresses, revision);
-        if (this.#stopped) return;
-        this.#following.onGap(revision, addresses);
-        this.#following.onState(revision, kvs);
-        return this.#watchFrom(revision + 1);
+        return await read();
       } catch (thrown) {
         this.#logger.warn({ error: String(thrown) }, 'failed to read the state from the store');
         await this.#pause();
