@@ -44,6 +44,10 @@ export function addressKey(networkId: string, [address = '']: readonly string[])
 
 export const bare = (address: string): string => address.replace(/\/.*/, '');
 
+export function isFenced({ networks }: Share, networkId: string): boolean {
+  return networks.some(({ id, onHostLoss }) => id === networkId && onHostLoss === 'fence');
+}
+
 export class CurrentShare {
   #corrected: Corrected = { endpoints: new Map(), services: new Map() };
   #revived: readonly string[] = [];

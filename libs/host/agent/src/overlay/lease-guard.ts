@@ -35,23 +35,19 @@ export class LeaseGuard {
 
   granted(sentAt: Moment, leaseMs: number): Promise<void> {
     if (!this.#lease.granted(sentAt, leaseMs)) return Promise.resolve();
-    return this.#enqueue();
+    return this.refresh();
   }
 
   /** Call after programming a share: opens the guards for its new ports. */
   refresh(): Promise<void> {
-    return this.#enqueue();
+    this.#writing = this.#writing.then(() => this.#renewAll());
+    return this.#writing;
   }
 
   /** Call after guards were created again: these are closed. */
   reopen(): Promise<void> {
     this.#written.clear();
-    return this.#enqueue();
-  }
-
-  #enqueue(): Promise<void> {
-    this.#writing = this.#writing.then(() => this.#renewAll());
-    return this.#writing;
+    return this.refresh();
   }
 
   async #renewAll(): Promise<void> {

@@ -4,7 +4,7 @@
 // Invariant (P1): the host uses only addresses that its committed share gives to it. There is no second allocator.
 
 import type { EndpointDescription, ShareEndpoint } from '@skein/contracts';
-import { addressKey, type Correction, type CorrectionSource } from '../current-share';
+import { addressKey, isFenced, type Correction, type CorrectionSource } from '../current-share';
 import type { ShareChanges, ShareIntake } from '../share-intake';
 import {
   correctionOf,
@@ -225,8 +225,7 @@ export class OwnRecords implements CorrectionSource {
   }
 
   #isFenced({ networkId }: OwnEndpoint): boolean {
-    const { networks } = this.#options.committed.share;
-    return networks.some(({ id, onHostLoss }) => id === networkId && onHostLoss === 'fence');
+    return isFenced(this.#options.committed.share, networkId);
   }
 
   #put(own: OwnEndpoint): void {

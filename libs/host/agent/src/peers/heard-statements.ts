@@ -4,7 +4,7 @@
 import type { Time } from '@skein/basics';
 import type { Share } from '@skein/contracts';
 import * as z from 'zod';
-import type { Correction, CorrectionSource } from '../current-share';
+import { isFenced, type Correction, type CorrectionSource } from '../current-share';
 import type { ShareIntake } from '../share-intake';
 import { statementSchema, type Statement } from './statement';
 import { KnownNetwork } from './statement-corrections';
@@ -185,7 +185,3 @@ export class HeardStatements implements CorrectionSource {
 }
 
 export const keyOf = ({ networkId, host }: Statement): string => pairKey(networkId, host);
-
-export function isFenced({ networks }: Share, networkId: string): boolean {
-  return networks.some(({ id, onHostLoss }) => id === networkId && onHostLoss === 'fence');
-}

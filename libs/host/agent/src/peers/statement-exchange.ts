@@ -7,7 +7,7 @@ import { every, Waiters, type Time } from '@skein/basics';
 import { probeOf } from '@skein/dataplane';
 import type { Logger } from '@skein/messaging';
 import { hashText, hashToHex } from '@skein/share';
-import type { CurrentShare } from '../current-share';
+import { isFenced, type CurrentShare } from '../current-share';
 import type { ManagerLink } from '../manager-link';
 import { keyOf, type OwnRecords } from '../own/own-records';
 import {
@@ -19,7 +19,7 @@ import {
   type Hello,
   type Part,
 } from './exchange-frame';
-import { isFenced, pairKey, type HeardStatements } from './heard-statements';
+import { pairKey, type HeardStatements } from './heard-statements';
 import { entriesOf, publishedEntries, statementSchema } from './statement';
 
 /** Datagrams to the agents of other hosts, by the addresses of their probes. */

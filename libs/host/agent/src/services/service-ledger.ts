@@ -10,13 +10,11 @@ import {
   type Share,
 } from '@skein/contracts';
 import type { LedgerStorage } from '../overlay/endpoint-ledger';
+import type { ItemChange } from '../share-intake';
 
 export type ServiceStorage = LedgerStorage<ReportedService>;
 
-interface Change {
-  readonly before: ReportedService | undefined;
-  readonly after: ReportedService | undefined;
-}
+type Change = ItemChange<ReportedService>;
 
 export class ServiceLedger {
   readonly #entries: Map<string, ReportedService>;

@@ -3,7 +3,7 @@
 
 import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
+import { Deadline, type Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { interfacesOf } from '@skein/netlink';
 import { NameserversFile } from '@skein/resolver';
@@ -174,9 +174,7 @@ export class CniPlugin implements RuntimePlugin {
   }
 
   #lookupLimit(): TimeLimit {
-    const { time } = this.#options;
-    const endMs = time.monotonicMs() + lookupMs;
-    return { remainingMs: () => endMs - time.monotonicMs() };
+    return Deadline.after(lookupMs, () => this.#options.time.monotonicMs());
   }
 
   async #answerNetavark(asked: FolderCall): Promise<Answered> {

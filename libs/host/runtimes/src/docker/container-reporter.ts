@@ -18,7 +18,13 @@ import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
 import { routesField } from '../default-routes';
 import { portLabels } from '../services/published-ports';
-import type { Container, ContainerSummary, EngineApi, EngineEvent } from './engine-api';
+import {
+  engineIdsOf,
+  type Container,
+  type ContainerSummary,
+  type EngineApi,
+  type EngineEvent,
+} from './engine-api';
 import { endpointNames, localNames, type Hold, type PluginState } from './plugin-core';
 import { StopSignals } from './stop-signals';
 
@@ -28,8 +34,9 @@ export interface ContainerReporterOptions {
   readonly describe: ClusterSide['describe'];
   readonly endpoints: Pick<HostEndpoints, 'name'>;
   readonly pluginState: PluginState;
-  /** Saves the plugin's state, and passes it to the resolver. */
+  /** Saves the plugin's state if it can, and passes it to the resolver. */
   readonly save: () => void;
+  /** Undefined until the registry has sent this host its share. */
   readonly share: () => Share | undefined;
   /** An endpoint of this host's share. */
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
@@ -327,10 +334,6 @@ function isRunning({ State: state }: ContainerSummary): boolean {
 
 function isPaused({ State: state }: ContainerSummary): boolean {
   return state === 'paused';
-}
-
-function engineIdsOf({ NetworkSettings: settings }: ContainerSummary): string[] {
-  return (settings?.Networks ?? []).map(({ EndpointID }) => EndpointID);
 }
 
 function withoutContainer(holds: readonly Hold[], containers: readonly ContainerSummary[]): Hold[] {

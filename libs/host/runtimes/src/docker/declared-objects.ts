@@ -104,7 +104,7 @@ export class DeclaredObjects {
     const objects = await api.networks(driverName).catch((thrown: unknown) => {
       throw new SkeinError('unavailable', `Docker does not list its networks: ${String(thrown)}`);
     });
-    const lateBound = objects.filter((object) => isLateBound(object, driverName));
+    const lateBound = objects.filter(isLateBound);
     const found = objectsOfPool(poolId, lateBound, pluginState.bindings);
     if ('kind' in found) throw new SkeinError(found.code, found.message);
     // First, so that a network that was removed and is now declared otherwise is gone.

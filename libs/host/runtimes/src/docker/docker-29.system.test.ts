@@ -129,7 +129,7 @@ it('a template for Swarm mode, which is listed without subnets, is replaced only
     subnets: [subnetOf('10.1.0')],
   };
   const info = await api.info();
-  const [first] = planSwarmObjects([web], [], info, 'skein');
+  const [first] = planSwarmObjects([web], [], info);
   const { Name, Options, Labels, IPAM } = first?.create as NetworkObject;
   answers['/networks'] = [
     listed({
@@ -142,9 +142,9 @@ it('a template for Swarm mode, which is listed without subnets, is replaced only
     }),
   ];
   const found = await api.networks('null');
-  expect(planSwarmObjects([web], found, info, 'skein')).toEqual([]);
+  expect(planSwarmObjects([web], found, info)).toEqual([]);
   const grown = { ...web, subnets: [...web.subnets, subnetOf('10.2.0')] };
-  expect(planSwarmObjects([grown], found, info, 'skein')).toMatchObject([{ remove: 'o1' }]);
+  expect(planSwarmObjects([grown], found, info)).toMatchObject([{ remove: 'o1' }]);
 });
 
 it('a container and an event are read without the fields that were removed', async () => {

@@ -137,6 +137,12 @@ const containerSummarySchema = z.object({
   NetworkSettings: z.object({ Networks: attachmentsSchema }).nullish(),
 });
 export type ContainerSummary = z.output<typeof containerSummarySchema>;
+const summariesSchema = z.array(containerSummarySchema);
+
+/** The engine's ids of the container's endpoints. */
+export function engineIdsOf({ NetworkSettings: settings }: ContainerSummary): string[] {
+  return (settings?.Networks ?? []).map(({ EndpointID }) => EndpointID);
+}
 
 /** The host's ports by those of the container, such as `80/tcp`. */
 const portsSchema = z
@@ -266,9 +272,7 @@ export class EngineApi {
   /** All, or the one with this id. Includes stopped containers, since a container that is starting already has endpoints. */
   async containers(id?: string): Promise<ContainerSummary[]> {
     const query = id === undefined ? 'all=1' : `all=1&${filters({ id: [id] })}`;
-    return z
-      .array(containerSummarySchema)
-      .parse(await this.#call('GET', `/containers/json?${query}`));
+    return summariesSchema.parse(await this.#call('GET', `/containers/json?${query}`));
   }
 
   /** Containers in any state, the newest first. The engine lists them without their locks. */
@@ -277,9 +281,8 @@ export class EngineApi {
     timeoutMs: number,
   ): Promise<ContainerSummary[]> {
     const signal = AbortSignal.timeout(timeoutMs);
-    return z
-      .array(containerSummarySchema)
-      .parse(await this.#call('GET', `/containers/json?all=1&${filters(by)}`, { signal }));
+    const found = await this.#call('GET', `/containers/json?all=1&${filters(by)}`, { signal });
+    return summariesSchema.parse(found);
   }
 
   /** Null if it does not exist. */

@@ -1,53 +1,39 @@
 // Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: has its network objects
 // updated, has its containers reported to the registry, and releases endpoints without a container.
 
-import type { ClusterAccess, ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
-import { elapsed, every, Rounds, type Time } from '@skein/basics';
-import {
-  SkeinError,
-  swarmDriver,
-  withRetry,
-  type Share,
-  type ShareEndpoint,
-} from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
-import { ContainerReporter } from './container-reporter';
+import type { HostEndpoints, TimeLimit } from '@skein/agent';
+import { elapsed, every, Rounds } from '@skein/basics';
+import { SkeinError, swarmDriver, withRetry } from '@skein/contracts';
+import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
 import { joiningContainer, type JoiningEndpoint } from './early-labels';
-import { EngineApi, type Container, type ContainerSummary, type EngineEvent } from './engine-api';
-import { EngineObjects, objectDrivers } from './engine-objects';
-import type { Enrolment } from '../enrolment';
+import {
+  EngineApi,
+  engineIdsOf,
+  type Container,
+  type ContainerSummary,
+  type EngineEvent,
+} from './engine-api';
+import { EngineObjects, objectDrivers, type EngineObjectsOptions } from './engine-objects';
 import {
   driverName,
   isLateBound,
   namedNetwork,
   OrphanWatch,
   type EngineNetwork,
-  type PluginState,
   type Hold,
 } from './plugin-core';
 import { withoutFuture } from './removed-containers';
 import { StartingContainers } from './starting-containers';
 import { restoreSwarmPlugin } from './swarm-plugin';
 
-export interface EngineLinkOptions {
-  readonly hostId: string;
+export interface EngineLinkOptions
+  extends
+    Omit<EngineObjectsOptions, 'api' | 'onOutcome'>,
+    Omit<ContainerReporterOptions, 'api' | 'onRunning' | 'onFault'> {
   readonly socket: string;
-  readonly describe: ClusterSide['describe'];
-  readonly ask: ClusterAccess['ask'];
-  readonly enrolment: Enrolment;
-  readonly pluginState: PluginState;
   readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'releaseKept'>;
-  /** Undefined until the registry has sent this host its share. */
-  readonly share: () => Share | undefined;
-  readonly committed: (endpointId: string) => ShareEndpoint | undefined;
   readonly isAttaching: (endpointId: string) => boolean;
   readonly release: (id: string, network: string) => Promise<void>;
-  /** Saves the plugin's state if it can. */
-  readonly save: () => void;
-  /** Saves the plugin's state, or throws. */
-  readonly mustSave: () => void;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** Interval of comparisons if the engine sends no events. */
@@ -236,7 +222,7 @@ export class EngineLink {
     for (const object of networks) {
       const network = enrolment.find(namedNetwork(object) ?? '');
       if (network === undefined || object.configOnly) continue;
-      if (pluginState.placeholders.has(object.id) || isLateBound(object, driverName)) continue;
+      if (pluginState.placeholders.has(object.id) || isLateBound(object)) continue;
       const claims = object.addressDriver !== driverName;
       const binding = pluginState.bindings.get(object.id) ?? { network: network.id, claims };
       // Earlier releases have not saved it.
@@ -380,11 +366,7 @@ export class EngineLink {
 }
 
 function idsOf(containers: readonly ContainerSummary[]): Set<string> {
-  return new Set(
-    containers.flatMap((each) =>
-      (each.NetworkSettings?.Networks ?? []).map((own) => own.EndpointID),
-    ),
-  );
+  return new Set(containers.flatMap(engineIdsOf));
 }
 
 /**

@@ -86,7 +86,7 @@ export class EngineObjects {
     if (objects === null) return;
     const { pluginState, mustSave } = this.#options;
     for (const object of objects) {
-      if (!isLateBound(object, driverName) || pluginState.bindings.has(object.id)) continue;
+      if (!isLateBound(object) || pluginState.bindings.has(object.id)) continue;
       await this.#attempt(`object ${object.name}`, async () => {
         await this.declared.bind(object, Deadline.after(declareLimitMs));
         mustSave();
@@ -103,7 +103,7 @@ export class EngineObjects {
     const objects = await api.networks(...objectDrivers);
     // First, so that a network that was removed and is now declared otherwise is gone.
     await this.#attempt('used networks', () => this.declared.report(objects));
-    const placeholders = objects.filter((object) => isPlaceholder(object, driverName));
+    const placeholders = objects.filter(isPlaceholder);
     if (placeholders.length === 0 && pluginState.replacements.size === 0) return objects;
     for (const object of placeholders) {
       handled.push(object.id);
@@ -156,8 +156,5 @@ function changesFor(
   engine: EngineInfo,
 ): ObjectChange[] {
   const lasting = networks.filter((network) => !goesWithLastUser(network));
-  return [
-    ...planObjects(networks, objects, driverName),
-    ...planSwarmObjects(lasting, objects, engine, driverName),
-  ];
+  return [...planObjects(networks, objects), ...planSwarmObjects(lasting, objects, engine)];
 }

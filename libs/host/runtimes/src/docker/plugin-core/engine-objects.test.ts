@@ -29,8 +29,7 @@ const kept: EngineNetwork = {
 const { [keptLabel]: _, ...userLabels } = kept.labels;
 /** An object that a user created. */
 const users = { ...kept, labels: userLabels };
-const plan = (wanted: WantedNetwork[], found: EngineNetwork[]) =>
-  planObjects(wanted, found, 'skein');
+const plan = (wanted: WantedNetwork[], found: EngineNetwork[]) => planObjects(wanted, found);
 
 describe('network objects', () => {
   it('are created for networks without one, with explicit subnets and the name and id of the network', () => {

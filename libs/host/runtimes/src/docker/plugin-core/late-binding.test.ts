@@ -108,9 +108,9 @@ describe('a late-bound object', () => {
 
   it('is never replaced', () => {
     const object = objectOf('shop_default', '240.1.2.4/30');
-    expect([isLateBound(object, 'skein'), isPlaceholder(object, 'skein')]).toEqual([true, false]);
+    expect([isLateBound(object), isPlaceholder(object)]).toEqual([true, false]);
     for (const more of [{ addressOptions: { net: 'web' } }, { labels: { [networkIdLabel]: 'n' } }])
-      expect(isLateBound({ ...object, ...more }, 'skein')).toBe(false);
+      expect(isLateBound({ ...object, ...more })).toBe(false);
   });
 
   it.each([

@@ -4,7 +4,7 @@
 
 import { crc32 } from '@skein/basics';
 import { addressAt, cidr, containsCidr, formatAddress, parseCidr } from '@skein/ip';
-import { namedNetwork, networkIdLabel, type EngineNetwork } from './network-objects';
+import { driverName, namedNetwork, networkIdLabel, type EngineNetwork } from './network-objects';
 import { prefixOf, referenceIn } from './networks';
 import { refuse, type Binding, type Refusal } from './plugin-state';
 
@@ -25,8 +25,8 @@ const neutralSubnets = 2 ** 25;
 /** Those of version 0.1.0. */
 const formerNeutralSubnets = ['203.0.113.0/24', '2001:db8:5e1::/64'];
 
-export function isLateBound(object: EngineNetwork, driver: string): boolean {
-  if (object.driver !== driver || object.addressDriver !== driver || object.configOnly)
+export function isLateBound(object: EngineNetwork): boolean {
+  if (object.driver !== driverName || object.addressDriver !== driverName || object.configOnly)
     return false;
   return !(networkIdLabel in object.labels) && !referenceIn(object.addressOptions ?? {});
 }

@@ -63,13 +63,12 @@ export const networkIdLabel = 'com.docker.network.driver.skein.id';
 export function planObjects(
   wanted: readonly WantedNetwork[],
   found: readonly EngineNetwork[],
-  driver: string,
 ): ObjectChange[] {
   const changes: ObjectChange[] = [];
-  const ours = found.filter((object) => object.driver === driver);
+  const ours = found.filter((object) => object.driver === driverName);
   for (const network of wanted.filter((each) => !goesWithLastUser(each))) {
     const objects = ours.filter((object) => standsFor(object, network));
-    const create = objectOf(network, driver);
+    const create = objectOf(network);
     const named = objects.filter(({ name }) => name === network.name);
     if (named.length === 0) changes.push({ create, reason: 'object missing' });
     const surplus = surplusOf(named);
@@ -122,19 +121,19 @@ export function isAsWanted(object: EngineNetwork, network: WantedNetwork): boole
   return sameSubnets && sameLabels && object.internal === network.internal;
 }
 
-export function objectOf(network: WantedNetwork, driver: string): NetworkObject {
+export function objectOf(network: WantedNetwork): NetworkObject {
   const { id, name, internal, subnets, labels } = network;
   return {
     Name: name,
     CheckDuplicate: true,
-    Driver: driver,
+    Driver: driverName,
     Internal: internal,
     EnableIPv4: !subnets.every(isVersion6),
     EnableIPv6: subnets.some(isVersion6),
     Options: { net: id },
     Labels: { ...labels, [keptLabel]: id },
     IPAM: {
-      Driver: driver,
+      Driver: driverName,
       Options: { net: id },
       Config: subnets.map(({ cidr, gateway }) => ({ Subnet: cidr, Gateway: gateway })),
     },

@@ -112,8 +112,8 @@ it('a replacement has the name, options and labels that Compose compares', () =>
     Options: { net: 'web' },
     IPAM: { Driver: 'skein', Config: [{ Subnet: '10.1.0.0/24', IPRange: '10.1.0.128/25' }] },
   });
-  expect(isPlaceholder(given, 'skein')).toBe(true);
-  expect(isPlaceholder({ ...given, addressDriver: rest.IPAM.Driver }, 'skein')).toBe(false);
+  expect(isPlaceholder(given)).toBe(true);
+  expect(isPlaceholder({ ...given, addressDriver: rest.IPAM.Driver })).toBe(false);
 });
 
 describe("the engine's calls", () => {

@@ -8,6 +8,7 @@ import { addressAt, cidr, containsCidr, formatAddress, parseCidr } from '@skein/
 import type { Declaration } from './actions';
 import { isNeutral } from './late-binding';
 import {
+  driverName,
   keptLabel,
   namedNetwork,
   networkIdLabel,
@@ -40,8 +41,8 @@ const builtInPools: readonly EnginePool[] = [
 const composeLabel = 'com.docker.compose.project';
 const longestName = 63;
 
-export function isPlaceholder(object: EngineNetwork, driver: string): boolean {
-  return object.driver === driver && object.addressDriver !== driver && !object.configOnly;
+export function isPlaceholder(object: EngineNetwork): boolean {
+  return object.driver === driverName && object.addressDriver !== driverName && !object.configOnly;
 }
 
 /** Whether an engine could have chosen this subnet. It does not say so. */
@@ -111,7 +112,7 @@ export function declarationOf(name: string, given: NetworkOptions, engine: Setti
 
 /** Compose compares labels and options with its file, so they stay as they are. */
 export function replacementOf(object: EngineNetwork, network: WantedNetwork): NetworkObject {
-  const wanted = objectOf(network, object.driver);
+  const wanted = objectOf(network);
   const isKept = namedNetwork(object) !== undefined && !(composeLabel in object.labels);
   const Config = wanted.IPAM.Config.map((subnet) => {
     const IPRange = object.subnets.find((each) => each.cidr === subnet.Subnet)?.range;

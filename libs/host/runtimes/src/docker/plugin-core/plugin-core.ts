@@ -1,7 +1,7 @@
 // The decisions of the Docker plugin, as a state machine: takes a call and its context, returns an action. Calls may be repeated, out of
 // order, or have unknown ids. None of this takes an address from a container that uses it, or leaks an address permanently.
 
-import type { Action, AttachOrder, Attached } from './actions';
+import { reply, type Action, type Attached, type AttachOrder } from './actions';
 import { addressReply, releaseAddress, requestAddress, requestPool } from './address-calls';
 import type { CallContext, Circumstances } from './call-context';
 import { PluginState, type Hold } from './plugin-state';
@@ -12,29 +12,22 @@ import { poolOf, type FindNetwork } from './networks';
 import type { Call } from './protocol';
 
 export class PluginCore {
-  readonly #pluginState: PluginState;
   readonly #poolsAskedAt = new Map<string, number>();
   readonly #lateSubnets = new Set<string>();
   readonly #offeredSubnets = new Set<string>();
 
-  constructor(pluginState = new PluginState()) {
-    this.#pluginState = pluginState;
-  }
-
-  get pluginState(): PluginState {
-    return this.#pluginState;
-  }
+  constructor(readonly pluginState = new PluginState()) {}
 
   handle(call: Call, circumstances: Circumstances): Action {
     const known: CallContext = {
       ...circumstances,
-      pluginState: this.#pluginState,
+      pluginState: this.pluginState,
       poolsAskedAt: this.#poolsAskedAt,
       lateSubnets: this.#lateSubnets,
       offeredSubnets: this.#offeredSubnets,
     };
     const fixed = fixedReply(call.method);
-    if (fixed !== undefined) return { kind: 'reply', body: fixed };
+    if (fixed !== undefined) return reply(fixed);
     switch (call.method) {
       case 'IpamDriver.RequestPool':
         return requestPool(call.body, known);
@@ -45,9 +38,9 @@ export class PluginCore {
       case 'NetworkDriver.CreateNetwork':
         return createNetwork(call.body, known);
       case 'NetworkDriver.DeleteNetwork':
-        this.#pluginState.bindings.delete(call.body.NetworkID);
-        this.#pluginState.placeholders.delete(call.body.NetworkID);
-        return { kind: 'reply', body: {} };
+        this.pluginState.bindings.delete(call.body.NetworkID);
+        this.pluginState.placeholders.delete(call.body.NetworkID);
+        return reply();
       case 'NetworkDriver.CreateEndpoint':
         return createEndpoint(call.body, known);
       case 'NetworkDriver.DeleteEndpoint':
@@ -66,11 +59,11 @@ export class PluginCore {
     const { id, network, then } = order;
     // Only free addresses are assigned. So an earlier holder is gone without a call of the engine, as in a reboot.
     for (const text of addresses) {
-      const earlier = this.#pluginState.byAddress(network, text.split('/')[0] ?? '');
-      if (earlier !== undefined) this.#pluginState.holds.delete(earlier.id);
+      const earlier = this.pluginState.byAddress(network, text.split('/')[0] ?? '');
+      if (earlier !== undefined) this.pluginState.holds.delete(earlier.id);
     }
     const isClaimed = then.reply === 'endpoint';
-    this.#pluginState.put({
+    this.pluginState.put({
       id,
       network,
       mac,
@@ -84,7 +77,7 @@ export class PluginCore {
     const has = (plain: string) => addresses.some((text) => text.split('/')[0] === plain);
     if (order.addresses?.every(has) === false) return { kind: 'wait', id };
     if (then.reply === 'endpoint') {
-      return { kind: 'reply', body: { Interface: then.hasMac ? {} : { MacAddress: mac } } };
+      return reply({ Interface: then.hasMac ? {} : { MacAddress: mac } });
     }
     const pool = poolOf(then.poolId, find);
     if ('kind' in pool) return pool;
@@ -93,19 +86,19 @@ export class PluginCore {
 
   /** To be called when the host's kernel has the endpoint's interface. */
   plugged(id: string): void {
-    const hold = this.#pluginState.holds.get(id);
-    if (hold !== undefined) this.#pluginState.put({ ...hold, isPlugged: true });
+    const hold = this.pluginState.holds.get(id);
+    if (hold !== undefined) this.pluginState.put({ ...hold, isPlugged: true });
   }
 
   /** To be called when the attach has failed. */
   failed({ id }: AttachOrder): void {
-    const hold = this.#pluginState.holds.get(id);
-    if (hold?.addresses.length === 0) this.#pluginState.holds.delete(id);
+    const hold = this.pluginState.holds.get(id);
+    if (hold?.addresses.length === 0) this.pluginState.holds.delete(id);
   }
 
   /** To be called when the endpoint is detached at the registry. */
   detached(id: string): void {
-    this.#pluginState.holds.delete(id);
+    this.pluginState.holds.delete(id);
   }
 
   /** Records that the endpoint must be detached when the agent has a share, perhaps by a later run of the agent. No call finds it any more. */

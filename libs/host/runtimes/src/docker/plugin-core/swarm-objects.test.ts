@@ -37,7 +37,7 @@ const ofServices: EngineNetwork = {
 const worker: SwarmEngine = { hasSwarmPlugin: true, isManager: false };
 const manager: SwarmEngine = { hasSwarmPlugin: true, isManager: true };
 const plan = (wanted: WantedNetwork[], found: EngineNetwork[], engine: SwarmEngine) =>
-  planSwarmObjects(wanted, found, engine, 'skein');
+  planSwarmObjects(wanted, found, engine);
 
 describe('network objects for services', () => {
   it('are a template on each engine, and on managers the network that is created from it', () => {

@@ -24,18 +24,16 @@ const subnetsLabel = 'io.skein.subnets';
 
 const templateName = ({ name }: WantedNetwork): string => `${name}_config`;
 
-/** `driver`: the address driver, which is also that of the objects for other containers. */
 export function planSwarmObjects(
   networks: readonly WantedNetwork[],
   found: readonly EngineNetwork[],
   { hasSwarmPlugin, isManager }: SwarmEngine,
-  driver: string,
 ): ObjectChange[] {
   const wanted = hasSwarmPlugin ? networks : [];
   const templates = found.filter((object) => object.configOnly === true && isKept(object));
   const missing = wanted.flatMap((network): ObjectChange[] => {
     const template = templates.find(({ name }) => name === templateName(network));
-    const create = templateOf(network, driver);
+    const create = templateOf(network);
     if (template === undefined) return [{ create, reason: 'template for Swarm mode missing' }];
     // A template cannot be internal. The network that is created from it is.
     const known = { ...template, internal: network.internal, subnets: subnetsOf(template) };
@@ -56,8 +54,8 @@ export function planSwarmObjects(
   return [...missing, ...ofServices, ...surplus];
 }
 
-function templateOf(network: WantedNetwork, driver: string): NetworkObject {
-  const object = objectOf(network, driver);
+function templateOf(network: WantedNetwork): NetworkObject {
+  const object = objectOf(network);
   const Labels = {
     ...object.Labels,
     [subnetsLabel]: network.subnets.map(({ cidr }) => cidr).join(),
