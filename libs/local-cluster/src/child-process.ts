@@ -80,16 +80,13 @@ export class ServiceProcess {
     this.#startedAt = performance.now();
     this.wanted = true;
     this.#exited = new Promise((resolve) => {
-      child.once('exit', (code, signal) => {
+      const ended = (reason: string): void => {
         this.#child = null;
         resolve();
-        options.onExit(spec.name, signal ?? `exit code ${code}`);
-      });
-      child.once('error', (error) => {
-        this.#child = null;
-        resolve();
-        options.onExit(spec.name, error.message);
-      });
+        options.onExit(spec.name, reason);
+      };
+      child.once('exit', (code, signal) => ended(signal ?? `exit code ${code}`));
+      child.once('error', (error) => ended(error.message));
     });
     this.#ready = spec.saysReady
       ? this.#readyMessage(child)
@@ -106,34 +103,28 @@ export class ServiceProcess {
       });
       child.once('error', reject);
       child.once('exit', (code, signal) => {
-        const log = join(this.options.logDir, `${this.spec.name}.log`);
-        reject(
-          new SkeinError(
-            'unavailable',
-            `${this.spec.name} exited (${signal ?? `exit code ${code}`}) before it was ready${lastWords(log)}; see ${log}`,
-            {
-              facts: { process: this.spec.name, log },
-            },
-          ),
-        );
+        reject(this.#startError(`exited (${signal ?? `exit code ${code}`}) before it was ready`));
       });
     });
   }
 
   async #answers(child: ChildProcess, socket: string): Promise<void> {
-    const { name } = this.spec;
     const deadline = performance.now() + engineTimeoutMs;
     while (!(await engineAnswers(socket))) {
       const hasEnded = child.exitCode !== null || child.signalCode !== null;
       if (hasEnded || performance.now() > deadline) {
-        const log = join(this.options.logDir, `${name}.log`);
-        const how = hasEnded ? 'ended' : `did not answer within ${engineTimeoutMs} ms`;
-        throw new SkeinError('unavailable', `${name} ${how}${lastWords(log)}; see ${log}`, {
-          facts: { process: name, log },
-        });
+        throw this.#startError(hasEnded ? 'ended' : `did not answer within ${engineTimeoutMs} ms`);
       }
       await delay(50);
     }
+  }
+
+  #startError(how: string): SkeinError {
+    const { name } = this.spec;
+    const log = join(this.options.logDir, `${name}.log`);
+    return new SkeinError('unavailable', `${name} ${how}${lastWords(log)}; see ${log}`, {
+      facts: { process: name, log },
+    });
   }
 
   /** Resolves when the process reports that it is ready. Rejects if it exits before. */

@@ -78,16 +78,12 @@ export function engineCommand(options: EngineOptions): string[] {
   ];
 }
 
-/** Creates the engine's folders and writes its settings. */
-export function prepareEngine(
-  dataDir: string,
-  host: string,
-  settings: Readonly<Record<string, unknown>> = {},
-): void {
+/** Creates the engine's folders and writes an empty settings file. */
+export function prepareEngine(dataDir: string, host: string): void {
   const paths = enginePaths(dataDir, host);
   mkdirSync(paths.plugins, { recursive: true });
   mkdirSync(paths.dataRoot, { recursive: true });
-  writeFileSync(paths.settings, JSON.stringify(settings));
+  writeFileSync(paths.settings, '{}');
 }
 
 /** Whether an engine answers on this socket. */

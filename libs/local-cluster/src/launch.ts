@@ -21,15 +21,19 @@ import { collectorOf } from './tracing';
 import { proxyCommand, traceProxySocket } from './outside-proxy';
 
 export interface LaunchOptions {
+  /** Folder of the clone or package, which contains dist/. */
   readonly home: string;
+  /** Folder of this cluster's data in `runsDir`. */
   readonly name: string;
   readonly path: string;
+  /** The cluster stops when its starter exits, and its data is deleted. */
   readonly attached: boolean;
   readonly ephemeral: boolean;
   readonly restart: boolean;
+  /** Folder for CPU profiles of the processes. */
   readonly profileDir?: string;
   readonly progress: (step: string) => void;
-  /** Cancels the start. */
+  /** Cancels the start: it rejects with the signal's reason and leaves nothing running. */
   readonly signal?: AbortSignal;
 }
 

@@ -13,7 +13,27 @@ export interface LocalHost {
   readonly address: string;
 }
 
-export interface LocalLayout {
+/** What is chosen when a cluster is created, and stays for later starts. */
+interface LayoutChoices {
+  /** Number of ipam and registry replicas. Absent: one. */
+  readonly replicas?: number | undefined;
+  /** Each manager and service has its own namespace and underlay address, so that it can be partitioned. */
+  readonly apart?: boolean | undefined;
+  /** Each host has a Docker engine. Needs root and the engine's programs. */
+  readonly engines?: boolean | undefined;
+  /** Everything but NATS runs in one process, with one manager and one host. */
+  readonly single?: boolean | undefined;
+  /** Lifetime of a host's credential in milliseconds, for tests that need a short one. Absent: the registry's default. */
+  readonly credentialTtlMs?: number | undefined;
+  /** Timing of the gossip between hosts. Absent: `local`. */
+  readonly gossipPreset?: 'lan' | 'wan' | 'local' | undefined;
+  /** Agents ask NATS for their public address. */
+  readonly mayHaveNat?: boolean | undefined;
+  /** Log level of all services. Absent: `info`. */
+  readonly logLevel?: 'debug' | undefined;
+}
+
+export interface LocalLayout extends LayoutChoices {
   readonly clusterId: string;
   /** Changes with every start: the hosts' namespaces are recreated, which is a reboot for their agents. */
   readonly bootId: string;
@@ -21,14 +41,6 @@ export interface LocalLayout {
   /** Managers that joined the existing cluster. They start without data or a list of voters. */
   readonly joined?: readonly string[];
   readonly hosts: readonly LocalHost[];
-  /** Number of ipam and registry replicas. Absent: one. */
-  readonly replicas?: number | undefined;
-  /** Each manager and service has its own namespace and underlay address, so that it can be partitioned. */
-  readonly apart?: boolean | undefined;
-  /** Each host has a Docker engine. */
-  readonly engines?: boolean | undefined;
-  /** Everything but NATS runs in one process, with one manager and one host. */
-  readonly single?: boolean | undefined;
   /** Number of reboots of each host while the cluster ran. */
   readonly reboots?: Readonly<Record<string, number>> | undefined;
   /** The address at which hosts reach NATS: that of the underlay bridge. */
@@ -45,17 +57,9 @@ export interface LocalLayout {
   readonly authority: AuthorityKeys;
   /** A new join token secret for each host at every start. A host uses it if it has not joined yet or was removed. */
   readonly joinSecrets: Readonly<Record<string, string>>;
-  /** Lifetime of a host's credential in milliseconds. Absent: the registry's default. */
-  readonly credentialTtlMs?: number | undefined;
   readonly adminToken: string;
   /** Base64 key for the gossip between hosts. Absent in layouts of early releases. */
   readonly gossipKey?: string | undefined;
-  /** Timing of the gossip between hosts. Absent: `local`. */
-  readonly gossipPreset?: 'lan' | 'wan' | 'local' | undefined;
-  /** Agents ask NATS for their public address. */
-  readonly mayHaveNat?: boolean | undefined;
-  /** Log level of all services. Absent: their default. */
-  readonly logLevel?: 'debug' | undefined;
   /**
    * `OTEL_…` settings for all services until the next start, with addresses as seen from outside the cluster. Absent:
    * no traces.
@@ -81,17 +85,9 @@ export const maxManagers = 9;
 const createGossipKey = (): string => randomBytes(32).toString('base64');
 const secret = (): string => randomBytes(24).toString('base64url');
 
-export interface LayoutSize {
+export interface LayoutSize extends LayoutChoices {
   readonly managers: number;
   readonly hosts: number;
-  readonly credentialTtlMs?: number | undefined;
-  readonly replicas?: number | undefined;
-  readonly apart?: boolean | undefined;
-  readonly engines?: boolean | undefined;
-  readonly single?: boolean | undefined;
-  readonly gossipPreset?: 'lan' | 'wan' | 'local' | undefined;
-  readonly mayHaveNat?: boolean | undefined;
-  readonly logLevel?: 'debug' | undefined;
 }
 
 function bootOf(hosts: readonly LocalHost[]): Pick<LocalLayout, 'bootId' | 'joinSecrets'> {

@@ -1,6 +1,7 @@
 // A TCP socket that is bound outside the cluster's namespaces and passed to a process inside, so that it can be
 // reached from the machine.
 
+import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 import { SkeinError } from '@skein/errors';
 
@@ -17,9 +18,10 @@ export async function bindSocket(
   usual: number,
 ): Promise<ListeningSocket> {
   const server = createServer();
+  const listen = (port: number) => once(server.listen({ port, host: '127.0.0.1' }), 'listening');
   const port = requested ?? usual;
   try {
-    await listen(server, port);
+    await listen(port);
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw cause;
     if (requested !== undefined) {
@@ -32,21 +34,11 @@ export async function bindSocket(
         },
       );
     }
-    await listen(server, 0);
+    await listen(0);
   }
   const address = server.address();
   const fd = (server as Server & { _handle: { fd: number } })._handle.fd;
   if (address === null || typeof address === 'string')
     throw new Error('the TCP socket has no address');
   return { fd, port: address.port, close: () => server.close() };
-}
-
-function listen(server: Server, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ port, host: '127.0.0.1' }, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
 }

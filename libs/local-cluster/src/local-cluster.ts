@@ -14,58 +14,33 @@ import { demoPrefix, isDemoDir, updateClientFile } from './client-file';
 import { ControlClient } from './control-client';
 import { enginesFolder } from './docker-engine';
 import { hostsUp } from './hosts-up';
-import { launch, type Launched } from './launch';
-import { createLayout, type LocalLayout, maxHosts, readLayout, rebootLayout } from './layout';
+import { launch, type Launched, type LaunchOptions } from './launch';
+import {
+  createLayout,
+  maxHosts,
+  readLayout,
+  rebootLayout,
+  type LayoutSize,
+  type LocalLayout,
+} from './layout';
 import { bindSocket, type ListeningSocket } from './listening-socket';
 import { ensurePrivateFolder, makePrivate, writePrivateFile } from './private-files';
 import * as records from './run-record';
 import { cgroupParentOf } from './service-list';
 import type { TracingSettings } from './tracing';
 
-export interface StartOptions {
-  /** Folder of the clone or package, which contains dist/. */
-  readonly home: string;
-  /** Folder of this cluster's data in `runsDir`. */
-  readonly name: string;
-  readonly path: string;
-  readonly hosts: number;
-  readonly managers: number;
+export interface StartOptions extends LayoutSize, LaunchOptions {
   /** The usual port if absent, or a free one if another program uses that. */
   readonly httpPort?: number | undefined;
   readonly natsPort?: number | undefined;
   /** Answer the etcd API: `true` for the usual port or a free one. */
   readonly etcdPort?: number | true | undefined;
-  /** The cluster stops when its starter exits, and its data is deleted. */
-  readonly attached: boolean;
-  readonly ephemeral: boolean;
-  readonly restart: boolean;
-  /** Lifetime of a host's credential, for tests that need a short one. */
-  readonly credentialTtlMs?: number;
-  /** Number of ipam and registry replicas. Default one. */
-  readonly replicas?: number;
-  /** Each manager and service gets its own namespace and underlay address, so that it can be partitioned. */
-  readonly apart?: boolean;
-  /** Each host gets a Docker engine. Needs root and the engine's programs. */
-  readonly engines?: boolean;
-  /** Run everything but NATS in one process, with one manager and one host. */
-  readonly single?: boolean;
-  /** Timing of the gossip between hosts. Default `local`. */
-  readonly gossipPreset?: 'lan' | 'wan' | 'local';
-  /** Agents ask NATS for their public address. */
-  readonly mayHaveNat?: boolean;
-  /** Log level of the services. Default `info`. */
-  readonly logLevel?: 'debug';
-  /** Folder for CPU profiles of the processes. */
-  readonly profileDir?: string;
   /** `OTEL_…` settings for all services. Default: no traces. */
   readonly tracing?: TracingSettings | undefined;
   /** `etcd`: the managers are members of etcd. Otherwise the address of an etcd outside, with no managers. */
   readonly store?: string | undefined;
   /** Other `SKEIN_STORE_…` settings of the services. */
   readonly storeSettings?: Readonly<Record<string, string>> | undefined;
-  readonly progress: (step: string) => void;
-  /** Cancels the start: it rejects with the signal's reason and leaves nothing running. */
-  readonly signal?: AbortSignal;
 }
 
 /** Options of a temporary cluster. By default it has three managers and three hosts and keeps no data. */

@@ -11,7 +11,7 @@ import { pauseMs, SkeinError } from '@skein/errors';
 import { thawContainers } from './cgroups';
 import { prepareEngine } from './docker-engine';
 import { ServiceProcess } from './child-process';
-import type { ControlHandlers, RunResult } from './control-protocol';
+import type { ControlHandlers, ParsedControlParams, RunResult } from './control-protocol';
 import { serveControl } from './control-server';
 import {
   bootIdOf,
@@ -63,6 +63,7 @@ const httpFd = 4;
 const natsFd = 5;
 const etcdFd = 6;
 
+const isEngine = ({ spec }: ServiceProcess): boolean => spec.engine !== undefined;
 const isManager = ({ spec }: ServiceProcess): boolean => /^(consensus|etcd)-/.test(spec.name);
 
 export class Supervisor {
@@ -195,7 +196,7 @@ export class Supervisor {
     await writeNatsFiles(layout, dataDir, natsPort);
     this.#process('nats').start();
     // The managers load while the network is built, and elect their leader while the other services load.
-    const [engines, others] = this.#apart(({ spec }) => spec.engine !== undefined);
+    const [engines, others] = this.#enginesAndOthers();
     const first = others.filter(
       (process) => isManager(process) && process.spec.netns === undefined,
     );
@@ -223,7 +224,7 @@ export class Supervisor {
   async stop(): Promise<void> {
     if (this.#stopping) return;
     this.#stopping = true;
-    const [engines, processes] = this.#apart(({ spec }) => spec.engine !== undefined);
+    const [engines, processes] = this.#enginesAndOthers();
     const [nats, ...others] = processes;
     const managers = others.filter(isManager);
     const services = others.filter((process) => !managers.includes(process));
@@ -236,9 +237,9 @@ export class Supervisor {
     await nats?.stop();
   }
 
-  #apart(isOne: (process: ServiceProcess) => boolean): [ServiceProcess[], ServiceProcess[]] {
+  #enginesAndOthers(): [ServiceProcess[], ServiceProcess[]] {
     const all = [...this.#processes.values()];
-    return [all.filter(isOne), all.filter((process) => !isOne(process))];
+    return [all.filter(isEngine), all.filter((process) => !isEngine(process))];
   }
 
   #process(name: string): ServiceProcess {
@@ -336,14 +337,7 @@ export class Supervisor {
     return readdirSync('/run/netns').sort();
   }
 
-  #run(params: {
-    container?: string | undefined;
-    netns?: string | undefined;
-    world?: true | undefined;
-    argv: string[];
-    tag?: string | undefined;
-    timeoutMs: number;
-  }): Promise<RunResult> {
+  #run(params: ParsedControlParams<'run'>): Promise<RunResult> {
     const { container, world, argv, tag, timeoutMs } = params;
     const netns = container === undefined ? params.netns : netnsOfContainer(container);
     if (netns === undefined && world === undefined)
