@@ -8,7 +8,7 @@ import type { HostDescription } from './host-description';
 import type { Machine } from './machine';
 import { loadingFor, stopUnwanted, unitsOf } from './units';
 
-/** Exists only while something is left to do. */
+/** This file exists only while a unit still has to be restarted, reloaded or started. */
 export const backlogPath = '/run/skein-backlog.json';
 
 interface Entry {
@@ -38,7 +38,7 @@ export class Backlog {
     this.#content = JSON.parse(this.#saved) as Content;
   }
 
-  /** Before these files are written. `mustStart`: also units that do not run have to load them. */
+  /** To be called before these files are written. With `mustStart`, units that are not running are started too. */
   add(changed: readonly string[], mustStart: boolean): void {
     const { units } = this.#content;
     for (const unit of unitsOf(this.host)) {
@@ -50,7 +50,7 @@ export class Backlog {
     this.#save();
   }
 
-  /** After all files are written. `beforeAgent` runs before the agent restarts, which is last. */
+  /** To be called after all files are written. `beforeAgent` runs before the agent restarts, which is the last unit to do so. */
   async workOff(beforeAgent?: () => Promise<void>): Promise<void> {
     const { host, machine } = this;
     const { units } = this.#content;

@@ -29,7 +29,7 @@ import type { Files } from './manager-files';
 import { settingsFile, settingsIn } from './settings';
 import { natsAddress } from './units';
 
-/** Only a start reads them, and a process that runs does not need their new values. */
+/** These settings are read only at the start. A running process does not need their new values, so it is not restarted for them. */
 const startSettings = [
   'SKEIN_NATS_URL',
   'SKEIN_VOTERS',
@@ -93,11 +93,13 @@ export const changeSecrets = (
     return secrets;
   }, machine);
 
-/** Makes this machine match. Touches only the units that have not loaded their files, or that should or should not run. */
+/** Makes this machine match the set-up. Touches only the units that have not loaded their files, or that should or should not run. */
 export const ensureHost = (setup: HostSetup, machine = thisMachine): Promise<void> =>
   applyHost(setup, true, machine);
 
-/** Starts only what an `ensureHost` has left to start: an operator may have stopped a service on purpose. */
+/**
+ * Like `ensureHost`, but starts units only if an interrupted run has left that to do: an operator may have stopped a service on purpose.
+ */
 export const refreshHost = (
   setup: HostSetup,
   machine = thisMachine,
@@ -153,7 +155,10 @@ export function writeHost(
   removeFiles(formerManagerFiles(setup, machine.root), machine);
 }
 
-/** What a worker has from a time as a manager, or from an unfinished promotion. On any other worker, such files are an operator's. */
+/**
+ * The files that a worker still has from its time as a manager, or from an unfinished promotion. On other workers, they belong to the
+ * operator.
+ */
 function formerManagerFiles({ host, access }: HostSetup, root: string): Files {
   const path = (name: string): string => join(root, configFolder, name);
   if (host.role === 'manager' || !managerMarks.map(path).some(existsSync)) return {};
@@ -180,7 +185,7 @@ function removeFiles(all: Files, machine: Machine): void {
   for (const [name, content] of Object.entries(all)) {
     const path = join(configFolder, name);
     const full = join(machine.root, path);
-    // From a write that was killed. It may hold a secret.
+    // An interrupted write may have left a temporary file, which may contain a secret.
     if (existsSync(`${full}.new`)) machine.remove(`${path}.new`);
     if (!existsSync(full)) continue;
     const unset = Object.fromEntries(Object.keys(content).map((key) => [key, undefined]));

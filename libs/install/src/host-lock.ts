@@ -32,7 +32,10 @@ export async function whileLocked<Result>(
   }
 }
 
-/** Node has no such call. The lock belongs to the open file, so this process keeps it after the program has ended. */
+/**
+ * Runs the program `flock`, since Node lacks that system call. The lock belongs to the open file, so this process keeps it after the
+ * program has ended.
+ */
 async function flock(file: number, ...flags: string[]): Promise<boolean> {
   const program = spawn('flock', [...flags, '0'], { stdio: [file, 'ignore', 'inherit'] });
   const [code] = await once(program, 'exit');

@@ -87,7 +87,10 @@ export async function removeUnfinished(needs: HostNeeds, machine = thisMachine) 
 interface Given {
   readonly rootKeys?: RootKeys;
   readonly joinToken?: string;
-  /** Writes the data of a backup. Only for a new host, and before it exists, so that a repeated command never replaces newer data. */
+  /**
+   * Writes the data of a backup. It is called only for a new host, before host.json is written, so that a repeated command never replaces
+   * newer data.
+   */
   readonly restoreStore?: () => Promise<unknown>;
 }
 

@@ -9,7 +9,7 @@ import { thisMachine, type Machine } from './machine';
 import { consensusUnitOf, ensureUnits } from './units';
 import { consensusFolder, movingFolder } from './wipe';
 
-/** Has the data of a history that a restore or a recovery has ended. */
+/** This folder keeps the manager's former data after a restore or a recovery has replaced the store. */
 export const replacedFolder = join(consensusFolder, 'replaced');
 
 export interface RestoreNeeds {
@@ -52,7 +52,7 @@ export async function rejoinStore(setup: HostSetup, machine: Machine): Promise<v
   });
 }
 
-/** Also for an upkeep that was killed between the two renames. */
+/** Does the second rename. It also completes the work of an upkeep that was killed between the two renames. */
 export function finishSettingAside(machine: Machine): void {
   if (existsSync(join(machine.root, movingFolder))) machine.move(movingFolder, replacedFolder);
 }

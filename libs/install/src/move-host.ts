@@ -22,12 +22,12 @@ import { thisMachine, type Machine } from './machine';
 import { certified } from './manager-certificate';
 import { renewed } from './renewal';
 
-/** What is undefined stays as it is. */
+/** The new values. A field that is undefined stays as it is. */
 export interface Move {
   readonly address?: string | undefined;
   /** Only for a manager. */
   readonly publicAddress?: string | undefined;
-  /** False: none. */
+  /** False removes the DNS name. */
   readonly dnsName?: string | false | undefined;
   /** Other managers that have moved at the same time. Without a quorum, the cluster cannot tell their addresses. */
   readonly managers?: readonly Manager[] | undefined;
@@ -71,7 +71,10 @@ export async function moveHost(
   return renewed(await certified(setup, Date.now()), Date.now());
 }
 
-/** Its first report then has the new address, and until that is answered, no upkeep brings back the former addresses of the others. */
+/**
+ * Updates the agent's saved list of managers and the result of the upkeep. The agent's first report then has the new address. Until that
+ * report is answered, no upkeep brings back the former addresses of the other managers.
+ */
 function tellAgent(host: HostDescription, machine: Machine): void {
   const put = (name: string, value: unknown): void =>
     machine.put({ path: join(stateDir, name), mode: 0o600, text: `${JSON.stringify(value)}\n` });
@@ -83,7 +86,7 @@ function tellAgent(host: HostDescription, machine: Machine): void {
   put(upkeepFiles.result, result);
 }
 
-/** The agent would first try those that it has saved. Without the result of the upkeep, it saves the cluster's list again. */
+/** Deletes the saved managers, which the agent would try first. Without the result of the upkeep, it saves the cluster's list again. */
 function forgetManagers(machine: Machine): void {
   for (const name of [upkeepFiles.result, upkeepFiles.list]) machine.remove(join(stateDir, name));
 }

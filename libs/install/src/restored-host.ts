@@ -16,8 +16,8 @@ export type RestoredPlace = Move &
   Pick<HostDescription, 'hostId' | 'address' | 'ports' | 'restoredFrom'>;
 
 /**
- * Also returns the writes that make the restored store accept it. `list`: the managers in the backup. The others stay in it, so that one
- * which returns follows the restored store.
+ * Returns the manager's set-up, and the writes that make the restored store accept it. `list` has the managers in the backup. The other
+ * managers stay in that list, so that one which returns follows the restored store.
  */
 export async function restoredHost(
   { host: writer, ...backup }: BackupKeys,
@@ -28,7 +28,7 @@ export async function restoredHost(
   // Invariant (P13): the last stage of a replacement refuses the old secrets. The hosts have probably reached it since.
   const secrets = backup.secrets.upcoming?.at(-1) ?? backup.secrets;
   const { access = backup.access, generation = 0 } = secrets;
-  // A manager that returns may still accept the old ones.
+  // An interrupted replacement stays unfinished, since a manager that returns may still accept the old secrets.
   const isFinished = !isInterrupted(backup.secrets, before);
   const rollout = before || !isFinished ? { generation, waiting: [], isFinished } : undefined;
   const others = list.filter(({ id }) => id !== hostId);

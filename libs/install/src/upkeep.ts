@@ -31,7 +31,7 @@ export interface UpkeepNeeds extends ManagerNeeds {
   note(text: string): void;
 }
 
-/** The registry accepts no longer text. */
+/** The registry refuses a fault text that is longer than this. */
 const maxFaultLength = 1_000;
 
 export function savedList(folder = stateDir): ManagerList {
@@ -91,7 +91,7 @@ function reportOf(faults: readonly SkeinError[]): Pick<UpkeepResult, 'fault' | '
   };
 }
 
-/** False if an operator has stopped it. */
+/** False if an operator has stopped the unit that runs consensus. */
 async function isConsensusRunning(host: HostDescription, machine: Machine): Promise<boolean> {
   const shown = await machine.systemctl('show', '--property=ActiveState', consensusUnitOf(host));
   return shown.includes('ActiveState=activ');
@@ -103,7 +103,7 @@ async function followRestore(
   machine: Machine,
 ): Promise<void> {
   finishSettingAside(machine);
-  // Without the lock, since the question takes long if there is no quorum, and an operator may be about to restore.
+  // This check runs without the lock, since it takes long if there is no quorum, and an operator may be about to restore.
   if (!(await needs.hasEndedHistory(hostId))) return;
   await changeManager(async (setup) => {
     // A restore on this manager may have had the lock meanwhile.

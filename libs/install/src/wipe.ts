@@ -22,14 +22,14 @@ export const consensusFolder = '/var/lib/private/skein-consensus';
 export const movingFolder = `${consensusFolder}.replaced`;
 
 const managerUnits = ['nats', 'manager', 'services', 'consensus', 'ipam', 'registry', 'gateway'];
-/** Without the backups: they may be all that is left of a cluster, and only a purge of the package deletes them. */
+/** The backups are not among these folders: they may be all that is left of a cluster, and only a purge of the package deletes them. */
 const managerFolders = managerUnits.flatMap((name) =>
   ['lib', 'lib/private', 'cache', 'cache/private'].map((place) => `/var/${place}/skein-${name}`),
 );
-/** Of compiled code. */
+/** The caches of compiled code. */
 const hostCaches = [agentCache, '/var/cache/skein-cli'];
 
-/** What stays for running containers. */
+/** The things that are not removed because running containers need them. */
 export type Left = { path: string; reason: string }[];
 
 export interface WipeNeeds {
@@ -58,7 +58,7 @@ export function readUnfinished(root = '/'): HostSetup | undefined {
 }
 
 export async function stopHost(machine: Machine): Promise<void> {
-  // Each before those that it uses: without them, it would wait for an answer to its last request.
+  // Each unit stops before the units that it uses. Otherwise it would wait for an answer to its last request.
   const users = ['gateway', 'registry', 'ipam', 'services', 'manager'].map(
     (name) => `skein@${name}.service`,
   );
@@ -75,7 +75,7 @@ export async function stopHost(machine: Machine): Promise<void> {
   await machine.systemctl('reset-failed', 'skein*');
 }
 
-/** After `stopHost`. */
+/** Removes the host's files, data and units. To be called after `stopHost`. */
 export async function wipeHost(setup: HostSetup, needs: WipeNeeds, machine: Machine) {
   // Without its settings, no agent has run, or an earlier attempt has cleaned up.
   const left = existsSync(join(machine.root, settingsPath)) ? needs.cleanUp() : [];

@@ -71,7 +71,7 @@ export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | '
   readonly sealing: Sealing;
   readonly gsoMaxBytes: () => number | undefined;
   readonly tunnelMtu: () => number;
-  /** Without a file, its content ends with the agent. */
+  /** If a file is absent, its content is lost when the agent ends. */
   readonly files: {
     readonly tunnel: TunnelStorage;
     readonly state?: StateFile | undefined;
@@ -96,7 +96,7 @@ export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | '
 
 export type Agent = ReturnType<typeof assembleAgent>;
 
-/** Calls no port but the files. Nothing runs before `start`. */
+/** Uses only the file ports. Nothing else runs before `start` is called. */
 export function assembleAgent(ports: AgentPorts) {
   const { bootId, settings, kernel, files, followers, isOfRuntime, time, logger } = ports;
   const messenger = withRegistryProtocol(ports.messenger);
@@ -314,7 +314,7 @@ export function assembleAgent(ports: AgentPorts) {
     services,
     /** Gives a manager a moment to answer, and then runs from the saved state. The caller starts `heartbeats` when NATS is connected. */
     start: (): void => savedStart.start(),
-    /** For a restored store. A host that will run from its saved state must report what it may use (P1). */
+    /** Reports this host's endpoints to a restored store. A host that will run from its saved state must report what it may use (P1). */
     reportEndpoints: async (page: Parameters<EndpointLedger['report']>[0]) => {
       await savedStart.now();
       return ledger.report(page);

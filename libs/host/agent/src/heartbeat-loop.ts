@@ -56,7 +56,7 @@ const dismissedRetryMs = 5_000;
 
 export class HeartbeatLoop {
   readonly #options: HeartbeatLoopOptions;
-  /** Undefined while a request is on its way. */
+  /** Cancels the timer of the next request. Undefined while a request is in flight. */
   #cancel: (() => void) | undefined;
   #isStopped = false;
   #isRegistered = false;
@@ -69,7 +69,7 @@ export class HeartbeatLoop {
   #isDrained = false;
   /** The boot id that the registry has for this host instead of the current one. */
   #replaces: string | undefined;
-  /** `news` is that of the last heartbeat. */
+  /** The current rest. `news` is what the last heartbeat reported: any change of it ends the rest. */
   #rest: { readonly untilMs: number; readonly news: string } | undefined;
   /** The rest has ended while a heartbeat was on its way, so its answer starts no new one. */
   #isCalled = false;
@@ -79,7 +79,7 @@ export class HeartbeatLoop {
     this.#options = options;
   }
 
-  /** Why the registry does not count this host. One lost heartbeat is no trouble. */
+  /** Why this host is not registered, or why its heartbeats fail. A single lost heartbeat is not reported. */
   get trouble(): string | undefined {
     return this.#isRegistered && this.#failures < 2 ? undefined : this.#lastFailure;
   }
@@ -89,7 +89,7 @@ export class HeartbeatLoop {
     return this.trouble === undefined ? undefined : this.#lastCode;
   }
 
-  /** As the registry has said last. */
+  /** Whether this host is drained, according to the registry's last answer. */
   get isDrained(): boolean {
     return this.#isDrained;
   }

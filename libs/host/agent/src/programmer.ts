@@ -69,7 +69,7 @@ interface Waiting {
   readonly reject: (thrown: unknown) => void;
 }
 
-/** Maximum in a reply, because of its size. */
+/** The maximum number of faults in a reply, which must fit into one message. */
 const maxFaults = 2_000;
 
 /** After this many checks whose result could not be used, pushes wait for the next one if it is short. */
@@ -94,7 +94,7 @@ export class Programmer {
   #refreshing: (() => void)[] = [];
   /** The lost hosts have changed, or the ports were closed, and that is not programmed yet. */
   #isWholeDue = false;
-  /** The same for the plan of the tunnel. */
+  /** The plan of the tunnel has changed, and that is not programmed yet. */
   #isPlanDue = false;
   /** True while the kernel is being changed. */
   #isBusy = false;
@@ -132,7 +132,7 @@ export class Programmer {
     return this.#programmed;
   }
 
-  /** Everything in it that could not be programmed. Faults that concern more come first. */
+  /** Everything in the share that could not be programmed. Faults with a wider effect come first. */
   get faults(): readonly AgentFault[] {
     const { hostFaults, reconciler } = this.#options;
     const ofHost = [...(hostFaults?.() ?? []), ...this.#lastAttach.faults];
@@ -203,7 +203,7 @@ export class Programmer {
     return new Promise((resolve) => {
       this.#refreshing.push(resolve);
       this.#pushes += 1;
-      // The caller finishes its change first.
+      // The work starts in a microtask, so that the caller finishes its change first.
       void Promise.resolve().then(() => this.#work());
     });
   }
@@ -232,7 +232,7 @@ export class Programmer {
     void this.#work();
   }
 
-  /** Does not change the kernel. */
+  /** Stops the checks for drift, and leaves the kernel as it is. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelLook?.();

@@ -80,7 +80,7 @@ const resolverWaitMs = 250;
 
 export class Reconciler {
   arePortsClosed: true | undefined;
-  /** The balancer avoids their backends, from the next whole share on. */
+  /** The balancer avoids the backends of these hosts, starting with the next whole share. */
   lostHosts: ReadonlySet<string> = new Set();
   /** Takes effect with the next share or changes, or with `programTunnel`. */
   tunnelPlan: TunnelPlan | undefined;
@@ -93,7 +93,7 @@ export class Reconciler {
   #desired: DesiredState;
   /** False before the first share, and after an exception in the middle of one. */
   #isInStep = false;
-  /** By namespace. They are tried again with its next changes, and at each check. */
+  /** The failed changes, by namespace. They are tried again with the next changes of that namespace, and at each check. */
   readonly #failed = new Map<string, readonly FailedChange[]>();
   #faults: readonly AgentFault[] = [];
   readonly #dropped = { spoofed: new Map<string, number>(), strangers: new Map<string, number>() };
@@ -116,7 +116,7 @@ export class Reconciler {
     return failed.some(({ change }) => change.found !== undefined && isRow(change.object));
   }
 
-  /** From the last time that each namespace was read. */
+  /** The counts of dropped frames from the last time that each namespace was read. */
   get dropped(): Dropped {
     const { spoofed, strangers } = this.#dropped;
     return { spoofed, strangers: [...strangers.values()].reduce((sum, each) => sum + each, 0) };
@@ -200,7 +200,7 @@ export class Reconciler {
     return null;
   }
 
-  /** For a look during which shares were programmed. Its differences may be drift, or just those changes. */
+  /** Returns the differences in a look during which shares were programmed. They may be drift, or only the changes of those shares. */
   suspectsIn(look: Look): Set<string> {
     const ownership = ownershipOf(this.#options.settings.netnsPrefix);
     const suspects = new Set<string>();
@@ -209,7 +209,7 @@ export class Reconciler {
       for (const key of this.#desired.kernel.differingKeys(netns, found, ownership))
         suspects.add(`${netns} ${key}`);
       this.#countDropped(netns, found);
-      // So that the other namespaces get their turn.
+      // A namespace without differences is done, so that the other namespaces get their turn.
       if (suspects.size === before) this.#schedule.done(netns);
     }
     return suspects;
@@ -224,7 +224,7 @@ export class Reconciler {
       if (wasOpen && this.#desired.policies.isDenying(netns))
         await this.#endForbidden({ netns, isNew: true });
     }
-    // In a pass of its own, since these changes are no repairs.
+    // Changed settings are applied in a separate pass, since they do not count as repairs.
     if (this.#followSettings()) await this.#pass();
     for (const netns of look.keys()) this.#schedule.done(netns);
     void this.#options.names.openAll();
@@ -269,7 +269,7 @@ export class Reconciler {
     return this.#desired.hasTunnel ? [hostNetns, tunnelNetns(netnsPrefix)] : [hostNetns];
   }
 
-  /** With the host's namespace come those that no network uses. They are removed whatever they hold. */
+  /** If the host's namespace is read, the result also lists the namespaces that no network uses. They are removed whatever they contain. */
   async #readAll(namespaces: Iterable<string>): Promise<Look> {
     const look = new Map<string, KernelObject[]>();
     for (const netns of [...namespaces]) look.set(netns, await this.read(netns));
@@ -377,7 +377,7 @@ export class Reconciler {
     logger.warn(facts, 'set ports down, because their filters cannot be written');
   }
 
-  /** Invariant (P10): before a revision is confirmed. */
+  /** Invariant (P10): forbidden connections are ended before a revision is confirmed. */
   async #endForbidden(network: Narrowed): Promise<void> {
     const { kernel, logger } = this.#options;
     if (kernel.connections === undefined) return;

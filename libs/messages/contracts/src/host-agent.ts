@@ -87,7 +87,7 @@ export const programContract = defineContract({
   maxBodyBytes: 4 * 1_048_576,
 });
 
-/** Only the host knows whether the container has started again while no manager answered, so only the host ends the keeping. */
+/** Only the host knows whether the container has started again while no manager answered, so only the host releases its addresses. */
 export const releaseKeptContract = defineContract({
   service,
   verb: 'release-kept',

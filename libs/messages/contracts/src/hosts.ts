@@ -253,7 +253,7 @@ export const removeHostContract = defineContract({
   reply: z.object({
     revision: revisionSchema,
     releasedEndpoints: z.int(),
-    /** With `dryRun`. */
+    /** Present only if the request has `dryRun`. */
     preview: hostHoldingsSchema.optional(),
   }),
   idempotent: false,
@@ -310,7 +310,7 @@ export const countConnectionsContract = defineContract({
   verb: 'count-connections',
   description: 'Counts the open TCP connections that endpoints of this host have accepted.',
   request: z.strictObject({ endpointIds: z.array(idSchema) }),
-  /** In the order of the request. */
+  /** The counts are in the order of the endpoints in the request. */
   reply: z.object({ connections: z.array(z.int()) }),
   idempotent: true,
   perInstance: true,

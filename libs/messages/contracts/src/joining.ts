@@ -37,7 +37,7 @@ export const joinTokenRecordSchema = z.object({
   declares: z.literal(true).optional(),
   /** Hosts that join with it may become managers. */
   manager: z.literal(true).optional(),
-  /** Hosts that join with it get these. */
+  /** Hosts that join with it get these labels. */
   trustedLabels: labelsSchema.optional(),
   created: causeSchema,
 });
@@ -144,7 +144,7 @@ export const leaveHostContract = defineContract({
   request: z.strictObject({
     host: idSchema,
     dryRun: z.boolean().default(false),
-    /** Of the machine that asks. A clone has the host's key, but not its boot id. */
+    /** The boot id of the machine that asks. A clone has the host's key, but not its boot id. */
     bootId: z.string().max(64).optional(),
   }),
   speaker: 'host',

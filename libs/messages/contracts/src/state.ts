@@ -52,9 +52,9 @@ export const networkRecordSchema = z.object({
   ...hostOptionsSchema.shape,
   /** For each prefix, the name of the endpoint or the floating address through which containers send it. */
   routes: z.record(cidrSchema, z.string()).optional(),
-  /** Hosts fence already, but `onHostLoss` is `keep` until all have confirmed that. */
+  /** The hosts already apply the fence, but `onHostLoss` is `keep` until all have confirmed that. */
   isFencePending: z.literal(true).optional(),
-  /** How far the hosts are on the way to `encrypted`. Absent: they have arrived. */
+  /** The current stage of turning encryption on or off. Absent: all hosts have applied `encrypted`. */
   encryptionStage: storedStageSchema.optional(),
   /** From then on no host has sent or accepted a clear frame (P9). Without `revision`: since its creation. */
   encryptedSince: z.object({ at: timeSchema, revision: revisionSchema.optional() }).optional(),
@@ -82,7 +82,7 @@ export const subnetTableSchema = z.object({
 });
 export type SubnetTable = z.output<typeof subnetTableSchema>;
 
-/** Any names, since a newer agent may know more features than the registry. */
+/** Any name is accepted, since a newer agent may know more features than the registry. */
 export const featuresSchema = z.array(z.string().regex(/^[a-z][a-z0-9-]{0,31}$/)).max(64);
 
 export const versionSchema = z.string().regex(/^\d{1,9}\.\d{1,9}\.\d{1,9}(-[\w.]{1,32})?$/);
@@ -131,7 +131,7 @@ export const hostRecordSchema = z.object({
   routes: z.array(cidrSchema).max(256).optional(),
   /** What its release and its kernel can do. Absent: not reported; see `featuresOf`. */
   features: featuresSchema.optional(),
-  /** Of its agent. Absent: 0.1.0, which reports none. */
+  /** The release of its agent. Absent: 0.1.0, which reports none. */
   version: versionSchema.optional(),
   /** Absent: its agent does not tell it; see `protocolVersionOf`. */
   protocolVersion: z.int().min(0).optional(),
@@ -245,7 +245,7 @@ export const endpointRecordSchema = z.object({
   created: causeSchema,
 });
 export type EndpointRecord = z.output<typeof endpointRecordSchema>;
-/** Names that are no DNS labels are stored in two forms. */
+/** Names that are not DNS labels are stored in two forms. */
 const storedNames = (value: unknown): unknown =>
   typeof value === 'object' && value !== null ? withGivenNames(value) : value;
 /** Reads the record as it is stored. */

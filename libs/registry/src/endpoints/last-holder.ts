@@ -43,7 +43,7 @@ export class LastHolder {
     );
   }
 
-  /** Waits up to `timeoutMs` until the host has programmed the revision, then returns the same. */
+  /** Waits up to `timeoutMs` until the host has programmed the revision, then returns the result of `isSilent`. */
   async becomesSilent(held: Held, revision: number, timeoutMs: number): Promise<boolean> {
     const { view, feeds } = this.#options;
     if (this.isSilent(held, revision)) return true;

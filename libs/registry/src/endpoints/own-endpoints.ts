@@ -202,7 +202,7 @@ export class OwnEndpoints {
   }
 }
 
-/** A mere preference takes no address from a stopped container. */
+/** The preferred addresses, if they can be requested. A preference never takes an address from a stopped container. */
 function preferredOf(
   { addresses, preferredAddresses, ranges = [] }: Attach,
   kept: Iterable<EndpointRecord>,

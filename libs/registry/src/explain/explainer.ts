@@ -97,7 +97,7 @@ export class Explainer {
     ];
   }
 
-  /** Undefined if the text means something in the network. */
+  /** The outside address or the host that the text names. Undefined if it names something inside the network. */
   #beyond(network: NetworkEntry, text: string): Party | undefined {
     const { view } = this.#options;
     const outside = outsideAddress(network, text);
@@ -107,7 +107,7 @@ export class Explainer {
     return text.toLowerCase() === 'host' && isTaken === undefined ? { host: true } : undefined;
   }
 
-  /** With all backends, not only the traced ones. A service without any stands for its next one. */
+  /** Includes all backends of a service, not only the traced ones. A service without backends is judged as if it had one. */
   #party({ endpoints, service }: Side): Party {
     if (service === undefined) return { endpoints };
     const { networkId, name } = service;

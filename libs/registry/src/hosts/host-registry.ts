@@ -362,7 +362,7 @@ export class HostRegistry {
     }
   }
 
-  /** Only those of its site. It joins the others when their tunnels work. */
+  /** Returns only the peers in the host's own site. It joins the gossip of other sites when the tunnels to them work. */
   #peersOf(host: HostEntry): { host: string; gossip: string }[] {
     const all = this.#options.view.state.hosts();
     const others = all.filter((each) => each.id !== host.id && !isIndirect(each, host));

@@ -120,7 +120,7 @@ export class HostRemoval {
     return { revision, releasedEndpoints };
   }
 
-  /** For a host that asks itself. Invariant (P1): it has no endpoints, so no container keeps an address that becomes free. */
+  /** Removes a host at its own request. Invariant (P1): it has no endpoints, so no container keeps an address that becomes free. */
   async leave(
     { host: hostId, dryRun, bootId }: ParsedRequestOf<typeof leaveHostContract>,
     context: RequestContext,

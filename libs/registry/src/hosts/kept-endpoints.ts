@@ -88,7 +88,10 @@ function obstacles(
     .sort((one, other) => one.revision - other.revision);
 }
 
-/** Returns whether a host has released one. Invariant (P1): a host that does not answer keeps its addresses, since it may use them. */
+/**
+ * Returns whether a host has released one of the candidates. Invariant (P1): a host that does not answer keeps its addresses, since it
+ * may use them.
+ */
 async function releaseOne(
   candidates: readonly EndpointEntry[],
   asked: Set<string>,

@@ -20,7 +20,7 @@ export interface LivenessOptions {
 const intervalMs = 200;
 /** A longer pause between two checks means that this process itself was paused. */
 const stallMs = 1_000;
-/** Fits into one transaction of an external etcd. Further hosts follow with the next checks. */
+/** This many hosts fit into one transaction of an external etcd. Further hosts follow with the next checks. */
 const maxDownAtOnce = 100;
 
 export class LivenessLoop {

@@ -25,7 +25,7 @@ export interface ObservedHost {
   readonly id: string;
   /** Committed state. */
   readonly state: 'up' | 'down';
-  /** For a host that was allowed to rest: when that rest ends. */
+  /** When its last heartbeat arrived. For a host that was allowed to rest, when that rest ends. */
   readonly lastHeardAt: number;
   /** The length of that rest. */
   readonly restMs?: number | undefined;

@@ -60,7 +60,7 @@ export class PolicyService {
     const { network, rules, rule, added, removed, revision } = await this.#mutex.pass(() =>
       this.#commit(request, context),
     );
-    // Also if nothing has changed: a repeated request must not answer earlier than the first one would have.
+    // Waits for the hosts even if nothing has changed: a repeated request must not answer earlier than the first one would have.
     const hosts = () => {
       const isChecked = hasPolicy(view.state.network(network.id) ?? network);
       return isChecked && !request.dryRun ? hostsOf(view, network.id) : [];
@@ -114,7 +114,7 @@ export class PolicyService {
     });
   }
 
-  /** Not older than the store's. */
+  /** The network's rules, at least as new as those in the store when this is called. */
   async #current({ id }: NetworkEntry, context: RequestContext): Promise<PolicyFact> {
     const { store, view } = this.options;
     const { kvs } = await store.range({ key: keys.policy(id), keysOnly: true }, { context });

@@ -25,7 +25,7 @@ export interface EncryptionStagesOptions {
 
 type Awaited = Omit<Programmed, 'faults'>;
 
-/** For the hosts, in one round. */
+/** How long one round waits for the hosts to confirm a stage. */
 const roundMs = 1_000;
 const catchUpMs = 2_000;
 
@@ -65,7 +65,7 @@ export class EncryptionStages {
     void this.#rounds.stop();
   }
 
-  /** Waits until the network has passed its stages. Returns it, and otherwise also the hosts that it waits for. */
+  /** Waits until the network has passed its stages. Returns the network, and after a timeout also the hosts that are behind. */
   async passed(known: NetworkEntry, waitMs: number): Promise<Awaited & { network: NetworkEntry }> {
     const { view, time } = this.#options;
     const current = (): NetworkEntry => {

@@ -22,7 +22,7 @@ export async function hostBackends(
   context: RequestContext,
 ): Promise<HostBackends> {
   const host = await view.findHost(reference, context.deadline);
-  // First, since a connection that is counted later may still come from a host that is behind.
+  // Waits for the hosts before it counts, since a host that is behind may still open new connections.
   const programmed = await Promise.all(
     [...view.state.networksOf(host.id)].map((id) =>
       feeds.programmed(id, () => hostsOf(view, id), host.revision, waitMs),

@@ -56,7 +56,7 @@ export const registryTimeoutMs = 7_500;
 export const answerMs = 200;
 
 export class ClusterAccess {
-  /** Resolves with `connect`. */
+  /** Resolves when `connect` is called. */
   readonly reached: Promise<void>;
   #resolveReached = (): void => undefined;
   #isConnected = false;

@@ -64,7 +64,7 @@ export interface HostEndpointsOptions extends ClusterAccessOptions {
 
 const sharePollMs = 200;
 const busyPauseMs = 200;
-/** With less time left, no request is begun. */
+/** No request is started when less than this time is left. */
 const lastTryMs = 2 * (busyPauseMs + answerMs);
 const descriptionWaitMs = 3_000;
 /** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
@@ -145,7 +145,7 @@ export class HostEndpoints {
     return networks.find(({ id, name }) => id === reference || name === reference.toLowerCase());
   }
 
-  /** The first step. Resolves when the endpoint has its addresses. */
+  /** The first step of an attach. Resolves when the endpoint has its addresses. */
   async attach(request: AttachRequest, limit: TimeLimit): Promise<CommittedEndpoint> {
     const { own, reports } = this.#options;
     const { endpointId: id, engine, containers, isGuess, addresses, ranges, mac } = request;
@@ -176,7 +176,7 @@ export class HostEndpoints {
     const former = this.#options.own.records.filter((own) => isOfOne(own, containers));
     if (former.length === 0 || former.some(({ networkId }) => networkId === network))
       return network;
-    // The attach itself tells what is wrong.
+    // If the lookup fails, the attach that follows reports the error.
     return this.cluster.findNetwork(network, limit).then(
       ({ id }) => id,
       () => network,
@@ -192,7 +192,7 @@ export class HostEndpoints {
     await programmer.refresh();
   }
 
-  /** Also waits until addresses that this host has just released are free, if the container wants them. */
+  /** Returns the container's former addresses. If it wants addresses that this host has just released, first waits until they are free. */
   async #preferred(starting: Starting): Promise<string[] | undefined> {
     const { own, reports } = this.#options;
     const { records } = own;
@@ -235,8 +235,8 @@ export class HostEndpoints {
   }
 
   /**
-   * The second step. Resolves when this host has the interface, and the other hosts have been waited for (P6). If it rejects, the endpoint
-   * stays attached.
+   * The second step of an attach. Resolves when this host has the interface, and the other hosts have been waited for (P6). If it
+   * rejects, the endpoint stays attached.
    */
   async waitUntilPlugged(request: AttachRequest, limit: TimeLimit): Promise<void> {
     const { own, reports, programmer } = this.#options;
@@ -412,7 +412,7 @@ export class HostEndpoints {
     const known = own.find(id);
     if (known === undefined) {
       if (!this.side.isShareKnown() && own.records.some((each) => each.id === id)) return;
-      // Its attach may have been committed all the same.
+      // The host does not know the endpoint, but its attach may have been committed.
       const send = ({ messenger }: ClusterSide, timeoutMs: number) =>
         messenger.request(detachOwnContract, { host, ...request }, { timeoutMs });
       return void (await this.cluster.ask(send, limit));

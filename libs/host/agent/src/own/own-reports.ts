@@ -21,7 +21,7 @@ export interface OwnReportsOptions {
     'aheadKeys' | 'at' | 'noteSent' | 'forgetDescription' | 'stop' | 'release'
   >;
   readonly link: Pick<ManagerLink, 'isUp' | 'check'>;
-  /** Of the committed share. */
+  /** The revision of the committed share. */
   readonly revision: () => number;
   readonly messenger: Pick<Messenger, 'request'>;
   /** A report has become overdue. */
@@ -63,7 +63,7 @@ export class OwnReports {
   readonly starting = new Map<string, SkeinError | undefined>();
   readonly waiters: Waiters;
   readonly #options: OwnReportsOptions;
-  /** All by key. */
+  /** These three maps are indexed by the key of the address. */
   readonly #progress = new Map<string, Progress>();
   readonly #running = new Map<string, Promise<void>>();
   readonly #listeners = new Map<string, Set<(outcome: TakenName[] | SkeinError) => void>>();
@@ -131,7 +131,7 @@ export class OwnReports {
       void (listeners.delete(listener) && listeners.size === 0 && this.#listeners.delete(key));
   }
 
-  /** Rejects unless the store takes writes now. */
+  /** Asks the registry to keep the addresses of a stopped container. Rejects unless the store accepts writes now. */
   async keep({ stored }: Stored): Promise<void> {
     const { hostId: host, messenger } = this.#options;
     const request = { host, network: stored.networkId, endpointId: stored.id };
@@ -145,7 +145,7 @@ export class OwnReports {
 
   async #report(key: string): Promise<void> {
     const { own, link, time } = this.#options;
-    // The caller finishes its change first.
+    // Yields, so that the caller finishes its change before it is reported.
     await Promise.resolve();
     while (link.isUp && !this.#isStopped) {
       const [found, progress] = [own.at(key), this.#progress.get(key)];

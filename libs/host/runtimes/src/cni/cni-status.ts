@@ -5,7 +5,7 @@ import type { ClusterAccess, TimeLimit } from '@skein/agent';
 import { SkeinError } from '@skein/contracts';
 import { CniError, cniCodes, type CniCall } from './cni-call';
 
-/** These concern only new containers. After any other error, running ones may miss changes on other hosts. */
+/** These errors concern only new containers. After any other error, running ones may miss changes on other hosts. */
 const networkErrors: ReadonlySet<string> = new Set([
   'network_not_found',
   'network_not_attachable',

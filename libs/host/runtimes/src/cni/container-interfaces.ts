@@ -45,7 +45,7 @@ export interface InterfaceSpec extends InterfaceKey {
   readonly network: string;
   readonly name: string | undefined;
   readonly aliases: readonly string[];
-  /** Only Nomad tells it with the call. */
+  /** Only Nomad passes the name of a service with the call. */
   readonly service?: string | undefined;
   readonly addresses: readonly string[];
   readonly mac: string | undefined;
@@ -69,14 +69,14 @@ export interface AttachedInterface {
 export interface ContainerInterfacesOptions {
   readonly hostId: string;
   readonly endpoints: HostEndpoints;
-  /** Of the host. */
+  /** The DNS search domains of the host. */
   readonly searchDomains?: () => readonly string[];
   readonly podmanSocket?: string | undefined;
   readonly time: Time;
   readonly logger: Logger;
 }
 
-/** Below the time that the plugin's script waits for an attach. */
+/** Must be shorter than the time that the plugin's script waits for an attach. */
 const callLimitMs = 50_000;
 /** How long the registry waits until the hosts of the network have programmed a change. */
 const programWaitMs = 5_000;
@@ -110,7 +110,7 @@ export class ContainerInterfaces {
   detach(key: InterfaceKey, callId = ''): Promise<void> {
     const { endpoints } = this.#options;
     return this.#inOrder(key, async () => {
-      // A host without any share leaves it to the search for leftovers.
+      // A host without a share detaches nothing now. `LeftoverSweep` finds the endpoint later.
       await endpoints.cluster.demandConnected().catch(() => undefined);
       if (!endpoints.cluster.isConnected) return;
       for (const { id, networkId } of await this.endpointsOf(key)) {
@@ -131,7 +131,7 @@ export class ContainerInterfaces {
     return result;
   }
 
-  /** How the host knows the container again. Podman names the interface of a pod after the pod. */
+  /** The identity by which the host recognizes the container when it starts again. Podman names the interface of a pod after the pod. */
   containerOf({ name, containerId: id, runtime }: InterfaceSpec): KnownContainer {
     const isListed = runtime === 'podman' && existsSync(this.#options.podmanSocket ?? '');
     return { name: name ?? id, id, ...(isListed && { isListed }) };
@@ -290,7 +290,7 @@ export class ContainerInterfaces {
   }
 }
 
-/** The registry's default is made from the start of the id, which is the same for all containers of a configuration. */
+/** The registry's default name is made from the start of the id, which is the same for all containers of a configuration. */
 function defaultName(endpointId: string): string {
   return `ep-${digest(endpointId, 12)}`;
 }

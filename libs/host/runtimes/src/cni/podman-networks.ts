@@ -34,14 +34,14 @@ export interface PodmanNetworksOptions {
 }
 
 const passEveryMs = 2_000;
-/** For a host that was connected with `skein cni install`. The agent writes nothing there. */
+/** The setup that is assumed for a host that was connected with `skein cni install`. The agent only reads this folder. */
 const usualSetup: PodmanSetup = { backend: 'netavark', folder: '/etc/containers/networks' };
 
 export class PodmanNetworks {
   readonly #options: PodmanNetworksOptions;
   #cluster: { readonly side: ClusterSide; readonly enrolment: Enrolment } | undefined;
   #isOutdated = true;
-  /** `down` and `up` may follow each other within a second. If that is missed, the network keeps the options of the former file. */
+  /** Compose's `down` and `up` may follow each other within a second. If the removal is missed, the network keeps its former options. */
   #watcher: FSWatcher | undefined;
   /** The last list of used networks that the registry has confirmed. */
   #reported: string | undefined;
