@@ -32,10 +32,14 @@ export interface Heard {
 
 type Opinions = NonNullable<HostView['opinions']>;
 
+/** An agent that has registered answers probes a second after it has its share. Others then need two more to probe it and report that. */
+const probesResumeMs = 5_000;
+
 export class Roster {
   readonly #heard = new Map<string, Heard>();
   readonly #grantedAt = new Map<string, number>();
   readonly #upSince = new Map<string, number>();
+  readonly #registeredAt = new Map<string, number>();
   readonly #since: number;
 
   /** `since` is when this replica became active. It counts as the last heartbeat of hosts without one. */
@@ -45,6 +49,15 @@ export class Roster {
 
   heard(hostId: string): Heard | undefined {
     return this.#heard.get(hostId);
+  }
+
+  /** The host's results of its path tests. An agent answers no probes while it restarts, which says nothing about the path to it. */
+  pathsFrom(hostId: string): Reachability[] {
+    const { at = 0, reachability = [] } = this.#heard.get(hostId) ?? {};
+    const wasRestarting = (other: string): boolean =>
+      this.#heard.get(other)?.isStopping === true ||
+      at < (this.#registeredAt.get(other) ?? -Infinity) + probesResumeMs;
+    return reachability.filter(({ host, state }) => state !== 'none' || !wasRestarting(host));
   }
 
   /** When the host came up, or this replica became active. */
@@ -58,6 +71,7 @@ export class Roster {
       this.#upSince.set(hostId, at);
       this.#grantedAt.delete(hostId);
     }
+    this.#registeredAt.set(hostId, at);
     const { programmed = 0, repairs = 0 } = this.#heard.get(hostId) ?? {};
     this.#heard.set(hostId, { at, programmed, repairs, accuses: [], vouchesFor: [] });
   }
@@ -132,6 +146,7 @@ export class Roster {
     this.#heard.delete(hostId);
     this.#grantedAt.delete(hostId);
     this.#upSince.delete(hostId);
+    this.#registeredAt.delete(hostId);
   }
 
   observe(hosts: Iterable<{ readonly id: string; readonly state: 'up' | 'down' }>): ObservedHost[] {

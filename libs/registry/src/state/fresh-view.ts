@@ -135,11 +135,11 @@ export class FreshView {
     return [...this.#names.publishing].flatMap((id) => this.state.endpoint(id) ?? []);
   }
 
-  /** Called after each change, before calls that wait for its revision continue. */
   endpointsWithAddressLabels(): ReadonlySet<string> {
     return this.#names.withAddressLabels;
   }
 
+  /** The listener is called after each change, before calls that wait for its revision continue. */
   onChange(listener: (change: ViewChange) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

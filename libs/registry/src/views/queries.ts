@@ -165,7 +165,7 @@ export class Queries {
   }
 
   #brokenPathsFrom({ id, state }: HostEntry): string[] {
-    const paths = state === 'up' ? (this.#roster.heard(id)?.reachability ?? []) : [];
+    const paths = state === 'up' ? this.#roster.pathsFrom(id) : [];
     return paths
       .filter((path) => path.state !== 'ok' && this.#view.state.host(path.host)?.state === 'up')
       .map(({ host }) => host)

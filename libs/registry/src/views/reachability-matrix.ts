@@ -21,7 +21,7 @@ export class ReachabilityMatrix {
       .sort((a, b) => (a.name < b.name ? -1 : 1));
     const up = new Set(hosts.filter((host) => host.state === 'up').map(({ id }) => id));
     const pairs = [...up].flatMap((from) =>
-      (this.#roster.heard(from)?.reachability ?? []).flatMap(({ host: to, network, ...found }) => {
+      this.#roster.pathsFrom(from).flatMap(({ host: to, network, ...found }) => {
         const name = state.network(network)?.name;
         // Agents keep the time of the last answer.
         if (found.state === 'none') delete found.rttMs;
