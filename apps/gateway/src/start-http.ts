@@ -2,13 +2,9 @@
 // because its gateway runs in a network namespace that cannot reach the machine's loopback interface.
 
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import type { IncomingMessage, Server } from 'node:http';
-import {
-  createServer,
-  type AddressInfo,
-  type ListenOptions,
-  type Server as Listener,
-} from 'node:net';
+import { createServer, type AddressInfo, type Server as Listener } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
 import type { DynamicModule } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
@@ -77,7 +73,7 @@ export async function startHttp(
   if (server instanceof TlsServer) refusePlainHttp(server);
   const [host = '', ...others] = config.httpAddress.split(',').map((each) => each.trim());
   const { httpFd: fd, httpPort } = config;
-  await listen(server, fd === undefined ? { host, port: httpPort } : { fd });
+  await once(server.listen(fd === undefined ? { host, port: httpPort } : { fd }), 'listening');
   const further = fd === undefined ? await listenAlso(server, others) : [];
   for (const each of [server, ...further]) {
     each.on('error', ({ message }) =>
@@ -98,7 +94,7 @@ async function listenAlso(server: Server, hosts: readonly string[]): Promise<Lis
   const listeners: Listener[] = [];
   for (const host of hosts) {
     const listener = createServer({ noDelay: true }, (socket) => server.emit('connection', socket));
-    await listen(listener, { host, port });
+    await once(listener.listen({ host, port }), 'listening');
     listeners.push(listener);
   }
   return listeners;
@@ -119,16 +115,6 @@ function serverOf({ tlsCert, tlsKey }: Pick<GatewayConfig, 'tlsCert' | 'tlsKey'>
   const pair = readKeyPair([tlsCert, 'SKEIN_TLS_CERT'], [tlsKey, 'SKEIN_TLS_KEY']);
   if (pair === undefined) return { http: serverOptions };
   return { https: { ...serverOptions, ...pair, minVersion: 'TLSv1.2' as const } };
-}
-
-function listen(server: Listener, options: ListenOptions & { fd?: number }): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(options, () => {
-      server.removeListener('error', reject);
-      resolve();
-    });
-  });
 }
 
 function requestId(given: string | string[] | undefined): string {

@@ -99,7 +99,10 @@ export class TokenCache {
     { ttlMs, ...rest }: AccessRequest,
     by: { readonly name: string; readonly requestId: string },
   ): Promise<AccessView & { token: string; revision: number }> {
-    if (this.#records.size >= maxStoredTokens) throw tooMany();
+    if (this.#records.size >= maxStoredTokens) {
+      const message = `Maximum number of tokens reached: ${maxStoredTokens}`;
+      throw new SkeinError('tokens_exhausted', message, { facts: { limit: maxStoredTokens } });
+    }
     const now = this.#now();
     const id = randomId();
     const token = `skein-${id}-${randomBytes(32).toString('base64url')}`;
@@ -288,14 +291,4 @@ function sha256(text: string): Buffer {
 function randomId(): string {
   const letters = 'abcdefghijklmnopqrstuvwxyz234567';
   return [...randomBytes(8)].map((byte) => letters[byte % letters.length]).join('');
-}
-
-function tooMany(): SkeinError {
-  return new SkeinError(
-    'tokens_exhausted',
-    `Maximum number of tokens reached: ${maxStoredTokens}`,
-    {
-      facts: { limit: maxStoredTokens },
-    },
-  );
 }

@@ -3,11 +3,10 @@
 import { Controller } from '@nestjs/common';
 import { flowsContract, suggestPolicyContract } from '@skein/contracts';
 import * as z from 'zod';
-import type { Params, Query, RouteContext } from '../routes/route';
+import type { Query, RouteContext } from '../routes/route';
 import { Route, Tag } from '../routes/route.decorator';
-import { networkParams, queryFlag } from '../routes/shapes';
+import { networkParams, queryFlag, type InNetwork } from '../routes/shapes';
 
-type InNetwork = Params<typeof networkParams>;
 const flowsQuery = z.strictObject({
   denied: queryFlag('Only flows that were denied, or would be.').optional(),
   endpoints: queryFlag('Each replica and each outside client by itself.').optional(),

@@ -14,14 +14,7 @@ export async function wholeHistory(
     return await ask(request);
   } catch (thrown) {
     if (SkeinError.from(thrown).code !== 'payload_too_large') throw thrown;
-    return joined(ask, request);
   }
-}
-
-async function joined(
-  ask: (request: HistoryRequest) => Promise<HistoryReply>,
-  request: HistoryRequest,
-): Promise<HistoryReply> {
   const first = await ask({ ...request, fromEvent: 0 });
   let page = first;
   while (page.nextEvent !== undefined) {

@@ -3,7 +3,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { STATUS_CODES, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { SkeinError } from '@skein/contracts';
 import { problemContentType, toProblem } from '../errors/problem';
@@ -68,7 +68,7 @@ function asAnswer(error: SkeinError): string {
   const problem = toProblem(error, requestId);
   const body = JSON.stringify(problem);
   return [
-    `HTTP/1.1 ${problem.status} ${reasons[problem.status] ?? 'Bad Request'}`,
+    `HTTP/1.1 ${problem.status} ${STATUS_CODES[problem.status]}`,
     `x-request-id: ${requestId}`,
     `content-type: ${problemContentType}`,
     `content-length: ${Buffer.byteLength(body)}`,
@@ -77,11 +77,6 @@ function asAnswer(error: SkeinError): string {
     body,
   ].join('\r\n');
 }
-
-const reasons: Readonly<Record<number, string>> = {
-  408: 'Request Timeout',
-  431: 'Request Header Fields Too Large',
-};
 
 /** Refuses `Expect` headers other than `100-continue` with a problem, which Node's own answer is not. */
 export function refuseExpectations(server: Server): void {

@@ -225,7 +225,10 @@ export class Idempotency {
       if (canResume && isDue && requestId !== undefined)
         return { claim: { ...record, requestId }, kv };
       if (this.#now() - record.at > claimLimitMs) throw unknownOutcome();
-      if (this.#now() - startedAt >= waitForFirstMs) throw stillRunning();
+      if (this.#now() - startedAt >= waitForFirstMs) {
+        const message = 'The first request with this key is still in progress';
+        throw new SkeinError('deadline_exceeded', message, { field: 'Idempotency-Key' });
+      }
       await new Promise((resolve) => setTimeout(resolve, pollMs));
     }
   }
@@ -287,14 +290,6 @@ export function leaseName(at: number): string {
 function hadNoEffect(thrown: unknown): boolean {
   const { code } = SkeinError.from(thrown);
   return code !== 'unknown_outcome' && code !== 'internal';
-}
-
-function stillRunning(): SkeinError {
-  return new SkeinError(
-    'deadline_exceeded',
-    'The first request with this key is still in progress',
-    { field: 'Idempotency-Key' },
-  );
 }
 
 function keyOf({ caller, key }: KeyedRequest): string {

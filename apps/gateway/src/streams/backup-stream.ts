@@ -12,7 +12,7 @@ import {
   type BackupHeader,
 } from '@skein/contracts';
 import { backupFile, type Seal } from '@skein/store-client';
-import type { StreamContext } from './streams';
+import { untilDrained, type StreamContext } from './streams';
 
 /** A client that reads nothing for this long is disconnected. */
 const stallLimitMs = 30_000;
@@ -69,21 +69,7 @@ async function fetchPart(
 async function write(response: ServerResponse, bytes: Uint8Array): Promise<void> {
   if (response.destroyed) throw new SkeinError('unavailable', 'the client has disconnected');
   if (response.write(bytes)) return;
-  await new Promise<void>((resolve, reject) => {
-    const settle = (error?: SkeinError) => () => {
-      clearTimeout(stalled);
-      response.removeListener('drain', drained);
-      response.removeListener('close', gone);
-      if (error === undefined) resolve();
-      else reject(error);
-    };
-    const drained = settle();
-    const gone = settle(new SkeinError('unavailable', 'the client has disconnected'));
-    const stalled = setTimeout(
-      settle(new SkeinError('deadline_exceeded', 'the client is not reading')),
-      stallLimitMs,
-    );
-    response.once('drain', drained);
-    response.once('close', gone);
-  });
+  const outcome = await untilDrained(response, stallLimitMs);
+  if (outcome === 'closed') throw new SkeinError('unavailable', 'the client has disconnected');
+  if (outcome === 'stalled') throw new SkeinError('deadline_exceeded', 'the client is not reading');
 }

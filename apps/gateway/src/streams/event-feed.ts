@@ -3,6 +3,7 @@
 // forwarded as they arrive. The next page is read only when the last one has been sent, so no pages accumulate for a slow client.
 
 import type { ServerResponse } from 'node:http';
+import { Waiters } from '@skein/basics';
 import {
   SkeinError,
   eventTypeOf,
@@ -12,9 +13,10 @@ import {
   type ReplyOf,
   type RequestOf,
 } from '@skein/contracts';
+import { systemTime } from '@skein/machine';
 import type { EventHandler, Subscription } from '@skein/messaging';
 import { cutOff, tooSlow } from './cut-off';
-import { beginEvents } from './streams';
+import { beginEvents, untilDrained } from './streams';
 
 export const maxReaders = 256;
 const heartbeatMs = 15_000;
@@ -169,7 +171,7 @@ class Reader {
   readonly #prefix: string;
   readonly #transient: TransientEvent[] = [];
   #heartbeat: NodeJS.Timeout | undefined;
-  #wake: () => void = () => undefined;
+  readonly #waiters = new Waiters(systemTime);
   #isNotified = false;
   #eagerPollsLeft = 0;
   readonly #stallLimitMs: number;
@@ -196,7 +198,7 @@ class Reader {
     }
     this.#isNotified = true;
     this.#eagerPollsLeft = eagerPolls;
-    this.#wake();
+    this.#waiters.check();
   }
 
   async sendTransient(): Promise<void> {
@@ -221,13 +223,7 @@ class Reader {
     }
     const ms = this.#eagerPollsLeft > 0 ? eagerPollMs : pollMs;
     this.#eagerPollsLeft -= 1;
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, ms);
-      this.#wake = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
+    await this.#waiters.until(() => !this.open || this.#isNotified, ms);
     this.#isNotified = false;
   }
 
@@ -235,7 +231,7 @@ class Reader {
     if (!this.open) return;
     this.open = false;
     clearInterval(this.#heartbeat);
-    this.#wake();
+    this.#waiters.check();
     if (this.#response.headersSent && !this.#response.writableEnded) this.#response.end();
   }
 
@@ -248,19 +244,8 @@ class Reader {
 
   async #write(text: string): Promise<void> {
     if (!this.open || this.#response.write(text)) return;
-    await new Promise<void>((resolve) => {
-      const response = this.#response;
-      const settle = (): void => {
-        clearTimeout(stalled);
-        response.off('drain', settle).off('close', settle);
-        resolve();
-      };
-      const stalled = setTimeout(() => {
-        this.cutOff(tooSlow);
-        settle();
-      }, this.#stallLimitMs);
-      response.once('drain', settle).once('close', settle);
-    });
+    if ((await untilDrained(this.#response, this.#stallLimitMs)) === 'stalled')
+      this.cutOff(tooSlow);
   }
 }
 

@@ -48,6 +48,21 @@ export function beginEvents(response: ServerResponse, requestId: string): void {
   });
 }
 
+/** Waits until the client has read what was written, has disconnected, or has done neither for `limitMs`. */
+export function untilDrained(response: ServerResponse, limitMs: number) {
+  return new Promise<'drained' | 'closed' | 'stalled'>((resolve) => {
+    const settle: typeof resolve = (outcome) => {
+      clearTimeout(timer);
+      response.off('drain', drained).off('close', closed);
+      resolve(outcome);
+    };
+    const drained = (): void => settle('drained');
+    const closed = (): void => settle('closed');
+    const timer = setTimeout(() => settle('stalled'), limitMs);
+    response.once('drain', drained).once('close', closed);
+  });
+}
+
 /** The revision after `Last-Event-ID`; undefined without the header. */
 export function resumeRevision({ request }: RouteContext): number | undefined {
   const text = request.headers['last-event-id'];
