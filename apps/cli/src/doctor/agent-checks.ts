@@ -7,7 +7,7 @@ import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent } from '../client/local-agent';
 import { readDescription, settingsPath, stateDir, type HostDescription } from '@skein/install';
 import { addressFault } from '../machine/choices';
-import { run, type Finding } from './finding';
+import { finding, run, type Finding } from './finding';
 import { closedPortFindings, faultFindings } from './peer-checks';
 import { limitMs } from './time-limits';
 import { isStopped, lastErrorText, startRemedy, stateOfUnit } from './unit-checks';
@@ -37,15 +37,8 @@ export async function checkAddress(): Promise<Finding[]> {
   const host = process.getuid?.() === 0 ? readDescription() : undefined;
   const fault = host && addressFault(host);
   if (fault === undefined) return [];
-  return [
-    {
-      check: 'address',
-      state: 'broken',
-      detail: fault.text,
-      problem: 'address_gone',
-      remedy: [run(fault.command)],
-    },
-  ];
+  const remedy = [run(fault.command)];
+  return [{ ...finding('address', 'broken', fault.text), problem: 'address_gone', remedy }];
 }
 
 const check = 'agent';

@@ -22,7 +22,7 @@ import { demandRootAndSystemd } from '../machine/machine-checks';
 import { checkAddress, checkAgent, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
 import { causesOf, reportText } from './causes';
 import { checkEngines } from './engine-checks';
-import { isProgrammingError, run, type Finding, type Problem } from './finding';
+import { finding, isProgrammingError, run, type Finding, type Problem } from './finding';
 import { droppedText } from '../host/host';
 import { sentence } from '../host/host-matrix';
 import { layoutFindings } from './layout-checks';
@@ -42,6 +42,7 @@ import { limitMs } from './time-limits';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 import { checkServices } from './unit-checks';
 import { versionFindings } from './version-checks';
+import { hostOfUrl } from './probes';
 
 export async function doctor({ api: { address }, out }: Session): Promise<void> {
   // With a context or SKEIN_URL, the cluster may be another one than that of this host.
@@ -155,15 +156,15 @@ async function examineCluster(api: Api, host?: HostDescription): Promise<Finding
   const [ofGateway, ...others] = await Promise.all([
     gateway(api),
     token(api),
-    readiness(api),
-    cluster(api),
-    ipam(api),
-    registry(api),
-    hosts(api, known, host !== undefined),
+    examined('readiness', () => readiness(api), 'not_ready'),
+    examined('managers', () => cluster(api)),
+    examined('ipam', () => ipam(api)),
+    examined('registry', () => registry(api)),
+    examined('hosts', () => hosts(api, known, host !== undefined)),
     backups(api),
-    restore(api),
-    networks(api, known),
-    overlay(api, known, host?.ports.vxlan),
+    examined('restore', () => reopenedFindings(api)),
+    examined('networks', () => networks(api, known)),
+    examined('overlay', () => overlay(api, known, host?.ports.vxlan)),
   ]);
   const findings = [...authorityFindings(api.address.ca, Date.now()), ...ofGateway];
   return findings.some(({ state }) => state === 'broken')
@@ -200,54 +201,46 @@ async function token(api: Api): Promise<Finding[]> {
   const hint = isContext
     ? ''
     : `; ${String(refusal.facts['hint'] ?? "set SKEIN_TOKEN to a token from 'skein token create'")}`;
-  const manager = new URL(address.url).hostname.replace(/^\[|\]$/g, '');
+  const manager = hostOfUrl(address.url);
   const remedy = isContext ? [run(contextRenewal(address, manager))] : undefined;
   const detail = `the gateway refuses it: ${refusal.message} (${refusal.code})${hint}`;
   return [{ ...finding('token', 'broken', detail), problem: 'token_refused', remedy }];
 }
 
 async function readiness(api: Api): Promise<Finding[]> {
-  return examined(
-    'readiness',
-    async () => {
-      const { leaderId, revision } = await api.get('/readyz');
-      const leader = leaderId === 'unknown' ? 'etcd has a leader' : `${leaderId} is the leader`;
-      return [finding('readiness', 'ok', `NATS is connected, ${leader}, revision ${revision}`)];
-    },
-    'not_ready',
-  );
+  const { leaderId, revision } = await api.get('/readyz');
+  const leader = leaderId === 'unknown' ? 'etcd has a leader' : `${leaderId} is the leader`;
+  return [finding('readiness', 'ok', `NATS is connected, ${leader}, revision ${revision}`)];
 }
 
 async function cluster(api: Api): Promise<Finding[]> {
-  return examined('managers', async () => {
-    const {
-      members,
-      alarms = [],
-      store,
-      natsVersion,
-      bytes,
-      quotaBytes,
-    } = await api.get('/v1/cluster');
-    const check = store === 'etcd' ? 'members of etcd' : 'managers';
-    const raised = [
-      ...alarms.map((alarm) => alarmFinding(alarm, { store, bytes, quotaBytes })),
-      ...natsFindings(natsVersion, api.address),
+  const {
+    members,
+    alarms = [],
+    store,
+    natsVersion,
+    bytes,
+    quotaBytes,
+  } = await api.get('/v1/cluster');
+  const check = store === 'etcd' ? 'members of etcd' : 'managers';
+  const raised = [
+    ...alarms.map((alarm) => alarmFinding(alarm, { store, bytes, quotaBytes })),
+    ...natsFindings(natsVersion, api.address),
+  ];
+  const ill = members.filter(({ healthy }) => !healthy).map(({ id }) => id);
+  if (ill.length === 0) {
+    return [
+      finding(check, 'ok', all(members.length, { one: 'is healthy', many: 'are healthy' })),
+      ...raised,
     ];
-    const ill = members.filter(({ healthy }) => !healthy).map(({ id }) => id);
-    if (ill.length === 0) {
-      return [
-        finding(check, 'ok', all(members.length, { one: 'is healthy', many: 'are healthy' })),
-        ...raised,
-      ];
-    }
-    const unhealthy = ill.map((id): Finding => ({
-      ...finding(check, 'warning', `not healthy: ${id}`),
-      problem: 'member_unhealthy',
-      hosts: [id],
-      remedy: store === 'etcd' ? undefined : [run('skein doctor', id)],
-    }));
-    return [...unhealthy, ...raised];
-  });
+  }
+  const unhealthy = ill.map((id): Finding => ({
+    ...finding(check, 'warning', `not healthy: ${id}`),
+    problem: 'member_unhealthy',
+    hosts: [id],
+    remedy: store === 'etcd' ? undefined : [run('skein doctor', id)],
+  }));
+  return [...unhealthy, ...raised];
 }
 
 const mebibyte = 2 ** 20;
@@ -284,22 +277,18 @@ function alarmText(alarm: string, replica: string | undefined, clear: string): s
 
 /** Without it, no container gets an address. */
 async function ipam(api: Api): Promise<Finding[]> {
-  return examined('ipam', async () => {
-    await api.get('/v1/exclusions', { limit: 1 });
-    return [finding('ipam', 'ok', 'answers')];
-  });
+  await api.get('/v1/exclusions', { limit: 1 });
+  return [finding('ipam', 'ok', 'answers')];
 }
 
 async function registry(api: Api): Promise<Finding[]> {
-  return examined('registry', async () => {
-    const { historyFault, unregistered = [] } = await api.get('/v1/hosts', { limit: 1 });
-    return [
-      historyFault === undefined
-        ? finding('registry', 'ok', 'answers, and records history')
-        : finding('registry', 'broken', `cannot record history: ${historyFault}`),
-      ...unregisteredFindings(unregistered, Date.now()),
-    ];
-  });
+  const { historyFault, unregistered = [] } = await api.get('/v1/hosts', { limit: 1 });
+  return [
+    historyFault === undefined
+      ? finding('registry', 'ok', 'answers, and records history')
+      : finding('registry', 'broken', `cannot record history: ${historyFault}`),
+    ...unregisteredFindings(unregistered, Date.now()),
+  ];
 }
 
 async function hosts(
@@ -307,44 +296,35 @@ async function hosts(
   listing: Promise<HostView[]>,
   mayProbe: boolean,
 ): Promise<Finding[]> {
-  return examined('hosts', async () => {
-    const probing = listing.then((listed) =>
-      downFindings(
-        listed.filter(({ state }) => state !== 'up'),
-        mayProbe,
-      ),
-    );
-    const [known, down, { managers, rollout }] = await Promise.all([
-      listing,
-      probing,
-      managersOf(api),
-    ]);
-    if (known.length === 0) return [finding('hosts', 'warning', 'no host has registered')];
-    return [
-      finding('hosts', 'ok', upText(known.length - down.length, known.length)),
-      ...down,
-      ...known.flatMap(({ id, name, faults = [], isDraining: isDrained = false }) =>
-        faultFindings(`host ${name}`, { id, faults, isDrained }),
-      ),
-      ...known.flatMap(({ name, udpBlockedFrom: from }) => {
-        const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;
-        return from === undefined ? [] : [finding(`host ${name}`, 'warning', detail)];
-      }),
-      ...versionFindings(known),
-      ...managerFindings(managers, known),
-      ...layoutFindings(managers, known),
-      ...rolloutFindings(rollout),
-      ...bigTcpFindings(known),
-      // Dropped frames caused no harm, and their sender may no longer exist.
-      ...known.flatMap(({ name, dropped }) => {
-        const text = droppedText(dropped);
-        const remedy = (dropped?.spoofed ?? 0) > 0 ? `; ${spoofingRemedy}` : '';
-        return text === undefined
-          ? []
-          : [finding(`host ${name}`, 'ok', `dropped ${text}${remedy}`)];
-      }),
-    ];
-  });
+  const probing = listing.then((listed) => downFindings(listed, mayProbe));
+  const [known, down, { managers, rollout }] = await Promise.all([
+    listing,
+    probing,
+    managersOf(api),
+  ]);
+  if (known.length === 0) return [finding('hosts', 'warning', 'no host has registered')];
+  return [
+    finding('hosts', 'ok', upText(known.length - down.length, known.length)),
+    ...down,
+    ...known.flatMap(({ id, name, faults = [], isDraining: isDrained = false }) =>
+      faultFindings(`host ${name}`, { id, faults, isDrained }),
+    ),
+    ...known.flatMap(({ name, udpBlockedFrom: from }) => {
+      const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;
+      return from === undefined ? [] : [finding(`host ${name}`, 'warning', detail)];
+    }),
+    ...versionFindings(known),
+    ...managerFindings(managers, known),
+    ...layoutFindings(managers, known),
+    ...rolloutFindings(rollout),
+    ...bigTcpFindings(known),
+    // Dropped frames caused no harm, and their sender may no longer exist.
+    ...known.flatMap(({ name, dropped }) => {
+      const text = droppedText(dropped);
+      const remedy = (dropped?.spoofed ?? 0) > 0 ? `; ${spoofingRemedy}` : '';
+      return text === undefined ? [] : [finding(`host ${name}`, 'ok', `dropped ${text}${remedy}`)];
+    }),
+  ];
 }
 
 async function backups(api: Api): Promise<Finding[]> {
@@ -355,8 +335,6 @@ async function backups(api: Api): Promise<Finding[]> {
     ...((await storedRecoveryKey(api)) ? [] : [finding('backups', 'warning', withoutRecoveryKey)]),
   ]);
 }
-
-const restore = (api: Api): Promise<Finding[]> => examined('restore', () => reopenedFindings(api));
 
 /** None with a release that keeps no list of them. */
 const managersOf = (api: Api) =>
@@ -369,36 +347,34 @@ function upText(up: number, of: number): string {
 
 /** A host must have programmed the newest endpoint of each of its networks. */
 async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding[]> {
-  return examined('networks', async () => {
-    const everyHost = await listing;
-    const up = everyHost.filter((host) => host.state === 'up');
-    const findings: Finding[] = [];
-    const hints: Finding[] = [];
-    const known = await api.list('/v1/networks', 'networks');
-    for (const { id, name, hosts: taking } of known) {
-      const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
-        network: id,
-      });
-      hints.push(...containerFindings(name, endpoints));
-      const newest = Math.max(0, ...endpoints.map((endpoint) => endpoint.revision));
-      const behind = up.filter((host) => taking.includes(host.id) && host.programmed < newest);
-      for (const host of behind) {
-        const detail = `has programmed revision ${host.programmed}, ${name} has ${newest}`;
-        const found = finding(`host ${host.name}`, 'warning', `is behind: it ${detail}`);
-        findings.push({ ...found, problem: 'host_behind', hosts: [host.id] });
-      }
-    }
-    hints.push(...(await removedOptionFindings(api, known)));
-    hints.push(...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost));
-    // The check of the hosts has named these errors.
-    const hasErrors = everyHost.some(({ faults = [] }) => faults.some(isProgrammingError));
-    if (hasErrors || findings.length > 0) return [...findings, ...hints];
-    const text = all(known.length, {
-      one: 'is programmed on all of its hosts',
-      many: 'are programmed on all of their hosts',
+  const everyHost = await listing;
+  const up = everyHost.filter((host) => host.state === 'up');
+  const findings: Finding[] = [];
+  const hints: Finding[] = [];
+  const known = await api.list('/v1/networks', 'networks');
+  for (const { id, name, hosts: taking } of known) {
+    const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
+      network: id,
     });
-    return [finding('networks', 'ok', text), ...hints];
+    hints.push(...containerFindings(name, endpoints));
+    const newest = Math.max(0, ...endpoints.map((endpoint) => endpoint.revision));
+    const behind = up.filter((host) => taking.includes(host.id) && host.programmed < newest);
+    for (const host of behind) {
+      const detail = `has programmed revision ${host.programmed}, ${name} has ${newest}`;
+      const found = finding(`host ${host.name}`, 'warning', `is behind: it ${detail}`);
+      findings.push({ ...found, problem: 'host_behind', hosts: [host.id] });
+    }
+  }
+  hints.push(...(await removedOptionFindings(api, known)));
+  hints.push(...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost));
+  // The check of the hosts has named these errors.
+  const hasErrors = everyHost.some(({ faults = [] }) => faults.some(isProgrammingError));
+  if (hasErrors || findings.length > 0) return [...findings, ...hints];
+  const text = all(known.length, {
+    one: 'is programmed on all of its hosts',
+    many: 'are programmed on all of their hosts',
   });
+  return [finding('networks', 'ok', text), ...hints];
 }
 
 /** Agents test the paths to each other with full-size frames. */
@@ -407,32 +383,30 @@ async function overlay(
   listing: Promise<HostView[]>,
   vxlanPort: number | undefined,
 ): Promise<Finding[]> {
-  return examined('overlay', async () => {
-    const [{ pairs }, known] = await Promise.all([api.get('/v1/reachability'), listing]);
-    const up = new Set(known.filter(({ state }) => state === 'up').map(({ id }) => id));
-    const faulty = pairs.filter(({ state }) => state !== 'ok');
-    if (pairs.length === 0) {
-      const spanning = (await api.list('/v1/networks', 'networks')).some(
-        (network) => network.hosts.filter((id) => up.has(id)).length > 1,
-      );
-      if (!spanning) return [finding('overlay', 'ok', 'no network spans hosts yet')];
-      const detail =
-        'no path between hosts has been tested yet: probes take some seconds, and need IPv6 in the kernel';
-      return [finding('overlay', 'warning', detail)];
-    }
-    if (faulty.length === 0) return [finding('overlay', 'ok', waysText(pairs.length))];
-    return [
-      ...closedPortFindings(
-        pairs.filter(({ from, to }) => up.has(from) && up.has(to)),
-        vxlanPort,
-      ),
-      ...faulty.map((pair): Finding => ({
-        ...finding('overlay', 'broken', sentence(pair, known)),
-        problem: 'path_broken',
-        hosts: [pair.from, pair.to],
-      })),
-    ];
-  });
+  const [{ pairs }, known] = await Promise.all([api.get('/v1/reachability'), listing]);
+  const up = new Set(known.filter(({ state }) => state === 'up').map(({ id }) => id));
+  const faulty = pairs.filter(({ state }) => state !== 'ok');
+  if (pairs.length === 0) {
+    const spanning = (await api.list('/v1/networks', 'networks')).some(
+      (network) => network.hosts.filter((id) => up.has(id)).length > 1,
+    );
+    if (!spanning) return [finding('overlay', 'ok', 'no network spans hosts yet')];
+    const detail =
+      'no path between hosts has been tested yet: probes take some seconds, and need IPv6 in the kernel';
+    return [finding('overlay', 'warning', detail)];
+  }
+  if (faulty.length === 0) return [finding('overlay', 'ok', waysText(pairs.length))];
+  return [
+    ...closedPortFindings(
+      pairs.filter(({ from, to }) => up.has(from) && up.has(to)),
+      vxlanPort,
+    ),
+    ...faulty.map((pair): Finding => ({
+      ...finding('overlay', 'broken', sentence(pair, known)),
+      problem: 'path_broken',
+      hosts: [pair.from, pair.to],
+    })),
+  ];
 }
 
 function waysText(tried: number): string {
@@ -454,8 +428,4 @@ async function examined(
     const text = facts['reason'] === 'ABORT_ERR' ? 'does not answer in time' : message;
     return [{ ...finding(check, 'broken', `${text} (${code})`), problem }];
   }
-}
-
-function finding(check: string, state: Finding['state'], detail: string): Finding {
-  return { check, state, detail };
 }

@@ -10,7 +10,7 @@ import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
 import { agentUnit } from '../client/local-agent';
-import { run, type Finding } from './finding';
+import { finding, run, type Finding } from './finding';
 import { checkNames, installedResolver } from './name-checks';
 import { limitMs } from './time-limits';
 
@@ -86,7 +86,7 @@ function fileIn(folders: readonly string[], name: string): string | undefined {
 async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding[]> {
   if (!existsSync(socket)) return [];
   const check = 'Docker';
-  const info = await answerOf(askEngine(socket, 'GET', '/info', { limitMs: limitMs() }));
+  const info = await answerOf(socket, 'GET', '/info');
   if (info === null) {
     const detail = `no engine answers at ${socket}`;
     // A restart also starts an engine that is stopped.
@@ -94,29 +94,27 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
     return [{ check, state: 'broken', detail, problem: 'engine_silent', remedy }];
   }
   const { ServerVersion: version, Plugins, Swarm } = infoSchema.parse(info);
-  const answer = await answerOf(
-    askEngine(plugin, 'POST', '/Plugin.Activate', { limitMs: limitMs() }),
-  );
+  const answer = await answerOf(plugin, 'POST', '/Plugin.Activate');
   const own: Finding =
     answer === null
       ? { check, detail: `no plugin answers at ${plugin}`, ...pluginUnavailable }
       : { check, state: 'ok', detail: `the plugin answers Docker ${version}` };
   if (Swarm?.LocalNodeState !== 'active') return [own];
   const hasPlugin = Plugins?.Network?.includes(swarmDriver) === true;
-  const ofServices: Finding = hasPlugin
-    ? { check: 'Docker Swarm', state: 'ok', detail: 'services can use the networks' }
-    : {
-        check: 'Docker Swarm',
-        state: 'warning',
-        detail: 'services cannot use the networks: run skein docker enable-swarm',
-      };
+  const ofServices = hasPlugin
+    ? finding('Docker Swarm', 'ok', 'services can use the networks')
+    : finding(
+        'Docker Swarm',
+        'warning',
+        'services cannot use the networks: run skein docker enable-swarm',
+      );
   return [own, ofServices];
 }
 
 /** Null if there is none. */
-async function answerOf(asked: ReturnType<typeof askEngine>): Promise<unknown> {
+async function answerOf(socket: string, method: string, path: string): Promise<unknown> {
   try {
-    const { status, body } = await asked;
+    const { status, body } = await askEngine(socket, method, path, { limitMs: limitMs() });
     return status === 200 ? body : null;
   } catch {
     return null;
@@ -176,12 +174,9 @@ function checkPlugin(check: string, program: string, configuration: string): Pro
     if (error.killed === true)
       return { check, detail: `the agent does not answer ${program}`, ...pluginUnavailable };
     const { code = 0, msg: detail = error.message } = refusalIn(output) ?? {};
-    return {
-      check,
-      state: 'broken',
-      detail,
-      ...(unavailableCodes.includes(code) && pluginUnavailable),
-    };
+    if (unavailableCodes.includes(code))
+      return { ...finding(check, 'broken', detail), ...pluginUnavailable };
+    return finding(check, 'broken', detail);
   };
   return new Promise((resolve) => {
     const child = execFile(program, { env, timeout: limitMs() }, (error, output) =>

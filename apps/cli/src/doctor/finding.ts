@@ -53,6 +53,10 @@ export interface Finding {
   readonly remedy?: readonly RemedyStep[] | undefined;
 }
 
+export function finding(check: string, state: Finding['state'], detail: string): Finding {
+  return { check, state, detail };
+}
+
 /** A command without a host runs where `doctor` ran. */
 export type RemedyStep =
   | { readonly action: 'run'; readonly command: string; readonly host?: string | undefined }

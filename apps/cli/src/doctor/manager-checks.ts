@@ -10,7 +10,7 @@ import type {
   UnregisteredHost,
 } from '@skein/contracts';
 import { advice } from '../host/manager-advice';
-import { run, type Finding } from './finding';
+import { finding, run, type Finding } from './finding';
 
 /** The smallest number of which one may fail. */
 const enough = 3;
@@ -46,15 +46,8 @@ const rotateSecrets = [run('skein cluster rotate-secrets --all')];
 export function rolloutFindings(rollout: Rollout | undefined): Finding[] {
   if (rollout?.isFinished !== false) return [];
   const detail = 'their replacement is not finished, so the old ones may still work';
-  return [
-    {
-      check: 'secrets',
-      state: 'warning',
-      detail,
-      problem: 'rotation_unfinished',
-      remedy: rotateSecrets,
-    },
-  ];
+  const found = finding('secrets', 'warning', detail);
+  return [{ ...found, problem: 'rotation_unfinished', remedy: rotateSecrets }];
 }
 
 const dayMs = 86_400_000;

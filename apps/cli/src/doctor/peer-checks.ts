@@ -6,7 +6,7 @@ import { defaultPorts } from '@skein/install';
 import { readText } from '@skein/machine';
 import { defaultTunnelPort } from '@skein/share';
 import { listenerAt } from '../machine/gateway-contact';
-import { listed, run, startSkein, stateOfFault, type Finding } from './finding';
+import { finding, listed, run, startSkein, stateOfFault, type Finding } from './finding';
 import { hostFaultText } from '../host/host';
 import { probePort } from './probes';
 
@@ -14,29 +14,26 @@ import { probePort } from './probes';
 const maxProbedHosts = 100;
 
 /** `mayProbe`: this machine is a host of the same cluster, and so reaches the gossip port of those that are not behind NAT. */
-export function downFindings(down: readonly HostView[], mayProbe: boolean): Promise<Finding[]> {
-  return Promise.all(
-    down.map(
-      async (
-        { id, name, gossip, publicAddress, reason = 'no reason given' },
-        at,
-      ): Promise<Finding> => {
-        const about = { check: `host ${name}`, state: 'broken', hosts: [id] } as const;
-        const isProbed = mayProbe && publicAddress === undefined && at < maxProbedHosts;
-        const state = isProbed ? await probePort(listenerAt(gossip)) : undefined;
-        if (state === 'unreachable') {
-          const detail = `down: ${reason}; the machine is off or cut off; if it is lost for good: skein host remove ${name}`;
-          return { ...about, detail, problem: 'host_off', remedy: [{ action: 'boot', host: id }] };
-        }
-        if (state === 'refused') {
-          const detail = `down: ${reason}; the machine runs, but its agent does not`;
-          return { ...about, detail, problem: 'host_stopped', remedy: [run(startSkein, id)] };
-        }
-        const detail = `down: ${reason}; ${state === undefined ? 'start the machine if it is off' : 'the machine runs'}`;
-        return { ...about, detail, problem: 'host_down', remedy: [run('skein doctor', id)] };
-      },
-    ),
-  );
+export function downFindings(hosts: readonly HostView[], mayProbe: boolean): Promise<Finding[]> {
+  const down = hosts.filter(({ state }) => state !== 'up');
+  return Promise.all(down.map((host, at) => downFinding(host, mayProbe && at < maxProbedHosts)));
+}
+
+async function downFinding(host: HostView, mayProbe: boolean): Promise<Finding> {
+  const { id, name, gossip, publicAddress, reason = 'no reason given' } = host;
+  const about = { check: `host ${name}`, state: 'broken', hosts: [id] } as const;
+  const isProbed = mayProbe && publicAddress === undefined;
+  const state = isProbed ? await probePort(listenerAt(gossip)) : undefined;
+  if (state === 'unreachable') {
+    const detail = `down: ${reason}; the machine is off or cut off; if it is lost for good: skein host remove ${name}`;
+    return { ...about, detail, problem: 'host_off', remedy: [{ action: 'boot', host: id }] };
+  }
+  if (state === 'refused') {
+    const detail = `down: ${reason}; the machine runs, but its agent does not`;
+    return { ...about, detail, problem: 'host_stopped', remedy: [run(startSkein, id)] };
+  }
+  const detail = `down: ${reason}; ${state === undefined ? 'start the machine if it is off' : 'the machine runs'}`;
+  return { ...about, detail, problem: 'host_down', remedy: [run('skein doctor', id)] };
 }
 
 export const isDrainFault = ({ code }: HostFault): boolean => code === 'host_draining';
@@ -77,17 +74,8 @@ export function faultFindings(
     }));
   if (!isDrained) return findings;
   const remedy = [run(undrainCommand(id), manager)];
-  return [
-    ...findings,
-    {
-      check,
-      state: 'warning',
-      detail: drainText(faults),
-      problem: 'host_drained',
-      hosts: [id],
-      remedy,
-    },
-  ];
+  const drained = finding(check, 'warning', drainText(faults));
+  return [...findings, { ...drained, problem: 'host_drained', hosts: [id], remedy }];
 }
 
 export interface Path extends Pick<Reachability, 'state' | 'path'> {
@@ -126,15 +114,9 @@ export function closedPortFindings(
     const between = peers.length === 0 ? listed(hosts) : `${listed(hosts)} and ${listed(peers)}`;
     const detail = `no frames pass between ${between}, although they run: a firewall on them or between them probably drops ${ports.map((port) => `${port}/udp`).join(' and ')} (${name})${more}`;
     const command = open('udp', ports);
+    const remedy = hosts.map((host) => run(command, host));
     return [
-      {
-        check: 'overlay',
-        state: 'broken',
-        detail,
-        problem: 'overlay_port_closed',
-        hosts,
-        remedy: hosts.map((host) => run(command, host)),
-      },
+      { ...finding('overlay', 'broken', detail), problem: 'overlay_port_closed', hosts, remedy },
     ];
   });
 }

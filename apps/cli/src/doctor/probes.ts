@@ -44,9 +44,12 @@ const untrustedCodes: readonly unknown[] = [
   'CERT_SIGNATURE_FAILURE',
 ];
 
+/** The host of a URL, without the brackets of an IPv6 address. */
+export const hostOfUrl = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, '');
+
 export async function probeGateway(url: string, ca: string | undefined): Promise<GatewayState> {
-  const { hostname, port, protocol } = new URL(url);
-  const address = hostname.replace(/^\[|\]$/g, '');
+  const { port, protocol } = new URL(url);
+  const address = hostOfUrl(url);
   const ofPort = probePort({ address, port: Number(port || (protocol === 'https:' ? 443 : 80)) });
   const stop = new AbortController();
   // A machine that is off need not be waited for twice.

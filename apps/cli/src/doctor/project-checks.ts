@@ -8,13 +8,10 @@ import {
   removedOptionWarnings,
 } from '@skein/share';
 import type { Api } from '../client/api';
-import type { Finding } from './finding';
+import { finding, type Finding } from './finding';
 
-const warning = (network: string, detail: string): Finding => ({
-  check: `network ${network}`,
-  state: 'warning',
-  detail,
-});
+const warning = (network: string, detail: string) =>
+  finding(`network ${network}`, 'warning', detail);
 
 export function containerFindings(network: string, endpoints: readonly EndpointView[]): Finding[] {
   const ignored = endpoints.flatMap(({ name, shared, host, labels }) =>

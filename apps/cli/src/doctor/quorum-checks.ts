@@ -7,7 +7,7 @@ import type { Api } from '../client/api';
 import { movedManagersHint } from '../machine/choices';
 import { listed, run, startSkein, type Finding } from './finding';
 import { openPorts } from './peer-checks';
-import { probeGateway, probePort, type GatewayState, type PortState } from './probes';
+import { hostOfUrl, probeGateway, probePort, type GatewayState, type PortState } from './probes';
 
 export interface ProbedManager {
   /** A context knows only addresses. */
@@ -53,17 +53,14 @@ export async function probeManagers(
   return probed.map((each) => ({ ...each, isStoreSilent: each.isStoreSilent && !isBlind }));
 }
 
-export const probeGateways = ({
-  url,
-  urls = [url],
-  ca,
-}: GatewayAddress): Promise<ProbedManager[]> =>
-  Promise.all(
+export function probeGateways({ url, urls = [url], ca }: GatewayAddress): Promise<ProbedManager[]> {
+  return Promise.all(
     urls.map(async (each) => {
-      const address = new URL(each).hostname.replace(/^\[|\]$/g, '');
+      const address = hostOfUrl(each);
       return { id: address, address, gateway: await probeGateway(each, ca) };
     }),
   );
+}
 
 export interface Viewpoint {
   /** The host on which `doctor` runs. The checks of its units tell more about it than a probe. */
