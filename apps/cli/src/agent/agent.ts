@@ -253,8 +253,7 @@ function run(command: string): void {
   try {
     execFileSync(program, args, { stdio: ['ignore', 'inherit', 'inherit'] });
   } catch (thrown) {
-    const message = thrown instanceof Error ? thrown.message : String(thrown);
-    throw new SkeinError('unavailable', `${command}: ${message}`);
+    throw new SkeinError('unavailable', `${command}: ${SkeinError.from(thrown).message}`);
   }
 }
 

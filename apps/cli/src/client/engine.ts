@@ -40,7 +40,7 @@ export async function askEngine(
     else await Promise.race([pipeline(archive, asked), answered]);
     return await answered;
   } catch (thrown) {
-    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    const reason = SkeinError.from(thrown).message;
     throw new SkeinError('unavailable', `No engine answers at ${socketPath}: ${reason}`, {
       cause: thrown,
     });

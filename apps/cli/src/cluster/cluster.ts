@@ -15,6 +15,7 @@ import { localManagers } from '../local/managers';
 import { pause, untilInterrupt } from '../framework/interrupt';
 import type { Session } from '../framework/session';
 import { marginText, quorumMargin } from './quorum';
+import { invalidOption } from '../framework/invalid-field';
 
 export interface StatusOptions {
   readonly watch?: string | boolean;
@@ -322,11 +323,8 @@ function secondsOf(watch: string | boolean): number {
   if (watch === true) return 1;
   const seconds = Number(watch);
   if (seconds > 0 && seconds <= 3_600) return seconds;
-  throw new SkeinError(
-    'invalid_request',
+  throw invalidOption(
+    'watch',
     '--watch: expected seconds, more than 0 and at most 3600, such as 0.5',
-    {
-      field: 'watch',
-    },
   );
 }

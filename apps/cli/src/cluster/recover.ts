@@ -16,6 +16,7 @@ import { NotYet, poll, within } from '../client/poll';
 import { keyFrom } from '../backup/log-key';
 import { localManagers } from '../local/managers';
 import { demandConsent, type Session } from '../framework/session';
+import { invalidOption } from '../framework/invalid-field';
 
 type Preview = ReplyOf<typeof recoverContract>;
 /** Another member: the end of its log, or why it did not answer. */
@@ -183,9 +184,7 @@ export async function rotateKey(
   const { api, out } = session;
   const named = options.all === true ? await everyReplica(session) : replicas;
   if (named.length === 0) {
-    throw new SkeinError('invalid_request', 'Name the replicas, or use --all', {
-      field: 'replicas',
-    });
+    throw invalidOption('replicas', 'Name the replicas, or use --all');
   }
   const body =
     options.newKeyFile === undefined

@@ -21,6 +21,7 @@ import {
   type RestoreOptions,
   type Target,
 } from '../backup/restore-target';
+import { invalidOption } from '../framework/invalid-field';
 
 /** Does not use the gateway, which is not running. */
 export async function restore(json: boolean, home: string, file: string, options: RestoreOptions) {
@@ -153,13 +154,11 @@ function replicaTarget(directory: string, options: RestoreOptions, loaded: Loade
   const { replicaId, members: listed, clusterId = loaded.header.clusterId } = options;
   if (replicaId === undefined || listed === undefined) {
     const field = replicaId === undefined ? 'replica-id' : 'members';
-    throw new SkeinError('invalid_request', `--data-dir requires --${field}`, { field });
+    throw invalidOption(field, `--data-dir requires --${field}`);
   }
   const members = listed.split(',').map((id) => id.trim());
   if (!members.includes(replicaId)) {
-    throw new SkeinError('invalid_request', `'${replicaId}' is not in --members`, {
-      field: 'members',
-    });
+    throw invalidOption('members', `'${replicaId}' is not in --members`);
   }
   return { clusterId, members, places: [{ replicaId, directory }], settle: () => undefined };
 }

@@ -66,7 +66,7 @@ function put({ path, mode, text }: { path: string; mode: number; text: string })
     chmodSync(partial, mode);
     renameSync(partial, path);
   } catch (thrown) {
-    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    const reason = SkeinError.from(thrown).message;
     throw new SkeinError('forbidden', `Cannot write ${path}: ${reason}`, { cause: thrown });
   }
 }

@@ -1,13 +1,7 @@
 // Input of skein kv from files and standard input: text, or a transaction as JSON.
 
 import { SkeinError } from '@skein/errors';
-import { readBytes } from '@skein/machine';
 import { decodeText, plainValue } from '@skein/basics';
-
-/** Reads standard input if the file is undefined or `-`. */
-export function readInput(file: string | undefined): string {
-  return valueText(readBytes(file ?? '-', 'file'), nameOf(file));
-}
 
 /** Values are text. Invalid UTF-8 is refused instead of replaced. */
 export function valueText(bytes: Uint8Array, name: string): string {
@@ -39,11 +33,7 @@ export function hintOnShape(thrown: unknown): unknown {
   if (error.code !== 'invalid_request' && error.code !== 'malformed_json') return thrown;
   const { code, message, field, facts, cause } = error;
   const hint = exampleOf(field?.split('.') ?? []);
-  return new SkeinError(code, message, {
-    ...(field === undefined ? {} : { field }),
-    facts: { ...facts, hint },
-    cause,
-  });
+  return new SkeinError(code, message, { field, facts: { ...facts, hint }, cause });
 }
 
 function exampleOf([part, index]: readonly string[]): string {

@@ -2,12 +2,12 @@
 
 import { unchanged } from '@skein/basics';
 import type { KeyValue, OperationResult, ReplyOf, transactionContract } from '@skein/contracts';
-import { SkeinError } from '@skein/errors';
 import { readBytes } from '@skein/machine';
 import { counted, parseDuration } from '@skein/cli-output';
 import { demandConsent, type Session } from '../framework/session';
-import { hintOnShape, parseTransaction, readInput } from './kv-input';
+import { hintOnShape, parseTransaction, valueText } from './kv-input';
 import { parseCompare, parseOperation } from './txn-text';
+import { invalidOption } from '../framework/invalid-field';
 
 /** Skein's own state. Services do not expect changes by users. */
 const ownPrefix = '/skein/';
@@ -79,10 +79,10 @@ export async function put(
   const operation = {
     type: 'put',
     key,
-    value: value === '-' ? readInput('-') : value,
-    ...(lease === undefined ? {} : { lease }),
-    ...(previous === true ? { previous } : {}),
-    ...(keepLease === true ? { ignoreLease: true } : {}),
+    value: value === '-' ? valueText(readBytes('-', 'file'), 'standard input') : value,
+    lease,
+    previous,
+    ignoreLease: keepLease,
   };
   const compare = ifRevision === undefined ? [] : [unchanged(key, ifRevision)];
   const failure = compare.length === 0 ? [] : [{ type: 'range', key }];
@@ -113,13 +113,7 @@ export async function del({ api, out }: Session, key: string, options: DeleteOpt
   if (!(await mayTouch(key, yes))) return;
   const isMany = prefix === true || rangeEnd !== undefined;
   if (isMany && !(await demandConsent(await manyText(api, key, options), yes))) return;
-  const operation = {
-    type: 'delete',
-    key,
-    ...(prefix === true ? { prefix } : {}),
-    ...(rangeEnd === undefined ? {} : { rangeEnd }),
-    ...(previous === true ? { previous } : {}),
-  };
+  const operation = { type: 'delete', key, prefix, rangeEnd, previous };
   const reply = await api.post('/v1/kv/txn', { success: [operation] });
   const [result] = reply.results;
   const { deleted, previous: gone = [] } =
@@ -142,7 +136,7 @@ async function mayTouch(key: string, yes: boolean | undefined): Promise<boolean>
   if (!key.startsWith(ownPrefix) && key !== '') return true;
   return demandConsent(
     `Keys under ${ownPrefix} are internal state of Skein. Change them anyway?`,
-    yes ?? false,
+    yes,
   );
 }
 
@@ -160,13 +154,7 @@ export async function txn(
 ) {
   const isTyped = [options.if, options.then, options.else].some((each) => each !== undefined);
   if (isTyped && file !== undefined) {
-    throw new SkeinError(
-      'invalid_request',
-      'A file cannot be combined with --if, --then or --else',
-      {
-        field: 'file',
-      },
-    );
+    throw invalidOption('file', 'A file cannot be combined with --if, --then or --else');
   }
   const body = isTyped
     ? {

@@ -1,6 +1,6 @@
 // Transactions as command-line text: `--if 'version(k) = 0' --then 'put k v' --else 'get k'`. Uses the terms of the store.
 
-import { SkeinError } from '@skein/errors';
+import { invalidOption } from '../framework/invalid-field';
 
 const targets = {
   version: 'version',
@@ -16,16 +16,16 @@ export function parseCompare(text: string): object {
     text.trim(),
   );
   if (found === null) {
-    throw refused(
-      `Invalid comparison '${text}'; expected for example 'version(k) = 0' or 'value(k) = v'`,
+    throw invalidOption(
       'if',
+      `Invalid comparison '${text}'; expected for example 'version(k) = 0' or 'value(k) = v'`,
     );
   }
   const [, name, key, operator, operand = ''] = found;
   const target = targets[name as keyof typeof targets];
   const isText = target === 'value' || target === 'lease';
   if (!isText && !/^\d{1,15}$/.test(operand)) {
-    throw refused(`Invalid comparison '${text}': '${operand}' is not a whole number`, 'if');
+    throw invalidOption('if', `Invalid comparison '${text}': '${operand}' is not a whole number`);
   }
   return { key, target, operator, value: isText ? operand : Number(operand) };
 }
@@ -39,12 +39,8 @@ export function parseOperation(text: string, field: string): object {
     const type = other[1] === 'get' ? 'range' : 'delete';
     return { type, key: other[2], ...(other[3] === undefined ? {} : { prefix: true }) };
   }
-  throw refused(
-    `Invalid operation '${text}'; expected put KEY VALUE, get KEY [--prefix] or del KEY [--prefix]`,
+  throw invalidOption(
     field,
+    `Invalid operation '${text}'; expected put KEY VALUE, get KEY [--prefix] or del KEY [--prefix]`,
   );
-}
-
-function refused(message: string, field: string): SkeinError {
-  return new SkeinError('invalid_request', message, { field });
 }

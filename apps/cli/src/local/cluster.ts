@@ -24,6 +24,7 @@ import { nextCommands } from './next-commands';
 import { pageLink } from './page-link';
 import { portNotes } from './port-notes';
 import { noClusterNote, targetNote } from './target-note';
+import { invalidOption } from '../framework/invalid-field';
 
 export const localName = 'local';
 /** Has its own name, because its data has another layout. */
@@ -46,14 +47,10 @@ export async function up(options: {
 }): Promise<void> {
   const { single = false, store } = options;
   if (single && store !== undefined) {
-    throw new SkeinError('invalid_request', '--single runs on its own manager: leave out --store', {
-      field: 'store',
-    });
+    throw invalidOption('store', '--single runs on its own manager: leave out --store');
   }
   if (store !== undefined && options.etcdApi !== undefined) {
-    throw new SkeinError('invalid_request', '--etcd-api needs managers: leave out --store', {
-      field: 'etcd-api',
-    });
+    throw invalidOption('etcd-api', '--etcd-api needs managers: leave out --store');
   }
   const { hosts = single ? 1 : 3 } = options;
   const managers = single ? 1 : store === undefined || store === ownEtcd ? 3 : 0;

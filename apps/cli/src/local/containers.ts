@@ -12,6 +12,7 @@ import { commandName, stdout } from '@skein/machine';
 import { resolverOf } from '@skein/names';
 import { Output } from '@skein/cli-output';
 import { Api } from '../client/api';
+import { invalidOption } from '../framework/invalid-field';
 
 async function currentCluster(home: string): Promise<LocalCluster> {
   const run = currentRun(home, process.env['SKEIN_URL']);
@@ -31,9 +32,7 @@ export async function addContainer(options: {
   network?: string;
 }): Promise<void> {
   if ((options.host === undefined) !== (options.network === undefined)) {
-    throw new SkeinError('invalid_request', '--host and --network must be given together', {
-      field: 'host',
-    });
+    throw invalidOption('host', '--host and --network must be given together');
   }
   const cluster = await currentCluster(options.home);
   try {
@@ -162,7 +161,7 @@ export async function removeContainer(options: { home: string; name: string }): 
           ? 'there are no containers'
           : `known containers: ${containers.join(', ')}`;
       const message = `Container '${name}' not found; ${there}`;
-      throw new SkeinError('invalid_request', message, { field: 'name' });
+      throw invalidOption('name', message);
     }
     await cluster.control.call('removeContainer', { name });
   } finally {
@@ -196,11 +195,5 @@ async function findPlace(
   const host = place.replace(/^host:/, '');
   if (cluster.hosts.includes(host)) return { host };
   const places = [...containers, ...cluster.hosts.map((id) => `host:${id}`)];
-  throw new SkeinError(
-    'invalid_request',
-    `'${place}' not found; expected one of: ${places.join(', ')}`,
-    {
-      field: 'place',
-    },
-  );
+  throw invalidOption('place', `'${place}' not found; expected one of: ${places.join(', ')}`);
 }

@@ -2,10 +2,10 @@
 
 import type { changePolicyContract, ReplyOf } from '@skein/contracts';
 import { colors, counted } from '@skein/cli-output';
-import { SkeinError } from '@skein/errors';
 import { policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../framework/session';
 import { coverageNotes, flowTable } from './flows';
+import { invalidOption } from '../framework/invalid-field';
 
 type Changed = ReplyOf<typeof changePolicyContract>;
 
@@ -74,7 +74,7 @@ export async function apply(
 function only(field: 'from' | 'to' | 'file', [first = '', ...others]: readonly string[]): string {
   if (others.length === 0) return first;
   const remedy = field === 'file' ? 'put all rules into one file' : 'add a rule for each selector';
-  throw new SkeinError('invalid_request', `--${field} is given twice: ${remedy}`, { field });
+  throw invalidOption(field, `--${field} is given twice: ${remedy}`);
 }
 
 async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promise<Changed>) {

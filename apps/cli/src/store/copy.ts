@@ -1,10 +1,10 @@
 // skein store copy: moves a cluster between its own managers and an etcd.
 
-import { SkeinError } from '@skein/errors';
 import { parseEtcdAddress } from '@skein/basics';
 import { ownEtcd } from '@skein/local-cluster';
 import type { Session } from '../framework/session';
 import type { CopyOptions } from './texts';
+import { invalidOption } from '../framework/invalid-field';
 
 const managers = 'managers';
 
@@ -12,7 +12,7 @@ export async function copy(session: Session, options: CopyOptions): Promise<void
   const { from, to } = options;
   if ((from === managers) === (to === managers)) {
     const message = `Either --from or --to must be '${managers}', and the other one an etcd`;
-    throw new SkeinError('invalid_request', message, { field: 'to' });
+    throw invalidOption('to', message);
   }
   const field = from === managers ? 'to' : 'from';
   demandAddress(options[field], field);
@@ -28,6 +28,6 @@ function demandAddress(text: string, field: string): void {
   try {
     if (text !== ownEtcd) parseEtcdAddress(text);
   } catch (thrown) {
-    throw new SkeinError('invalid_request', `--${field}: ${(thrown as Error).message}`, { field });
+    throw invalidOption(field, `--${field}: ${(thrown as Error).message}`);
   }
 }

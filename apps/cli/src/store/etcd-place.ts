@@ -1,11 +1,11 @@
 // The etcd of a copy: one that an operator names, or the members of a local cluster, which also changes to the new store by itself.
 
-import { SkeinError } from '@skein/errors';
 import { homeFolder } from '@skein/machine';
 import { findProgram, isStoreClient, type LocalCluster, ownEtcd } from '@skein/local-cluster';
 import { EtcdCopy, etcdAccess } from '@skein/store-etcd';
 import { localCluster } from '../local/managers';
 import { accessIn } from '../client/store-access';
+import { invalidOption } from '../framework/invalid-field';
 
 export interface EtcdPlace {
   readonly copy: EtcdCopy;
@@ -27,13 +27,13 @@ export async function openEtcd(
     cluster?.detach();
     if (cluster !== undefined) {
       const message = `A local cluster can only use its own etcd: give '${ownEtcd}' instead of the address`;
-      throw new SkeinError('invalid_request', message, { field: 'to' });
+      throw invalidOption('to', message);
     }
     return { copy: new EtcdCopy(etcdAccess(address, accessIn(environment))), address };
   }
   if (cluster === undefined) {
     const message = `'${ownEtcd}' is that of a local cluster, and none is running; name yours: etcd://HOST:PORT,HOST:PORT`;
-    throw new SkeinError('invalid_request', message, { field: 'to' });
+    throw invalidOption('to', message);
   }
   const program = isNew ? findProgram('etcd', homeFolder(), environment['PATH'] ?? '') : undefined;
   const opening = cluster.control.call('openEtcd', program === undefined ? {} : { program });

@@ -10,6 +10,7 @@ import type { Api } from '../client/api';
 import { demandConsent, type Session } from '../framework/session';
 import { closeEtcd, openEtcd, type EtcdPlace } from './etcd-place';
 import { copiedText, planText, type CopyOptions } from './texts';
+import { invalidOption } from '../framework/invalid-field';
 
 /** Leases may expire while the rest is copied. */
 const maxRounds = 10;
@@ -19,7 +20,7 @@ export async function copyToEtcd(session: Session, options: CopyOptions): Promis
   const { store, clusterId } = await api.get('/v1/cluster');
   if (store === 'etcd') {
     const message = 'The cluster uses an etcd already: there is nothing to copy from managers';
-    throw new SkeinError('invalid_request', message, { field: 'from' });
+    throw invalidOption('from', message);
   }
   if (options.preview === true && options.to === ownEtcd) {
     // It would start empty: there is nothing to check.

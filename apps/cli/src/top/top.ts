@@ -13,6 +13,7 @@ import { ClusterPoller, type TopView } from './cluster-poller';
 import { atStart, moved } from './reader';
 import { Terminal, type Key } from './terminal';
 import { eventLine } from '../events/events';
+import { invalidOption } from '../framework/invalid-field';
 
 export interface TopOptions {
   readonly once?: boolean;
@@ -34,13 +35,7 @@ export async function top(session: Session, { once = false }: TopOptions) {
   if (once) return showOnce(session);
   if (session.out.json) return showLines(session);
   if (!stdout.isTerminal || !process.stdin.isTTY) {
-    throw new SkeinError(
-      'invalid_request',
-      'top requires a terminal; without one, use --once or --json',
-      {
-        field: 'once',
-      },
-    );
+    throw invalidOption('once', 'top requires a terminal; without one, use --once or --json');
   }
   await showLive(session);
 }
