@@ -16,6 +16,7 @@ import { formatPort } from '@skein/share';
 import { keptAccess } from './kept-access';
 import { keptNetworks } from './kept-networks';
 import { put, remove, valueAt, valuesBelow, type Records, type Write } from './restore-records';
+import { listed } from '../output/texts';
 
 export interface Today {
   readonly records: Records;
@@ -107,18 +108,16 @@ function unknownSince(takenAt: number, backup: Records, hasOldSecrets: boolean):
   const ports = valuesBelow<PortsRecord>(backup, keys.allPorts).flatMap(({ name, ports }) =>
     ports.map((port) => `${formatPort(port)} of ${name}`),
   );
-  const listed = (text: string, names: readonly string[]): string[] => {
-    const more = names.length > maxNames ? ` and ${names.length - maxNames} more` : '';
-    return names.length === 0 ? [] : [`${text}: ${names.slice(0, maxNames).join(', ')}${more}`];
-  };
+  const warning = (text: string, names: readonly string[]): string[] =>
+    names.length === 0 ? [] : [`${text}: ${listed(names, maxNames)}`];
   const secrets = `If the secrets were replaced ${since}, the old ones work again: skein cluster rotate-secrets --all`;
   return [
-    ...listed(`These tokens work, even if they were revoked ${since}`, tokens),
-    ...listed(
+    ...warning(`These tokens work, even if they were revoked ${since}`, tokens),
+    ...warning(
       `These hosts have their keys and trusted labels, even if they lost them ${since}`,
       hosts,
     ),
-    ...listed(`These ports are published, even if they were closed ${since}`, ports),
+    ...warning(`These ports are published, even if they were closed ${since}`, ports),
     `Networks have the policies, rules and options of the backup, even if they were closed ${since}`,
     ...(hasOldSecrets ? [secrets] : []),
   ];

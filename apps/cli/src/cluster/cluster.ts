@@ -16,6 +16,7 @@ import { pause, untilInterrupt } from '../framework/interrupt';
 import type { Session } from '../framework/session';
 import { marginText, quorumMargin } from './quorum';
 import { invalidOption } from '../framework/invalid-field';
+import { warn } from '../output/texts';
 
 export interface StatusOptions {
   readonly watch?: string | boolean;
@@ -308,8 +309,9 @@ export async function quota({ api, out }: Session, size: string | undefined) {
 async function warnOfUse({ api, out }: Session, quotaBytes: number): Promise<void> {
   const { bytes = 0 } = await api.get('/v1/cluster/alarms');
   if (bytes < quotaBytes) return;
-  out.note(
-    `${colors.yellow('warning:')} the store already has ${formatBytes(bytes)}: the next write fails with no_space and ` +
+  warn(
+    out,
+    `the store already has ${formatBytes(bytes)}: the next write fails with no_space and ` +
       'raises the alarm nospace; reads and deletes still work. Delete keys and compact (skein kv compact <revision>), ' +
       'or raise the quota, then run: skein cluster alarms clear nospace',
   );

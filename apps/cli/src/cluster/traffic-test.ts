@@ -7,6 +7,7 @@ import type { OutsideServer, TestCheck, TestReport } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
+import { listed } from '../output/texts';
 
 const pollMs = 250;
 /** In a larger cluster, the table leaves out the hosts that have passed everything. */
@@ -66,8 +67,7 @@ export function reportText(report: TestReport, out: Pick<Output, 'table'>): stri
     ...checks.map((check) => host.checks[check]).map((each) => each && styles[each].color(each)),
   ]);
   const lines = findings.map(({ result, hosts: names, checks: own, detail }) => {
-    const more = names.length > maxRows ? ` and ${names.length - maxRows} more` : '';
-    const head = `${names.slice(0, maxRows).join(', ')}${more} (${own.join(', ')})`;
+    const head = `${listed(names, maxRows)} (${own.join(', ')})`;
     return `${styles[result].color(styles[result].mark)} ${colors.bold(head)}: ${detail}`;
   });
   if (leftovers.length > 0) {

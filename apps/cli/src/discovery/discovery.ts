@@ -8,6 +8,7 @@ import type { DiscoveryReport, LeftOutReason } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { discoveryReportPath, maxListingBytes } from '@skein/share';
 import { invalidField } from '../framework/invalid-field';
+import { warn } from '../output/texts';
 
 export interface DiscoveryOptions {
   readonly socket: string;
@@ -59,9 +60,7 @@ export async function listDiscovered({
   for (const reason of new Set(containers.flatMap((each) => each.reason ?? [])))
     out.note(`${reason}: left out because ${explanations[reason]}`);
   if (!report.hasAgent)
-    out.note(
-      `${colors.yellow('warning:')} the list is not updated until the agent runs and reaches the cluster`,
-    );
+    warn(out, `the list is not updated until the agent runs and reaches the cluster`);
 }
 
 async function askSocket(socketPath: string): Promise<DiscoveryReport> {

@@ -1,7 +1,8 @@
 // Which problems of `skein doctor` follow from which, and the report that names the causes first. Pure.
 
 import { colors } from '@skein/cli-output';
-import { listed, problems, type Finding, type Problem, type RemedyStep } from './finding';
+import { problems, type Finding, type Problem, type RemedyStep } from './finding';
+import { listed } from '../output/texts';
 
 interface Effects {
   readonly anywhere?: readonly Problem[];

@@ -71,11 +71,6 @@ export const run = (command: string, host?: string): RemedyStep => ({
 /** It starts whichever units of Skein a host needs. */
 export const startSkein = 'systemctl start skein.target';
 
-export function listed(names: readonly string[], most = 5): string {
-  const more = names.length - most;
-  return `${names.slice(0, most).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-}
-
 /** The host does what it was told, but the operator should know. */
 const warningCodes = [
   'firewall_opened',

@@ -6,9 +6,10 @@ import { defaultPorts } from '@skein/install';
 import { readText } from '@skein/machine';
 import { defaultTunnelPort } from '@skein/share';
 import { listenerAt } from '../machine/gateway-contact';
-import { finding, listed, run, startSkein, stateOfFault, type Finding } from './finding';
+import { finding, run, startSkein, stateOfFault, type Finding } from './finding';
 import { hostFaultText } from '../host/host';
 import { probePort } from './probes';
+import { listed } from '../output/texts';
 
 /** After a large outage, the others are reported without a probe. */
 const maxProbedHosts = 100;

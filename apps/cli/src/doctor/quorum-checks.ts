@@ -5,9 +5,10 @@ import { hostAndPort, type HostDescription } from '@skein/install';
 import type { GatewayAddress } from '../client/address';
 import type { Api } from '../client/api';
 import { movedManagersHint } from '../machine/choices';
-import { listed, run, startSkein, type Finding } from './finding';
+import { run, startSkein, type Finding } from './finding';
 import { openPorts } from './peer-checks';
 import { hostOfUrl, probeGateway, probePort, type GatewayState, type PortState } from './probes';
+import { listed } from '../output/texts';
 
 export interface ProbedManager {
   /** A context knows only addresses. */

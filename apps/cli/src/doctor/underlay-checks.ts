@@ -4,7 +4,8 @@
 import type { Feature, HostView, NetworkView } from '@skein/contracts';
 import { mtuIn, usesTunnel, type Encryption } from '@skein/share';
 import { programCost } from '../machine/wireguard-cost';
-import { listed, run, type Finding } from './finding';
+import { run, type Finding } from './finding';
+import { listed } from '../output/texts';
 
 type Network = Pick<NetworkView, 'name' | 'mtu' | 'hosts'> & Encryption;
 type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu'>;

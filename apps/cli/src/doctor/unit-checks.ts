@@ -4,7 +4,8 @@ import { unitsOf, type HostDescription } from '@skein/install';
 import { readText } from '@skein/machine';
 import { agentUnit, loggedError } from '../client/local-agent';
 import { outputOf } from '../machine/programs';
-import { listed, run, startSkein, type Finding, type RemedyStep } from './finding';
+import { run, startSkein, type Finding, type RemedyStep } from './finding';
+import { listed } from '../output/texts';
 
 /** A service logs a repeated error only once. */
 const logAgeMs = 3_600_000;

@@ -2,7 +2,8 @@
 
 import { compareVersions, newestVersion, versionOf } from '@skein/basics';
 import type { HostView } from '@skein/contracts';
-import { listed, type Finding } from './finding';
+import type { Finding } from './finding';
+import { listed } from '../output/texts';
 
 /** One warning for each version that is older than the newest in the cluster. */
 export function versionFindings(hosts: readonly Pick<HostView, 'name' | 'version'>[]): Finding[] {

@@ -5,7 +5,7 @@ import type { AttachedEndpoint } from '@skein/gateway-client';
 import { colors, fields, time } from '@skein/cli-output';
 import { faultsOfLabels, ignoredOptionWarnings, shownNameOf } from '@skein/share';
 import { SkeinError } from '@skein/errors';
-import { programmedText } from '../output/programmed-text';
+import { programmedText, warn } from '../output/texts';
 import { demandConsent, type Session } from '../framework/session';
 
 export interface AttachOptions {
@@ -41,15 +41,11 @@ export async function attach({ api, out }: Session, network: string, options: At
   const made = await out.progress(`attaching ${name ?? 'an endpoint'} to ${network}`, created);
   out.show(made, describe);
   for (const fault of made.faults ?? []) {
-    out.note(
-      `${colors.yellow('warning:')} ${host} failed to create the interface: ${fault.message} (${fault.code})`,
-    );
+    warn(out, `${host} failed to create the interface: ${fault.message} (${fault.code})`);
   }
   for (const { host: other, message, code } of made.hostFaults ?? []) {
     if (other === made.host && made.faults !== undefined) continue;
-    out.note(
-      `${colors.yellow('warning:')} ${other} failed to program network ${made.network}: ${message} (${code})`,
-    );
+    warn(out, `${other} failed to program network ${made.network}: ${message} (${code})`);
   }
 }
 

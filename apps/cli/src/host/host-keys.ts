@@ -6,6 +6,7 @@ import { SkeinError } from '@skein/errors';
 import { NotYet, poll, within } from '../client/poll';
 import type { Session } from '../framework/session';
 import { untilAnswered } from '../client/until-answered';
+import { listed } from '../output/texts';
 
 const pollMs = 200;
 const maxNamedHosts = 10;
@@ -53,10 +54,8 @@ async function follow({ api, out }: Session, hosts: ReadonlySet<string>, waitSec
 }
 
 function hostNames(keys: readonly HostKey[]): string {
-  const names = keys.slice(0, maxNamedHosts).map(({ name }) => name);
-  return (
-    names.join(', ') + (keys.length > names.length ? ` and ${keys.length - names.length} more` : '')
-  );
+  const names = keys.map(({ name }) => name);
+  return listed(names, maxNamedHosts);
 }
 
 function stateText({ state, waitsFor = [] }: HostKey): string {

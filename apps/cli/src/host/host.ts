@@ -7,6 +7,7 @@ import { stderr } from '@skein/machine';
 import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
 import { labelChanges } from '../framework/command-options';
 import { demandConsent, type Session } from '../framework/session';
+import { labelsText } from '../output/texts';
 
 export async function list({ api, out }: Session) {
   const hosts = await api.list('/v1/hosts', 'hosts');
@@ -110,14 +111,6 @@ export async function update(
   out.show(
     done,
     () => `trusted labels of ${done.name}: ${labelsText(done.trustedLabels) ?? 'none'}`,
-  );
-}
-
-function labelsText(labels: Readonly<Record<string, string>> = {}): string | undefined {
-  return (
-    Object.entries(labels)
-      .map(([name, value]) => `${name}=${value}`)
-      .join(', ') || undefined
   );
 }
 

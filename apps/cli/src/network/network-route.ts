@@ -5,7 +5,7 @@ import { colors } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { routePrefixOf } from '@skein/share';
 import type { Session } from '../framework/session';
-import { programmedText } from '../output/programmed-text';
+import { programmedText } from '../output/texts';
 import { change } from './network';
 
 export async function add(

@@ -1,10 +1,10 @@
 // skein network …
 
 import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
-import { colors, fields, time } from '@skein/cli-output';
+import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import type { HostOptions } from '@skein/share';
-import { programmedText } from '../output/programmed-text';
+import { labelsText, programmedText, warn } from '../output/texts';
 import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
 import { optionLines } from './network-options';
@@ -53,7 +53,7 @@ export async function create(session: Session, name: string, options: CreateOpti
   const unconfirmed = wait === 0 ? [] : await awaitRuntimes(session, made.id, wait);
   out.show({ ...made, ...(unconfirmed.length > 0 && { unconfirmed }) }, () => describe(made));
   for (const { host, reason } of unconfirmed) {
-    out.note(`${colors.yellow('warning:')} ${host} has not confirmed the network: ${reason}`);
+    warn(out, `${host} has not confirmed the network: ${reason}`);
   }
 }
 
@@ -69,8 +69,7 @@ async function awaitRuntimes(
   } catch (thrown) {
     const { code, message } = SkeinError.from(thrown);
     // An older gateway cannot wait.
-    if (code !== 'route_not_found')
-      out.note(`${colors.yellow('warning:')} no host has confirmed the network: ${message}`);
+    if (code !== 'route_not_found') warn(out, `no host has confirmed the network: ${message}`);
     return [];
   }
 }
@@ -108,7 +107,7 @@ export async function change({ api, out }: Session, network: string, body: objec
   const changing = api.patch('/v1/networks/{network}', body, { network, wait });
   const made = await out.progress(`updating ${network}`, changing);
   for (const { host, message, code } of made.hostFaults ?? []) {
-    out.note(`${colors.yellow('warning:')} ${host} failed to program it: ${message} (${code})`);
+    warn(out, `${host} failed to program it: ${message} (${code})`);
   }
   return made;
 }
@@ -228,7 +227,6 @@ const pendingFence =
   'not all hosts have confirmed; repeat `skein network update --on-host-loss fence`';
 
 function describe(network: NetworkView, behind?: readonly string[]): string {
-  const labels = Object.entries(network.labels).map(([name, value]) => `${name}=${value}`);
   return fields([
     ['name', network.name],
     ['id', network.id],
@@ -240,7 +238,7 @@ function describe(network: NetworkView, behind?: readonly string[]): string {
     ...optionLines(network).filter(([name]) => name !== 'encrypted'),
     ['encrypted', encryptionText(network)],
     ['fence pending', network.isFencePending && pendingFence],
-    ['labels', labels.length === 0 ? undefined : labels.join(', ')],
+    ['labels', labelsText(network.labels)],
     ['endpoints', network.endpoints],
     ['hosts', network.hosts.join(', ')],
     ['created', `${time(network.created.at)} by ${network.created.request}`],

@@ -6,6 +6,7 @@ import { policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../framework/session';
 import { coverageNotes, flowTable } from './flows';
 import { invalidOption } from '../framework/invalid-field';
+import { warn } from '../output/texts';
 
 type Changed = ReplyOf<typeof changePolicyContract>;
 
@@ -94,7 +95,7 @@ async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promi
     ].join('\n'),
   );
   for (const { host, message, code } of hostFaults) {
-    out.note(`${colors.yellow('warning:')} ${host} failed to program it: ${message} (${code})`);
+    warn(out, `${host} failed to program it: ${message} (${code})`);
   }
   for (const note of notesOf(changed)) out.note(note);
   for (const note of refused ? coverageNotes(refused, changed.network) : []) out.note(note);

@@ -8,6 +8,7 @@ import { formatServiceCheck, parseServiceCheck, shownNameOf } from '@skein/share
 import { labelChanges } from '../framework/command-options';
 import { demandConsent, type Session } from '../framework/session';
 import { warningLines } from './service-ports';
+import { labelsText } from '../output/texts';
 
 interface ServiceFlags {
   readonly affinity?: 'client' | 'none';
@@ -106,17 +107,16 @@ function optionsOf({ affinity, preferLocal, check }: ServiceFlags) {
 }
 
 function describe(service: ServiceView, out: Session['out']): string {
-  const { addresses = [], options = {}, labels = {}, declared, expiresAt } = service;
-  const listed = (texts: string[]) => (texts.length === 0 ? undefined : texts.join(', '));
+  const { addresses = [], options = {}, labels, declared, expiresAt } = service;
   const facts = fields([
     ['service', service.name],
     ['network', service.network],
-    ['addresses', listed(addresses)],
+    ['addresses', addresses.join(', ') || undefined],
     ['ports', portsText(service.publishing)],
     ['affinity', options.affinity],
     ['prefer local', options.prefersLocal],
     ['check', options.check && formatServiceCheck(options.check)],
-    ['labels', listed(Object.entries(labels).map(([name, value]) => `${name}=${value}`))],
+    ['labels', labelsText(labels)],
     ['live', service.live],
     ['suspended', service.suspended],
     ['declared', declared && `${time(declared.at)} by ${declared.request}`],

@@ -1,0 +1,23 @@
+// Texts that several commands print.
+
+import { colors, type Output } from '@skein/cli-output';
+
+export function warn(out: Output, text: string): void {
+  out.note(`${colors.yellow('warning:')} ${text}`);
+}
+
+export function listed(names: readonly string[], most = 5): string {
+  const more = names.length - most;
+  return `${names.slice(0, most).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
+
+/** Undefined if there are no labels. */
+export function labelsText(labels: Readonly<Record<string, string>> = {}): string | undefined {
+  const pairs = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
+  return pairs.join(', ') || undefined;
+}
+
+/** Whether the hosts have a change. */
+export function programmedText(behind: readonly string[]): string {
+  return behind.length === 0 ? 'on all live hosts' : `not yet on ${behind.join(', ')}`;
+}
