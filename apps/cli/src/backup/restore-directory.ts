@@ -21,9 +21,8 @@ const sliceBytes = 256 * 1_024;
 const keyFileName = 'raft-log.key';
 
 export interface LoadedBackup extends Backup {
+  /** Its revision has been increased. The header has the revision of the backup. */
   readonly store: Store;
-  /** The store's revision in the backup, before it is increased. */
-  readonly revision: number;
 }
 
 /**
@@ -53,7 +52,7 @@ export async function loadBackup(
         'Backup file is damaged: its header does not match its content',
       );
     }
-    return { header, trailer, store, revision: header.revision };
+    return { header, trailer, store };
   } catch (thrown) {
     throw asSkeinError(thrown, file);
   }

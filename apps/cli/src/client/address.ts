@@ -34,12 +34,10 @@ export interface GatewayAddress {
 
 export const defaultUrl = 'http://127.0.0.1:8480';
 
-type Environment = Readonly<Record<string, string | undefined>>;
-
 export const managerFile = '/etc/skein/client.env';
 
 export function findGateway(
-  environment: Environment,
+  environment: NodeJS.ProcessEnv,
   folder: string,
   ofManager = managerFile,
 ): GatewayAddress {
@@ -61,7 +59,7 @@ export function findGateway(
   return isWithheld ? { ...place, tokenElsewhere: found.source } : place;
 }
 
-function findOwn(environment: Environment, folder: string): GatewayAddress | undefined {
+function findOwn(environment: NodeJS.ProcessEnv, folder: string): GatewayAddress | undefined {
   const chosen = given(environment['SKEIN_CONTEXT']);
   const file = chosen === undefined ? findClientFile(folder, environment['SKEIN_HOME']) : undefined;
   if (file !== undefined) return file;

@@ -23,15 +23,13 @@ export interface Contexts {
   readonly contexts: readonly Context[];
 }
 
-type Environment = Readonly<Record<string, string | undefined>>;
-
 /** Undefined for a process without a home folder, such as a systemd service. */
-export function contextsPath({ XDG_CONFIG_HOME: given = '', HOME: home = '' }: Environment) {
+export function contextsPath({ XDG_CONFIG_HOME: given = '', HOME: home = '' }: NodeJS.ProcessEnv) {
   if (isAbsolute(given)) return join(given, 'skein/contexts.json');
   return isAbsolute(home) ? join(home, '.config/skein/contexts.json') : undefined;
 }
 
-export function readContexts(environment: Environment): Contexts {
+export function readContexts(environment: NodeJS.ProcessEnv): Contexts {
   const path = contextsPath(environment);
   if (path === undefined) return { contexts: [] };
   let content: Partial<Contexts> | null;

@@ -3,9 +3,7 @@
 import type { EtcdAccess } from '@skein/store-etcd';
 import { plainValue } from '@skein/basics';
 
-type Environment = Readonly<Record<string, string | undefined>>;
-
-export function accessIn(environment: Environment): EtcdAccess {
+export function accessIn(environment: NodeJS.ProcessEnv): EtcdAccess {
   const given = (name: string): string => environment[`SKEIN_STORE_${name}`] ?? '';
   const of = (name: string): string | undefined => plainValue(given(name)) || undefined;
   return {

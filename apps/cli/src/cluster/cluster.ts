@@ -88,11 +88,7 @@ function revisionText({ revision, compactRevision = 0 }: ClusterStatus): string 
   return compactRevision > 0 ? `${revision}, compacted up to ${compactRevision}` : `${revision}`;
 }
 
-interface StoreSize {
-  readonly keys?: number | undefined;
-  readonly bytes?: number | undefined;
-  readonly quotaBytes?: number | undefined;
-}
+type StoreSize = Pick<ClusterStatus, 'keys' | 'bytes' | 'quotaBytes'>;
 
 function storeText({ keys, bytes, quotaBytes = 0 }: StoreSize): string | undefined {
   if (bytes === undefined) return undefined;
@@ -146,13 +142,7 @@ function latency(ms: number | undefined): string | undefined {
   return ms === undefined ? undefined : `${ms.toFixed(1)} ms`;
 }
 
-interface Health {
-  readonly healthy?: boolean | undefined;
-  readonly isLocked?: boolean | undefined;
-  readonly isRecovering?: boolean | undefined;
-  readonly isInstalling?: boolean | undefined;
-  readonly pendingSnapshotIndex?: number | undefined;
-}
+type Health = Partial<Omit<MemberStatus, 'role'> & Pick<ClusterStatus, 'isInstalling'>>;
 
 export function stateText(member: Health): string {
   if (member.isLocked === true) return colors.yellow('locked');

@@ -1,18 +1,6 @@
 // How many failures a cluster tolerates, calculated from the leader's status of the members. Pure.
 
-export interface QuorumMember {
-  readonly id: string;
-  readonly role: string;
-  readonly healthy: boolean;
-  readonly isLearner?: boolean;
-  readonly isRecovering?: boolean;
-  readonly isLocked?: boolean;
-}
-
-export interface QuorumConfiguration {
-  readonly voters: readonly string[];
-  readonly outgoing: readonly string[];
-}
+import type { ClusterConfiguration, MemberStatus } from '@skein/contracts';
 
 export interface Margin {
   readonly voters: number;
@@ -24,8 +12,8 @@ export interface Margin {
 
 /** While one set of voters replaces another, both need a majority, so the smaller margin counts. */
 export function quorumMargin(
-  members: readonly QuorumMember[],
-  configuration: QuorumConfiguration | undefined,
+  members: readonly MemberStatus[],
+  configuration: Pick<ClusterConfiguration, 'voters' | 'outgoing'> | undefined,
 ): Margin {
   const known =
     configuration?.voters ?? members.filter((each) => !isLearner(each)).map(({ id }) => id);
@@ -53,12 +41,12 @@ function marginOf(voters: readonly string[], alive: ReadonlySet<string>): Margin
   return { voters: voters.length, needed, alive: living, spare: living - needed };
 }
 
-function isLearner(member: QuorumMember): boolean {
+function isLearner(member: MemberStatus): boolean {
   return member.isLearner ?? member.role === 'learner';
 }
 
 /** A replica with an incomplete or locked log can't vote. */
-function counts(member: QuorumMember): boolean {
+function counts(member: MemberStatus): boolean {
   const isOut = member.isRecovering === true || member.isLocked === true;
   return member.healthy && member.role !== 'unreachable' && !isOut;
 }

@@ -63,7 +63,7 @@ export async function restoreCluster(
   const { kept, reopened } = protectionsFor(today);
   const plan = {
     takenAt: loaded.header.takenAt,
-    backupRevision: loaded.revision,
+    backupRevision: loaded.header.revision,
     revision: loaded.store.status.revision,
     keys: loaded.store.status.keys,
     members: [hostId, ...others.map(({ id }) => id)],

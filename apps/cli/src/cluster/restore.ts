@@ -60,14 +60,28 @@ export async function restore(json: boolean, home: string, file: string, options
     members: target.members,
     directories: target.places.map(({ directory }) => directory),
     epoch,
-    backupRevision: loaded.revision,
+    backupRevision: loaded.header.revision,
     revision: loaded.store.status.revision,
     keys: loaded.store.status.keys,
     bytes: loaded.trailer.size,
     reopened,
   };
-  if (options.preview === true) return out.show({ ...plan, restored: false }, planText);
-  out.note(planText(plan));
+  const text =
+    fields([
+      ['backup', `${file}, ${formatBytes(plan.bytes)}, checksum verified`],
+      [
+        'taken',
+        `${time(plan.takenAt)} from ${plan.fromClusterName ?? plan.fromCluster} at revision ${plan.backupRevision}`,
+      ],
+      ['keys', plan.keys],
+      ['cluster', plan.clusterId],
+      ['members', plan.members.join(', ')],
+      ['epoch', plan.epoch],
+      ['revision', `${plan.revision} after the restore, so that revisions never decrease`],
+      ['directories', plan.directories.join('\n             ')],
+    ]) + protectionsText({ kept: [], reopened });
+  if (options.preview === true) return out.show({ ...plan, restored: false }, () => text);
+  out.note(text);
   const question = `Replace the current data with the backup of revision ${plan.backupRevision}?`;
   if (!(await demandConsent(question, options.yes))) return;
   const key = options.keyFile === undefined ? undefined : keyBytes(options.keyFile);
@@ -78,46 +92,12 @@ export async function restore(json: boolean, home: string, file: string, options
   }
   writeTarget(target, loaded, epoch, key);
   target.settle();
-  out.show({ ...plan, restored: true }, () => doneText(plan, options.dataDir !== undefined));
-}
-
-type Plan = Record<string, unknown> & {
-  members: readonly string[];
-  directories: readonly string[];
-  fromCluster: string;
-  fromClusterName: string | undefined;
-  epoch: number;
-  revision: number;
-  backupRevision: number;
-  keys: number;
-  bytes: number;
-  takenAt: number;
-  reopened: readonly string[];
-};
-
-function planText(plan: Plan): string {
-  return (
-    fields([
-      ['backup', `${plan['file']}, ${formatBytes(plan.bytes)}, checksum verified`],
-      [
-        'taken',
-        `${time(plan.takenAt)} from ${plan.fromClusterName ?? plan.fromCluster} at revision ${plan.backupRevision}`,
-      ],
-      ['keys', plan.keys],
-      ['cluster', plan['clusterId'] as string],
-      ['members', plan.members.join(', ')],
-      ['epoch', plan.epoch],
-      ['revision', `${plan.revision} after the restore, so that revisions never decrease`],
-      ['directories', plan.directories.join('\n             ')],
-    ]) + protectionsText({ kept: [], reopened: plan.reopened })
-  );
-}
-
-function doneText(plan: Plan, isSingle: boolean): string {
-  const next = isSingle
-    ? `Restore the other members from the same file with --epoch ${plan.epoch}, then start them all.`
-    : `The previous data was kept in each directory. Start the cluster with ${commandName()} up.`;
-  return `restored at revision ${plan.revision}, epoch ${plan.epoch}. ${next}`;
+  const next =
+    options.dataDir === undefined
+      ? `The previous data was kept in each directory. Start the cluster with ${commandName()} up.`
+      : `Restore the other members from the same file with --epoch ${epoch}, then start them all.`;
+  const done = `restored at revision ${plan.revision}, epoch ${epoch}. ${next}`;
+  out.show({ ...plan, restored: true }, () => done);
 }
 
 /** The cluster of `./skein up`, which must be stopped. */

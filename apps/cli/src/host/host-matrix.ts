@@ -1,6 +1,6 @@
 // skein host matrix: which hosts reach each other over the overlay.
 
-import type { HostFault, reachabilityContract, ReplyOf } from '@skein/contracts';
+import type { HostView, reachabilityContract, ReplyOf } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { colors } from '@skein/cli-output';
 import type { Session } from '../framework/session';
@@ -8,11 +8,7 @@ import type { Session } from '../framework/session';
 type Matrix = ReplyOf<typeof reachabilityContract>;
 type Pair = Matrix['pairs'][number];
 /** The fields of a host that are used here. */
-interface NamedHost {
-  readonly id: string;
-  readonly name: string;
-  readonly faults?: readonly HostFault[] | undefined;
-}
+type NamedHost = Pick<HostView, 'id' | 'name' | 'faults'>;
 
 const colours: Readonly<Record<string, (text: string) => string>> = {
   ok: colors.green,

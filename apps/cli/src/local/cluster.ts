@@ -32,9 +32,7 @@ const singleName = 'single';
 /** Followed by a digest of the address if the etcd is not the cluster's own. */
 const etcdName = 'etcd';
 
-export async function up(options: {
-  home: string;
-  path: string;
+export interface UpOptions {
   hosts?: number;
   single?: boolean;
   port?: number;
@@ -42,9 +40,9 @@ export async function up(options: {
   etcdApi?: number | true;
   /** `etcd`, or the address of one that runs. */
   store?: string;
-  /** May contain settings for a trace collector. */
-  environment: Readonly<Record<string, string | undefined>>;
-}): Promise<void> {
+}
+
+export async function up(home: string, path: string, options: UpOptions): Promise<void> {
   const { single = false, store } = options;
   if (single && store !== undefined) {
     throw invalidOption('store', '--single runs on its own manager: leave out --store');
@@ -55,8 +53,8 @@ export async function up(options: {
   const { hosts = single ? 1 : 3 } = options;
   const managers = single ? 1 : store === undefined || store === ownEtcd ? 3 : 0;
   const name = single ? singleName : store === undefined ? localName : nameFor(store);
-  const storeText = storeTexts(fixedStore(options.home, name) ?? { store });
-  const storeSettings = store === undefined ? undefined : storeSettingsIn(options.environment);
+  const storeText = storeTexts(fixedStore(home, name) ?? { store });
+  const storeSettings = store === undefined ? undefined : storeSettingsIn(process.env);
   if (store !== undefined && store !== ownEtcd) {
     await (await import('./check-store')).checkStore(store, storeSettings ?? {});
   }
@@ -70,8 +68,8 @@ export async function up(options: {
   );
   try {
     cluster = await LocalCluster.start({
-      home: options.home,
-      path: options.path,
+      home,
+      path,
       name,
       hosts,
       managers,
@@ -84,7 +82,7 @@ export async function up(options: {
       attached: false,
       ephemeral: false,
       restart: true,
-      tracing: tracingFor(options.environment, progress),
+      tracing: tracingFor(progress),
       progress: (step) => task.detail(step),
     });
     const size = await sizeOf(cluster);
@@ -102,8 +100,8 @@ export async function up(options: {
   for (const note of portNotes(cluster.record, options)) progress.note(note);
   progress.note('next:');
   for (const command of await nextCommands(cluster)) progress.note(`  ${command}`);
-  progress.note(`stop it with ${commandName(options.home)} down`);
-  const note = targetNote(cluster, options.environment);
+  progress.note(`stop it with ${commandName(home)} down`);
+  const note = targetNote(cluster);
   if (note !== undefined) progress.note(note);
 }
 
@@ -119,9 +117,7 @@ function nameFor(store: string): string {
 }
 
 /** Access to the store. Files may be named relative to the current folder. */
-function storeSettingsIn(
-  environment: Readonly<Record<string, string | undefined>>,
-): Record<string, string> {
+function storeSettingsIn(environment: NodeJS.ProcessEnv): Record<string, string> {
   const settings: Record<string, string> = {};
   for (const [name, value = ''] of Object.entries(environment)) {
     if (!name.startsWith('SKEIN_STORE_') || value === '') continue;
@@ -131,12 +127,9 @@ function storeSettingsIn(
 }
 
 /** If the environment contains a collector that a local cluster can't reach, the cluster starts without traces. */
-function tracingFor(
-  environment: Readonly<Record<string, string | undefined>>,
-  progress: Progress,
-): TracingSettings | undefined {
+function tracingFor(progress: Progress): TracingSettings | undefined {
   try {
-    return tracingIn(environment);
+    return tracingIn(process.env);
   } catch (thrown) {
     progress.note(`tracing is disabled: ${SkeinError.from(thrown).message}`);
     return undefined;
@@ -198,7 +191,7 @@ export async function status(options: { home: string; json: boolean }): Promise<
       one.running ? 'running' : 'stopped',
       one.pid,
       one.restarts,
-      `${Math.round(one.residentKib / 1024)} MiB`,
+      mib(one.residentKib),
     ]);
     stdout.line(table(head, rows, stdout.columns));
     if (run.containers.length > 0) stdout.line(`containers: ${run.containers.join(', ')}`);

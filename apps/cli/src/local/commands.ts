@@ -6,6 +6,7 @@ import { commandName, homeFolder, stateFolder } from '@skein/machine';
 import { parseEtcdAddress } from '@skein/basics';
 import { RefusedOption } from '../output/usage';
 import type { SkeinCommand } from '../framework/skein-command';
+import type { UpOptions } from './cluster';
 
 const searchPath = () => process.env['PATH'] ?? '';
 
@@ -93,19 +94,10 @@ function registerCluster(program: SkeinCommand): void {
       'after',
       '\nWith OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318 a trace of each request is sent to that collector.',
     )
-    .action(
-      async (options: {
-        hosts?: number;
-        single?: boolean;
-        port?: number;
-        natsPort?: number;
-        etcdApi?: number | true;
-        store?: string;
-      }) => {
-        const { up } = await import('./cluster');
-        await up({ home: homeFolder(), path: searchPath(), environment: process.env, ...options });
-      },
-    );
+    .action(async (options: UpOptions) => {
+      const { up } = await import('./cluster');
+      await up(homeFolder(), searchPath(), options);
+    });
   program
     .command('down')
     .description('stop all local clusters and demos and clean up after crashed ones')

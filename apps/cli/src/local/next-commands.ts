@@ -1,18 +1,12 @@
 // The commands that `skein up` suggests. They work in this order without changes.
 
 import { commandName } from '@skein/machine';
+import type { LocalCluster } from '@skein/local-cluster';
 import { Api } from '../client/api';
 
 const network = 'web';
 
-export interface Started {
-  readonly url: string;
-  readonly token: string;
-  /** Ids of the cluster's hosts. */
-  readonly hosts: readonly string[];
-}
-
-export async function nextCommands({ url, token, hosts }: Started): Promise<string[]> {
+export async function nextCommands({ url, token, hosts }: LocalCluster): Promise<string[]> {
   const api = new Api({ url, token, source: 'the local cluster' });
   const networks = await api.list('/v1/networks', 'networks');
   return commandsFor(

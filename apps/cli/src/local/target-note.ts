@@ -1,17 +1,14 @@
 // Messages of `up` and `status` if other commands use another cluster than a local one.
 
 import { SkeinError } from '@skein/errors';
+import type { LocalCluster } from '@skein/local-cluster';
 import { findGateway } from '../client/address';
 
 /** Undefined if commands in this folder use the cluster at `url`. */
-export function targetNote(
-  { url, token }: { readonly url: string; readonly token: string },
-  environment: Readonly<Record<string, string | undefined>> = process.env,
-  folder: string = process.cwd(),
-): string | undefined {
+export function targetNote({ url, token }: LocalCluster): string | undefined {
   const here = `to use the new cluster, set SKEIN_URL=${url} and SKEIN_TOKEN=${token}`;
   try {
-    const target = findGateway(environment, folder);
+    const target = findGateway(process.env, process.cwd());
     if (target.url === url) return undefined;
     return `commands in this folder use another cluster, ${target.url} (${target.source}); ${here}`;
   } catch (thrown) {

@@ -15,12 +15,10 @@ export interface EtcdPlace {
   readonly local?: LocalMove;
 }
 
-type Environment = Readonly<Record<string, string | undefined>>;
-
 /** `url`: of the gateway, by which a local cluster is found. `isNew`: its etcd is started for the copy. */
 export async function openEtcd(
   address: string,
-  { url, environment, isNew }: { url: string; environment: Environment; isNew: boolean },
+  { url, isNew }: { url: string; isNew: boolean },
 ): Promise<EtcdPlace> {
   const cluster = await localCluster(url);
   if (address !== ownEtcd) {
@@ -29,13 +27,13 @@ export async function openEtcd(
       const message = `A local cluster can only use its own etcd: give '${ownEtcd}' instead of the address`;
       throw invalidOption('to', message);
     }
-    return { copy: new EtcdCopy(etcdAccess(address, accessIn(environment))), address };
+    return { copy: new EtcdCopy(etcdAccess(address, accessIn(process.env))), address };
   }
   if (cluster === undefined) {
     const message = `'${ownEtcd}' is that of a local cluster, and none is running; name yours: etcd://HOST:PORT,HOST:PORT`;
     throw invalidOption('to', message);
   }
-  const program = isNew ? findProgram('etcd', homeFolder(), environment['PATH'] ?? '') : undefined;
+  const program = isNew ? findProgram('etcd', homeFolder(), process.env['PATH'] ?? '') : undefined;
   const opening = cluster.control.call('openEtcd', program === undefined ? {} : { program });
   const { clusterId, members } = await opening.catch((thrown: unknown) => {
     cluster.detach();

@@ -29,7 +29,7 @@ export async function copyToEtcd(session: Session, options: CopyOptions): Promis
     return out.show({ from, to, clusterId, ...countsOf(content), copied: false }, planText);
   }
   const { url } = api.address;
-  const place = await openEtcd(options.to, { url, environment: process.env, isNew: true });
+  const place = await openEtcd(options.to, { url, isNew: true });
   try {
     await new Move(session, place, clusterId).run(options);
   } finally {

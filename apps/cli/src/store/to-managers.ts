@@ -18,11 +18,7 @@ const revisionsSkipped = 1_000_000;
 const usualClusterId = 'skein';
 
 export async function copyToManagers(session: Session, options: CopyOptions): Promise<void> {
-  const place = await openEtcd(options.from, {
-    url: session.api.address.url,
-    environment: process.env,
-    isNew: false,
-  });
+  const place = await openEtcd(options.from, { url: session.api.address.url, isNew: false });
   try {
     await move(session, place, options);
   } finally {

@@ -1,17 +1,16 @@
 // Reads the state of managers, hosts and networks from the gateway. Counts the addresses of a network again only when it has changed.
 
-import type { ClusterStatus, HostView as Host, NetworkView as Network } from '@skein/contracts';
+import type {
+  ClusterStatus,
+  HostView as Host,
+  MemberStatus,
+  NetworkView as Network,
+} from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import type { Api } from '../client/api';
 import { quorumMargin, type Margin } from '../cluster/quorum';
 
-export interface MemberView {
-  readonly id: string;
-  readonly role: string;
-  readonly lag: number;
-  readonly diskLatencyMs: number | undefined;
-  readonly healthy: boolean;
-}
+type MemberView = Pick<MemberStatus, 'id' | 'role' | 'lag' | 'diskLatencyMs' | 'healthy'>;
 export interface ClusterView {
   readonly leaderId: string | null;
   readonly term: number;

@@ -10,7 +10,7 @@ import { keysIn } from './terminal';
 const at = Date.UTC(2026, 10, 30, 12, 0, 5);
 const members = ['m1', 'm2', 'm3'].map((id) => ({
   id,
-  role: id === 'm2' ? 'leader' : 'follower',
+  role: id === 'm2' ? ('leader' as const) : ('follower' as const),
   lag: 0,
   diskLatencyMs: 2.5,
   healthy: id !== 'm3',
