@@ -66,7 +66,7 @@ async function installed(more: Partial<InstallOptions> = {}) {
     creds: join(folder, 'join.creds'),
     ca: join(folder, 'ca.pem'),
     settings: join(folder, 'agent.env'),
-    labels: { zone: 'a' },
+    label: { zone: 'a' },
     ...more,
   });
   return JSON.parse(output) as { steps: { path: string; action: string }[]; commands: string[] };
@@ -207,7 +207,7 @@ describe('agent install', () => {
     ['gossip-port', { gossipPort: 70_000 }],
     ['token', { token: 'secret' }],
     ['creds', { creds: '/no/such/file' }],
-    ['SKEIN_HOST_LABELS', { labels: { zone: "a'b" } }],
+    ['SKEIN_HOST_LABELS', { label: { zone: "a'b" } }],
   ])('reports an invalid %s', async (field, wrong) => {
     await expect(installed(wrong)).rejects.toThrow(
       expect.objectContaining({ code: 'invalid_request', field }),

@@ -51,14 +51,14 @@ const stopCommand = `systemctl stop ${agentUnit}`;
 const startCommand = `systemctl start ${agentUnit}`;
 
 interface Common {
-  readonly json: boolean;
-  readonly dryRun: boolean;
+  /** Folder of the program. */
+  readonly home: string;
+  readonly json?: boolean;
+  readonly dryRun?: boolean;
   readonly root: string;
 }
 
 export interface InstallOptions extends Common {
-  /** Folder of the program. */
-  readonly home: string;
   readonly hostId: string;
   readonly vtep: string;
   readonly nats: string;
@@ -68,20 +68,18 @@ export interface InstallOptions extends Common {
   readonly token?: string | undefined;
   readonly gossipPort?: number | undefined;
   readonly docker: boolean;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly replace: boolean;
+  readonly label?: Readonly<Record<string, string>>;
+  readonly replace?: boolean;
   readonly start: boolean;
 }
 
 export interface UninstallOptions extends Common {
-  /** Folder of the program. */
-  readonly home: string;
   /** Also delete the host's identity and the state of its Docker plugin. */
-  readonly purge: boolean;
+  readonly purge?: boolean;
 }
 
 export async function install(options: InstallOptions): Promise<void> {
-  const { json, dryRun, root, replace, start } = options;
+  const { json = false, dryRun = false, root, replace, start } = options;
   const out = new Output(json);
   const files = filesOf(options);
   const found = foundIn(root);
@@ -137,7 +135,8 @@ async function startAgent(): Promise<void> {
   await waitUntilUp(stateDir, () => loggedError(sinceMs));
 }
 
-export function uninstall({ home, json, dryRun, root, purge }: UninstallOptions): void {
+export function uninstall(options: UninstallOptions): void {
+  const { home, json = false, dryRun = false, root, purge } = options;
   const out = new Output(json);
   const found = foundIn(root);
   if (found(manifestPath) === null) {
@@ -149,7 +148,7 @@ export function uninstall({ home, json, dryRun, root, purge }: UninstallOptions)
   const { remove, left } = planUninstall(readManifest(found), found);
   const isLive = root === '/';
   if (isLive && !dryRun) demandRoot();
-  const commands = isLive ? ['systemctl stop skein-agent.service'] : [];
+  const commands = isLive ? [stopCommand] : [];
   const after = isLive ? ['systemctl daemon-reload'] : [];
   let inUse = namespacesIn(root);
   if (!dryRun) {
@@ -179,7 +178,7 @@ export function uninstall({ home, json, dryRun, root, purge }: UninstallOptions)
 }
 
 function filesOf(options: InstallOptions): InstalledFile[] {
-  const { home, creds, ca, settings, gossipPort, docker, labels } = options;
+  const { home, creds, ca, settings, gossipPort, docker, label: labels = {} } = options;
   const hostId = plainValue(options.hostId);
   const vtep = plainValue(options.vtep);
   const nats = plainValue(options.nats);
@@ -261,11 +260,11 @@ function removeEmpty(folder: string): void {
   if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
 }
 
+const namesIn = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);
+
 /** Files that the agent created while it ran. */
 function leftBehind(root: string, removed: readonly string[]) {
-  const folder = join(root, stateDir);
-  const names = existsSync(folder) ? readdirSync(folder) : [];
-  return names
+  return namesIn(join(root, stateDir))
     .map((name) => `${stateDir}/${name}`)
     .filter((path) => !removed.includes(path))
     .map((path) => ({
@@ -286,9 +285,7 @@ export function cleanUp(home: string): { path: string; reason: string }[] {
 
 /** Containers continue to use these namespaces. */
 function namespacesIn(root: string) {
-  const folder = join(root, '/run/netns');
-  const names = existsSync(folder) ? readdirSync(folder) : [];
-  return names
+  return namesIn(join(root, '/run/netns'))
     .filter((name) => /^skein-\d+$/.test(name))
     .map((name) => ({
       path: `/run/netns/${name}`,

@@ -5,20 +5,6 @@ import { count, label } from '../framework/command-options';
 import type { InstallOptions, UninstallOptions } from './agent';
 import type { SkeinCommand } from '../framework/skein-command';
 
-interface AgentFlags {
-  readonly json?: boolean;
-  readonly dryRun?: boolean;
-  readonly root: string;
-}
-
-type GivenInstall = AgentFlags &
-  Omit<InstallOptions, keyof AgentFlags | 'home' | 'labels' | 'replace'> & {
-    readonly label?: Record<string, string>;
-    readonly replace?: boolean;
-  };
-
-const commonOf = ({ json = false, dryRun = false, root }: AgentFlags) => ({ json, dryRun, root });
-
 const common = (command: SkeinCommand): SkeinCommand =>
   command
     .option('--dry-run', 'only print what would be done')
@@ -66,13 +52,9 @@ export function registerAgentCommands(program: SkeinCommand): void {
       'skein agent install … --dry-run',
       'skein agent install … --root /mnt/image',
     )
-    .action(async (given: GivenInstall) => {
+    .action(async (given: Omit<InstallOptions, 'home'>) => {
       const { install } = await import('./agent');
-      const { hostId, vtep, nats, creds, ca, settings, token, docker, start } = given;
-      const { label: labels = {}, replace = false, gossipPort } = given;
-      const home = homeFolder();
-      const choices = { hostId, vtep, nats, creds, ca, settings, token, docker, start };
-      await install({ ...commonOf(given), ...choices, gossipPort, home, labels, replace });
+      await install({ ...given, home: homeFolder() });
     });
   common(
     agent
@@ -81,9 +63,9 @@ export function registerAgentCommands(program: SkeinCommand): void {
       .option('--purge', "also delete the host's identity and the state of its Docker plugin"),
   )
     .examples('skein agent uninstall --dry-run', 'skein agent uninstall')
-    .action(async (given: AgentFlags & Pick<Partial<UninstallOptions>, 'purge'>) => {
+    .action(async (given: Omit<UninstallOptions, 'home'>) => {
       const { uninstall } = await import('./agent');
-      uninstall({ ...commonOf(given), home: homeFolder(), purge: given.purge === true });
+      uninstall({ ...given, home: homeFolder() });
     });
   agent
     .command('withdraw', { hidden: true })

@@ -12,7 +12,7 @@ it.each(['', '{}', '[]', 'null', '{"url":"http://gateway"}', '{"operator":"SOAAA
   async (content) => {
     const path = join(folder, 'keys.json');
     writeFileSync(path, content);
-    const options = { json: true, servers: [], managers: [], joinToken: false, renew: [] };
+    const options = { json: true, server: [], manager: [], joinToken: false, renew: [] };
     await expect(create(folder, options)).rejects.toThrow(`File '${path}'`);
     expect([readdirSync(folder), readFileSync(path, 'utf8')]).toEqual([['keys.json'], content]);
   },

@@ -18,22 +18,22 @@ import {
 } from '@skein/install';
 
 export interface CreateOptions {
-  readonly json: boolean;
+  readonly json?: boolean;
   /** NATS servers that get a certificate: `nats-1`, or `nats-1=name,address` for a server with several names. */
-  readonly servers: readonly string[];
+  readonly server: readonly string[];
   /** Machines that run all services, as `h1=192.0.2.1`. Each gets a folder for its /etc/skein. */
-  readonly managers: readonly string[];
+  readonly manager: readonly string[];
   /** Also create a token with which any host can join, as long as it is in the registry's settings. */
-  readonly joinToken: boolean;
+  readonly joinToken?: boolean;
   readonly renew: readonly string[];
 }
 
 /** Keeps existing keys, except those to renew, and signs everything again, for example after an upgrade. */
 export async function create(folder: string, options: CreateOptions): Promise<void> {
-  const out = new Output(options.json);
+  const out = new Output(options.json === true);
   const renew = options.renew.map(parseRenewable);
-  const servers = options.servers.map(parseServer);
-  const managers = options.managers.map(parseManager);
+  const servers = options.server.map(parseServer);
+  const managers = options.manager.map(parseManager);
   const dir = resolve(folder);
   const keysPath = join(dir, 'keys.json');
   mkdirSync(dir, { recursive: true, mode: 0o700 });
@@ -43,7 +43,7 @@ export async function create(folder: string, options: CreateOptions): Promise<vo
   const keys = await makeKeys(known, renew, nowMs);
   // Written first, because credentials signed with lost keys could never be renewed.
   write(keysPath, `${JSON.stringify(keys, null, 2)}\n`);
-  const { joinToken } = options;
+  const { joinToken = false } = options;
   const files = await authorityFiles(keys, { folder: dir, servers, managers, joinToken, nowMs });
   // Copies keep the modes. Other users of a manager can read only the certificate.
   for (const { id } of managers) mkdirSync(join(dir, id), { recursive: true, mode: 0o755 });

@@ -2,14 +2,7 @@
 
 import { repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
-
-interface AuthorityOptions {
-  readonly json?: boolean;
-  readonly joinToken?: boolean;
-  readonly server: readonly string[];
-  readonly manager: readonly string[];
-  readonly renew: readonly string[];
-}
+import type { CreateOptions } from './authority';
 
 export function registerAuthorityCommands(program: SkeinCommand): void {
   program
@@ -43,15 +36,8 @@ export function registerAuthorityCommands(program: SkeinCommand): void {
       'skein authority create authority --manager h1=192.0.2.1 --manager h2=192.0.2.2 --manager h3=192.0.2.3',
       'skein authority create /etc/skein/authority --renew admin-token',
     )
-    .action(async (folder: string, options: AuthorityOptions) => {
+    .action(async (folder: string, options: CreateOptions) => {
       const { create } = await import('./authority');
-      const {
-        json = false,
-        joinToken = false,
-        server: servers,
-        manager: managers,
-        renew,
-      } = options;
-      await create(folder, { json, joinToken, servers, managers, renew });
+      await create(folder, options);
     });
 }

@@ -3,6 +3,7 @@
 import { commandName, homeFolder } from '@skein/machine';
 import type { SkeinCommand } from '../framework/skein-command';
 import { RefusedOption } from '../output/usage';
+import type { DemoOptions } from './run-demo';
 
 export function registerDemoCommands(program: SkeinCommand): void {
   program
@@ -15,18 +16,12 @@ export function registerDemoCommands(program: SkeinCommand): void {
     )
     .option('--json', 'print the results as JSON')
     .option('--store <store>', "'etcd': run on three members of etcd instead of Skein's managers")
-    .action(async (options: { once?: boolean; keep?: boolean; json?: boolean; store?: string }) => {
+    .action(async (options: Omit<DemoOptions, 'home' | 'path'>) => {
       if (options.store !== undefined && options.store !== 'etcd') {
         throw new RefusedOption('store', `--store: expected 'etcd', not '${options.store}'`);
       }
       const { runDemo } = await import('./run-demo');
-      process.exitCode = await runDemo({
-        home: homeFolder(),
-        path: process.env['PATH'] ?? '',
-        once: options.once ?? false,
-        keep: options.keep ?? false,
-        json: options.json ?? false,
-        store: options.store,
-      });
+      const path = process.env['PATH'] ?? '';
+      process.exitCode = await runDemo({ ...options, home: homeFolder(), path });
     });
 }

@@ -33,10 +33,10 @@ export interface DemoOptions {
   readonly home: string;
   readonly path: string;
   /** Exit after the last step instead of keeping the cluster running. */
-  readonly once: boolean;
-  readonly json: boolean;
+  readonly once?: boolean;
+  readonly json?: boolean;
   /** Leave the cluster running after the last step, even after a failure. `./skein down` stops it. */
-  readonly keep: boolean;
+  readonly keep?: boolean;
   /** `etcd`: on members of etcd instead of managers. */
   readonly store?: string | undefined;
 }
@@ -70,7 +70,8 @@ export async function runDemo(options: DemoOptions): Promise<number> {
       memory: memoryReport(processes),
       machine: machineReport(),
     };
-    print(report, options);
+    if (options.json) stdout.line(JSON.stringify(report, null, 2));
+    else stdout.line(`\n${summaryLines(report).join('\n')}`);
     if (!report.ok) {
       const logs = keepLogs(options.home, cluster.record.dataDir);
       progress.note(`logs of all processes: ${logs}`);
@@ -93,7 +94,8 @@ export async function runDemo(options: DemoOptions): Promise<number> {
   } finally {
     if (!kept) {
       cluster ??= await starting.catch(() => null);
-      await cleanUp(cluster, name, options);
+      await cluster?.stop();
+      rmSync(join(runsDir(options.home), name), { recursive: true, force: true });
     }
     interrupted.dispose();
   }
@@ -109,25 +111,16 @@ class Interrupted extends Error {
 function interruption(): { signal: Promise<never>; aborted: AbortSignal; dispose(): void } {
   const controller = new AbortController();
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  const handlers: [NodeJS.Signals, () => void][] = [];
   const signal = new Promise<never>((_, reject) => {
-    for (const name of signals) {
-      const interrupt = () => {
-        reject(new Interrupted(name));
-        controller.abort(new Interrupted(name));
-      };
-      handlers.push([name, interrupt]);
-    }
+    controller.signal.addEventListener('abort', () => reject(controller.signal.reason));
   });
   signal.catch(() => undefined);
-  for (const [name, handler] of handlers) process.on(name, handler);
-  return {
-    signal,
-    aborted: controller.signal,
-    dispose: () => {
-      for (const [name, handler] of handlers) process.off(name, handler);
-    },
+  const interrupt = (name: NodeJS.Signals): void => controller.abort(new Interrupted(name));
+  for (const name of signals) process.on(name, interrupt);
+  const dispose = (): void => {
+    for (const name of signals) process.off(name, interrupt);
   };
+  return { signal, aborted: controller.signal, dispose };
 }
 
 async function startCluster(
@@ -179,7 +172,7 @@ async function runSteps(stage: Stage, progress: Progress): Promise<StepReport[]>
       task.succeed(observation.observed);
     } catch (error) {
       failed = true;
-      const message = error instanceof Error ? error.message : String(error);
+      const message = SkeinError.from(error).message;
       reports.push({
         id,
         title,
@@ -191,11 +184,6 @@ async function runSteps(stage: Stage, progress: Progress): Promise<StepReport[]>
     }
   }
   return reports;
-}
-
-function print(report: DemoReport, options: DemoOptions): void {
-  if (options.json) stdout.line(JSON.stringify(report, null, 2));
-  else stdout.line(`\n${summaryLines(report).join('\n')}`);
 }
 
 async function stayUp(
@@ -220,13 +208,4 @@ async function stayUp(
 function printTarget(cluster: LocalCluster, progress: Progress): void {
   const note = targetNote(cluster);
   if (note !== undefined) progress.note(note);
-}
-
-async function cleanUp(
-  cluster: LocalCluster | null,
-  name: string,
-  options: DemoOptions,
-): Promise<void> {
-  await cluster?.stop();
-  rmSync(join(runsDir(options.home), name), { recursive: true, force: true });
 }

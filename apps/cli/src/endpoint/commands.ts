@@ -9,6 +9,7 @@ export function registerEndpointCommands(program: SkeinCommand): void {
   const allowHelp = 'let it also send from a floating address or a prefix; can be repeated';
   const attach = (command: SkeinCommand): SkeinCommand =>
     command
+      .description('attach an endpoint to a network')
       .requiredOption('--host <host>', 'host that the endpoint is on')
       .option('--name <name>', 'name of the endpoint; default: derived from its id')
       .option('--netns <path>', 'network namespace on that host to create the interface in')
@@ -24,19 +25,19 @@ export function registerEndpointCommands(program: SkeinCommand): void {
       .option('--alias <name>', 'additional DNS name; can be repeated', repeat)
       .option('--service <name>', 'service to join as a backend')
       .option('--label <name=value>', 'set a label; can be repeated', label)
-      .option('--wait <ms>', 'how long to wait until all hosts have programmed it', milliseconds);
-  const attachExamples = [
-    'skein attach web --host h1 --name a --netns /run/netns/a',
-    'skein attach web --host h2 --address 10.1.0.20',
-  ];
+      .option('--wait <ms>', 'how long to wait until all hosts have programmed it', milliseconds)
+      .examples(
+        'skein attach web --host h1 --name a --netns /run/netns/a',
+        'skein attach web --host h2 --address 10.1.0.20',
+      )
+      .runs(load, 'attach');
   const detach = (command: SkeinCommand): SkeinCommand =>
     command
       .yesOption()
-      .option('--wait <ms>', 'how long to wait until all hosts have removed it', milliseconds);
+      .option('--wait <ms>', 'how long to wait until all hosts have removed it', milliseconds)
+      .runs(load, 'detach');
 
-  attach(endpoint.command('create <network>').description('attach an endpoint to a network'))
-    .examples(...attachExamples)
-    .runs(load, 'attach');
+  attach(endpoint.command('create <network>'));
   endpoint
     .command('list [network]')
     .alias('ls')
@@ -57,20 +58,12 @@ export function registerEndpointCommands(program: SkeinCommand): void {
     .option('--wait <ms>', 'how long to wait until all hosts have programmed it', milliseconds)
     .examples('skein endpoint update web a --allow-address 10.1.0.100')
     .runs(load, 'update');
-  detach(
-    endpoint
-      .command('delete <network> <endpoint>')
-      .alias('rm')
-      .description('detach an endpoint and release its addresses'),
-  )
-    .examples('skein endpoint delete web a --yes')
-    .runs(load, 'detach');
-  attach(program.command('attach <network>').description('attach an endpoint to a network'))
-    .examples(...attachExamples)
-    .runs(load, 'attach');
-  detach(
-    program.command('detach <network> <endpoint>').description('detach an endpoint from a network'),
-  )
-    .examples('skein detach web a --yes')
-    .runs(load, 'detach');
+  detach(endpoint.command('delete <network> <endpoint>'))
+    .alias('rm')
+    .description('detach an endpoint and release its addresses')
+    .examples('skein endpoint delete web a --yes');
+  attach(program.command('attach <network>'));
+  detach(program.command('detach <network> <endpoint>'))
+    .description('detach an endpoint from a network')
+    .examples('skein detach web a --yes');
 }

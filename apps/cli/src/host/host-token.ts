@@ -13,14 +13,14 @@ interface CreateOptions {
 }
 
 export async function create({ api, out }: Session, options: CreateOptions) {
-  const { host, ttl, uses, declaresNetworks, label, manager = false } = options;
+  const { host, ttl, uses, declaresNetworks, label, manager } = options;
   const made = await api.post('/v1/join-tokens', {
-    ...(host === undefined ? {} : { host }),
-    ...(ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') }),
-    ...(uses === undefined ? {} : { uses }),
-    ...(declaresNetworks === undefined ? {} : { declares: declaresNetworks }),
-    ...(manager ? { manager } : {}),
-    ...(label === undefined ? {} : { trustedLabels: label }),
+    host,
+    ttlMs: ttl === undefined ? undefined : parseDuration(ttl, 'ttl'),
+    uses,
+    declares: declaresNetworks,
+    manager,
+    trustedLabels: label,
   });
   const whom = made.host === undefined ? counted(made.uses, 'host') : `host ${made.host}`;
   const facts = `join token for ${whom}, valid until ${time(made.expiresAt)}; it is not shown again`;
