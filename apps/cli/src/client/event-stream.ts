@@ -1,5 +1,6 @@
 // Follows the gateway's event stream. If the connection breaks, it continues after the last revision seen.
 
+import type { eventsContract, ReplyOf, RequestOf } from '@skein/contracts';
 import { isDenied, SkeinError } from '@skein/errors';
 import { readEvents, type StreamedEvent } from '@skein/gateway-client';
 import type { Api } from './api';
@@ -29,7 +30,7 @@ export async function followEvents(api: Api, options: FollowOptions): Promise<vo
   while (!signal.aborted) {
     try {
       // Fixes the start now, so that no event is missed if the connection breaks before the first one.
-      if (!isPatient) from ??= await nextRevision(api, signal);
+      if (!isPatient) from ??= (await pastEvents(api, { from: 0, limit: 1 }, signal)).revision + 1;
       const reply = await api.open('/v1/events', { from, prefix }, signal, 'text/event-stream');
       hasOpened = true;
       options.onOpen?.();
@@ -49,9 +50,12 @@ export async function followEvents(api: Api, options: FollowOptions): Promise<vo
   }
 }
 
-async function nextRevision(api: Api, signal: AbortSignal): Promise<number> {
-  const query = { from: 0, limit: 1 };
+/** One page of past events, and the current revision. */
+export async function pastEvents(
+  api: Api,
+  query: RequestOf<typeof eventsContract>,
+  signal: AbortSignal,
+) {
   const reply = await api.open('/v1/events', query, signal, 'application/json');
-  const { revision } = JSON.parse(await reply.text()) as { revision: number };
-  return revision + 1;
+  return JSON.parse(await reply.text()) as ReplyOf<typeof eventsContract>;
 }

@@ -1,6 +1,6 @@
 // skein cluster add, promote, demote, remove: changes the managers one at a time, and waits for the end of each step.
 
-import type { changeMembersContract, ReplyOf } from '@skein/contracts';
+import type { changeMembersContract, MemberStatus, ReplyOf } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { counted } from '@skein/cli-output';
 import { NotYet, poll, within } from '../client/poll';
@@ -68,12 +68,8 @@ export async function demote({ api, out }: Session, id: string) {
 export async function remove(session: Session, id: string, options: { yes?: boolean }) {
   const { api, out } = session;
   const { members, configuration, leaderId } = await api.get('/v1/cluster/members');
+  demandMember(members, id);
   const rest = members.filter((each) => each.id !== id);
-  if (rest.length === members.length) {
-    throw new SkeinError('member_not_found', `Member '${id}' not found`, {
-      facts: { members: members.map((each) => each.id).join(', ') },
-    });
-  }
   const left = configuration && {
     voters: configuration.voters.filter((each) => each !== id),
     outgoing: [],
@@ -99,12 +95,13 @@ async function promoteWhenReady(
   id: string,
   waitSeconds: number,
 ): Promise<Changed> {
-  const { out } = session;
+  const { api, out } = session;
   const bar = out.bar(`waiting for ${id} to catch up`);
   try {
     return await poll(within(waitSeconds * 1_000, pollMs), async () => {
-      const seen = await memberOf(session, id);
-      bar.at(seen.matchIndex, seen.lastIndex);
+      const { members, lastIndex } = await api.get('/v1/cluster');
+      const seen = demandMember(members, id);
+      bar.at(seen.matchIndex, lastIndex);
       if (seen.healthy && seen.lag <= 1_000) {
         const promoted = await tryPromote(session, id);
         if (promoted !== undefined) return promoted;
@@ -120,33 +117,21 @@ async function tryPromote({ api }: Session, id: string): Promise<Changed | undef
   try {
     return await api.post('/v1/cluster/members/{member}:promote', {}, { member: id });
   } catch (thrown) {
-    if (isTemporary(thrown)) return undefined;
+    const temporary = ['learner_behind', 'change_in_progress', 'term_not_opened'];
+    if (temporary.includes(SkeinError.from(thrown).code)) return undefined;
     throw thrown;
   }
 }
 
-async function memberOf({ api }: Session, id: string) {
-  const cluster = await api.get('/v1/cluster');
-  const member = cluster.members.find((each) => each.id === id);
-  if (member !== undefined) {
-    const { matchIndex, lag, healthy } = member;
-    return { matchIndex, lag, healthy, lastIndex: cluster.lastIndex };
-  }
+function demandMember(members: readonly MemberStatus[], id: string): MemberStatus {
+  const member = members.find((each) => each.id === id);
+  if (member !== undefined) return member;
   throw new SkeinError('member_not_found', `Member '${id}' not found`, {
-    facts: { members: cluster.members.map((each) => each.id).join(', ') },
+    facts: { members: members.map((each) => each.id).join(', ') },
   });
 }
 
-function isTemporary(thrown: unknown): boolean {
-  const passing = ['learner_behind', 'change_in_progress', 'term_not_opened'];
-  return passing.includes(SkeinError.from(thrown).code);
-}
-
-function stillBehind(
-  id: string,
-  seen: { readonly healthy: boolean; readonly lag: number },
-  waitSeconds: number,
-): SkeinError {
+function stillBehind(id: string, seen: MemberStatus, waitSeconds: number): SkeinError {
   const how = seen.healthy
     ? `is ${counted(seen.lag, 'entry', 'entries')} behind`
     : 'does not answer';

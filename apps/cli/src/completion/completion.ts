@@ -3,8 +3,8 @@
 import type { Command } from 'commander';
 import { namesAfter } from './names';
 
-export const shells = ['bash', 'zsh', 'fish'] as const;
-export type Shell = (typeof shells)[number];
+const scripts = { bash: bashScript, zsh: zshScript, fish: fishScript };
+export type Shell = keyof typeof scripts;
 
 /** A command's path, such as `network create`, and possible next words. */
 interface Completion {
@@ -16,15 +16,7 @@ interface Completion {
 }
 
 export function completionScript(program: Command, shell: Shell): string {
-  const places = placesOf(program, '');
-  switch (shell) {
-    case 'bash':
-      return bashScript(places);
-    case 'zsh':
-      return zshScript(places);
-    case 'fish':
-      return fishScript(places);
-  }
+  return scripts[shell](placesOf(program, ''));
 }
 
 function placesOf(command: Command, path: string): Completion[] {
@@ -57,8 +49,9 @@ function isHidden(command: Command): boolean {
 const pathsOf = (places: readonly Completion[]): string[] =>
   places.map(({ path }) => path).filter((path) => path !== '');
 
-const namedPaths = (places: readonly Completion[]): string[] =>
-  places.filter(({ names }) => names.any).map(({ path }) => `"${path}"`);
+/** A pattern for `case` that matches the commands after which names of the cluster can follow. */
+const namedPattern = (places: readonly Completion[]): string =>
+  places.flatMap(({ path, names }) => (names.any ? `*/"${path}"` : [])).join('|');
 
 function bashScript(places: readonly Completion[]): string {
   const known = pathsOf(places).map((path) => `"${path}"`);
@@ -79,9 +72,7 @@ ${cases.join('\n')}
   esac
   case "$current/$path" in
     -*) ;;
-    ${namedPaths(places)
-      .map((path) => `*/${path}`)
-      .join('|')})
+    ${namedPattern(places)})
       names="$("\${COMP_WORDS[0]}" names-for "\${COMP_WORDS[@]:1:COMP_CWORD-1}" 2>/dev/null </dev/null)"
       words="\${names:-$words}" ;;
   esac
@@ -117,9 +108,7 @@ ${cases.join('\n')}
   esac
   case "$PREFIX/$place" in
     (-*) ;;
-    (${namedPaths(places)
-      .map((path) => `*/${path}`)
-      .join('|')})
+    (${namedPattern(places)})
       names=(\${(f)"$("$words[1]" names-for "\${(@)words[2,CURRENT-1]}" 2>/dev/null </dev/null)"})
       (( $#names )) && offered=("\${(@)names}") ;;
   esac

@@ -10,7 +10,7 @@ import { SkeinError } from '@skein/errors';
 import { copyProgram } from '@skein/machine';
 import * as z from 'zod';
 import { Output } from '@skein/cli-output';
-import { askEngine, refusalOf, type EngineAnswer } from '../client/engine';
+import { askEngine, refusalOf } from '../client/engine';
 
 export interface SwarmOptions {
   readonly dockerSocket: string;
@@ -41,7 +41,7 @@ const networksSchema = z.array(z.object({ Name: z.string(), Driver: z.string() }
 
 /** Returns whether it was enabled before. */
 export async function ensureSwarmPlugin(dockerSocket: string): Promise<boolean> {
-  const found = await engineAt(dockerSocket)('GET', `/plugins/${swarmPlugin}/json`, 404);
+  const found = await ask(dockerSocket, 'GET', `/plugins/${swarmPlugin}/json`, 404);
   if (found.status === 404) await createPlugin(dockerSocket);
   const wasEnabled = found.status !== 404 && pluginSchema.parse(found.body).Enabled;
   if (!wasEnabled) await enablePlugin(dockerSocket);
@@ -49,7 +49,7 @@ export async function ensureSwarmPlugin(dockerSocket: string): Promise<boolean> 
 }
 
 export async function enableSwarm({ dockerSocket, json = false }: SwarmOptions): Promise<void> {
-  const { Swarm } = infoSchema.parse((await engineAt(dockerSocket)('GET', '/info')).body);
+  const { Swarm } = infoSchema.parse((await ask(dockerSocket, 'GET', '/info')).body);
   const wasEnabled = await ensureSwarmPlugin(dockerSocket);
   const inSwarm = Swarm.LocalNodeState === 'active';
   const result = { plugin: swarmPlugin, changed: !wasEnabled, swarm: Swarm.LocalNodeState };
@@ -65,13 +65,12 @@ export async function enableSwarm({ dockerSocket, json = false }: SwarmOptions):
 }
 
 export async function disableSwarm({ dockerSocket, json = false }: SwarmOptions): Promise<void> {
-  const ask = engineAt(dockerSocket);
-  const found = await ask('GET', `/plugins/${swarmPlugin}/json`, 404);
+  const found = await ask(dockerSocket, 'GET', `/plugins/${swarmPlugin}/json`, 404);
   if (found.status !== 404) {
     if (pluginSchema.parse(found.body).Enabled) await disablePlugin(dockerSocket);
-    await ask('DELETE', `/plugins/${swarmPlugin}`);
+    await ask(dockerSocket, 'DELETE', `/plugins/${swarmPlugin}`);
   }
-  const kept = await removeNetworks(ask);
+  const kept = await removeNetworks(dockerSocket);
   const result = { plugin: swarmPlugin, changed: found.status !== 404, kept };
   new Output(json).show(result, () =>
     [
@@ -81,18 +80,14 @@ export async function disableSwarm({ dockerSocket, json = false }: SwarmOptions)
   );
 }
 
-type Ask = (method: string, path: string, also?: number) => Promise<EngineAnswer>;
-
 /** `also`: a status that is not an error. */
-function engineAt(socket: string): Ask {
-  return async (method, path, also) => {
-    const answer = await askEngine(socket, method, path);
-    if (answer.status < 300 || answer.status === also) return answer;
-    throw new SkeinError(
-      'unavailable',
-      `The Docker engine refused ${method} ${path}: ${refusalOf(answer)}`,
-    );
-  };
+async function ask(socket: string, method: string, path: string, also?: number) {
+  const answer = await askEngine(socket, method, path);
+  if (answer.status < 300 || answer.status === also) return answer;
+  throw new SkeinError(
+    'unavailable',
+    `The Docker engine refused ${method} ${path}: ${refusalOf(answer)}`,
+  );
 }
 
 async function createPlugin(socket: string): Promise<void> {
@@ -117,12 +112,9 @@ async function enablePlugin(socket: string): Promise<void> {
   const answer = await askEngine(socket, 'POST', `/plugins/${swarmPlugin}/enable?timeout=0`);
   if (answer.status < 300) return;
   const reason = refusalOf(answer);
-  const hint = reason.includes('dial unix')
-    ? 'Start the agent, then run this command again: systemctl start skein-agent'
-    : undefined;
-  throw new SkeinError('unavailable', `Failed to enable the plugin: ${reason}`, {
-    facts: hint === undefined ? {} : { hint },
-  });
+  const hint = 'Start the agent, then run this command again: systemctl start skein-agent';
+  const facts = reason.includes('dial unix') ? { hint } : {};
+  throw new SkeinError('unavailable', `Failed to enable the plugin: ${reason}`, { facts });
 }
 
 async function disablePlugin(socket: string): Promise<void> {
@@ -147,12 +139,12 @@ async function disablePlugin(socket: string): Promise<void> {
  * Removes the networks of the swarm for services, which only a manager lists when it has no tasks. If another manager has the plugin, its
  * agent creates them again.
  */
-async function removeNetworks(ask: Ask): Promise<{ network: string; reason: string }[]> {
-  const networks = networksSchema.parse((await ask('GET', '/networks')).body);
+async function removeNetworks(socket: string): Promise<{ network: string; reason: string }[]> {
+  const networks = networksSchema.parse((await ask(socket, 'GET', '/networks')).body);
   const kept: { network: string; reason: string }[] = [];
   for (const { Name: network, Driver } of networks) {
     if (Driver !== swarmDriver) continue;
-    await ask('DELETE', `/networks/${network}`, 404).catch((thrown: unknown) =>
+    await ask(socket, 'DELETE', `/networks/${network}`, 404).catch((thrown: unknown) =>
       kept.push({ network, reason: SkeinError.from(thrown).message }),
     );
   }

@@ -1,10 +1,9 @@
 // skein events: past and new events.
 
-import type { eventsContract, ReplyOf } from '@skein/contracts';
 import type { StreamedEvent } from '@skein/gateway-client';
 import { printableLine, stdout } from '@skein/machine';
 import { colors, time } from '@skein/cli-output';
-import { followEvents } from '../client/event-stream';
+import { followEvents, pastEvents } from '../client/event-stream';
 import { untilInterrupt } from '../framework/interrupt';
 import type { Session } from '../framework/session';
 
@@ -25,9 +24,7 @@ export async function events(session: Session, options: EventsOptions) {
 async function past({ api, out }: Session, { from = 0, prefix }: EventsOptions) {
   const signal = AbortSignal.timeout(60_000);
   for (let next = from; ;) {
-    const query = { from: next, prefix, limit: pageSize };
-    const reply = await api.open('/v1/events', query, signal, 'application/json');
-    const { events } = JSON.parse(await reply.text()) as ReplyOf<typeof eventsContract>;
+    const { events } = await pastEvents(api, { from: next, prefix, limit: pageSize }, signal);
     const [first, last] = [events[0], events.at(-1)];
     if (first === undefined || last === undefined) return;
     const isFull = events.length === pageSize;

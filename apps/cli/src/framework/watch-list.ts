@@ -6,6 +6,7 @@ import { SkeinError } from '@skein/errors';
 import { colors, Output, time } from '@skein/cli-output';
 import { followEvents } from '../client/event-stream';
 import type { Session } from './session';
+import { pause } from './interrupt';
 
 /** Minimum interval, even with many events. */
 const minIntervalMs = 200;
@@ -18,20 +19,16 @@ export async function watchList(
 ): Promise<void> {
   const control = new AbortController();
   const { signal } = control;
-  let wake: () => void = () => undefined;
+  // Aborts when the next reading is due. Events during a reading cause another one.
+  let due = new AbortController();
   const stop = (): void => {
     control.abort();
-    wake();
+    due.abort();
   };
   process.once('SIGINT', stop);
   const watched = new WatchedOutput(out.json);
   await look({ api, out: watched });
-  // Events during a reading cause another one.
-  let isDue = false;
-  const onEvent = (): void => {
-    isDue = true;
-    wake();
-  };
+  const onEvent = (): void => due.abort();
   const following = followEvents(api, {
     signal,
     isPatient: true,
@@ -41,16 +38,9 @@ export async function watchList(
   // The error is thrown where this is awaited, after the last reading.
   following.catch(() => undefined);
   while (!signal.aborted) {
-    if (!isDue)
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, everyMs);
-        wake = () => {
-          clearTimeout(timer);
-          resolve();
-        };
-      });
+    await pause(everyMs, due.signal);
     if (signal.aborted) break;
-    isDue = false;
+    due = new AbortController();
     await look({ api, out: watched }).catch((thrown: unknown) => watched.fail(thrown));
     await delay(minIntervalMs);
   }

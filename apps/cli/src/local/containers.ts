@@ -1,5 +1,6 @@
 // Test containers of the local cluster: empty network namespaces that can be attached, and in which programs can be run.
 
+import type { EndpointView } from '@skein/contracts';
 import { errorCodes, SkeinError } from '@skein/errors';
 import {
   commandInWorld,
@@ -14,7 +15,11 @@ import { Output } from '@skein/cli-output';
 import { Api } from '../client/api';
 import { invalidOption } from '../framework/invalid-field';
 
-async function currentCluster(home: string): Promise<LocalCluster> {
+/** Connects to the local cluster for as long as `use` runs. */
+async function withCluster<T>(
+  home: string,
+  use: (cluster: LocalCluster) => Promise<T>,
+): Promise<T> {
   const run = currentRun(home, process.env['SKEIN_URL']);
   const cluster = run === undefined ? null : await LocalCluster.find(home, run.name);
   if (cluster === null)
@@ -22,7 +27,7 @@ async function currentCluster(home: string): Promise<LocalCluster> {
       'unavailable',
       `No local cluster is running; start one with ${commandName(home)} up`,
     );
-  return cluster;
+  return use(cluster).finally(() => cluster.detach());
 }
 
 export async function addContainer(options: {
@@ -34,8 +39,7 @@ export async function addContainer(options: {
   if ((options.host === undefined) !== (options.network === undefined)) {
     throw invalidOption('host', '--host and --network must be given together');
   }
-  const cluster = await currentCluster(options.home);
-  try {
+  await withCluster(options.home, async (cluster) => {
     const { name, host, network } = options;
     const { containers } = await cluster.control.call('status', {});
     const { netns } = await cluster.control.call('addContainer', { name });
@@ -54,9 +58,7 @@ export async function addContainer(options: {
     await cluster.control.call('setNameserver', { container: name, address: resolver });
     stdout.line(`container ${name}: ${netns}`);
     stdout.line(`attached to ${network} on ${host}: ${addresses.join(', ')}`);
-  } finally {
-    cluster.detach();
-  }
+  });
 }
 
 async function attach(
@@ -79,16 +81,10 @@ export interface ContainerView {
   readonly endpoints?: readonly AttachedView[];
 }
 
-interface AttachedView {
-  readonly network: string;
-  readonly name: string;
-  readonly host: string;
-  readonly addresses: readonly string[];
-}
+type AttachedView = Pick<EndpointView, 'network' | 'name' | 'host' | 'addresses'>;
 
 export async function listContainers(home: string): Promise<ContainerView[]> {
-  const cluster = await currentCluster(home);
-  try {
+  return withCluster(home, async (cluster) => {
     const { containers } = await cluster.control.call('status', {});
     const attached = await attachedBySandbox(cluster).catch(() => undefined);
     return [...containers].sort().map((name) => {
@@ -97,9 +93,7 @@ export async function listContainers(home: string): Promise<ContainerView[]> {
         ? { name, netns }
         : { name, netns, endpoints: attached.get(netns) ?? [] };
     });
-  } finally {
-    cluster.detach();
-  }
+  });
 }
 
 async function attachedBySandbox(cluster: LocalCluster): Promise<Map<string, AttachedView[]>> {
@@ -151,9 +145,8 @@ function isRefusal(error: unknown): boolean {
 }
 
 export async function removeContainer(options: { home: string; name: string }): Promise<void> {
-  const cluster = await currentCluster(options.home);
-  const { name } = options;
-  try {
+  const { home, name } = options;
+  await withCluster(home, async (cluster) => {
     const { containers } = await cluster.control.call('status', {});
     if (!containers.includes(name)) {
       const there =
@@ -164,9 +157,7 @@ export async function removeContainer(options: { home: string; name: string }): 
       throw invalidOption('name', message);
     }
     await cluster.control.call('removeContainer', { name });
-  } finally {
-    cluster.detach();
-  }
+  });
 }
 
 export async function commandLine(options: {
@@ -175,14 +166,15 @@ export async function commandLine(options: {
   place: string;
   argv: string[];
 }): Promise<string[]> {
-  const cluster = await currentCluster(options.home);
-  const place = await findPlace(cluster, options.place).finally(() => cluster.detach());
-  const find = (program: 'nsenter' | 'unshare' | 'mount') =>
-    findProgram(program, options.home, options.path);
-  const programs = { nsenter: find('nsenter'), unshare: find('unshare'), mount: find('mount') };
-  const [program = 'sh', ...args] = options.argv;
-  const resolved = program === 'ping' ? findProgram('ping', options.home, options.path) : program;
-  return commandInWorld(cluster.record, programs, place, [resolved, ...args]);
+  return withCluster(options.home, async (cluster) => {
+    const place = await findPlace(cluster, options.place);
+    const find = (program: 'nsenter' | 'unshare' | 'mount') =>
+      findProgram(program, options.home, options.path);
+    const programs = { nsenter: find('nsenter'), unshare: find('unshare'), mount: find('mount') };
+    const [program = 'sh', ...args] = options.argv;
+    const resolved = program === 'ping' ? findProgram('ping', options.home, options.path) : program;
+    return commandInWorld(cluster.record, programs, place, [resolved, ...args]);
+  });
 }
 
 /** A host needs its prefix only if a container has the same name. */

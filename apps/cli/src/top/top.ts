@@ -6,7 +6,7 @@ import { SkeinError } from '@skein/errors';
 import { stdout } from '@skein/machine';
 import type { Api } from '../client/api';
 import type { StreamedEvent } from '@skein/gateway-client';
-import { followEvents, type FollowOptions } from '../client/event-stream';
+import { followEvents, pastEvents, type FollowOptions } from '../client/event-stream';
 import type { Session } from '../framework/session';
 import { frame, type FrameState } from './frame';
 import { ClusterPoller, type TopView } from './cluster-poller';
@@ -14,6 +14,7 @@ import { atStart, moved } from './reader';
 import { Terminal, type Key } from './terminal';
 import { eventLine } from '../events/events';
 import { invalidOption } from '../framework/invalid-field';
+import { pause } from '../framework/interrupt';
 
 export interface TopOptions {
   readonly once?: boolean;
@@ -72,10 +73,10 @@ async function showLive({ api }: Session) {
   const events: string[] = [];
   let reader = atStart;
   let view: TopView = { at: Date.now(), failure: null, cluster: null, hosts: [], networks: [] };
-  let wake: () => void = () => undefined;
+  let wake = new AbortController();
   const stop = (): void => {
     control.abort();
-    wake();
+    wake.abort();
   };
 
   const draw = (): void => {
@@ -93,7 +94,7 @@ async function showLive({ api }: Session) {
   const onEvent = (event: StreamedEvent): void => {
     events.push(plainLine(event));
     if (events.length > maxEvents) events.shift();
-    wake();
+    wake.abort();
   };
 
   terminal.open();
@@ -106,15 +107,10 @@ async function showLive({ api }: Session) {
       // Ends by itself only when the token is revoked. The error is thrown where this is awaited.
       following ??= follow(api, view, { signal: control.signal, onEvent }).finally(stop);
       following.catch(() => undefined);
-      await delay(minIntervalMs, undefined, { signal: control.signal }).catch(() => undefined);
+      await pause(minIntervalMs, control.signal);
       if (control.signal.aborted) break;
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, everyMs - minIntervalMs);
-        wake = () => {
-          clearTimeout(timer);
-          resolve();
-        };
-      });
+      wake = new AbortController();
+      await pause(everyMs - minIntervalMs, wake.signal);
     }
     await following;
   } finally {
@@ -139,12 +135,7 @@ async function recent(
 ): Promise<{ events: StreamedEvent[]; next: number | undefined }> {
   if (cluster === null) return { events: [], next: undefined };
   const query = { from: Math.max(0, cluster.revision - recentRevisions), limit: 1_000 };
-  const signal = AbortSignal.timeout(recentTimeoutMs);
-  const reply = await api.open('/v1/events', query, signal, 'application/json');
-  const { events, revision } = JSON.parse(await reply.text()) as {
-    events: StreamedEvent[];
-    revision: number;
-  };
+  const { events, revision } = await pastEvents(api, query, AbortSignal.timeout(recentTimeoutMs));
   return { events: events.slice(-recentEvents), next: revision + 1 };
 }
 

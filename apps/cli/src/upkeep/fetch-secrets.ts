@@ -10,11 +10,10 @@ import {
   type ManagerEntry,
   type SecretsRequest,
 } from '@skein/contracts';
-import { GatewayClient } from '@skein/gateway-client';
 import { hostAndPort, stateDir, type HostSetup, type ManagerSecrets } from '@skein/install';
 import { readValue } from '@skein/machine';
-import { sendWithNode } from '../client/send-http';
 import { untilAnswered } from '../client/until-answered';
+import { Api } from '../client/api';
 
 /** A manager that is down must not delay a promotion for long. */
 const timeoutMs = 3_000;
@@ -24,7 +23,7 @@ function signed(host: string, textOf: typeof secretsRequestText): SecretsRequest
   return { ...asked, signature: signText(readValue(join(stateDir, 'host.nk')), textOf(asked)) };
 }
 
-export const accessFrom = (gateway: GatewayClient, hostId: string) =>
+export const accessFrom = (gateway: Api, hostId: string) =>
   gateway.post('/v1/managers:access', signed(hostId, accessRequestText));
 
 export const fetchAccess = (setup: HostSetup, list: readonly ManagerEntry[]) =>
@@ -47,20 +46,15 @@ export function fetchSecrets(
 async function newestOf<Reply extends { readonly generation?: number }>(
   { host, access }: HostSetup,
   list: readonly ManagerEntry[],
-  fetch: (gateway: GatewayClient) => Promise<Reply>,
+  fetch: (gateway: Api) => Promise<Reply>,
 ): Promise<Reply> {
   const found: Reply[] = [];
   const faults: string[] = [];
   let facts: SkeinError['facts'] = {};
   const ask = async ({ id, address }: ManagerEntry): Promise<void> => {
-    const signal = AbortSignal.timeout(timeoutMs);
-    const gateway = new GatewayClient({
-      url: `https://${hostAndPort(address, host.ports.gateway)}`,
-      token: undefined,
-      name: 'upkeep',
-      attempts: 1,
-      send: (url, request) => sendWithNode(url, { ...request, signal }, { ca: access.ca }),
-    });
+    const url = `https://${hostAndPort(address, host.ports.gateway)}`;
+    const place = { url, ca: access.ca, token: undefined, source: `manager ${id}` };
+    const gateway = new Api(place, 1, 'upkeep', () => timeoutMs);
     try {
       found.push(await fetch(gateway));
     } catch (thrown) {
