@@ -14,7 +14,7 @@ export interface WithdrawOptions {
   readonly host?: boolean;
 }
 
-/** The stop waits for it. The agent needs up to 3 s for a host that does not answer. */
+/** The stop of Docker or of the machine waits for this command. The agent needs up to 3 s for a host that does not answer. */
 const limitMs = 8_000;
 
 export async function withdraw({ folder = stateDir, host }: WithdrawOptions): Promise<void> {
@@ -26,7 +26,7 @@ export async function withdraw({ folder = stateDir, host }: WithdrawOptions): Pr
   });
   socket.write(host === true ? 'host\n' : 'engine\n');
   const answer = await text(socket).catch((thrown: NodeJS.ErrnoException) =>
-    // Without an agent, there is nobody to tell.
+    // If no agent runs, there is nothing to do.
     ['ENOENT', 'ECONNREFUSED'].includes(thrown.code ?? '') ? 'done' : String(thrown),
   );
   if (answer !== 'done')

@@ -95,7 +95,7 @@ export async function install(options: InstallOptions): Promise<void> {
   const isLive = root === '/';
   if (isLive && !dryRun) demandRoot();
   const starts = isLive && start;
-  // Only root can see who has a port.
+  // Only root can see which process uses a port.
   if (starts && process.getuid?.() === 0) {
     const own = files.find(({ path }) => path === settingsPath)?.text;
     demandPorts(`${found(commonSettingsPath)?.text ?? ''}\n${own}`, agentPid());

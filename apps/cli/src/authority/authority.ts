@@ -61,7 +61,7 @@ export async function create(folder: string, options: CreateOptions): Promise<vo
   );
 }
 
-/** Missing keys are created. So any other JSON would replace the keys of the cluster, and lock out all its hosts. */
+/** Refuses any other JSON file: missing keys are created, so it would replace the keys of the cluster and lock out all its hosts. */
 export function readKeys(path: string): Partial<Keys> {
   const keys = readJson(path) as Partial<Keys> | null;
   if (keys !== null && isSeed('operator', keys.operator)) return keys;

@@ -11,6 +11,7 @@ import { BackupReader, type Backup } from './backup-reader';
 import type { Session } from '../framework/session';
 import { demandOwnBackups } from './recovery-key';
 
+/** The backup fails if no data arrives for this long. */
 const stallLimitMs = 60_000;
 
 export async function backup(

@@ -1,4 +1,4 @@
-// Takes from a backup the tokens, hosts and trusted labels that the cluster has withdrawn since (P13). Pure.
+// Removes from a backup the tokens, hosts and trusted labels that were revoked or removed after it was made (P13). Pure.
 
 import {
   keys,
@@ -53,7 +53,7 @@ function joinTokens(backup: Records, today: Records): Correction[] {
   return [...ended, ...revoked.map((each) => ({ write: put(keys.joinToken(each.id), each) }))];
 }
 
-/** Today's record has the host's current key, and lacks the rights that the host has used up. */
+/** Prefers the cluster's current record: it has the host's current key, and lacks the rights that the host has used up. */
 function identities(backup: Records, today: Records): Correction[] {
   return valuesBelow<HostIdentityRecord>(backup, keys.hostIdentities).flatMap(({ host }) => {
     const key = keys.hostIdentity(host);
@@ -61,7 +61,7 @@ function identities(backup: Records, today: Records): Correction[] {
     const isRemoved = today.has(keys.removedHost(host));
     if (now !== undefined && !isRemoved)
       return now === backup.get(key)?.value ? [] : { write: { type: 'put', key, value: now } };
-    // Nobody has removed a registered host that is just missing: an earlier restore has gone back further.
+    // A registered host that is missing without a tombstone was not removed: an earlier restore used an older backup.
     return isRemoved || !backup.has(keys.host(host)) ? { write: remove(key) } : [];
   });
 }

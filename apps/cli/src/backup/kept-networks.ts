@@ -34,7 +34,7 @@ const openingOptions = {
   discovery: 'discovery',
 } as const;
 
-/** Changed fields, and how the backup has them. */
+/** The fields to change, and a text that describes their state in the backup. */
 type Closing<Fields> = readonly [fields: Partial<Fields>, text: string];
 
 export function keptNetworks(backup: Records, today: Records): Correction[] {
@@ -61,7 +61,7 @@ function closedOptions(before: HostOptions, now: HostOptions): Closing<HostOptio
     closings.push([{ policy: 'deny' }, 'without the policy deny']);
   if (now.encrypted && !before.encrypted)
     closings.push([{ encrypted: true }, 'without encryption']);
-  // Fewer variables could open a route, and more would show secrets. So these are today's.
+  // Fewer variables could open a route, and more would show secrets. So the cluster's current list is kept.
   if (now.discovery && before.discovery && now.discoveryEnv !== before.discoveryEnv)
     closings.push([{ discoveryEnv: now.discoveryEnv }, 'with another --discovery-env']);
   return closings;

@@ -10,7 +10,7 @@ const key = keys.recoveryKey;
 export const withoutRecoveryKey =
   'the cluster has no recovery key, so no backup can bring it back after the loss of all managers: skein cluster recovery-key --new';
 
-/** Its public half. */
+/** Returns the public half of the recovery key, or undefined if the cluster has none. */
 export async function storedRecoveryKey(api: Api): Promise<string | undefined> {
   return (await api.get('/v1/kv', { key })).kvs[0]?.value;
 }

@@ -20,7 +20,7 @@ import { listed } from '../output/texts';
 
 export interface Today {
   readonly records: Records;
-  /** They are from a manager without a leader, which may lack the last changes. */
+  /** The records were read from a manager without a leader, which may lack the last changes. */
   readonly mayBeBehind: boolean;
 }
 
@@ -47,7 +47,7 @@ export function planProtections(
   today: Today | undefined,
   { reopen = false, hasOldSecrets = false }: Choices = {},
 ): Protections {
-  // A backup from the middle of an earlier merge has some.
+  // A backup that was made during the merge after an earlier restore still has records of vouched endpoints.
   const unvouched: Write = { type: 'delete', key: keys.allVouched, prefix: true };
   // The backup may have a recovery key that was replaced because it was lost or stolen.
   const value = today?.records.get(keys.recoveryKey)?.value;
@@ -88,7 +88,7 @@ function continues(backup: Records, today: Records): boolean {
   );
 }
 
-/** Nobody knows which have been revoked or used up, and a new one is quickly made. */
+/** Revokes the join tokens of the backup. It is unknown which were revoked or used up since, and a new one is easy to create. */
 function endedJoinTokens(backup: Records): Write[] {
   return valuesBelow<JoinTokenRecord>(backup, keys.joinTokens)
     .filter(({ created, isRevoked }) => created.request !== 'configuration' && !isRevoked)
@@ -123,7 +123,7 @@ function unknownSince(takenAt: number, backup: Records, hasOldSecrets: boolean):
   ];
 }
 
-/** Follows the other facts about a restore. */
+/** The text that is printed after the other facts about a restore. */
 export function protectionsText({ kept, reopened }: Omit<Protections, 'writes'>): string {
   const part = (heading: string, lines: readonly string[]): string =>
     lines.length === 0 ? '' : `\n\n${[heading, ...lines].join('\n  ')}`;

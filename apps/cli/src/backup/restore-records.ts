@@ -4,7 +4,7 @@ import { keys, type KeyValue, type Operation } from '@skein/contracts';
 import { prefixEnd, type Store } from '@skein/store';
 import type { Api } from '../client/api';
 
-/** By key. */
+/** Records of the store, by their keys. */
 export type Records = ReadonlyMap<string, KeyValue>;
 export type Write = Extract<Operation, { type: 'put' | 'delete' }>;
 
@@ -34,7 +34,7 @@ export function recordsOfBackup(store: Store): Records {
   return records;
 }
 
-/** `replica`: read from this one, which needs no leader but may lack the last changes. */
+/** With `replica`, reads from that replica. This needs no leader, but may miss the last changes. */
 export async function recordsOfCluster(api: Pick<Api, 'list'>, replica?: string): Promise<Records> {
   const from = replica === undefined ? {} : { replica, consistency: 'stale' };
   const records = new Map<string, KeyValue>();

@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { SkeinError } from '@skein/errors';
 
-/** Longer than the engine waits for a plugin to start. */
+/** This is longer than the engine waits for a plugin to start. */
 const timeoutMs = 30_000;
 
 export interface EngineAnswer {

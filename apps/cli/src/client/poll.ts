@@ -2,12 +2,12 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** What a look returns while the state is not reached. `error` is thrown if there is no time for another look. */
+/** The result of a check while the state is not reached. `error` is thrown if the deadline passes before the next check. */
 export class NotYet {
   constructor(readonly error: unknown) {}
 }
 
-/** Pauses before the next look and returns true, or returns false if the time is over. */
+/** Pauses before the next check and returns true, or returns false if the deadline has passed. */
 export type Deadline = () => Promise<boolean>;
 
 /** A deadline that ends `limitMs` from now. */
@@ -17,7 +17,7 @@ export function within(limitMs: number, pauseMs: number | (() => number)): Deadl
     performance.now() < endMs && delay(typeof pauseMs === 'number' ? pauseMs : pauseMs(), true);
 }
 
-/** Looks at least once, and returns what it saw last, also if the time is over. An error that `look` throws ends the wait at once. */
+/** Calls `look` at least once, and returns its last result, even after the deadline. If `look` throws, the wait ends at once. */
 export async function pollWhile<Seen>(
   deadline: Deadline,
   look: () => Seen | Promise<Seen>,
@@ -28,7 +28,7 @@ export async function pollWhile<Seen>(
   return seen;
 }
 
-/** Looks until the result is not `NotYet`, and throws its error if the time is over first. */
+/** Calls `look` until its result is not `NotYet`. If the deadline passes first, throws the error of the last result. */
 export async function poll<Result>(
   deadline: Deadline,
   look: () => Result | NotYet | Promise<Result | NotYet>,

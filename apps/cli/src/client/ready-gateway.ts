@@ -2,10 +2,10 @@
 
 import type { SendHttp } from '@skein/gateway-client';
 
-/** A gateway that has not answered by then is far slower than any network. */
+/** How long to wait for a gateway's `/readyz`. This is far more than the latency of any network. */
 const probeMs = 3_000;
 
-/** Sends what is addressed to the first gateway to the one that is ready first. Chooses again after a request without an answer. */
+/** Redirects requests for the first URL to the gateway that reports ready first. Chooses again after a request gets no answer. */
 export function sendToReady(urls: readonly [string, ...string[]], send: SendHttp): SendHttp {
   const [first] = urls;
   if (urls.length === 1) return send;
@@ -21,7 +21,7 @@ export function sendToReady(urls: readonly [string, ...string[]], send: SendHttp
   };
 }
 
-/** If none is ready, one that answers: it can tell what is wrong. */
+/** If no gateway is ready, returns one that answers, because its errors say what is wrong. */
 async function choose(urls: readonly string[], send: SendHttp): Promise<string | undefined> {
   const stop = new AbortController();
   const timer = setTimeout(() => stop.abort(), probeMs);

@@ -44,7 +44,7 @@ async function sendOnce(
   });
 }
 
-/** Only a GET, and only within one origin: the token must not reach another server. */
+/** Follows a redirect only for a GET, and only within one origin: the token must not reach another server. */
 function redirectOf(
   { statusCode = 0, headers: { location } }: IncomingMessage,
   url: string,

@@ -38,7 +38,7 @@ export async function adopt(folder: string, options: { readonly json?: boolean }
   const { hostId, managers: first, clusterId } = setup.host;
   if (known === undefined) {
     const keys = keysIn(folder, setup);
-    // Its root certificate may not sign another authority.
+    // The root certificate of such a cluster might not be allowed to sign another authority.
     const secrets = await managerSecretsOf(keys, keys.certificates);
     await steps.run(
       `restarting ${hostId}`,

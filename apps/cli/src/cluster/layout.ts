@@ -17,7 +17,7 @@ export interface LayoutCluster {
   read(): Promise<{
     readonly managers: readonly ManagerView[];
     readonly leaderId: string | null;
-    /** Members of the store. */
+    /** The ids of the store's members that are not healthy. */
     readonly unhealthy: readonly string[];
   }>;
   setLayout(host: string, layout: Layout): Promise<unknown>;
@@ -104,7 +104,7 @@ export async function changeLayout(
   return managers;
 }
 
-/** The next manager may restart only while all others work. `lacking`: what else to wait for. */
+/** The next manager may restart only while all others work. `lacking` returns a further reason to wait, if there is one. */
 async function untilSettled(
   cluster: LayoutCluster,
   lacking: (managers: readonly ManagerView[]) => string | undefined,

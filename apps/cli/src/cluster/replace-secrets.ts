@@ -16,7 +16,7 @@ import { Api } from '../client/api';
 import { invalidField } from '../framework/invalid-field';
 import type { Steps } from '../output/steps';
 
-/** For one manager, or for all workers. An upkeep that has failed is repeated every ten seconds. */
+/** How long to wait for one manager, or for all workers together. An upkeep that has failed is repeated every ten seconds. */
 const limitMs = 120_000;
 const pollMs = 500;
 const hostsShown = 10;
@@ -30,7 +30,7 @@ export async function replaceAllSecrets(steps: Steps, without: readonly string[]
   const { managers, rollout } = await gateway().get('/v1/managers');
   const others = managers.map(({ id }) => id).filter((id) => id !== hostId);
   await demandAllHosts(managers, without);
-  // Before the new secrets exist, and again afterwards: a thief may join while the old ones still work.
+  // Joining is ended before the new secrets exist and again afterwards, because an attacker may join while the old ones still work.
   let revoked = await endJoining(steps);
   await replaceSecrets([hostId, ...others], rollout, {
     readSecrets: () => readManagerSetup().manager.secrets,
@@ -99,7 +99,7 @@ async function demandLoaded(
       .map(({ id, fault = 'its upkeep has not answered' }) => `\n  ${id}: ${fault}`);
     throw new Error(`Still waiting for ${counted(behind.length, 'host')}:${lines.join('')}`);
   }
-  // The next manager may restart only when the store can do without it.
+  // The next manager may restart only when the store keeps its quorum without it.
   const { members, store } = await gateway().get('/v1/cluster');
   const unwell = members.find(({ healthy }) => !healthy);
   if (store === undefined && unwell !== undefined)

@@ -32,10 +32,10 @@ import { findNatsServer } from '../machine/manager-programs';
 import { Steps } from '../output/steps';
 import { untilAnswered } from '../client/until-answered';
 
-/** Several times as long as a manager needs. One that is lost never returns. */
+/** This is several times as long as a manager needs to rejoin. The wait needs a limit, because a lost manager never returns. */
 const rejoinWithinMs = 30_000;
 const pollMs = 250;
-/** A machine without data does not know of recoveries since the backup. This is more than 16 of them add to the epoch. */
+/** A machine without data does not know of recoveries since the backup. This number is more than 16 recoveries add to the epoch. */
 export const unknownEpochs = 17 * 2 ** 20;
 
 /** After an earlier restore, the running store is further ahead of the backup than `--bump`. 0 if it does not answer. */
@@ -86,7 +86,7 @@ export async function restoreCluster(
   if (!(await demandConsent(question, options.yes))) return;
 
   const steps = new Steps(out);
-  // The question may have stayed open for long.
+  // The user may have taken long to confirm, so the current state is read again.
   const final = protectionsFor((await readToday(hostId)) ?? today);
   // The cluster keeps its secrets, so it keeps what is known about their replacement.
   const value = JSON.stringify({ managers, rollout: savedList().rollout });
@@ -129,7 +129,7 @@ async function readToday(hostId: string): Promise<Today | undefined> {
     .catch(() => undefined);
 }
 
-/** The managers of today, since the backup may name former ones. Those that it does not know as hosts could not register. */
+/** Uses the current managers, since the backup may name former ones. Those that are not hosts in the backup could not register. */
 function managersAfter({ host }: HostSetup, { store }: LoadedBackup) {
   if (host.role !== 'manager' || host.store !== undefined) {
     const message =
@@ -199,7 +199,7 @@ async function statusIn(epoch: number) {
   throw new SkeinError('unavailable', 'The restored store does not answer', { facts: { hint } });
 }
 
-/** Returns the ids of those that do not vote yet. */
+/** Waits until the managers are voters. Returns the ids of those that are not voters at the deadline. */
 function untilVoters(managers: readonly ManagerEntry[], epoch: number): Promise<string[]> {
   const findMissing = async (): Promise<string[]> => {
     const cluster = await statusIn(epoch).catch(() => undefined);

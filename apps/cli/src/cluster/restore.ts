@@ -45,7 +45,7 @@ export async function restore(json: boolean, home: string, file: string, options
       ? localTarget(home)
       : replicaTarget(options.dataDir, options, loaded);
   const epoch = await epochFor(target, loaded, options.epoch);
-  // Each replica is restored by itself, and all must get the same state. So only the backup counts.
+  // Each replica is restored separately, and all must get the same state. So the plan depends only on the backup.
   const { writes, reopened } = planProtections(
     loaded.header,
     recordsOfBackup(loaded.store),
@@ -143,7 +143,7 @@ function replicaTarget(directory: string, options: RestoreOptions, loaded: Loade
   return { clusterId, members, places: [{ replicaId, directory }], settle: () => undefined };
 }
 
-/** 0 if it is unknown. */
+/** Returns 0 if the size is unknown. */
 function sizeOf(file: string): number {
   return existsSync(file) ? statSync(file).size : 0;
 }

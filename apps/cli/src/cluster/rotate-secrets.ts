@@ -71,13 +71,13 @@ export async function rotateSecrets(options: RotateOptions): Promise<void> {
 }
 
 interface Cluster {
-  /** Ends when the manager's upkeep has run. That proves nothing: it goes on with its own secrets if it gets no newer ones. */
+  /** Resolves when the manager's upkeep has run. It may still have the old token: it keeps its secrets if it gets no newer ones. */
   update(id: string): Promise<unknown>;
-  /** Throws unless its gateway accepts the new token. A gateway has only one. */
+  /** Throws unless its gateway accepts the new token. A gateway has only one admin token, so it then refuses the old one. */
   useNewToken(manager: ManagerView): Promise<unknown>;
 }
 
-/** Tries all of them. Throws unless each has shown that it has loaded the new token (P11). */
+/** Tries all managers. Throws unless each has shown that it has loaded the new token (P11). */
 export async function updateManagers(
   managers: readonly ManagerView[],
   steps: Pick<Steps, 'done'>,

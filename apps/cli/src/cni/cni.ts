@@ -57,7 +57,7 @@ export function installCni(options: CniOptions): void {
   );
 }
 
-/** Under another name first: a runtime that reads a half-written file may refuse the whole folder. */
+/** Writes under another name and then renames, because a runtime that reads a half-written file may refuse the whole folder. */
 function put({ path, mode, text }: { path: string; mode: number; text: string }): void {
   try {
     mkdirSync(dirname(path), { recursive: true });

@@ -9,7 +9,7 @@ type Target = readonly [address: string, port: string];
 const serverScript = `require('net').createServer((socket) => socket.end(process.argv[1] + ' ' + socket.remoteAddress)).listen(80, '0.0.0.0')`;
 const clientScript = `require('net').connect(process.argv[2], process.argv[1]).on('error', ({ code }) => process.stdout.write(code)).pipe(process.stdout)`;
 
-/** Returns what detaches and stops it. */
+/** Returns a function that detaches and stops the backend. */
 export async function startBackend(stage: Stage, service: string, name: string, host: string) {
   const { control } = stage.cluster;
   const { endpoint } = await stage.attachContainer(name, host, { service });

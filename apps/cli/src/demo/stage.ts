@@ -47,7 +47,7 @@ export class Stage {
     this.api = new Api({ url, token, source: 'the demo' }, 1);
   }
 
-  /** What keeps the state. */
+  /** The name of the store's members in messages. */
   get members(): string {
     return this.store === ownEtcd ? 'members of etcd' : 'managers';
   }

@@ -162,7 +162,7 @@ export async function leave(stage: Stage): Promise<Observation> {
 /** The committed state without keys that have a lease. */
 async function durableState(stage: Stage) {
   const state = await stage.api.get('/v1/kv', { prefix: '/skein/', limit: 10_000 });
-  // With an external store, the markers of its clients too.
+  // With an external store, the markers of its clients are left out too.
   const kvs = state.kvs.filter(
     ({ key }) => !/^\/skein\/(actor|host|idempotency|store-client)\//.test(key),
   );

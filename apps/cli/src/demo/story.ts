@@ -13,7 +13,7 @@ export interface Step {
   run(stage: Stage): Promise<Observation>;
 }
 
-/** `members`: `managers`, or what takes their place. */
+/** `members` is the name of the store's members in the titles, such as `managers`. */
 export const demoSteps = (members: string): readonly Step[] => [
   { id: 'elect', title: `Elect a leader among three ${members}`, run: attach.electLeader },
   { id: 'create-network', title: 'Create the network web', run: attach.createNetwork },

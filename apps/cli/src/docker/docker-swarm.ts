@@ -80,7 +80,7 @@ export async function disableSwarm({ dockerSocket, json = false }: SwarmOptions)
   );
 }
 
-/** `also`: a status that is not an error. */
+/** Throws if the engine refuses the request, unless its HTTP status is `also`. */
 async function ask(socket: string, method: string, path: string, also?: number) {
   const answer = await askEngine(socket, method, path);
   if (answer.status < 300 || answer.status === also) return answer;

@@ -32,7 +32,7 @@ export function isWorker(places: AgentPlaces): boolean {
   return existsSync(places.settings) && !existsSync(places.gateway);
 }
 
-/** On a host of `init` or `join`. */
+/** Checks that a host that was set up with `init` or `join` still has its address. */
 export async function checkAddress(): Promise<Finding[]> {
   const host = process.getuid?.() === 0 ? readDescription() : undefined;
   const fault = host && addressFault(host);
@@ -43,7 +43,7 @@ export async function checkAddress(): Promise<Finding[]> {
 
 const check = 'agent';
 
-/** `host`: absent if the machine was set up by hand. `manager`: on a worker, one that can take commands. */
+/** `host` is absent if the machine was set up by hand. On a worker, `manager` names a manager on which remedies can be run. */
 export async function checkAgent(
   places: AgentPlaces,
   host?: HostDescription,

@@ -96,7 +96,7 @@ async function examineHost(api: Api, host: HostDescription): Promise<Finding[]> 
   return [...ofQuorum, ...answering, ...others.flat()];
 }
 
-/** On an administrator's machine, and on a host that was set up by hand. */
+/** Runs the checks on an administrator's machine, or on a host that was set up by hand. */
 async function examineFromOutside(api: Api): Promise<Finding[]> {
   const { address } = api;
   const isContext = contextOf(address) !== undefined;
@@ -120,7 +120,7 @@ function contextRenewal(address: GatewayAddress, manager: string): string {
   return `ssh root@${manager} skein context export ${name} | skein context add ${name} --replace`;
 }
 
-/** All that needs no description of this host. */
+/** Runs all checks that need no description of this host. */
 export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding[]> {
   const [ofCluster, ofAgent] = await Promise.all([
     examineCluster(api),
@@ -189,7 +189,7 @@ async function gateway(api: Api): Promise<Finding[]> {
   }
 }
 
-/** The other checks report all other errors. */
+/** Reports only a refused token. The other checks report all other errors. */
 async function token(api: Api): Promise<Finding[]> {
   const refusal = await api.get('/v1/tokens/self').then(
     () => undefined,
@@ -275,7 +275,7 @@ function alarmText(alarm: string, replica: string | undefined, clear: string): s
   }
 }
 
-/** Without it, no container gets an address. */
+/** Without ipam, no container gets an address. */
 async function ipam(api: Api): Promise<Finding[]> {
   await api.get('/v1/exclusions', { limit: 1 });
   return [finding('ipam', 'ok', 'answers')];
@@ -336,7 +336,7 @@ async function backups(api: Api): Promise<Finding[]> {
   ]);
 }
 
-/** None with a release that keeps no list of them. */
+/** Returns no managers if the cluster runs a release that keeps no list of them. */
 const managersOf = (api: Api) =>
   api.get('/v1/managers').catch(() => ({ managers: [], rollout: undefined }));
 

@@ -64,7 +64,7 @@ export async function checkEngines(places = usualPlaces): Promise<Finding[]> {
     checkNames(places.resolver(), places.docker),
   ]);
   const findings = [...ofDocker, ...ofCni, ...ofNetavark];
-  // Only where an agent serves an engine: the findings above say why it does not.
+  // Names are reported only if the agent serves an engine. Otherwise the findings above say why it does not.
   if (findings.some(({ state }) => state === 'ok')) findings.push(...ofNames);
   if (ofCni.length > 0) return findings;
   const has = (program: string): boolean => fileIn(places.programs, program) !== undefined;
@@ -111,7 +111,7 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
   return [own, ofServices];
 }
 
-/** Null if there is none. */
+/** Returns the body of the answer, or null if the request fails. */
 async function answerOf(socket: string, method: string, path: string): Promise<unknown> {
   try {
     const { status, body } = await askEngine(socket, method, path, { limitMs: limitMs() });
@@ -121,7 +121,7 @@ async function answerOf(socket: string, method: string, path: string): Promise<u
   }
 }
 
-/** Podman, containerd and others. They are connected by a configuration that names the plugin. */
+/** Checks Podman, containerd and other CNI runtimes. They are connected by a configuration that names the plugin. */
 async function cni({ cniPlugins, cniConfigurations: folder }: EnginePlaces): Promise<Finding[]> {
   if (!existsSync(folder)) return [];
   const configuration = readdirSync(folder)
@@ -153,7 +153,7 @@ function pluginConfiguration(list: string): string {
   }
 }
 
-/** Podman 4.5 and newer. Its plugin is the same script, so it answers CNI calls too. */
+/** Checks Podman 4.5 and newer. Its plugin is the same script, so it answers CNI calls too. */
 async function netavark({ agent, netavarkPlugins, cniPlugins }: EnginePlaces): Promise<Finding[]> {
   // Podman with CNI has no configuration of Skein until the cluster has a network.
   const isConnected = existsSync(join(agent, podmanSetupName));

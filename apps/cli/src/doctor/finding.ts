@@ -1,6 +1,6 @@
 // One result of `skein doctor`.
 
-/** A cause comes before all that can follow from it. Of independent problems, the earlier one should be fixed first. */
+/** A cause is listed before every problem that can follow from it. Of independent problems, the earlier one should be fixed first. */
 export const problems = [
   'no_cluster',
   'authority_expired',
@@ -68,10 +68,10 @@ export const run = (command: string, host?: string): RemedyStep => ({
   host,
 });
 
-/** It starts whichever units of Skein a host needs. */
+/** This command starts all units of Skein that a host needs. */
 export const startSkein = 'systemctl start skein.target';
 
-/** The host does what it was told, but the operator should know. */
+/** With these faults the host works as configured, but the operator should know of them. */
 const warningCodes = [
   'firewall_opened',
   'firewall_may_block',

@@ -12,7 +12,7 @@ import type {
 import { advice } from '../host/manager-advice';
 import { finding, run, type Finding } from './finding';
 
-/** The smallest number of which one may fail. */
+/** The smallest number of managers that tolerates the failure of one. */
 const enough = 3;
 
 export function managerFindings(
@@ -85,7 +85,7 @@ export function unregisteredFindings(hosts: readonly UnregisteredHost[], nowMs: 
     }));
 }
 
-/** Warns after two days without a backup, or one day after a rarer one was due. A manager that does not tell may have one. */
+/** Warns after two days without a backup, or one day after a rarer one was due. A manager that reports no time may have a backup. */
 export function backupFindings(
   managers: readonly ManagerView[],
   { everyMs, keep }: BackupSchedule,

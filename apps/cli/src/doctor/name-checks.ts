@@ -25,7 +25,7 @@ const containersSchema = z.array(
   }),
 );
 
-/** The socket, by the settings of the installed agent. */
+/** Returns the path of the resolver's socket, from the settings of the installed agent. */
 export function installedResolver(): string {
   const text = ['/etc/skein/common.env', settingsPath].map(textIfReadable).join('\n');
   const setting = (name: string): string | undefined =>
@@ -42,7 +42,7 @@ function textIfReadable(path: string): string {
 }
 
 export async function checkNames(resolver: string, docker: string): Promise<Finding[]> {
-  // Before and after, to leave out containers that start or stop meanwhile.
+  // The containers are listed before and after the resolver is asked, to leave out those that start or stop meanwhile.
   const before = await engineEndpoints(docker);
   const status = await statusOf(resolver);
   if (status === null) {

@@ -11,7 +11,7 @@ import { hostFaultText } from '../host/host';
 import { probePort } from './probes';
 import { listed } from '../output/texts';
 
-/** After a large outage, the others are reported without a probe. */
+/** After a large outage, only this many hosts are probed. The others are reported without a probe. */
 const maxProbedHosts = 100;
 
 /** `mayProbe`: this machine is a host of the same cluster, and so reaches the gossip port of those that are not behind NAT. */
@@ -124,7 +124,7 @@ export function closedPortFindings(
 
 const ufwSettings = '/etc/ufw/ufw.conf';
 
-/** For the firewall of this machine: the hosts of a cluster are usually set up alike. */
+/** Returns the command for the kind of firewall that this machine has, since the hosts of a cluster are usually set up alike. */
 export function openPorts(protocol: 'tcp' | 'udp', ports: readonly number[]): string {
   if (existsSync(ufwSettings) && /^ENABLED=yes/m.test(readText(ufwSettings)))
     return ports.map((port) => `ufw allow ${port}/${protocol}`).join('; ');

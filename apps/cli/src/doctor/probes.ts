@@ -4,7 +4,7 @@ import { createConnection } from 'node:net';
 import { sendWithNode } from '../client/send-http';
 import { limitMs, shortLimitMs } from './time-limits';
 
-/** `refused`: the machine runs, but nothing listens. `silent`: the kernel accepts, but no process speaks. */
+/** `refused`: the machine runs, but nothing listens. `silent`: the kernel accepts the connection, but no process answers. */
 export type PortState = 'open' | 'refused' | 'silent' | 'unreachable';
 
 /** `untrusted`: another authority has signed its certificate. `open`: it answers, but the cluster behind it does not. */
@@ -13,7 +13,7 @@ export type GatewayState = PortState | 'ready' | 'untrusted';
 export interface Port {
   readonly address: string;
   readonly port: number;
-  /** The server speaks first, as NATS does. */
+  /** The server sends data before the client does, as NATS does. */
   readonly greets?: boolean;
 }
 
@@ -34,7 +34,7 @@ export function probePort({ address: host, port, greets = false }: Port): Promis
   });
 }
 
-/** OpenSSL's codes. */
+/** OpenSSL's error codes for a certificate that no trusted authority has signed. */
 const untrustedCodes: readonly unknown[] = [
   'SELF_SIGNED_CERT_IN_CHAIN',
   'DEPTH_ZERO_SELF_SIGNED_CERT',

@@ -1,10 +1,10 @@
 // How long `skein doctor` waits for an answer. Its checks run side by side, and none waits in vain more than twice, so it ends within
 // ten seconds if nothing answers. There is no limit for the whole run: a large cluster that keeps answering is checked to the end.
 
-/** From the start of the process. It is long enough for an election of the managers. */
+/** The first requests end this long after the start of the process. That is long enough for an election of the managers. */
 const firstEndMs = 5_500;
 
-/** For a connection, and for a request that is sent late. A machine that has needed very long to load this program gets more time. */
+/** The timeout of a connection, and of a request that is sent late. A machine that has needed very long to load this program gets more time. */
 export const shortLimitMs = Math.max(2_500, Math.ceil(performance.now() / 2));
 
 /** The limit of a request that is sent now. */

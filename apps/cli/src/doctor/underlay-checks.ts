@@ -30,7 +30,7 @@ function mtuFinding(network: Network, hosts: readonly Host[]): Finding | undefin
     const detail = `has an MTU of ${least} because of ${underlay}; other hosts support ${most}`;
     return { check, state: 'warning', detail };
   }
-  // A sender's kernel reports a frame that its own underlay can't carry. A switch drops one for another host in silence.
+  // A sender's kernel reports a frame that its own underlay can't carry. A frame that is too large for another host is dropped silently by a switch.
   const isLost = least < most;
   const effect = isLost ? 'larger frames are lost' : 'larger frames must be sent again in parts';
   return {

@@ -7,7 +7,7 @@ import { outputOf } from '../machine/programs';
 import { run, startSkein, type Finding, type RemedyStep } from './finding';
 import { listed } from '../output/texts';
 
-/** A service logs a repeated error only once. */
+/** How far back the log is searched. It must be long, because a service logs a repeated error only once. */
 const logAgeMs = 3_600_000;
 
 export interface UnitState {
@@ -47,13 +47,13 @@ export function startRemedy(units: readonly UnitState[]): RemedyStep[] {
   ];
 }
 
-/** Empty if it has logged none. */
+/** Returns an empty text if the unit has logged no error. */
 export function lastErrorText(unit: string): string {
   const cause = loggedError(Date.now() - logAgeMs, unit)?.text;
   return cause === undefined ? '' : `; its last error: ${cause}`;
 }
 
-/** The services of a manager. They are warnings while other managers do their work. */
+/** Checks the services of a manager. The findings are only warnings, because other managers can do their work. */
 export async function checkServices(host: HostDescription): Promise<Finding[]> {
   const units = await Promise.all(
     unitsOf(host)

@@ -15,13 +15,13 @@ import type { Api } from '../client/api';
 const { chunkBytes, readsAtOnce, idleMs } = forwardLimits;
 /** A client that reads nothing sends no request either, so empty chunks keep its connection open. */
 const keepAliveMs = idleMs / 6;
-/** The host has closed the connection by then. */
+/** Retrying for longer would be useless, because the host closes an idle connection. */
 const retryForMs = idleMs - keepAliveMs;
 const pauses = { from: 100, to: 1_000 };
 
 export function patiently<Reply>(send: () => Promise<Reply>, signal: AbortSignal): Promise<Reply> {
   const endMs = performance.now() + retryForMs;
-  // An answer that is cut off is no `SkeinError`.
+  // A truncated answer causes an error that is not a `SkeinError`. It is converted so that the request is repeated.
   const attempt = (): Promise<Reply> =>
     send().catch((cause: unknown) => {
       if (cause instanceof SkeinError) throw cause;
@@ -54,7 +54,7 @@ export async function carry(api: Api, local: Socket, opened: OpenedForward): Pro
     for (let next = 0; ;) {
       while (reads.length < readsAtOnce) {
         reads.push(read(next++));
-        // Its error is thrown when it has its turn.
+        // The error of this read is thrown later, when the read is awaited.
         reads.at(-1)?.catch(() => undefined);
       }
       const { data } = (await reads.shift()) ?? {};

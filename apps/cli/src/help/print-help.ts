@@ -29,7 +29,7 @@ function topicText(program: Command, { text, commands, page }: HelpTopic): strin
   return `${text.map(wrapped).join('\n\n')}\n\nCommands:\n${next.join('\n')}\n\nMore: ${page}\n`;
 }
 
-/** The command that a line calls. Undefined if a word where a command must stand is none. */
+/** The command that a line calls. Undefined if a word in the place of a subcommand is not one. */
 export function commandOf(program: Command, words: readonly string[]): Command | undefined {
   let command = program;
   for (const word of words) {

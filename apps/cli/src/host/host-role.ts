@@ -23,7 +23,7 @@ export async function promote(session: Session, reference: string, options: Role
   session.out.show({ host, managers }, () => `${host} is a manager; ${summary(managers)}`);
 }
 
-/** For a manager, it ends when that has fetched the secrets again. */
+/** If the host is already a manager, this resolves when it has fetched the secrets again. */
 export async function promoteAndWait(session: Session, reference: string, options: RoleOptions) {
   const { host } = await untilAnswered(() =>
     session.api.post('/v1/hosts/{host}:promote', {}, { host: reference }),

@@ -214,7 +214,7 @@ export async function networks({ api, out }: Session, host: string) {
   });
 }
 
-/** Undefined: the line is omitted. */
+/** Returns undefined if UDP is not blocked, which omits the line. */
 function blockedText(from: readonly string[] | undefined): string | undefined {
   if (from === undefined) return undefined;
   return colors.yellow(

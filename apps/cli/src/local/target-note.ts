@@ -16,7 +16,7 @@ export function targetNote({ url, token }: LocalCluster): string | undefined {
   }
 }
 
-/** `skein` is how people start this copy. */
+/** `skein` is the command that starts this copy of Skein, such as `./skein`. */
 export function noClusterNote(skein: string): string {
   const { url, source } = findGateway(process.env, process.cwd());
   if (source === 'default' && skein === 'skein')

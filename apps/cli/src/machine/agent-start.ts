@@ -13,7 +13,7 @@ import { invalidField } from '../framework/invalid-field';
 /** Longer than an election of managers, and than a change of the active registry. */
 const upTimeoutMs = 60_000;
 const pollMs = 250;
-/** On a slow machine, asking would take the processor from the services that start. So a pause is this many times as long as the asking. */
+/** On a slow machine, reading the log takes CPU time from the starting services. So each pause is this many times as long as the read. */
 const pausePerAsking = 3;
 
 interface Listener {
@@ -62,7 +62,7 @@ export function demandVxlanPort(port: number): void {
   throw inUse(found, 'Stop that program, or set another SKEIN_VXLAN_PORT on all hosts.');
 }
 
-/** As `ss` prints them. `*` is both families. */
+/** The wildcard addresses as `ss` prints them. `*` stands for both address families. */
 const wildcardsFor = (vtep: string): string[] => ['*', vtep.includes(':') ? '[::]' : '0.0.0.0'];
 
 function listeners(filter: readonly string[]): Listener[] {
@@ -92,7 +92,7 @@ export function agentPid(): number {
   }
 }
 
-/** After a restore, a host can do no more than report: the others may be told only after its command has ended. */
+/** A host that waits for the end of a restore counts too: the other hosts may be brought back only after this command has ended. */
 export const isInCluster = (status: LocalStatus | null): boolean =>
   status !== null && (status.trouble === undefined || status.awaitsRestore === true);
 

@@ -49,7 +49,7 @@ export function addressFault(
   return { text, command };
 }
 
-/** For a worker that reaches no manager. */
+/** The hint for a worker that reaches no manager. */
 export const movedManagersHint =
   "if the managers have new addresses, run 'skein host token create' on one, and here the 'skein join' that it prints";
 
@@ -61,7 +61,7 @@ export function hostIdOf(given: string | undefined, machine = hostname()): strin
   throw invalidField('host-id', `${cause}expected a–z 0–9 and - between them, at most 63`);
 }
 
-/** IPv6 addresses only if there is no IPv4 address. */
+/** Returns the IPv4 addresses, or the IPv6 addresses if there are none. */
 function preferred(addresses: readonly OwnAddress[]): readonly OwnAddress[] {
   const ipv4 = addresses.filter(({ address }) => !address.includes(':'));
   return ipv4.length > 0 ? ipv4 : addresses;
@@ -117,7 +117,7 @@ export async function chooseAddress(usual: string | undefined, mayAsk: boolean):
   return numbered?.address ?? givenAddress(answer, own);
 }
 
-/** For a repeated command: only the addresses of a host can change. */
+/** Throws if a repeated command asks for other choices. Only the addresses of a host can change. */
 export function demandSameChoices(
   host: HostDescription,
   options: HostOptions & { readonly store?: string | undefined },

@@ -20,9 +20,9 @@ import { Api } from '../client/api';
 import { checkFailed } from './machine-checks';
 
 const connectTimeoutMs = 5_000;
-/** Credentials of hosts last an hour, and certificates are valid from an hour before they were made. */
+/** This is well below an hour: credentials of hosts last that long, and certificates are valid from an hour before they were made. */
 const maxClockErrorMs = 300_000;
-/** Short, because no answer is the usual case. TCP has repeated a lost packet by then. */
+/** This is short, because the manager is usually gone. It is long enough for TCP to retransmit a lost packet. */
 const lostManagerMs = 2_000;
 const probeRounds = 3;
 const probeWaitMs = 500;
@@ -34,7 +34,7 @@ export interface Contact {
   readonly ownAddress: string;
 }
 
-/** With the first manager that answers. `from`: the address of this machine to use. */
+/** Connects to the first manager that answers. `from` is the address of this machine to connect from. */
 export async function contactCluster(token: ClusterToken, from?: string): Promise<Contact> {
   const others = new AbortController();
   const attempts = token.addresses.map((address) => greet(address, token, from, others.signal));
@@ -81,7 +81,7 @@ function greet(
   });
 }
 
-/** In PEM. Anybody can send this certificate: only a connection that trusts it alone shows that it has signed the server's. */
+/** Returns the root certificate in PEM. Any server can send it: only a connection that trusts no other root proves that it signed the server's. */
 function rootIn(first: DetailedPeerCertificate, fingerprint: string): string | undefined {
   const chain = new Set([first]);
   for (const each of chain) {

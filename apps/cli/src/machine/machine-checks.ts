@@ -28,7 +28,7 @@ export function demandRootAndSystemd(): void {
   );
 }
 
-/** What each needs, as a command. They run in a network namespace that ends with them. */
+/** A command that tests each feature. Each command runs in a temporary network namespace. */
 const kernelFeatures = {
   'network namespaces': 'true',
   bridges: 'ip link add name br0 type bridge',
@@ -109,7 +109,7 @@ export function chooseGossipPort(
   return port;
 }
 
-/** As `4222/tcp`. */
+/** Returns the ports in the form `4222/tcp`. */
 export function portsToOpen(ports: Ports, isManager: boolean): string[] {
   const ofManager = [ports.nats, ports.routes, ports.gateway].map((port) => `${port}/tcp`);
   const ofUdp = [ports.gossip, ports.vxlan, defaultTunnelPort, defaultTunnelPort + 1];

@@ -14,7 +14,7 @@ import type { Steps } from '../output/steps';
 const readByOthers = 0o004;
 const enteredByOthers = 0o001;
 
-/** Undefined if there is none, as a worker needs none. */
+/** Returns undefined if nats-server is not installed. A worker does not need it. */
 export function findNatsServer(): string | undefined {
   try {
     return natsServer();

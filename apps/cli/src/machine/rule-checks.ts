@@ -4,7 +4,7 @@
 import { sampleTables, type SampleTable } from '@skein/dataplane';
 import { refusalOf } from './programs';
 
-/** What a table is for, by the end of its name. No network works without the others. */
+/** The feature that each optional table serves, by the end of the table's name. Every network needs all other tables. */
 const optionalTables: Readonly<Record<string, string>> = {
   guard: 'fenced networks',
   floating: 'floating addresses',
@@ -22,7 +22,7 @@ export interface RefusedRules {
   readonly reason: string;
 }
 
-/** At most one for each feature. */
+/** Returns at most one refusal for each feature. */
 export async function refusedRules(): Promise<RefusedRules[]> {
   const refused = new Map<string | undefined, string>();
   for (const sample of sampleTables()) {

@@ -15,7 +15,7 @@ export interface CredentialsOptions {
   readonly json?: boolean;
 }
 
-/** Clocks differ by seconds, and nothing can end a credential early. */
+/** There is a minimum because clocks differ by seconds, and a maximum because credentials cannot be revoked. */
 const ttlLimitsMs = { min: 60_000, max: 365 * 86_400_000 };
 
 export async function credentials(options: CredentialsOptions, root = '/'): Promise<void> {
@@ -64,6 +64,6 @@ function write(file: string, text: string): void {
   }
 }
 
-/** For a shell. */
+/** Quotes a word for a shell, if it needs quotes. */
 const quoted = (word: string): string =>
   /^[\w./:,-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;

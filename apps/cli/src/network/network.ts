@@ -25,7 +25,7 @@ export interface CreateOptions extends HostOptions {
   readonly wait?: number;
 }
 
-/** The gateway's limit. Checked here too, since the network exists when the gateway sees it. */
+/** The gateway's limit for `--wait`. It is checked here too, because the gateway gets the value only after the network is created. */
 const maxWaitMs = 30_000;
 
 export async function create(session: Session, name: string, options: CreateOptions) {
@@ -81,7 +81,7 @@ interface UpdateOptions extends HostOptions {
   readonly wait?: number;
 }
 
-/** For all stages of turning encryption on or off. Long enough for a second attempt of a handshake. */
+/** How long to wait for all stages of turning encryption on or off. It is long enough for a second attempt of a handshake. */
 const stagesWaitMs = 10_000;
 
 export async function update(session: Session, network: string, options: UpdateOptions) {

@@ -61,7 +61,7 @@ function hostRemedyOf({ message }: SkeinError): string | undefined {
   return "This host is a worker. Run it on a manager ('skein status' lists them), or use 'skein context'.";
 }
 
-/** Without the page there is no hint. */
+/** Reads the hint from the reference page of errors. Returns undefined if that page is missing. */
 function remedyOf(code: string): string | undefined {
   try {
     const markdown = readOwnFile(builtFile('../docs/reference/errors.md'));

@@ -96,7 +96,7 @@ export async function withdraw(
   out.show(gone, () => `service ${service} deleted at revision ${gone.revision}`);
 }
 
-/** Null: turned off. */
+/** An option that is null is turned off. */
 function optionsOf({ affinity, preferLocal, check }: ServiceFlags) {
   const isUnchecked = check?.trim().toLowerCase() === 'none';
   return {

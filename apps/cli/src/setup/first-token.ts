@@ -4,7 +4,7 @@ import type { GatewayClient } from '@skein/gateway-client';
 import type { GatewayAddress } from '../client/address';
 import { Api } from '../client/api';
 
-/** Enough for the first day of a cluster. */
+/** These limits are enough for the first day of a cluster. */
 export const firstToken = { uses: 100, ttlMs: 86_400_000 };
 /** Begins the id of the request that creates such a token, which the token's record keeps. */
 const clientName = 'init';
@@ -12,7 +12,7 @@ const clientName = 'init';
 export const firstTokenClient = (address: GatewayAddress): Api =>
   new Api(address, undefined, clientName);
 
-/** Revokes those of earlier runs, so that a script which repeats `init` leaves only one. `api`: from `firstTokenClient`. */
+/** Revokes the tokens of earlier runs, so that a script which repeats `init` leaves only one. `api` must come from `firstTokenClient`. */
 export async function replaceFirstToken(api: Pick<GatewayClient, 'list' | 'post' | 'delete'>) {
   for (const { id, state, created } of await api.list('/v1/join-tokens', 'tokens')) {
     if (state === 'usable' && created.request.startsWith(`${clientName}-`))

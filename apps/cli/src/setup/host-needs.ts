@@ -20,7 +20,7 @@ import type { Steps } from '../output/steps';
 
 /** A service may fail once or twice while those that it uses start. */
 const maxRestarts = 3;
-/** Enough for an emulated processor. A refusal or a crash ends the wait at once. */
+/** This is long enough even for an emulated processor. A refusal or a crash ends the wait at once. */
 const upTimeoutMs = 300_000;
 
 export const hostNeeds = (steps: Steps): HostNeeds => ({
@@ -56,7 +56,7 @@ async function bringUp(steps: Steps, setup: HostSetup, start: () => Promise<void
     const isNew = logged !== undefined && !cause.includes(logged.text);
     const more = isNew ? `\n  ${logged.unit}: ${logged.text}` : '';
     const text = `Host ${hostId} is not up: ${cause}${more}`;
-    // The second is systemd's own limit for a start. It starts the unit again.
+    // The second case is systemd's own start timeout, after which systemd starts the unit again.
     const isLate = thrown instanceof NotUpYet || message.includes('a timeout was exceeded');
     if (isLate) throw new NotUpYet('unavailable', text, { facts: { hint: lateHint } });
     throw new SkeinError('unavailable', text, { facts: { hint: logHint } });

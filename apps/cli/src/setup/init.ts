@@ -103,7 +103,7 @@ export async function init(given: InitOptions): Promise<void> {
   const api = new Api(managerGateway());
   if (plan.setsDefaults || options.encrypted !== undefined)
     await untilAnswered(() => setDefaults(api, steps, { ...options, hostId, address }));
-  // Before the list of managers, which starts the first backup.
+  // The recovery key is created before the list of managers, because that list starts the first backup.
   const lacksKey = host.store === undefined && !(await untilAnswered(() => storedRecoveryKey(api)));
   const recoveryKey = lacksKey ? await replaceRecoveryKey(api) : undefined;
   await untilAnswered(() =>

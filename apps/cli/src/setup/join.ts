@@ -143,7 +143,7 @@ const ofAnotherCluster = ({ host }: HostSetup): SkeinError =>
     { facts: { hint: 'If that cluster has replaced its secrets since, create a new token.' } },
   );
 
-/** For a worker that is not up: it may have been removed, or have missed new addresses, managers or secrets. */
+/** Refreshes the setup of a worker that is not up. It may have been removed, or have missed new addresses, managers or secrets. */
 async function refreshed(setup: HostSetup, token: ClusterToken): Promise<HostSetup> {
   const { host } = setup;
   const isOwn = isOfOwnCluster(setup, token);

@@ -41,7 +41,7 @@ export interface OpenedBackup {
   readonly keys: BackupKeys;
   readonly records: Records;
   readonly list: Omit<ManagerList, 'revision'>;
-  /** For protections that the restore can't keep. */
+  /** The writes that revoke join tokens and record which protections the restore can't keep. */
   readonly writes: readonly Write[];
 }
 
@@ -64,7 +64,7 @@ export function readBackup(steps: Steps, file: string, options: RestoreHostOptio
   );
 }
 
-/** A repeated command goes on with the host that it has made. */
+/** Throws unless this host was restored from the same file. In that case a repeated command continues with the host. */
 export function demandRestoredFrom(host: HostDescription, { trailer }: LoadedBackup): void {
   if (host.restoredFrom === trailer.sha256) return;
   const message = `This machine is already a manager of the cluster ${host.clusterId}`;

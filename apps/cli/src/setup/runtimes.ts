@@ -36,7 +36,7 @@ export async function findDocker(): Promise<Docker | undefined> {
   return { version: data.ServerVersion, swarmAddress: state === 'active' ? address : undefined };
 }
 
-/** Returns their names. A runtime that can't be connected is a warning, since the host works without it. */
+/** Returns the names of the connected runtimes. A runtime that can't be connected is a warning, since the host works without it. */
 export async function connectRuntimes(steps: Steps, docker: Docker | undefined): Promise<string[]> {
   const found: string[] = [];
   const connect = async (name: string, work: () => Promise<string> | string): Promise<void> => {
@@ -48,7 +48,7 @@ export async function connectRuntimes(steps: Steps, docker: Docker | undefined):
     }
   };
   const hasDocker = docker !== undefined || (await hasProgram('dockerd'));
-  // It finds the agent's socket by itself.
+  // Docker finds the agent's socket by itself.
   if (hasDocker) await connect('Docker', () => 'docker run --network NAME …');
   if (docker?.swarmAddress !== undefined) {
     await connect('Docker Swarm', async () => {
@@ -68,7 +68,7 @@ export async function connectRuntimes(steps: Steps, docker: Docker | undefined):
 }
 
 const forEachNetwork = 'for each network, skein cni install --network NAME';
-/** Debian's runtimes look in the second. */
+/** Debian's runtimes look for plugins in /usr/lib/cni. */
 const cniFolders = (): string[] => ['/opt/cni/bin', ...['/usr/lib/cni'].filter(existsSync)];
 
 async function connectPodman(): Promise<string> {
@@ -86,7 +86,7 @@ async function connectPodman(): Promise<string> {
   return usage;
 }
 
-/** Podman does not tell where it keeps its networks. Of its settings, the last file counts. */
+/** Podman does not report where it keeps its networks, so its configuration files are read. The last one that sets the folder wins. */
 function configuredFolder(): string | undefined {
   const more = '/etc/containers/containers.conf.d';
   const names = existsSync(more) ? readdirSync(more).filter((name) => name.endsWith('.conf')) : [];

@@ -15,7 +15,7 @@ export interface EtcdPlace {
   readonly local?: LocalMove;
 }
 
-/** `url`: of the gateway, by which a local cluster is found. `isNew`: its etcd is started for the copy. */
+/** `url` is the gateway's address, by which a local cluster is found. With `isNew`, that cluster's etcd is started for the copy. */
 export async function openEtcd(
   address: string,
   { url, isNew }: { url: string; isNew: boolean },

@@ -23,7 +23,7 @@ export async function copyToEtcd(session: Session, options: CopyOptions): Promis
     throw invalidOption('from', message);
   }
   if (options.preview === true && options.to === ownEtcd) {
-    // It would start empty: there is nothing to check.
+    // The local etcd would start empty, so there is nothing to check.
     const content = await readManagers(api);
     const { from, to } = options;
     return out.show({ from, to, clusterId, ...countsOf(content), copied: false }, planText);

@@ -12,7 +12,7 @@ import { closeEtcd, openEtcd, type EtcdPlace, type LocalMove } from './etcd-plac
 import { copiedText, planText, type CopyOptions } from './texts';
 import { countsOf } from './to-etcd';
 
-/** As `skein cluster restore` does by default. */
+/** The revision is increased by as much as `skein cluster restore` increases it by default. */
 const revisionsSkipped = 1_000_000;
 /** The default of `SKEIN_CLUSTER_ID`. */
 const usualClusterId = 'skein';
@@ -35,7 +35,7 @@ async function move(
   const found = await copy.read((done, total) => bar.at(done, total)).finally(() => bar.end());
   const clusterId = local?.clusterId ?? found.origin?.clusterId ?? usualClusterId;
   const plan = { from, to, clusterId, ...countsOf(found) };
-  // Finds what managers can't store.
+  // This throws if etcd has content that managers can't store.
   storeWith(found, Date.now());
   if (preview === true) return out.show({ ...plan, copied: false }, planText);
   if (local === undefined) copy.demandSource(found);
