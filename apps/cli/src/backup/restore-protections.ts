@@ -16,10 +16,11 @@ import { formatPort } from '@skein/share';
 import { keptAccess } from './kept-access';
 import { keptNetworks } from './kept-networks';
 import { put, remove, valueAt, valuesBelow, type Records, type Write } from './restore-records';
+import { listed } from '../output/texts';
 
 export interface Today {
   readonly records: Records;
-  /** They are from a manager without a leader, which may lack the last changes. */
+  /** The records were read from a manager without a leader, which may lack the last changes. */
   readonly mayBeBehind: boolean;
 }
 
@@ -46,7 +47,7 @@ export function planProtections(
   today: Today | undefined,
   { reopen = false, hasOldSecrets = false }: Choices = {},
 ): Protections {
-  // A backup from the middle of an earlier merge has some.
+  // A backup that was made during the merge after an earlier restore still has records of vouched endpoints.
   const unvouched: Write = { type: 'delete', key: keys.allVouched, prefix: true };
   // The backup may have a recovery key that was replaced because it was lost or stolen.
   const value = today?.records.get(keys.recoveryKey)?.value;
@@ -87,7 +88,7 @@ function continues(backup: Records, today: Records): boolean {
   );
 }
 
-/** Nobody knows which have been revoked or used up, and a new one is quickly made. */
+/** Revokes the join tokens of the backup. It is unknown which were revoked or used up since, and a new one is easy to create. */
 function endedJoinTokens(backup: Records): Write[] {
   return valuesBelow<JoinTokenRecord>(backup, keys.joinTokens)
     .filter(({ created, isRevoked }) => created.request !== 'configuration' && !isRevoked)
@@ -107,24 +108,22 @@ function unknownSince(takenAt: number, backup: Records, hasOldSecrets: boolean):
   const ports = valuesBelow<PortsRecord>(backup, keys.allPorts).flatMap(({ name, ports }) =>
     ports.map((port) => `${formatPort(port)} of ${name}`),
   );
-  const listed = (text: string, names: readonly string[]): string[] => {
-    const more = names.length > maxNames ? ` and ${names.length - maxNames} more` : '';
-    return names.length === 0 ? [] : [`${text}: ${names.slice(0, maxNames).join(', ')}${more}`];
-  };
+  const warning = (text: string, names: readonly string[]): string[] =>
+    names.length === 0 ? [] : [`${text}: ${listed(names, maxNames)}`];
   const secrets = `If the secrets were replaced ${since}, the old ones work again: skein cluster rotate-secrets --all`;
   return [
-    ...listed(`These tokens work, even if they were revoked ${since}`, tokens),
-    ...listed(
+    ...warning(`These tokens work, even if they were revoked ${since}`, tokens),
+    ...warning(
       `These hosts have their keys and trusted labels, even if they lost them ${since}`,
       hosts,
     ),
-    ...listed(`These ports are published, even if they were closed ${since}`, ports),
+    ...warning(`These ports are published, even if they were closed ${since}`, ports),
     `Networks have the policies, rules and options of the backup, even if they were closed ${since}`,
     ...(hasOldSecrets ? [secrets] : []),
   ];
 }
 
-/** Follows the other facts about a restore. */
+/** The text that is printed after the other facts about a restore. */
 export function protectionsText({ kept, reopened }: Omit<Protections, 'writes'>): string {
   const part = (heading: string, lines: readonly string[]): string =>
     lines.length === 0 ? '' : `\n\n${[heading, ...lines].join('\n  ')}`;

@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { SkeinError } from '@skein/errors';
 
-/** Longer than the engine waits for a plugin to start. */
+/** This is longer than the engine waits for a plugin to start. */
 const timeoutMs = 30_000;
 
 export interface EngineAnswer {
@@ -40,7 +40,7 @@ export async function askEngine(
     else await Promise.race([pipeline(archive, asked), answered]);
     return await answered;
   } catch (thrown) {
-    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    const reason = SkeinError.from(thrown).message;
     throw new SkeinError('unavailable', `No engine answers at ${socketPath}: ${reason}`, {
       cause: thrown,
     });

@@ -15,6 +15,8 @@ import { localManagers } from '../local/managers';
 import { pause, untilInterrupt } from '../framework/interrupt';
 import type { Session } from '../framework/session';
 import { marginText, quorumMargin } from './quorum';
+import { invalidOption } from '../framework/invalid-field';
+import { warn } from '../output/texts';
 
 export interface StatusOptions {
   readonly watch?: string | boolean;
@@ -86,11 +88,7 @@ function revisionText({ revision, compactRevision = 0 }: ClusterStatus): string 
   return compactRevision > 0 ? `${revision}, compacted up to ${compactRevision}` : `${revision}`;
 }
 
-interface StoreSize {
-  readonly keys?: number | undefined;
-  readonly bytes?: number | undefined;
-  readonly quotaBytes?: number | undefined;
-}
+type StoreSize = Pick<ClusterStatus, 'keys' | 'bytes' | 'quotaBytes'>;
 
 function storeText({ keys, bytes, quotaBytes = 0 }: StoreSize): string | undefined {
   if (bytes === undefined) return undefined;
@@ -144,13 +142,7 @@ function latency(ms: number | undefined): string | undefined {
   return ms === undefined ? undefined : `${ms.toFixed(1)} ms`;
 }
 
-interface Health {
-  readonly healthy?: boolean | undefined;
-  readonly isLocked?: boolean | undefined;
-  readonly isRecovering?: boolean | undefined;
-  readonly isInstalling?: boolean | undefined;
-  readonly pendingSnapshotIndex?: number | undefined;
-}
+type Health = Partial<Omit<MemberStatus, 'role'> & Pick<ClusterStatus, 'isInstalling'>>;
 
 export function stateText(member: Health): string {
   if (member.isLocked === true) return colors.yellow('locked');
@@ -307,8 +299,9 @@ export async function quota({ api, out }: Session, size: string | undefined) {
 async function warnOfUse({ api, out }: Session, quotaBytes: number): Promise<void> {
   const { bytes = 0 } = await api.get('/v1/cluster/alarms');
   if (bytes < quotaBytes) return;
-  out.note(
-    `${colors.yellow('warning:')} the store already has ${formatBytes(bytes)}: the next write fails with no_space and ` +
+  warn(
+    out,
+    `the store already has ${formatBytes(bytes)}: the next write fails with no_space and ` +
       'raises the alarm nospace; reads and deletes still work. Delete keys and compact (skein kv compact <revision>), ' +
       'or raise the quota, then run: skein cluster alarms clear nospace',
   );
@@ -322,11 +315,8 @@ function secondsOf(watch: string | boolean): number {
   if (watch === true) return 1;
   const seconds = Number(watch);
   if (seconds > 0 && seconds <= 3_600) return seconds;
-  throw new SkeinError(
-    'invalid_request',
+  throw invalidOption(
+    'watch',
     '--watch: expected seconds, more than 0 and at most 3600, such as 0.5',
-    {
-      field: 'watch',
-    },
   );
 }

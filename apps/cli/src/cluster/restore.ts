@@ -21,6 +21,7 @@ import {
   type RestoreOptions,
   type Target,
 } from '../backup/restore-target';
+import { invalidOption } from '../framework/invalid-field';
 
 /** Does not use the gateway, which is not running. */
 export async function restore(json: boolean, home: string, file: string, options: RestoreOptions) {
@@ -44,7 +45,7 @@ export async function restore(json: boolean, home: string, file: string, options
       ? localTarget(home)
       : replicaTarget(options.dataDir, options, loaded);
   const epoch = await epochFor(target, loaded, options.epoch);
-  // Each replica is restored by itself, and all must get the same state. So only the backup counts.
+  // Each replica is restored separately, and all must get the same state. So the plan depends only on the backup.
   const { writes, reopened } = planProtections(
     loaded.header,
     recordsOfBackup(loaded.store),
@@ -59,14 +60,28 @@ export async function restore(json: boolean, home: string, file: string, options
     members: target.members,
     directories: target.places.map(({ directory }) => directory),
     epoch,
-    backupRevision: loaded.revision,
+    backupRevision: loaded.header.revision,
     revision: loaded.store.status.revision,
     keys: loaded.store.status.keys,
     bytes: loaded.trailer.size,
     reopened,
   };
-  if (options.preview === true) return out.show({ ...plan, restored: false }, planText);
-  out.note(planText(plan));
+  const text =
+    fields([
+      ['backup', `${file}, ${formatBytes(plan.bytes)}, checksum verified`],
+      [
+        'taken',
+        `${time(plan.takenAt)} from ${plan.fromClusterName ?? plan.fromCluster} at revision ${plan.backupRevision}`,
+      ],
+      ['keys', plan.keys],
+      ['cluster', plan.clusterId],
+      ['members', plan.members.join(', ')],
+      ['epoch', plan.epoch],
+      ['revision', `${plan.revision} after the restore, so that revisions never decrease`],
+      ['directories', plan.directories.join('\n             ')],
+    ]) + protectionsText({ kept: [], reopened });
+  if (options.preview === true) return out.show({ ...plan, restored: false }, () => text);
+  out.note(text);
   const question = `Replace the current data with the backup of revision ${plan.backupRevision}?`;
   if (!(await demandConsent(question, options.yes))) return;
   const key = options.keyFile === undefined ? undefined : keyBytes(options.keyFile);
@@ -77,46 +92,12 @@ export async function restore(json: boolean, home: string, file: string, options
   }
   writeTarget(target, loaded, epoch, key);
   target.settle();
-  out.show({ ...plan, restored: true }, () => doneText(plan, options.dataDir !== undefined));
-}
-
-type Plan = Record<string, unknown> & {
-  members: readonly string[];
-  directories: readonly string[];
-  fromCluster: string;
-  fromClusterName: string | undefined;
-  epoch: number;
-  revision: number;
-  backupRevision: number;
-  keys: number;
-  bytes: number;
-  takenAt: number;
-  reopened: readonly string[];
-};
-
-function planText(plan: Plan): string {
-  return (
-    fields([
-      ['backup', `${plan['file']}, ${formatBytes(plan.bytes)}, checksum verified`],
-      [
-        'taken',
-        `${time(plan.takenAt)} from ${plan.fromClusterName ?? plan.fromCluster} at revision ${plan.backupRevision}`,
-      ],
-      ['keys', plan.keys],
-      ['cluster', plan['clusterId'] as string],
-      ['members', plan.members.join(', ')],
-      ['epoch', plan.epoch],
-      ['revision', `${plan.revision} after the restore, so that revisions never decrease`],
-      ['directories', plan.directories.join('\n             ')],
-    ]) + protectionsText({ kept: [], reopened: plan.reopened })
-  );
-}
-
-function doneText(plan: Plan, isSingle: boolean): string {
-  const next = isSingle
-    ? `Restore the other members from the same file with --epoch ${plan.epoch}, then start them all.`
-    : `The previous data was kept in each directory. Start the cluster with ${commandName()} up.`;
-  return `restored at revision ${plan.revision}, epoch ${plan.epoch}. ${next}`;
+  const next =
+    options.dataDir === undefined
+      ? `The previous data was kept in each directory. Start the cluster with ${commandName()} up.`
+      : `Restore the other members from the same file with --epoch ${epoch}, then start them all.`;
+  const done = `restored at revision ${plan.revision}, epoch ${epoch}. ${next}`;
+  out.show({ ...plan, restored: true }, () => done);
 }
 
 /** The cluster of `./skein up`, which must be stopped. */
@@ -153,18 +134,16 @@ function replicaTarget(directory: string, options: RestoreOptions, loaded: Loade
   const { replicaId, members: listed, clusterId = loaded.header.clusterId } = options;
   if (replicaId === undefined || listed === undefined) {
     const field = replicaId === undefined ? 'replica-id' : 'members';
-    throw new SkeinError('invalid_request', `--data-dir requires --${field}`, { field });
+    throw invalidOption(field, `--data-dir requires --${field}`);
   }
   const members = listed.split(',').map((id) => id.trim());
   if (!members.includes(replicaId)) {
-    throw new SkeinError('invalid_request', `'${replicaId}' is not in --members`, {
-      field: 'members',
-    });
+    throw invalidOption('members', `'${replicaId}' is not in --members`);
   }
   return { clusterId, members, places: [{ replicaId, directory }], settle: () => undefined };
 }
 
-/** 0 if it is unknown. */
+/** Returns 0 if the size is unknown. */
 function sizeOf(file: string): number {
   return existsSync(file) ? statSync(file).size : 0;
 }

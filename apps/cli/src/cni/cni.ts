@@ -57,7 +57,7 @@ export function installCni(options: CniOptions): void {
   );
 }
 
-/** Under another name first: a runtime that reads a half-written file may refuse the whole folder. */
+/** Writes under another name and then renames, because a runtime that reads a half-written file may refuse the whole folder. */
 function put({ path, mode, text }: { path: string; mode: number; text: string }): void {
   try {
     mkdirSync(dirname(path), { recursive: true });
@@ -66,7 +66,7 @@ function put({ path, mode, text }: { path: string; mode: number; text: string })
     chmodSync(partial, mode);
     renameSync(partial, path);
   } catch (thrown) {
-    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    const reason = SkeinError.from(thrown).message;
     throw new SkeinError('forbidden', `Cannot write ${path}: ${reason}`, { cause: thrown });
   }
 }

@@ -7,7 +7,7 @@ import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent } from '../client/local-agent';
 import { readDescription, settingsPath, stateDir, type HostDescription } from '@skein/install';
 import { addressFault } from '../machine/choices';
-import { run, type Finding } from './finding';
+import { finding, run, type Finding } from './finding';
 import { closedPortFindings, faultFindings } from './peer-checks';
 import { limitMs } from './time-limits';
 import { isStopped, lastErrorText, startRemedy, stateOfUnit } from './unit-checks';
@@ -32,25 +32,18 @@ export function isWorker(places: AgentPlaces): boolean {
   return existsSync(places.settings) && !existsSync(places.gateway);
 }
 
-/** On a host of `init` or `join`. */
+/** Checks that a host that was set up with `init` or `join` still has its address. */
 export async function checkAddress(): Promise<Finding[]> {
   const host = process.getuid?.() === 0 ? readDescription() : undefined;
   const fault = host && addressFault(host);
   if (fault === undefined) return [];
-  return [
-    {
-      check: 'address',
-      state: 'broken',
-      detail: fault.text,
-      problem: 'address_gone',
-      remedy: [run(fault.command)],
-    },
-  ];
+  const remedy = [run(fault.command)];
+  return [{ ...finding('address', 'broken', fault.text), problem: 'address_gone', remedy }];
 }
 
 const check = 'agent';
 
-/** `host`: absent if the machine was set up by hand. `manager`: on a worker, one that can take commands. */
+/** `host` is absent if the machine was set up by hand. On a worker, `manager` names a manager on which remedies can be run. */
 export async function checkAgent(
   places: AgentPlaces,
   host?: HostDescription,

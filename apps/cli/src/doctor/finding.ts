@@ -1,6 +1,6 @@
 // One result of `skein doctor`.
 
-/** A cause comes before all that can follow from it. Of independent problems, the earlier one should be fixed first. */
+/** A cause is listed before every problem that can follow from it. Of independent problems, the earlier one should be fixed first. */
 export const problems = [
   'no_cluster',
   'authority_expired',
@@ -53,6 +53,10 @@ export interface Finding {
   readonly remedy?: readonly RemedyStep[] | undefined;
 }
 
+export function finding(check: string, state: Finding['state'], detail: string): Finding {
+  return { check, state, detail };
+}
+
 /** A command without a host runs where `doctor` ran. */
 export type RemedyStep =
   | { readonly action: 'run'; readonly command: string; readonly host?: string | undefined }
@@ -64,15 +68,10 @@ export const run = (command: string, host?: string): RemedyStep => ({
   host,
 });
 
-/** It starts whichever units of Skein a host needs. */
+/** This command starts all units of Skein that a host needs. */
 export const startSkein = 'systemctl start skein.target';
 
-export function listed(names: readonly string[], most = 5): string {
-  const more = names.length - most;
-  return `${names.slice(0, most).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-}
-
-/** The host does what it was told, but the operator should know. */
+/** With these faults the host works as configured, but the operator should know of them. */
 const warningCodes = [
   'firewall_opened',
   'firewall_may_block',

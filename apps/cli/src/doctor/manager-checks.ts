@@ -10,9 +10,9 @@ import type {
   UnregisteredHost,
 } from '@skein/contracts';
 import { advice } from '../host/manager-advice';
-import { run, type Finding } from './finding';
+import { finding, run, type Finding } from './finding';
 
-/** The smallest number of which one may fail. */
+/** The smallest number of managers that tolerates the failure of one. */
 const enough = 3;
 
 export function managerFindings(
@@ -46,15 +46,8 @@ const rotateSecrets = [run('skein cluster rotate-secrets --all')];
 export function rolloutFindings(rollout: Rollout | undefined): Finding[] {
   if (rollout?.isFinished !== false) return [];
   const detail = 'their replacement is not finished, so the old ones may still work';
-  return [
-    {
-      check: 'secrets',
-      state: 'warning',
-      detail,
-      problem: 'rotation_unfinished',
-      remedy: rotateSecrets,
-    },
-  ];
+  const found = finding('secrets', 'warning', detail);
+  return [{ ...found, problem: 'rotation_unfinished', remedy: rotateSecrets }];
 }
 
 const dayMs = 86_400_000;
@@ -92,7 +85,7 @@ export function unregisteredFindings(hosts: readonly UnregisteredHost[], nowMs: 
     }));
 }
 
-/** Warns after two days without a backup, or one day after a rarer one was due. A manager that does not tell may have one. */
+/** Warns after two days without a backup, or one day after a rarer one was due. A manager that reports no time may have a backup. */
 export function backupFindings(
   managers: readonly ManagerView[],
   { everyMs, keep }: BackupSchedule,

@@ -9,7 +9,7 @@ import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { settingsPath } from '@skein/install';
 import { agentUnit } from '../client/local-agent';
-import { run, type Finding } from './finding';
+import { finding, run, type Finding } from './finding';
 import { limitMs } from './time-limits';
 
 const check = 'names';
@@ -25,7 +25,7 @@ const containersSchema = z.array(
   }),
 );
 
-/** The socket, by the settings of the installed agent. */
+/** Returns the path of the resolver's socket, from the settings of the installed agent. */
 export function installedResolver(): string {
   const text = ['/etc/skein/common.env', settingsPath].map(textIfReadable).join('\n');
   const setting = (name: string): string | undefined =>
@@ -42,7 +42,7 @@ function textIfReadable(path: string): string {
 }
 
 export async function checkNames(resolver: string, docker: string): Promise<Finding[]> {
-  // Before and after, to leave out containers that start or stop meanwhile.
+  // The containers are listed before and after the resolver is asked, to leave out those that start or stop meanwhile.
   const before = await engineEndpoints(docker);
   const status = await statusOf(resolver);
   if (status === null) {
@@ -64,11 +64,9 @@ export async function checkNames(resolver: string, docker: string): Promise<Find
   ];
   if (details.length === 0) return [{ check, state: 'ok', detail: 'the resolver is running' }];
   const more = details.length > maxListed ? [`and ${details.length - maxListed} more`] : [];
-  return [...details.slice(0, maxListed), ...more].map((detail) => ({
-    check,
-    state: 'broken',
-    detail,
-  }));
+  return [...details.slice(0, maxListed), ...more].map((detail) =>
+    finding(check, 'broken', detail),
+  );
 }
 
 function statusOf(path: string): Promise<ResolverStatus | null> {

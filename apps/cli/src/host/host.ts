@@ -7,6 +7,7 @@ import { stderr } from '@skein/machine';
 import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
 import { labelChanges } from '../framework/command-options';
 import { demandConsent, type Session } from '../framework/session';
+import { labelsText } from '../output/texts';
 
 export async function list({ api, out }: Session) {
   const hosts = await api.list('/v1/hosts', 'hosts');
@@ -113,14 +114,6 @@ export async function update(
   );
 }
 
-function labelsText(labels: Readonly<Record<string, string>> = {}): string | undefined {
-  return (
-    Object.entries(labels)
-      .map(([name, value]) => `${name}=${value}`)
-      .join(', ') || undefined
-  );
-}
-
 function featuresText({ features, areFeaturesAssumed }: HostView): string | undefined {
   const text = features?.length === 0 ? 'none' : features?.join(', ');
   return areFeaturesAssumed === true ? `${text} (assumed: its agent reports none)` : text;
@@ -221,7 +214,7 @@ export async function networks({ api, out }: Session, host: string) {
   });
 }
 
-/** Undefined: the line is omitted. */
+/** Returns undefined if UDP is not blocked, which omits the line. */
 function blockedText(from: readonly string[] | undefined): string | undefined {
   if (from === undefined) return undefined;
   return colors.yellow(

@@ -1,5 +1,6 @@
 // Test containers of the local cluster: empty network namespaces that can be attached, and in which programs can be run.
 
+import type { EndpointView } from '@skein/contracts';
 import { errorCodes, SkeinError } from '@skein/errors';
 import {
   commandInWorld,
@@ -12,8 +13,13 @@ import { commandName, stdout } from '@skein/machine';
 import { resolverOf } from '@skein/names';
 import { Output } from '@skein/cli-output';
 import { Api } from '../client/api';
+import { invalidOption } from '../framework/invalid-field';
 
-async function currentCluster(home: string): Promise<LocalCluster> {
+/** Connects to the local cluster for as long as `use` runs. */
+async function withCluster<T>(
+  home: string,
+  use: (cluster: LocalCluster) => Promise<T>,
+): Promise<T> {
   const run = currentRun(home, process.env['SKEIN_URL']);
   const cluster = run === undefined ? null : await LocalCluster.find(home, run.name);
   if (cluster === null)
@@ -21,7 +27,7 @@ async function currentCluster(home: string): Promise<LocalCluster> {
       'unavailable',
       `No local cluster is running; start one with ${commandName(home)} up`,
     );
-  return cluster;
+  return use(cluster).finally(() => cluster.detach());
 }
 
 export async function addContainer(options: {
@@ -31,12 +37,9 @@ export async function addContainer(options: {
   network?: string;
 }): Promise<void> {
   if ((options.host === undefined) !== (options.network === undefined)) {
-    throw new SkeinError('invalid_request', '--host and --network must be given together', {
-      field: 'host',
-    });
+    throw invalidOption('host', '--host and --network must be given together');
   }
-  const cluster = await currentCluster(options.home);
-  try {
+  await withCluster(options.home, async (cluster) => {
     const { name, host, network } = options;
     const { containers } = await cluster.control.call('status', {});
     const { netns } = await cluster.control.call('addContainer', { name });
@@ -55,9 +58,7 @@ export async function addContainer(options: {
     await cluster.control.call('setNameserver', { container: name, address: resolver });
     stdout.line(`container ${name}: ${netns}`);
     stdout.line(`attached to ${network} on ${host}: ${addresses.join(', ')}`);
-  } finally {
-    cluster.detach();
-  }
+  });
 }
 
 async function attach(
@@ -80,16 +81,10 @@ export interface ContainerView {
   readonly endpoints?: readonly AttachedView[];
 }
 
-interface AttachedView {
-  readonly network: string;
-  readonly name: string;
-  readonly host: string;
-  readonly addresses: readonly string[];
-}
+type AttachedView = Pick<EndpointView, 'network' | 'name' | 'host' | 'addresses'>;
 
 export async function listContainers(home: string): Promise<ContainerView[]> {
-  const cluster = await currentCluster(home);
-  try {
+  return withCluster(home, async (cluster) => {
     const { containers } = await cluster.control.call('status', {});
     const attached = await attachedBySandbox(cluster).catch(() => undefined);
     return [...containers].sort().map((name) => {
@@ -98,9 +93,7 @@ export async function listContainers(home: string): Promise<ContainerView[]> {
         ? { name, netns }
         : { name, netns, endpoints: attached.get(netns) ?? [] };
     });
-  } finally {
-    cluster.detach();
-  }
+  });
 }
 
 async function attachedBySandbox(cluster: LocalCluster): Promise<Map<string, AttachedView[]>> {
@@ -152,9 +145,8 @@ function isRefusal(error: unknown): boolean {
 }
 
 export async function removeContainer(options: { home: string; name: string }): Promise<void> {
-  const cluster = await currentCluster(options.home);
-  const { name } = options;
-  try {
+  const { home, name } = options;
+  await withCluster(home, async (cluster) => {
     const { containers } = await cluster.control.call('status', {});
     if (!containers.includes(name)) {
       const there =
@@ -162,12 +154,10 @@ export async function removeContainer(options: { home: string; name: string }): 
           ? 'there are no containers'
           : `known containers: ${containers.join(', ')}`;
       const message = `Container '${name}' not found; ${there}`;
-      throw new SkeinError('invalid_request', message, { field: 'name' });
+      throw invalidOption('name', message);
     }
     await cluster.control.call('removeContainer', { name });
-  } finally {
-    cluster.detach();
-  }
+  });
 }
 
 export async function commandLine(options: {
@@ -176,14 +166,15 @@ export async function commandLine(options: {
   place: string;
   argv: string[];
 }): Promise<string[]> {
-  const cluster = await currentCluster(options.home);
-  const place = await findPlace(cluster, options.place).finally(() => cluster.detach());
-  const find = (program: 'nsenter' | 'unshare' | 'mount') =>
-    findProgram(program, options.home, options.path);
-  const programs = { nsenter: find('nsenter'), unshare: find('unshare'), mount: find('mount') };
-  const [program = 'sh', ...args] = options.argv;
-  const resolved = program === 'ping' ? findProgram('ping', options.home, options.path) : program;
-  return commandInWorld(cluster.record, programs, place, [resolved, ...args]);
+  return withCluster(options.home, async (cluster) => {
+    const place = await findPlace(cluster, options.place);
+    const find = (program: 'nsenter' | 'unshare' | 'mount') =>
+      findProgram(program, options.home, options.path);
+    const programs = { nsenter: find('nsenter'), unshare: find('unshare'), mount: find('mount') };
+    const [program = 'sh', ...args] = options.argv;
+    const resolved = program === 'ping' ? findProgram('ping', options.home, options.path) : program;
+    return commandInWorld(cluster.record, programs, place, [resolved, ...args]);
+  });
 }
 
 /** A host needs its prefix only if a container has the same name. */
@@ -196,11 +187,5 @@ async function findPlace(
   const host = place.replace(/^host:/, '');
   if (cluster.hosts.includes(host)) return { host };
   const places = [...containers, ...cluster.hosts.map((id) => `host:${id}`)];
-  throw new SkeinError(
-    'invalid_request',
-    `'${place}' not found; expected one of: ${places.join(', ')}`,
-    {
-      field: 'place',
-    },
-  );
+  throw invalidOption('place', `'${place}' not found; expected one of: ${places.join(', ')}`);
 }

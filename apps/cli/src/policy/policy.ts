@@ -2,10 +2,11 @@
 
 import type { changePolicyContract, ReplyOf } from '@skein/contracts';
 import { colors, counted } from '@skein/cli-output';
-import { SkeinError } from '@skein/errors';
 import { policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../framework/session';
 import { coverageNotes, flowTable } from './flows';
+import { invalidOption } from '../framework/invalid-field';
+import { warn } from '../output/texts';
 
 type Changed = ReplyOf<typeof changePolicyContract>;
 
@@ -74,7 +75,7 @@ export async function apply(
 function only(field: 'from' | 'to' | 'file', [first = '', ...others]: readonly string[]): string {
   if (others.length === 0) return first;
   const remedy = field === 'file' ? 'put all rules into one file' : 'add a rule for each selector';
-  throw new SkeinError('invalid_request', `--${field} is given twice: ${remedy}`, { field });
+  throw invalidOption(field, `--${field} is given twice: ${remedy}`);
 }
 
 async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promise<Changed>) {
@@ -94,7 +95,7 @@ async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promi
     ].join('\n'),
   );
   for (const { host, message, code } of hostFaults) {
-    out.note(`${colors.yellow('warning:')} ${host} failed to program it: ${message} (${code})`);
+    warn(out, `${host} failed to program it: ${message} (${code})`);
   }
   for (const note of notesOf(changed)) out.note(note);
   for (const note of refused ? coverageNotes(refused, changed.network) : []) out.note(note);

@@ -10,6 +10,7 @@ import type { Api } from '../client/api';
 import { demandConsent, type Session } from '../framework/session';
 import { closeEtcd, openEtcd, type EtcdPlace } from './etcd-place';
 import { copiedText, planText, type CopyOptions } from './texts';
+import { invalidOption } from '../framework/invalid-field';
 
 /** Leases may expire while the rest is copied. */
 const maxRounds = 10;
@@ -19,16 +20,16 @@ export async function copyToEtcd(session: Session, options: CopyOptions): Promis
   const { store, clusterId } = await api.get('/v1/cluster');
   if (store === 'etcd') {
     const message = 'The cluster uses an etcd already: there is nothing to copy from managers';
-    throw new SkeinError('invalid_request', message, { field: 'from' });
+    throw invalidOption('from', message);
   }
   if (options.preview === true && options.to === ownEtcd) {
-    // It would start empty: there is nothing to check.
+    // The local etcd would start empty, so there is nothing to check.
     const content = await readManagers(api);
     const { from, to } = options;
     return out.show({ from, to, clusterId, ...countsOf(content), copied: false }, planText);
   }
   const { url } = api.address;
-  const place = await openEtcd(options.to, { url, environment: process.env, isNew: true });
+  const place = await openEtcd(options.to, { url, isNew: true });
   try {
     await new Move(session, place, clusterId).run(options);
   } finally {
