@@ -1,5 +1,5 @@
 // Programs the host that uses every feature, with the libnftables that the test selects. Then lets an agent take over the rules of release
-// 0.1.0, and write its own again, under traffic. Prints the observations; nftables-releases.test.ts checks them.
+// 0.1.0, and write its own again, under traffic. Prints the observations; nftables-releases.trial.test.ts checks them.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,5 +1,5 @@
 // Creates, checks, changes and removes two networks on one host, one of them large, with the libnftables that the test selects. Prints the
-// observations; nftables-releases.test.ts checks them.
+// observations; nftables-releases.trial.test.ts checks them.
 
 import { hostNetns } from '@skein/kernel';
 import { hostRoutes } from '@skein/netlink';

@@ -55,7 +55,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'docs/guides/discovery.md': { skein: 'test/docker/discovery.ts' },
   'docs/guides/https-for-many-applications.md': { '': 'lab/application/src/proxy-step.ts' },
   'docs/guides/monitoring.md': { '': 'lab/application/src/monitoring-step.ts' },
-  'docs/guides/test-cluster.md': { '': 'test/deploy/compose.trial.test.ts' },
+  'docs/guides/test-cluster.md': { '': 'test/deploy/compose.test.ts' },
   'docs/guides/docker.md': {
     'skein network create': 'test/deploy/debian-package.test.ts',
     'docker run': 'test/docker/docker.test.ts',

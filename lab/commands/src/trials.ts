@@ -50,7 +50,14 @@ export const trials: readonly Trial[] = [
   {
     name: 'tests',
     command: 'test .trial.test',
-    downloads: ['tools-bullseye', 'etcd-3.5', 'clients', 'kubernetes'],
+    downloads: [
+      'tools-bullseye',
+      'nftables-trixie',
+      'nftables-testing',
+      'etcd-3.5',
+      'clients',
+      'kubernetes',
+    ],
   },
   {
     name: 'docker-28',

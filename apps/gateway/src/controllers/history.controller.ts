@@ -1,4 +1,4 @@
-// Routes for the holders of an address, the path between two endpoints, and events. http/event-feed.ts streams new events.
+// Routes for the holders of an address, the path between two endpoints, and events. streams/event-feed.ts streams new events.
 
 import { Controller, Inject } from '@nestjs/common';
 import {
