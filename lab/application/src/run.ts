@@ -200,9 +200,7 @@ async function runStep(
   try {
     await prepare?.(operator);
     client.setRate(
-      rate > rates.usual
-        ? bearableRate(await client.measureCapacity(), rate, findings.saw)
-        : rate,
+      rate > rates.usual ? bearableRate(await client.measureCapacity(), rate, findings.saw) : rate,
     );
     [from, startedAt] = [client.sent, performance.now()];
     seen.push(...(await run(operator, findings)));
