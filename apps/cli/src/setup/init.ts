@@ -161,7 +161,7 @@ const keepLines = ({ store }: HostDescription, hadKey: boolean): string[] => [
     ? ['If you do not have the recovery key for them: skein cluster recovery-key --new']
     : []),
   ...(existsSync(rootKeysPath)
-    ? [`The cluster's root key is in ${rootKeysPath}: keep a copy elsewhere.`]
+    ? [`The cluster's root keys are in ${rootKeysPath}: move that file to a safe place.`]
     : []),
 ];
 
