@@ -149,8 +149,9 @@ export const lostManagers: Step = {
     const units = String(await operator.serviceUnits('h1'));
     await hosts.destroy('h1');
     await operator.addMachine('h1');
-    await setAddress(operator, 'h1', otherAddressOf('h1'));
+    // The installation notes the machine's routes for the step `uninstall`, which runs when it has its first address again.
     await operator.installPackage('h1');
+    await setAddress(operator, 'h1', otherAddressOf('h1'));
     await hosts.outside('cd "$world"; mv backup h1/root/root; cp recovery-key h1/root/root');
     const restore = 'init --restore /root/backup --recovery-key-file /root/recovery-key';
     const restored = await within(
