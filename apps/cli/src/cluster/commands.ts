@@ -35,7 +35,7 @@ export function registerClusterCommands(program: SkeinCommand): void {
     )
     .option('--outside <host:port>', 'also test outbound traffic, by connecting to this TCP server')
     .examples('skein cluster test', 'skein cluster test --hosts h1,h2 --outside example.com:443')
-    .runs(() => import('./traffic-test'), 'test');
+    .runs(() => import('./traffic-check'), 'test');
   waiting(group.command('layout'))
     .description("show or change whether each manager's services run in one process")
     .addArgument(

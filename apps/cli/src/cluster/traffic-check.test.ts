@@ -3,7 +3,7 @@ import { expect, it } from '@jest/globals';
 import { Output } from '@skein/cli-output';
 import { startTestContract, type TestReport } from '@skein/contracts';
 import { forTerminal } from '@skein/machine';
-import { reportText, serverOf } from './traffic-test';
+import { reportText, serverOf } from './traffic-check';
 
 const isAccepted = (text: string): boolean =>
   startTestContract.request.safeParse({ command: 'c', outside: serverOf(text) }).success;
