@@ -4,6 +4,7 @@ import { Controller, Inject } from '@nestjs/common';
 import {
   closeForwardContract,
   forwardLimits,
+  getHostContract,
   idSchema,
   openForwardContract,
   readForwardContract,
@@ -103,7 +104,10 @@ export class ForwardsController {
     example: {},
   })
   closeForward({ params }: OfForward, context: RouteContext) {
-    return this.#askAgent(closeForwardContract, params, {}, context);
+    return this.#askAgent(closeForwardContract, params, {}, context).catch((error: SkeinError) => {
+      if (error.code !== 'forward_not_found') throw error;
+      return {};
+    });
   }
 
   /** A request that waits fails as soon as its token is revoked. */
@@ -111,15 +115,30 @@ export class ForwardsController {
     contract: C,
     { host, forward }: OfForward['params'],
     body: Omit<RequestOf<C>, 'forward' | 'token'>,
-    { caller, requestId }: RouteContext,
+    { ask, caller, requestId }: RouteContext,
   ): Promise<ReplyOf<C>> {
     const request = { ...body, forward, token: caller.id } as RequestOf<C>;
     return new Promise((resolve, reject) => {
       const cancel = this.tokens.onEnd(caller, 'operator', reject);
       this.messenger
         .request(contract, request, { instance: host, requestId })
-        .then(resolve, (thrown: unknown) => reject(SkeinError.from(thrown)))
+        .catch((thrown: unknown) => explained(SkeinError.from(thrown), host, ask))
+        .then(resolve, reject)
         .finally(cancel);
     });
   }
+}
+
+/** A client repeats a request that no agent answers. That is useless if the cluster has no such host. */
+async function explained(
+  error: SkeinError,
+  host: string,
+  ask: RouteContext['ask'],
+): Promise<never> {
+  if (error.code !== 'unavailable') throw error;
+  const mayExist = await ask(getHostContract, { host }).then(
+    ({ id }) => id === host,
+    (thrown: unknown) => SkeinError.from(thrown).code !== 'host_not_found',
+  );
+  throw mayExist ? error : new SkeinError('forward_not_found', `No host has the id ${host}`);
 }
