@@ -219,3 +219,10 @@ it('resets a connection to a port at which nothing listens, and says so', async 
     expect(said()).toMatch(/Port 11 of 10\.85\.0\.\d refuses connections/),
   );
 });
+
+it('does not ask a client to repeat a request for a host that does not exist', async () => {
+  const path = '/v1/hosts/nowhere/forwards/k3x9d0qa';
+  const read = await stack.call('POST', `${path}:read`, { chunk: 0 });
+  expect(read).toMatchObject({ status: 404, body: { code: 'forward_not_found' } });
+  expect((await stack.call('DELETE', path)).status).toBe(200);
+});
