@@ -89,9 +89,10 @@ const next = async (socket: Socket): Promise<string> => String((await once(socke
 const reset = async (socket: Socket): Promise<string | undefined> =>
   ((await once(socket, 'error'))[0] as NodeJS.ErrnoException).code;
 
+/** Waits for the end of the connection too, because a command that is stopped resets those that are still open. */
 async function nameBehind(socket: Socket): Promise<string> {
   const name = await next(socket);
-  socket.end();
+  await once(socket.end().resume(), 'close');
   return name;
 }
 
