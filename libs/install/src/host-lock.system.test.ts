@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -29,11 +29,11 @@ it('lets one of many holders work at a time, also after one has failed, and leav
 
 it('waits for another process, and gets the lock when that one is killed', async () => {
   const holder = spawn('flock', ['--no-fork', path, 'sh', '-c', 'echo; exec cat']);
+  const ended = once(holder, 'exit');
   await once(holder.stdout, 'data');
-  const hasWaited = await whileLocked(
-    path,
-    async () => holder.killed,
-    () => holder.kill('SIGKILL'),
-  );
-  expect(hasWaited).toBe(true);
+  const isLockedForOthers = async (): Promise<boolean> => {
+    await ended;
+    return spawnSync('flock', ['--nonblock', path, 'true']).status === 1;
+  };
+  expect(await whileLocked(path, isLockedForOthers, () => holder.kill('SIGKILL'))).toBe(true);
 });
