@@ -8,6 +8,8 @@ import { chosenNames } from './known-names';
 
 export interface Trial {
   readonly name: string;
+  /** A name that selects this trial together with others. */
+  readonly group?: string;
   /** The arguments of `./skein`. */
   readonly command: string;
   readonly env?: Readonly<Record<string, string>>;
@@ -33,6 +35,23 @@ const seeds = {
   encryption: 5,
   outages: 10,
 };
+/** The files `*.trial.test.ts` take over an hour together. They run in parts, so that a continued run repeats little. */
+const testFolders = {
+  store: ['lab/simulation', 'test/consensus', 'test/etcd-api', 'test/ipam', 'test/store'],
+  networks: ['test/kernel', 'test/protections', 'test/stack', 'test/system'],
+  runtimes: ['test/docker'],
+  interfaces: ['test/authority', 'test/dashboard', 'test/docs', 'test/gateway', 'test/shells'],
+  benchmarks: ['test/bench'],
+  installs: ['test/demo', 'test/deploy', 'test/upgrade'],
+};
+const testDownloads = [
+  'tools-bullseye',
+  'nftables-trixie',
+  'nftables-testing',
+  'etcd-3.5',
+  'clients',
+  'kubernetes',
+];
 const variants = [
   'swarm',
   'adopt',
@@ -47,18 +66,12 @@ export const trials: readonly Trial[] = [
     name: `simulate-${name}`,
     command: `simulate ${name} --seeds ${count}`,
   })),
-  {
-    name: 'tests',
-    command: 'test .trial.test',
-    downloads: [
-      'tools-bullseye',
-      'nftables-trixie',
-      'nftables-testing',
-      'etcd-3.5',
-      'clients',
-      'kubernetes',
-    ],
-  },
+  ...Object.entries(testFolders).map(([part, folders]) => ({
+    name: `tests-${part}`,
+    group: 'tests',
+    command: `test ${folders.map((folder) => `${folder}/.+.trial.test`).join(' ')}`,
+    downloads: testDownloads,
+  })),
   {
     name: 'docker-28',
     command: 'test test/docker/docker.test test/docker/survival',
@@ -127,10 +140,17 @@ export interface TrialChoices {
 
 /** Throws `invalid_request` for an unknown name. */
 export function chosenTrials({ only, skip }: TrialChoices): Trial[] {
-  const names = trials.map(({ name }) => name);
+  const names = [...new Set(trials.flatMap(namesOf))];
   chosenNames('Trial', 'only', only, names);
   chosenNames('Trial', 'skip', skip, names);
+  const isIn = (given: readonly string[], trial: Trial): boolean =>
+    namesOf(trial).some((name) => given.includes(name));
   return trials.filter(
-    ({ name, isOptional }) => (only?.includes(name) ?? !isOptional) && !skip?.includes(name),
+    (trial) =>
+      (only === undefined ? !trial.isOptional : isIn(only, trial)) && !isIn(skip ?? [], trial),
   );
+}
+
+function namesOf({ name, group }: Trial): string[] {
+  return group === undefined ? [name] : [group, name];
 }

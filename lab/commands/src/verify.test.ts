@@ -1,5 +1,6 @@
 // The lines that `skein verify` accepts as measurements, and the checks that it runs.
 
+import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from '@jest/globals';
 import { chosenTrials } from './trials';
 import { figuresIn, proofsOf } from './verify';
@@ -15,9 +16,21 @@ describe('verify', () => {
     const names = (choices: object) => chosenTrials(choices).map(({ name }) => name);
     const usual = names({});
     expect(usual).not.toContain('sabotage');
-    expect(names({ skip: ['tests'] })).toEqual(usual.toSpliced(usual.indexOf('tests'), 1));
+    expect(names({ skip: ['policy'] })).toEqual(usual.toSpliced(usual.indexOf('policy'), 1));
+    expect(names({ skip: ['tests'] })).toEqual(usual.filter((name) => !name.startsWith('tests-')));
     expect(names({ only: ['sabotage', 'policy'] })).toEqual(['policy', 'sabotage']);
     expect(() => names({ skip: ['luck'] })).toThrow("Trial 'luck' not found: the trials are sim");
+  });
+
+  it('runs each trial file in exactly one part of the trial `tests`', () => {
+    const patterns = chosenTrials({ only: ['tests'] }).flatMap(({ command }) =>
+      command.split(' ').slice(1),
+    );
+    const listed = execFileSync('git', ['ls-files', '*.trial.test.ts'], { encoding: 'utf8' });
+    const files = listed.trim().split('\n');
+    const partsOf = (file: string) => patterns.filter((pattern) => new RegExp(pattern).test(file));
+    expect(files.length).toBeGreaterThan(50);
+    expect(files.filter((file) => partsOf(file).length !== 1)).toEqual([]);
   });
 
   it('accepts only lines with measurements of a test', () => {
