@@ -1,6 +1,6 @@
 import { SkeinError } from '@skein/errors';
 import { describe, expect, it } from '@jest/globals';
-import { valueText, hintOnShape, parseTransaction } from './kv-input';
+import { hasOwnKeys, valueText, hintOnShape, parseTransaction } from './kv-input';
 
 function refusal(act: () => unknown): string {
   try {
@@ -61,4 +61,17 @@ describe('parseTransaction', () => {
       /^malformed_json: Invalid JSON in 'a\.json': Unexpected token 'x'/,
     );
   });
+});
+
+it.each([
+  [{ key: '/skein/hosts/h1' }, true],
+  [{ key: '/', prefix: true }, true],
+  [{ key: '', prefix: true }, true],
+  [{ key: '/a', rangeEnd: '/z' }, true],
+  [{ key: '/' }, false],
+  [{ key: '/skeins', prefix: true }, false],
+  [{ key: '/a', rangeEnd: '/skein/' }, false],
+  [{ key: '/t', rangeEnd: '/z' }, false],
+])('knows whether %j includes keys of Skein', (span, expected) => {
+  expect(hasOwnKeys(span)).toBe(expected);
 });

@@ -1,4 +1,4 @@
-// Input of skein kv from files and standard input: text, or a transaction as JSON.
+// Input of skein kv: the keys that a command names, and text or a transaction as JSON from a file or standard input.
 
 import { SkeinError } from '@skein/errors';
 import { decodeText, plainValue } from '@skein/basics';
@@ -47,4 +47,20 @@ function exampleOf([part, index]: readonly string[]): string {
 
 function nameOf(file: string | undefined): string {
   return file === undefined || file === '-' ? 'standard input' : `'${file}'`;
+}
+
+/** Skein's own state. Services do not expect changes by users. */
+export const ownPrefix = '/skein/';
+
+export interface KeySpan {
+  readonly key: string;
+  readonly prefix?: boolean | undefined;
+  readonly rangeEnd?: string | undefined;
+}
+
+/** Whether the key, the prefix or the range may include keys of Skein. */
+export function hasOwnKeys({ key, prefix, rangeEnd }: KeySpan): boolean {
+  if (key.startsWith(ownPrefix)) return true;
+  if (prefix === true) return ownPrefix.startsWith(key);
+  return rangeEnd !== undefined && key < ownPrefix && rangeEnd > ownPrefix;
 }

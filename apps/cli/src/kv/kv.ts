@@ -5,12 +5,16 @@ import type { KeyValue, OperationResult, ReplyOf, transactionContract } from '@s
 import { readBytes } from '@skein/machine';
 import { counted, parseDuration } from '@skein/cli-output';
 import { demandConsent, type Session } from '../framework/session';
-import { hintOnShape, parseTransaction, valueText } from './kv-input';
+import {
+  hasOwnKeys,
+  hintOnShape,
+  ownPrefix,
+  parseTransaction,
+  valueText,
+  type KeySpan,
+} from './kv-input';
 import { parseCompare, parseOperation } from './txn-text';
 import { invalidOption } from '../framework/invalid-field';
-
-/** Skein's own state. Services do not expect changes by users. */
-const ownPrefix = '/skein/';
 
 export interface GetOptions {
   readonly prefix?: boolean;
@@ -75,7 +79,7 @@ export async function put(
   value: string,
   { lease, previous, keepLease, ifRevision, yes }: PutOptions,
 ) {
-  if (!(await mayTouch(key, yes))) return;
+  if (!(await mayTouch({ key }, yes))) return;
   const operation = {
     type: 'put',
     key,
@@ -110,7 +114,7 @@ export interface DeleteOptions {
 
 export async function del({ api, out }: Session, key: string, options: DeleteOptions) {
   const { prefix, rangeEnd, previous, yes } = options;
-  if (!(await mayTouch(key, yes))) return;
+  if (!(await mayTouch({ key, prefix, rangeEnd }, yes))) return;
   const isMany = prefix === true || rangeEnd !== undefined;
   if (isMany && !(await demandConsent(await manyText(api, key, options), yes))) return;
   const operation = { type: 'delete', key, prefix, rangeEnd, previous };
@@ -132,8 +136,8 @@ async function manyText(api: Session['api'], key: string, options: DeleteOptions
 }
 
 /** Asks for confirmation before changes to Skein's own keys. */
-async function mayTouch(key: string, yes: boolean | undefined): Promise<boolean> {
-  if (!key.startsWith(ownPrefix) && key !== '') return true;
+async function mayTouch(span: KeySpan, yes: boolean | undefined): Promise<boolean> {
+  if (!hasOwnKeys(span)) return true;
   return demandConsent(
     `Keys under ${ownPrefix} are internal state of Skein. Change them anyway?`,
     yes,
