@@ -37,6 +37,33 @@ it('fails with unavailable until the tokens are loaded, and then accepts them on
   expect(() => second.find(token)).toThrow(code('unauthenticated'));
 });
 
+it('waits at most two seconds for the watch, also if the watch reports progress meanwhile', async () => {
+  const store = createMemoryStore();
+  let reportProgress = (): void => undefined;
+  const cache = new TokenCache({
+    store: {
+      get: (request) => store.get(request),
+      range: (request) => store.range(request),
+      txn: (request) => store.txn(request),
+      watch: (options) => {
+        reportProgress = () => options.onProgress?.(0);
+        return store.watch({ ...options, onEvents: () => undefined, onProgress: () => undefined });
+      },
+    },
+    warn: () => undefined,
+  });
+  caches.push(cache);
+  cache.start();
+  await settled();
+  let isCreated = false;
+  void cache.create({ name: 'ci', role: 'admin' }, by).then(() => (isCreated = true));
+  await jest.advanceTimersByTimeAsync(1_900);
+  reportProgress();
+  expect(isCreated).toBe(false);
+  await jest.advanceTimersByTimeAsync(200);
+  expect(isCreated).toBe(true);
+});
+
 it('refuses a wrong secret with the id of a token', async () => {
   const cache = open(createMemoryStore());
   await settled();

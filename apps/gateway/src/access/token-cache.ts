@@ -240,7 +240,7 @@ export class TokenCache {
     const until = this.#now() + followMs;
     while ((this.#revision ?? 0) < revision && this.#now() < until) {
       await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, followMs);
+        const timer = setTimeout(resolve, until - this.#now());
         this.#wake.push(() => {
           clearTimeout(timer);
           resolve();
