@@ -56,7 +56,7 @@ export class SimulatedHost {
     const shares = new ShareController({ program: async (push) => this.#program(push) });
     const calls = new HeartbeatController({ endRest: async () => this.#heartbeats?.endRest() });
     serveControllers(new ServiceTransport(messenger, id), [shares, calls]);
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       this.#heartbeats = new HeartbeatLoop({
         messenger,
         time: systemTime,
@@ -71,6 +71,7 @@ export class SimulatedHost {
           ...this.#reports,
         }),
         onLease: ({ monotonicMs }) => void (this.leasedAt = monotonicMs),
+        onTooOld: (refusal) => reject(refusal),
         onRegistered: () => {
           this.registrations += 1;
           resolve();

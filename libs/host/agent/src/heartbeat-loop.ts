@@ -39,7 +39,7 @@ export interface HeartbeatLoopOptions {
   /** The registry refuses this boot of the host, so its endpoints must be withdrawn. Called at each such refusal. */
   readonly onDismissed?: ((refusal: SkeinError) => void) | undefined;
   /** The registry is too old for this agent, so the host must change nothing until it has registered again. */
-  readonly onTooOld?: ((refusal: SkeinError) => void) | undefined;
+  readonly onTooOld: (refusal: SkeinError) => void;
 }
 
 const dismissals: ReadonlySet<string> = new Set(['host_removed', 'boot_replaced']);
@@ -199,7 +199,7 @@ export class HeartbeatLoop {
       const { code, message, facts } = refusal;
       if (code === 'version_unsupported') {
         this.#isRegistered = false;
-        this.#options.onTooOld?.(refusal);
+        this.#options.onTooOld(refusal);
       }
       if (code === 'boot_unconfirmed') this.#replaces = String(facts['registered']);
       else this.#options.logger.warn({ code, fault: message }, 'request to the registry failed');
