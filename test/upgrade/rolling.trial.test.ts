@@ -50,6 +50,20 @@ describe.each([
     await untilHostsAre(oldVersion, undefined);
   });
 
+  it('has old agents program the services, ports and rules that the new registry sends', async () => {
+    const { cluster, control } = rolling();
+    const change = async (path: string, request: object): Promise<void> => {
+      const { body } = await cluster.rest('POST', `/v1/networks/shop/${path}?wait=9000`, request);
+      expect(body).toMatchObject({ behind: [] });
+    };
+    await cluster.rest('POST', '/v1/networks', { name: 'shop', services: 'vip', policy: 'deny' });
+    const { netns } = await control.call('addContainer', { name: 'shop-app' });
+    await change('endpoints', { host: 'h1', service: 'app', sandbox: { netns } });
+    await change('services/app/ports', { ports: ['8080:80'] });
+    const rules = ['outside', 'via=forward'].map((from) => ({ from, to: 'service=app' }));
+    await change('policy', { rules });
+  });
+
   it('never gives an encrypted network a clear device, with any mix of registry and agents', async () => {
     const { cluster, control, runbook, old } = rolling();
     await runbook.agents(thisBuild);

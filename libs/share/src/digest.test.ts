@@ -72,6 +72,18 @@ describe('digest', () => {
     );
   });
 
+  it('is the one that an agent of 0.2.0 computes, which hashes the fields that it does not know', () => {
+    const service = { id: 'a/app', networkId: 'a', name: 'app', addresses: [], backends: [] };
+    const network = { id: 'a', name: 'web', vni: 1, mtu: 1450, internal: false, subnets: [] };
+    const share: Share = {
+      hosts: [],
+      networks: [{ ...network, drainedHosts: ['h2'] }],
+      endpoints: [],
+      services: [{ ...service, backendHosts: ['h1'], onlyOf: { project: 'p', service: 'app' } }],
+    };
+    expect(digestOf(share)).toBe('7c83bc5c6376dab6');
+  });
+
   it('has no collision among twenty thousand endpoints that differ in one address', () => {
     const digests = new Set<string>();
     for (let index = 0; index < 20_000; index += 1) {

@@ -2,7 +2,8 @@
 // costs only its own hash. It detects differences between registry and agent, but not deliberate changes.
 //
 // Agents of the first releases drop the fields and items that they don't know. So those have hashes of their own, which are zero
-// without them, and such an agent gets a share without them. A new optional field counts without a change here.
+// without them, and such an agent gets a share without them. All later agents keep and hash the fields that they don't know, so
+// the digest must cover every new field. A new optional field counts without a change here.
 
 import type { Share, SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
 import type { SharedRule } from './facts';
@@ -118,9 +119,7 @@ export function hashNetwork(network: SharedNetwork): Hash {
 }
 
 /** Its ports differ between hosts, so they have a hash of their own. */
-/** Older agents drop `backendHosts` and `onlyOf`, and must get the same digest. */
-export function hashService(service: SharedService): Hash {
-  const { ports = [], backendHosts: _hosts, onlyOf: _onlyOf, ...common } = service;
+export function hashService({ ports = [], ...common }: SharedService): Hash {
   return addHash(hashText(`service${canonicalJson(common)}`), hashPorts(common.id, ports));
 }
 

@@ -102,9 +102,6 @@ export class ServiceShares {
   #refresh(service: AnyService, touched?: TouchedByHost): void {
     if (service.shared === undefined && !service.isBalanced) return;
     const { hash, sources, backendHosts, networkId } = service;
-    const unhashed = (): string =>
-      JSON.stringify([service.shared?.backendHosts, service.shared?.onlyOf]);
-    const unhashedBefore = unhashed();
     service.refresh();
     for (const hostId of without(sources, service.sources)) {
       const others = this.#dependents.get(hostId);
@@ -115,7 +112,7 @@ export class ServiceShares {
       this.#dependents.set(hostId, (this.#dependents.get(hostId) ?? new Set()).add(service));
     }
     const difference = subtractHash(service.hash, hash);
-    if (difference.high === 0 && difference.low === 0 && unhashed() === unhashedBefore) return;
+    if (difference.high === 0 && difference.low === 0) return;
     const network = this.#states.network(networkId);
     network.laterHash = addHash(network.laterHash, difference);
     touched?.touchOnAll(network.participants.keys(), 'services', service.id);
