@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { breakText, failedTest, onlyHangs } from './sabotage';
+import { breakText, failedTest, isInvalidCode, onlyHangs } from './sabotage';
 
 describe('sabotage', () => {
   it('changes a text only if it occurs exactly once', () => {
@@ -22,6 +22,14 @@ describe('sabotage', () => {
     ['has failed before it was ended', null, failed, false],
   ])('tells whether a run that %s only hangs', (_title, code, output, hangs) => {
     expect(onlyHangs({ code, output })).toBe(hangs);
+  });
+
+  it.each([
+    ['  ● Test suite failed to run\n\n    Caused by:\n        Syntax Error\n', true],
+    ['  ● votes once\n\n    ReferenceError: voter is not defined\n', true],
+    [failed, false],
+  ])('tells whether %j comes from invalid code', (output, isInvalid) => {
+    expect(isInvalidCode(output)).toBe(isInvalid);
   });
 
   it('reports the failed test', () => {

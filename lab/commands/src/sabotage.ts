@@ -175,6 +175,8 @@ async function testWith(copy: Tree, each: Sabotage): Promise<Outcome> {
     if (/^No tests found/m.test(output)) {
       return { id, rule, outcome: 'missed', by: 'Jest found none of the tests' };
     }
+    if (isInvalidCode(output))
+      return { id, rule, outcome: 'stale', by: `the changed ${each.file} is not valid code` };
     if (onlyHangs({ code, output }))
       return { id, rule, outcome: 'hung', by: 'the tests only ran out of time' };
     return { id, rule, outcome: 'caught', by: failedTest(output) };
@@ -207,6 +209,11 @@ async function test(copy: Tree, paths: readonly string[]): Promise<Ended> {
 
 /** System tests run the built programs. */
 const isSystemTest = (path: string): boolean => path.startsWith('test/');
+
+/** A syntax error or an unknown name fails every test that reaches it, so it does not show that a test protects the rule. */
+export function isInvalidCode(output: string): boolean {
+  return /Caused by:\s+Syntax Error|ReferenceError: \S+ is not defined/.test(output);
+}
 
 /** A time limit can also end a sound test on a slow machine, so it does not show that a test protects the rule. */
 export function onlyHangs({ code, output }: Ended): boolean {

@@ -254,7 +254,9 @@ describe('an earlier release or state', () => {
     const puts = backup.map((kv) => ({ type: 'put' as const, key: kv!.key, value: kv!.value }));
     await world.store.txn({ success: [...puts, ...restoredMark.failure] });
     await settled();
-    await until(() => !world.view.isRestored && network()?.encryptedSince !== undefined);
+    await until(() => !world.view.isRestored && sent.size > 0);
+    expect([...sent]).toEqual(['true 1']);
+    await until(() => network()?.encryptedSince !== undefined);
     expect([...sent]).toEqual(['true 1']);
   });
 });
