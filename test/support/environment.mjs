@@ -9,8 +9,18 @@ const builtIns = `Array, ArrayBuffer, BigInt, Boolean, Buffer, DataView, Error, 
   String, Symbol, Uint8Array, Uint32Array, WeakMap`;
 
 export default class Environment extends TestEnvironment {
+  #hasFailed = false;
+
   async setup() {
     await super.setup();
     runInContext(`const { ${builtIns} } = globalThis;`, this.getVmContext());
+  }
+
+  /** `skein sabotage` needs only the first failure that is no timeout. Jest's own `--bail` would finish the file. */
+  handleTestEvent({ name, test }) {
+    if (process.env.SKEIN_STOP_AT_FAILURE === undefined) return;
+    if (name === 'test_start' && this.#hasFailed) test.mode = 'skip';
+    if (name === 'test_done')
+      this.#hasFailed ||= test.errors.some((each) => !String(each).includes('Exceeded timeout of'));
   }
 }

@@ -239,6 +239,7 @@ async function run(
   // A group of its own, so that the servers of a test end with it.
   const child = spawn(program, args, {
     cwd: folder,
+    env: { ...process.env, SKEIN_STOP_AT_FAILURE: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });
