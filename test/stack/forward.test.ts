@@ -86,8 +86,14 @@ async function forward(target: string, ports: number[], token = stack.cluster.to
 }
 
 const next = async (socket: Socket): Promise<string> => String((await once(socket, 'data'))[0]);
-const reset = async (socket: Socket): Promise<string | undefined> =>
-  ((await once(socket, 'error'))[0] as NodeJS.ErrnoException).code;
+
+/** The code of the error that ends the connection. */
+async function reset(socket: Socket): Promise<string | undefined> {
+  let code: string | undefined;
+  socket.once('error', (error: NodeJS.ErrnoException) => (code = error.code));
+  await eventually(async () => expect(socket.closed).toBe(true));
+  return code;
+}
 
 /** Waits for the end of the connection too, because a command that is stopped resets those that are still open. */
 async function nameBehind(socket: Socket): Promise<string> {
