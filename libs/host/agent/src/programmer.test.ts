@@ -149,7 +149,7 @@ describe('a restarted agent', () => {
 
   it('refuses pushes after a dismissal, until it has registered again', async () => {
     await Promise.all([programmer.withdraw(new Error('removed')), pass(1)]);
-    await expect(Promise.all([push(), pass(1)])).rejects.toThrow('removed');
+    await expect(Promise.race([push(), turn()])).rejects.toThrow('removed');
     programmer.registered();
     const [reply] = await Promise.all([push(), pass(1)]);
     expect(reply.snapshotWanted).toBe(false);
