@@ -1,6 +1,7 @@
 // The lines that `skein verify` accepts as measurements, and the checks that it runs.
 
-import { execFileSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import { chosenTrials } from './trials';
 import { figuresIn, proofsOf } from './verify';
@@ -26,8 +27,12 @@ describe('verify', () => {
     const patterns = chosenTrials({ only: ['tests'] }).flatMap(({ command }) =>
       command.split(' ').slice(1),
     );
-    const listed = execFileSync('git', ['ls-files', '*.trial.test.ts'], { encoding: 'utf8' });
-    const files = listed.trim().split('\n');
+    const root = join(import.meta.dirname, '../../..');
+    const files = ['apps', 'libs', 'lab', 'test'].flatMap((top) =>
+      readdirSync(join(root, top), { recursive: true, encoding: 'utf8' })
+        .filter((path) => path.endsWith('.trial.test.ts'))
+        .map((path) => join(top, path)),
+    );
     const partsOf = (file: string) => patterns.filter((pattern) => new RegExp(pattern).test(file));
     expect(files.length).toBeGreaterThan(50);
     expect(files.filter((file) => partsOf(file).length !== 1)).toEqual([]);
