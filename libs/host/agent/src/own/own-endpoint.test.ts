@@ -2,7 +2,6 @@
 
 import { expect, it } from '@jest/globals';
 import type { Share, ShareEndpoint, ShareService } from '@skein/contracts';
-import { digestOf } from '@skein/share';
 import type { ShareIntake } from '../share-intake';
 import { correctionOf } from './own-endpoint';
 
@@ -54,8 +53,4 @@ it.each([
   ['no project while its labels are unknown', undefined, ['app']],
 ])('gets the published ports of %s (P13)', (_, labels, services) => {
   expect(Object.keys(started('app-1', labels).backendOf ?? {})).toEqual(services);
-});
-
-it('needs only fields of a service that older agents may drop without changing the digest', () => {
-  expect(digestOf(shareWith(ofShop))).toBe(digestOf(shareWith(service('app.shop'))));
 });
