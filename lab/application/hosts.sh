@@ -81,9 +81,11 @@ boot() {
     ' sh "$host" "$world.disk/$1"
   ) </dev/null >"$host/console" 2>&1 &
   until pgrep -P $! >"$host/pid"; do sleep 0.05; done
-  local pid
+  local pid mac
   pid=$(cat "$host/pid")
-  ip link add "to-$1" type veth peer name eth0 netns "$pid"
+  # A machine keeps its MAC address when it reboots. With another one, Skein would take it for a clone.
+  mac=02$(head -c 10 "$host/root/etc/machine-id" | sed 's/../:&/g')
+  ip link add "to-$1" type veth peer name eth0 address "$mac" netns "$pid"
   ip link set "to-$1" master "${5:-br0}" up
   nsenter -t "$pid" --net ip -batch - <<END
 link set lo up
