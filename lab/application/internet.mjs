@@ -40,7 +40,7 @@ function request() {
   });
 }
 
-const print = (number, text) => console.log(`${number} ${Math.round(performance.now())} ${text}`);
+const print = (number, text) => console.log(`${number} ${Date.now()} ${text}`);
 
 let sent = 0;
 let everyMs = Infinity;

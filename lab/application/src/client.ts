@@ -32,6 +32,8 @@ interface Request {
 
 /** TCP repeats a lost SYN after this time. Such a request succeeds, but its user has noticed the outage. */
 const lateMs = 1_000;
+const isHit = ({ outcome, tookMs }: NonNullable<Request['end']>): boolean =>
+  outcome !== 'ok' || tookMs >= lateMs;
 const steadySeconds = 3;
 /** Low enough for a slow machine, and high enough that the requests outweigh the idle work. */
 export const probeRate = 100;
@@ -128,13 +130,25 @@ export class Client {
     for (const { outcome } of ended) {
       if (outcome !== 'ok') failed[outcome] = (failed[outcome] ?? 0) + 1;
     }
-    const hit = ended.filter(({ outcome, tookMs }) => outcome !== 'ok' || tookMs >= lateMs);
+    const hit = ended.filter(isHit);
     return {
       sent: requests.length,
       failed,
       outageMs: (hit.at(-1)?.sentAt ?? 0) - (hit[0]?.sentAt ?? 0),
       slowestMs: ended.reduce((most, { tookMs }) => Math.max(most, tookMs), 0),
     };
+  }
+
+  /** The failed and late requests from number `from` on, counted by the second in which they were sent, to compare with the hosts' logs. */
+  timelineSince(from: number): string[] {
+    const counts = new Map<string, number>();
+    for (const { sentAt, end } of this.#requests.slice(from)) {
+      if (end === undefined || !isHit(end)) continue;
+      const time = new Date(sentAt).toISOString().slice(11, 19);
+      const kind = `${time} ${end.outcome} after ${Math.floor(end.tookMs / 1_000)} s`;
+      counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    }
+    return [...counts].map(([kind, count]) => `${kind}: ${count}`);
   }
 
   /** Waits until new requests have succeeded for some seconds, and no earlier one still waits. */
