@@ -40,6 +40,11 @@ export class Roster {
   readonly #grantedAt = new Map<string, number>();
   readonly #upSince = new Map<string, number>();
   readonly #registeredAt = new Map<string, number>();
+  /**
+   * For each host, those that it already reported as dead or suspect when they registered. Such a report is about the agent's former run,
+   * so it does not count. Otherwise a starting agent that is busy for a moment would be marked as down before gossip has found it.
+   */
+  readonly #outdatedReports = new Map<string, readonly string[]>();
   readonly #since: number;
 
   /** `since` is when this replica became active. It counts as the last heartbeat of hosts without one. */
@@ -72,6 +77,10 @@ export class Roster {
       this.#grantedAt.delete(hostId);
     }
     this.#registeredAt.set(hostId, at);
+    for (const [by, { accuses, suspects = [] }] of this.#heard) {
+      if (!accuses.includes(hostId) && !suspects.includes(hostId)) continue;
+      this.#outdatedReports.set(by, [...new Set(this.#outdatedReports.get(by)).add(hostId)]);
+    }
     const { programmed = 0, repairs = 0 } = this.#heard.get(hostId) ?? {};
     this.#heard.set(hostId, { at, programmed, repairs, accuses: [], vouchesFor: [] });
   }
@@ -83,6 +92,8 @@ export class Roster {
     const accuses = about('dead', 'left');
     const suspects = about('suspect');
     const vouchesFor = about('alive');
+    const isDoubted = (other: string) => accuses.includes(other) || suspects.includes(other);
+    this.#outdatedReports.set(host, this.#outdatedReports.get(host)?.filter(isDoubted) ?? []);
     const blockedTo = opinions.filter(({ udpBlocked }) => udpBlocked).map((each) => each.host);
     const total = Object.values(repairs).reduce((sum, count) => sum + count, 0);
     const said = { accuses, suspects, vouchesFor, blockedTo, reachability, dropped, isStopping };
@@ -147,6 +158,7 @@ export class Roster {
     this.#grantedAt.delete(hostId);
     this.#upSince.delete(hostId);
     this.#registeredAt.delete(hostId);
+    this.#outdatedReports.delete(hostId);
   }
 
   observe(hosts: Iterable<{ readonly id: string; readonly state: 'up' | 'down' }>): ObservedHost[] {
@@ -154,13 +166,14 @@ export class Roster {
       const heard = this.#heard.get(id);
       const { at = this.#since, restMs = 0, accuses = [], vouchesFor = [] } = heard ?? {};
       const { suspects = [], isStopping } = heard ?? {};
+      const counts = (other: string) => this.#outdatedReports.get(id)?.includes(other) !== true;
       return {
         id,
         state,
         lastHeardAt: at + restMs,
         restMs,
-        accuses,
-        suspects,
+        accuses: accuses.filter(counts),
+        suspects: suspects.filter(counts),
         vouchesFor,
         isStopping,
       };
