@@ -64,6 +64,24 @@ async function attachWhileAsked() {
   return { before, after: cache() };
 }
 
-const observed = { new: await attachWhileAsked(), returning: await attachWhileAsked() };
+/** The gateway routes connections to service addresses and published ports, by its own neighbor entries. */
+async function replaceWithAnotherMac() {
+  const sandbox = { netns: '/run/netns/c' };
+  const answers = (): string[] =>
+    ['10.1.0.7', 'fd00:1::7'].map((to) =>
+      sh(`ip netns exec sk-100 ping -c 1 -W 2 ${to} >/dev/null && echo yes || echo no`),
+    );
+  await program([a, endpoint(7, { sandbox })]);
+  const before = answers();
+  await program([a]);
+  await program([a, endpoint(7, { sandbox, id: 'successor', mac: '02:42:0a:01:00:77' })]);
+  return { before, after: answers() };
+}
+
+const observed = {
+  replaced: await replaceWithAnotherMac(),
+  new: await attachWhileAsked(),
+  returning: await attachWhileAsked(),
+};
 process.stdout.write(JSON.stringify(observed));
 process.exit(0);

@@ -13,4 +13,8 @@ describeWherePossible(await lackingNamespaces(), 'a container that waits for an 
     const macs = [6, 6, 7, 7, 8, 8].map((number) => `02:42:0a:01:00:0${number}`);
     expect(observed[kind]).toEqual({ before: macs.map(() => 'INCOMPLETE'), after: macs });
   });
+
+  it('is reached from its gateway at once if its address had another MAC before', () => {
+    expect(observed['replaced']).toEqual({ before: ['yes', 'yes'], after: ['yes', 'yes'] });
+  });
 });

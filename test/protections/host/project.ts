@@ -51,7 +51,8 @@ export class Project {
       'shop',
       ...args,
     ]);
-    expect(answer).toMatchObject({ code: 0 });
+    // The whole answer, so that a failure shows the error.
+    expect(answer).toEqual({ ...answer, code: 0 });
   }
 
   async skein(line: string): Promise<void> {

@@ -26,7 +26,9 @@ export function createsBridge({ object, found, replaces }: Change): boolean {
 function announcedBy({ action, object, follows }: Change): Announcement[] {
   if (action !== 'put') return [];
   const { netns } = object;
-  if (object.kind === 'neighbor') return [{ netns, address: object.address, mac: object.mac }];
+  // An endpoint of another host.
+  if (object.kind === 'neighbor' && object.endpointId === undefined)
+    return [{ netns, address: object.address, mac: object.mac }];
   // The interface of an endpoint whose veth is created.
   if (object.kind !== 'interface' || object.endpointId === undefined || follows !== true) return [];
   return object.addresses.map((text) => ({ netns, address: bareAddress(text), mac: object.mac }));

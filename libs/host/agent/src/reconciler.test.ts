@@ -171,7 +171,8 @@ describe('a new share', () => {
       `interface ${veth}`,
       `port ${veth}`,
     ];
-    const keys = ['neighbor 10.1.0.6 on br0', `fdb ${b.mac}`, ...ofPort, `fdb ${a.mac}`];
+    const rows = (address: string, mac: string) => [`neighbor ${address} on br0`, `fdb ${mac}`];
+    const keys = [...rows('10.1.0.6', b.mac), ...ofPort, ...rows('10.1.0.5', a.mac)];
     expect({ applied, reads }).toEqual({
       applied: keys.map((key) => `put sk-100 ${key}`),
       reads: [],

@@ -234,8 +234,10 @@ describe('an endpoint of a container engine', () => {
     ]);
     expect(changesAfter(gone, inSandbox('/proc/12/ns/net'))).toEqual([]);
     expect(
-      fromEmpty(inSandbox('/proc/12/ns/net')).filter(({ object }) => object.endpointId),
-    ).toEqual([]);
+      fromEmpty(inSandbox('/proc/12/ns/net')).flatMap(({ object }) =>
+        object.endpointId ? object.kind : [],
+      ),
+    ).toEqual(['neighbor']);
   });
 });
 

@@ -180,6 +180,11 @@ function localEndpoint(
       ...(place.network.services === 'vip' && { isHairpin: true }),
     },
     { kind: 'fdb', ...own, mac, port: device },
+    // For packets that the namespace sends or routes. A learned entry would keep the MAC of the address's former holder for 8 s. And without
+    // a link-local address, the bridge can't ask for an IPv6 neighbor on behalf of a packet with another source.
+    ...endpoint.addresses.map((each): KernelObject => {
+      return { kind: 'neighbor', ...own, device: bridgeName, address: bareAddress(each), mac };
+    }),
   ];
 }
 

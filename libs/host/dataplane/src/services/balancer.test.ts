@@ -102,6 +102,7 @@ it('a host that only publishes gets rows for the backends, and keeps them while 
   desired.setShare({ hosts, networks, endpoints: [a, b], services });
   desired.setShare({ hosts, networks, endpoints: [a, b] });
   expect(takeChanges(desired).filter((change) => / (fdb|neighbor) /.test(change))).toEqual([
+    'put neighbor 10.1.0.5 on br0',
     `put fdb ${a.mac}`,
   ]);
 });
