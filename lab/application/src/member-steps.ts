@@ -1,6 +1,7 @@
 // Steps that change which hosts and managers the cluster has.
 
 import { demand, demandEqual, soon, within } from './checks';
+import { rates } from './client';
 import { leftovers } from './host-steps';
 import { hostIds, type HostId } from './hosts';
 import { startFirstHost } from './install';
@@ -81,13 +82,19 @@ export const replaceFirst: Step = {
   // Half of the connections go to its nginx until the others notice, as in the step `cut-off`.
   interrupts: { outageMs: 5_000, slowestMs: 8_000 },
   prepare: async (operator) => {
-    const login = await operator.skein('context export laptop');
+    // The step `doctor` finds its own token by the name `laptop`.
+    const login = await operator.skein('context export administrator');
     await operator.hosts.on('h3', `printf %s '${login}' | ${laptop} context add shop`);
     await operator.compose('h2', 'up -d nginx');
     await untilServing(operator, 'nginx', 'h1', 'h2');
   },
   run: async (operator) => {
-    const { hosts } = operator;
+    const { hosts, client } = operator;
+    // No network can save a request that h1 has accepted and not answered yet, so none is under way when h1 is lost.
+    client.setRate(0);
+    await client.since(0);
+    await hosts.outside('ip link set to-h1 nomaster');
+    client.setRate(rates.usual);
     await hosts.destroy('h1');
     await soon(async () => {
       const states = await operator.hostStates('h2');
