@@ -106,8 +106,8 @@ describeWherePossible(await lackingNamespaces(), 'agents on the real kernel', ()
         ...['fdb', 'fdb', 'fdb', 'fdb', 'fdb'],
         // Bridge, VXLAN device, the ports of two endpoints, and both ends of the probe.
         ...['link', 'link', 'link', 'link', 'link', 'link'],
-        // The endpoint and the probe on the other host.
-        ...['neighbor', 'neighbor'],
+        // Three endpoints, and the probe of the other host.
+        ...['neighbor', 'neighbor', 'neighbor', 'neighbor'],
       ],
       dropped: { networks: { web: 0 }, strangers: 0 },
     });

@@ -50,8 +50,16 @@ async function hostFaults(
       remote.map(({ mac }) => mac),
       fdb.map(({ mac }) => mac),
     );
+    const plugged = endpoints.filter(
+      (one) =>
+        one.networkId === networkId &&
+        one.host === host &&
+        (one.sandbox ?? one.engine) !== undefined,
+    );
     const neighbors = differences(
-      remote.flatMap(({ mac, addresses }) => addresses.map((each) => `${bare(each)} ${mac}`)),
+      [...remote, ...plugged].flatMap(({ mac, addresses }) =>
+        addresses.map((each) => `${bare(each)} ${mac}`),
+      ),
       written.map(({ address, mac }) => `${address} ${mac}`),
     );
     faults.push(...macs.map((text) => `${host}: forwarding row in ${netns} ${text}`));
