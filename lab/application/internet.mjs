@@ -40,7 +40,9 @@ function request() {
   });
 }
 
-const print = (number, text) => console.log(`${number} ${Date.now()} ${text}`);
+/** The time of day, to compare with the hosts' logs. Unlike `Date.now()`, it does not jump when the clock is set. */
+const now = () => Math.round(performance.timeOrigin + performance.now());
+const print = (number, text) => console.log(`${number} ${now()} ${text}`);
 
 let sent = 0;
 let everyMs = Infinity;

@@ -220,7 +220,7 @@ async function runStep(
   const seconds = secondsSince(startedAt);
   const requests = await client.since(from);
   for (const problem of problemsOf(requests, step)) findings.failed(problem);
-  if (problems.length > 0) for (const line of client.timelineSince(from).slice(0, 40)) detail(line);
+  if (problems.length > 0) for (const line of client.timelineSince(from)) detail(line);
   await tidy?.(operator).catch(note);
   return { name, title, passed: problems.length === 0, seconds, ...requests, seen, problems };
 }
