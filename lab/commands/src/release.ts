@@ -24,7 +24,7 @@ export async function release(home: string, folder: string, flags: ReleaseFlags)
     architectures: chosenNames('Processor type', 'arch', flags.arch, architectures),
     kinds: chosenNames('Kind', 'only', flags.only, kinds),
   };
-  const results = resultsOn(home, cleanCommit(home));
+  const results = resultsOn(cleanCommit(home));
   const notPassed = chosenTrials({})
     .map(({ name }) => name)
     .filter((name) => !results.some((each) => each.name === name && each.result === 'passed'));

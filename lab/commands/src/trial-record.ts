@@ -1,7 +1,9 @@
 // Remembers the results of the trials for each commit, so that `skein verify all` can continue and `skein release` can report them.
+// All clones of a user share the record, so a fresh clone does not repeat hours of trials.
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { readOwnFile } from '@skein/machine';
 
@@ -22,20 +24,22 @@ export function cleanCommit(home: string): string | undefined {
   return git('status', '--porcelain') === '' ? git('rev-parse', 'HEAD') : undefined;
 }
 
-const fileOf = (home: string, commit: string): string =>
-  join(home, '.skein', 'trials', `${commit}.json`);
+function fileOf(commit: string): string {
+  const cache = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache');
+  return join(cache, 'skein', 'trials', `${commit}.json`);
+}
 
 /** The latest result of each trial that has ended on this commit. */
-export function resultsOn(home: string, commit: string | undefined): TrialResult[] {
-  if (commit === undefined || !existsSync(fileOf(home, commit))) return [];
-  return JSON.parse(readOwnFile(fileOf(home, commit))) as TrialResult[];
+export function resultsOn(commit: string | undefined): TrialResult[] {
+  if (commit === undefined || !existsSync(fileOf(commit))) return [];
+  return JSON.parse(readOwnFile(fileOf(commit))) as TrialResult[];
 }
 
 /** `commit` is the one on which the trial began. Nothing is remembered if the clone has changed since. */
 export function remember(home: string, commit: string | undefined, result: TrialResult): void {
   if (commit === undefined || cleanCommit(home) !== commit) return;
-  const file = fileOf(home, commit);
-  const others = resultsOn(home, commit).filter(({ name }) => name !== result.name);
+  const file = fileOf(commit);
+  const others = resultsOn(commit).filter(({ name }) => name !== result.name);
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(`${file}.new`, JSON.stringify([...others, result]));
   renameSync(`${file}.new`, file);

@@ -52,6 +52,15 @@ const testDownloads = [
   'clients',
   'kubernetes',
 ];
+/** The lists in lab/sabotage also take over an hour together. */
+const sabotageLists = {
+  consensus: ['cluster', 'consensus', 'disk', 'keys', 'raft'],
+  store: ['store', 'store-client'],
+  addresses: ['ipam', 'leases', 'networks', 'system'],
+  hosts: ['discovery', 'docker', 'flows', 'outages', 'policies', 'sites', 'swim'],
+  kernel: ['enforcement', 'overlay', 'ports', 'services', 'tunnel'],
+  access: ['authority', 'gateway', 'install', 'managers', 'protections'],
+};
 const variants = [
   'swarm',
   'adopt',
@@ -128,7 +137,13 @@ export const trials: readonly Trial[] = [
     lacking: toBoot(option === 'sites' ? 'tcpdump' : 'haproxy'),
     isOptional: true,
   })),
-  { name: 'sabotage', command: 'sabotage', isOptional: true },
+  ...Object.entries(sabotageLists).map(([part, lists]): Trial => ({
+    name: `sabotage-${part}`,
+    group: 'sabotage',
+    command: `sabotage --only ${lists.join()}`,
+    downloads: testDownloads,
+    isOptional: true,
+  })),
 ];
 
 export interface TrialChoices {

@@ -30,7 +30,7 @@ async function runAll(chosen: readonly Trial[], run: ProofRun, again: boolean): 
   const commit = cleanCommit(run.home);
   if (commit === undefined)
     run.detail('the clone has changes that are not committed, so no result is remembered');
-  const earlier = again ? [] : resultsOn(run.home, commit);
+  const earlier = again ? [] : resultsOn(commit);
   const trials: TrialResult[] = [];
   for (const [at, trial] of chosen.entries()) {
     const { name } = trial;

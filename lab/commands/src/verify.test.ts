@@ -16,10 +16,10 @@ describe('verify', () => {
   it('runs an optional trial only if it is named, and refuses unknown ones', () => {
     const names = (choices: object) => chosenTrials(choices).map(({ name }) => name);
     const usual = names({});
-    expect(usual).not.toContain('sabotage');
+    expect(usual).not.toContain('sabotage-store');
     expect(names({ skip: ['policy'] })).toEqual(usual.toSpliced(usual.indexOf('policy'), 1));
     expect(names({ skip: ['tests'] })).toEqual(usual.filter((name) => !name.startsWith('tests-')));
-    expect(names({ only: ['sabotage', 'policy'] })).toEqual(['policy', 'sabotage']);
+    expect(names({ only: ['sabotage-store', 'policy'] })).toEqual(['policy', 'sabotage-store']);
     expect(() => names({ skip: ['luck'] })).toThrow("Trial 'luck' not found: the trials are sim");
   });
 
@@ -36,6 +36,13 @@ describe('verify', () => {
     const partsOf = (file: string) => patterns.filter((pattern) => new RegExp(pattern).test(file));
     expect(files.length).toBeGreaterThan(50);
     expect(files.filter((file) => partsOf(file).length !== 1)).toEqual([]);
+  });
+
+  it('runs each list of sabotages in exactly one part of the trial `sabotage`', () => {
+    const files = chosenTrials({ only: ['sabotage'] })
+      .flatMap(({ command }) => command.replace('sabotage --only ', '').split(','))
+      .map((list) => `${list}.json`);
+    expect(files.sort()).toEqual(readdirSync(join(import.meta.dirname, '../../sabotage')).sort());
   });
 
   it('accepts only lines with measurements of a test', () => {
