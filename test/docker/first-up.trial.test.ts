@@ -1,4 +1,5 @@
 // The first `up` of a Compose project under hard conditions: on busy processors, with every kind of address, and while processes are killed.
+// Runs alone: it keeps two processors busy, so another file would run out of time.
 
 import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
