@@ -3,17 +3,27 @@ import { SkeinError } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import { describeEndpoint } from './describe-endpoint';
 
-it("commits a container's own name if its service gets no address, and still fails", async () => {
+const unnamed = {
+  host: 'h1',
+  network: 'web',
+  endpointId: 'e1',
+  sandbox: { netns: '/run/netns/a' },
+};
+const named = { ...unnamed, name: 'api-1' };
+
+it.each([
+  ['service', named],
+  ['name', unnamed],
+])('commits the rest if the %s gets no service address, and still fails', async (field, rest) => {
   const committed: object[] = [];
   const request = async (_: unknown, body: object) => {
-    if ('service' in body) throw new SkeinError('pool_exhausted', 'simulated');
+    if (field in body) throw new SkeinError('pool_exhausted', 'simulated');
     committed.push(body);
   };
-  const own = { host: 'h1', network: 'web', endpointId: 'e1', name: 'api-1' };
   const describing = describeEndpoint({ request } as unknown as Messenger, {
-    ...own,
+    ...named,
     service: 'api',
   });
   await expect(describing).rejects.toMatchObject({ code: 'pool_exhausted' });
-  expect(committed).toEqual([own]);
+  expect(committed).toEqual([rest]);
 });

@@ -27,13 +27,32 @@ export async function describeEndpoint(
   try {
     return await messenger.request(describeOwnContract, description);
   } catch (thrown) {
-    const { code } = SkeinError.from(thrown);
-    if (code === 'pool_exhausted' || code === 'limit_reached') {
-      // Its service has got no address. The container still gets its own name and its sandbox.
-      const { service: _service, aliases: _aliases, ...own } = description;
-      await messenger.request(describeOwnContract, own);
-    }
+    if (lacksServiceAddress(thrown))
+      await sendWithoutServices(description, (rest) =>
+        messenger.request(describeOwnContract, rest),
+      );
     throw thrown;
+  }
+}
+
+export function lacksServiceAddress(thrown: unknown): boolean {
+  return ['pool_exhausted', 'limit_reached'].includes(SkeinError.from(thrown).code);
+}
+
+type Names = Pick<Description, 'name' | 'aliases' | 'service'>;
+
+/** Sends the parts of a description that need no service address, so that the container gets its interface in a full network too. */
+export async function sendWithoutServices<Whole extends Names, Reply>(
+  description: Whole,
+  send: (rest: Omit<Whole, keyof Names>) => Promise<Reply>,
+): Promise<Reply> {
+  const { name, service: _service, aliases: _aliases, ...rest } = description;
+  try {
+    return await send({ ...rest, name });
+  } catch (thrown) {
+    if (!lacksServiceAddress(thrown)) throw thrown;
+    // A name that several containers share is a service too.
+    return send(rest);
   }
 }
 

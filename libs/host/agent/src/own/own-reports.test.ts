@@ -12,13 +12,14 @@ import { OwnReports } from './own-reports';
 const time: Time = { ...systemTime, after: (_, then) => systemTime.after(0, then) };
 const nothing = (): undefined => undefined;
 
-async function outcomeAfter(code: ErrorCode): Promise<string[]> {
+async function outcomeAfter(...codes: ErrorCode[]): Promise<string[]> {
   const stored = { id: 'old', networkId: 'n1', addresses: ['10.1.0.2/24'] };
   const found = { stored, own: { ...stored, id: 'new', state: 'running' } } as Stored;
   const aheadKeys = new Set(['n1 10.1.0.2']);
   const steps: string[] = [];
   const request = async (): Promise<object> => {
-    if (steps.push('sent') === 1) throw new SkeinError(code, 'simulated');
+    const code = codes[steps.push('sent') - 1];
+    if (code !== undefined) throw new SkeinError(code, 'simulated');
     return { endpoint: { revision: 9 } };
   };
   const release = (): void => void (steps.push('released'), aheadKeys.clear());
@@ -42,6 +43,11 @@ async function outcomeAfter(code: ErrorCode): Promise<string[]> {
 it.each(['endpoint_name_taken', 'precondition_failed', 'host_not_up', 'unknown_outcome'] as const)(
   'runs on, and is reported again after %s',
   async (code) => expect(await outcomeAfter(code)).toEqual(['sent', 'sent']),
+);
+
+it.each(['pool_exhausted', 'limit_reached'] as const)(
+  'runs on if both its service and its shared name are refused with %s (P4)',
+  async (code) => expect(await outcomeAfter(code, code)).toEqual(['sent', 'sent', 'sent']),
 );
 
 it('loses its addresses if its network is gone', async () => {

@@ -10,7 +10,13 @@ import {
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import type { ManagerLink } from '../manager-link';
-import { describeEndpoint, mayPass, type TakenName } from './describe-endpoint';
+import {
+  describeEndpoint,
+  lacksServiceAddress,
+  mayPass,
+  sendWithoutServices,
+  type TakenName,
+} from './describe-endpoint';
 import { isAhead } from './own-endpoint';
 import { keyOf, type OwnRecords, type Stored } from './own-records';
 
@@ -179,7 +185,7 @@ export class OwnReports {
 
   async #resume({ own, stored }: Stored, progress: Progress): Promise<void> {
     const { hostId: host, messenger } = this.#options;
-    const { id, networkId: network, engine, mac, description } = own;
+    const { id, networkId: network, engine, mac, description = {} } = own;
     this.#options.own.noteSent(own);
     const send = (said: EndpointDescription) => {
       const isRunning = !this.starting.has(id) && { isRunning: true as const };
@@ -187,18 +193,12 @@ export class OwnReports {
       const request = { host, network, endpointId: id, engine, mac, resumes, waitMs: 0 };
       return messenger.request(attachOwnContract, request);
     };
-    const { service: _service, aliases: _aliases, ...withoutService } = description ?? {};
-    const { revision } = await send(description ?? {}).then(
-      ({ endpoint }) => endpoint,
-      async (thrown: unknown) => {
-        // Its service has got no address. The container must run all the same.
-        if (!['pool_exhausted', 'limit_reached'].includes(SkeinError.from(thrown).code))
-          throw thrown;
-        return (await send(withoutService)).endpoint;
-      },
-    );
+    const { endpoint } = await send(description).catch((thrown: unknown) => {
+      if (!lacksServiceAddress(thrown)) throw thrown;
+      return sendWithoutServices(description, send);
+    });
     // An earlier attempt with an older description may have been committed, so this one is sent again afterwards.
-    progress.described = { id, revision };
+    progress.described = { id, revision: endpoint.revision };
   }
 
   async #describe({ own }: Stored, progress: Progress): Promise<void> {
