@@ -110,6 +110,9 @@ export class OwnEndpoints {
       if (!repeats.mayFollow(thrown)) throw forAgent(thrown);
       // Ruling out the id would also refuse the agent's next attempt.
       if (!isRefusal(thrown)) return unknownOutcome(thrown);
+      // Invariant (P4): a resumed container may already run under this id, so its agent tries again even after a refusal. If an earlier
+      // attempt is committed late, the agent sees that in its share and reports the container's present state.
+      if (resumes !== undefined) throw thrown;
       if (await attachments.ruleOut(network.id, [endpointId], context)) throw thrown;
       return unknownOutcome(thrown);
     }

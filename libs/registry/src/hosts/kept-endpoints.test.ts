@@ -67,6 +67,23 @@ describe('the address of a stopped container', () => {
     expect([listed(false).toSorted(), keptIds()]).toEqual([['other', 'third'], []]);
   });
 
+  it.each(['endpoint_name_taken', 'pool_exhausted'] as const)(
+    'goes to the container although a repeated report of it was refused with %s (P4)',
+    async (code) => {
+      world.ipam.before = () => {
+        world.ipam.before = () => undefined;
+        throw new SkeinError(code, 'simulated');
+      };
+      const request = { host: 'h1', network: 'web', endpointId: 'second', waitMs: 0 };
+      const repeated = own().attach(
+        { ...request, resumes: { endpointId: 'first', description: {} } },
+        { ...context(), isRepeated: true },
+      );
+      await expect(repeated).rejects.toMatchObject({ code });
+      expect(await resume('h1', 'second', 'first')).toBe(kept);
+    },
+  );
+
   it('cannot be resumed by another host', async () => {
     await expect(resume('h2', 'thief', 'first')).rejects.toBeInstanceOf(SkeinError);
     expect(keptIds()).toEqual(['first']);
