@@ -52,6 +52,8 @@ export class OwnRecords implements CorrectionSource {
   readonly #ahead = new Set<string>();
   /** Those of them that correct the current share. */
   #corrected: ReadonlySet<string> = new Set();
+  /** By key: the revision of the share that has brought the last report about the address. */
+  readonly #reportedAt = new Map<string, number>();
   #isFollowing = false;
 
   constructor(options: OwnRecordsOptions) {
@@ -78,6 +80,10 @@ export class OwnRecords implements CorrectionSource {
   /** The committed endpoints of this host, with their records if they have one. */
   get all(): { readonly own: OwnEndpoint | undefined; readonly stored: ShareEndpoint }[] {
     return [...this.#stored].map(([key, stored]) => ({ own: this.#records.get(key), stored }));
+  }
+
+  reportedAt(key: string): number | undefined {
+    return this.#reportedAt.get(key);
   }
 
   at(key: string): Stored | undefined {
@@ -108,7 +114,11 @@ export class OwnRecords implements CorrectionSource {
     for (const key of keys) this.#stored.delete(key);
     for (const endpoint of added) this.#stored.set(keyOf(endpoint), endpoint);
     this.#isFollowing = true;
-    for (const key of new Set([...keys, ...added.map(keyOf)])) this.#reconcile(key);
+    for (const key of new Set([...keys, ...added.map(keyOf)])) {
+      if (!this.#stored.has(key)) this.#reportedAt.delete(key);
+      else if (this.#ahead.has(key)) this.#reportedAt.set(key, committed.revision);
+      this.#reconcile(key);
+    }
     this.#isFollowing = false;
   }
 

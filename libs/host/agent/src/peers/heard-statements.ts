@@ -118,13 +118,13 @@ export class HeardStatements implements CorrectionSource {
 
   corrections(): Correction[] {
     if (this.#heard.size === 0) return [];
-    const { share } = this.#options.committed;
+    const { share, revision } = this.#options.committed;
     for (const [key, { statement, isNewer }] of this.#heard) {
       if (this.#corrections.has(key)) continue;
       const { networkId, host } = statement;
       const network = this.#networks.get(networkId) ?? new KnownNetwork(share, networkId);
       this.#networks.set(networkId, network);
-      const trust = { isNewer, isRevived: this.#revived.includes(host) };
+      const trust = { isNewer, isRevived: this.#revived.includes(host), revision };
       this.#corrections.set(
         key,
         isFenced(share, networkId) ? [] : network.correctionsBy(statement, trust),

@@ -22,7 +22,10 @@ function believed(entry: Partial<Entry>, isNewer = true): (ShareEndpoint | undef
   const unchanged = { address: '10.1.0.2', storedIds: ['old'], isAhead: false, endpoint: ofSender };
   const entries = [unchanged, { ...unchanged, isAhead: true, ...entry }];
   return new KnownNetwork(share, 'n1')
-    .correctionsBy({ host: 'h2', networkId: 'n1', entries }, { isNewer, isRevived: false })
+    .correctionsBy(
+      { host: 'h2', networkId: 'n1', entries },
+      { isNewer, isRevived: false, revision: 10 },
+    )
     .map((correction) => correction.endpoint);
 }
 
@@ -62,13 +65,22 @@ it('prefers a share that has an endpoint which the sender does not know', () => 
 });
 
 it.each([
+  ['two restarts', { storedIds: ['between', 'new'], endpoint: restarted }],
+  ['a new name', { endpoint: { ...ofSender, name: 'db' } }],
+])('believes %s that the store already has, until its own share is as new (P4)', (_, entry) => {
+  const reported = { ...entry, isAhead: false };
+  expect(believed({ ...reported, reportedAt: 11 }, false)).toMatchObject([entry.endpoint]);
+  expect(believed({ ...reported, reportedAt: 10 }, false)).toEqual([]);
+});
+
+it.each([
   [undefined, [{ networkId: 'n1', replaces: 'old' }]],
   [true, []],
 ])(
   'takes a container that is left out as stopped, unless the statement is partial: %s (P4)',
   (isPartial, corrections) => {
     const statement = { host: 'h2', networkId: 'n1', entries: [], isPartial };
-    const trust = { isNewer: true, isRevived: false };
+    const trust = { isNewer: true, isRevived: false, revision: 10 };
     expect(new KnownNetwork(share, 'n1').correctionsBy(statement, trust)).toEqual(corrections);
   },
 );

@@ -15,6 +15,8 @@ export interface Trust {
   readonly isNewer: boolean;
   /** The share has the sender as down, so the states of its backends there say nothing. */
   readonly isRevived: boolean;
+  /** The revision of the share, or 0 if it is unknown because the share comes from the disk. */
+  readonly revision: number;
 }
 
 /** One network of the committed share, indexed. */
@@ -142,9 +144,15 @@ export class KnownNetwork {
 }
 
 /** An id that has stopped never runs again, and a commit that the sender did not know of is newer than its statement. */
-function isNews(entry: Entry, holder: ShareEndpoint, { isNewer, isRevived }: Trust): boolean {
+function isNews(
+  entry: Entry,
+  holder: ShareEndpoint,
+  { isNewer, isRevived, revision }: Trust,
+): boolean {
   const isSameId = entry.endpoint?.id === holder.id;
   if (isSameId && holder.isKept) return false;
   if (isNewer) return true;
+  // Invariant (P4): the store has caught up with the sender, but this host has not. It must not fall back to its older share.
+  if (revision > 0 && revision < (entry.reportedAt ?? 0)) return true;
   return entry.storedIds.includes(holder.id) && (!isSameId || entry.isAhead || isRevived);
 }

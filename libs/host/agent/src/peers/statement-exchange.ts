@@ -38,7 +38,7 @@ export interface Sealing {
 export interface StatementExchangeOptions {
   readonly hostId: string;
   readonly current: CurrentShare;
-  readonly own: Pick<OwnRecords, 'all' | 'aheadKeys'>;
+  readonly own: Pick<OwnRecords, 'all' | 'aheadKeys' | 'reportedAt'>;
   readonly isOverdue: (key: string) => boolean;
   readonly heard: HeardStatements;
   readonly link: Pick<ManagerLink, 'aloneSince'>;
@@ -264,6 +264,7 @@ export class StatementExchange {
         stored,
         endpoint: current.endpoint(own?.id ?? stored.id),
         isAhead: all.aheadKeys.has(keyOf(stored)),
+        reportedAt: all.reportedAt(keyOf(stored)),
       }));
     const whole = entriesOf(addresses, current.share, networkId);
     const entries = isEntry ? publishedEntries(whole, current.committed.share, networkId) : whole;

@@ -9,10 +9,12 @@ import type { OwnEndpoint } from '../own/own-endpoint';
 const entrySchema = z.object({
   /** The first address, without prefix length. */
   address: z.string(),
-  /** The ids that the store may have for it. Any other id in the receiver's share is newer than this entry. */
+  /** The ids that the store may have for it. Any other id in the receiver's share is newer than this entry, unless `reportedAt` says otherwise. */
   storedIds: z.array(z.string()),
   /** The sender's committed share says something else. */
   isAhead: z.boolean(),
+  /** The store had the sender's last report at this revision. The entry is newer than any share from before it. */
+  reportedAt: z.int().optional(),
   /** Absent: no container runs there. */
   endpoint: shareEndpointSchema.optional(),
   backendOf: z.record(z.string(), z.enum(['serving', 'draining', 'gone'])).optional(),
@@ -35,6 +37,7 @@ export interface OwnAddress {
   /** As the sender has programmed it. */
   readonly endpoint: ShareEndpoint | undefined;
   readonly isAhead: boolean;
+  readonly reportedAt: number | undefined;
 }
 
 /** By the id of each backend in this network. */
@@ -57,10 +60,11 @@ export function entriesOf(
   networkId: string,
 ): Entry[] {
   const states = backendStatesIn(current, networkId);
-  return addresses.map(({ own, stored, endpoint, isAhead }) => ({
+  return addresses.map(({ own, stored, endpoint, isAhead, reportedAt }) => ({
     address: bare(stored.addresses[0] ?? ''),
     storedIds: own?.storedIds ?? [stored.id],
     isAhead,
+    reportedAt,
     ...(endpoint && { endpoint: forOthers(endpoint), backendOf: states.get(endpoint.id) ?? {} }),
   }));
 }
