@@ -144,6 +144,20 @@ function shareOf(count: number): Share {
   };
 }
 
+/** `c1` belongs to the service `api`, which has an address whatever the network's option says. */
+function withService(share: Share, services: 'vip' | 'dns'): Share {
+  return {
+    ...share,
+    networks: share.networks.map((network) => ({ ...network, services })),
+    endpoints: share.endpoints.map((each) =>
+      each.name === 'c1' ? { ...each, service: 'api' } : each,
+    ),
+    services: [
+      { id: 'n/api', networkId: 'n', name: 'api', addresses: ['10.1.255.254'], backends: [] },
+    ],
+  };
+}
+
 const sandbox = (key: string) => ({ key, endpoints: [{ id: key, engineId: key, networkId: 'n' }] });
 const sandboxes = [sandbox('/run/netns/docker')];
 
@@ -188,6 +202,10 @@ async function during(work: () => Promise<unknown>): Promise<unknown[]> {
 
 installResolver(1);
 let agent = await startAgent();
+for (const services of ['vip', 'dns'] as const) {
+  await program(agent, withService(shareOf(2), services));
+  observed[services] = await member('api');
+}
 await program(agent, shareOf(20_000));
 const first = await status();
 await serve(ownNetns, '127.0.0.54', 53, '198.51.100.54');

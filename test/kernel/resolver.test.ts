@@ -20,6 +20,10 @@ describeWherePossible(await lackingNamespaces(), 'the resolver process', () => {
     expect(observed['over TCP']).toEqual([skein, ofDocker]);
   });
 
+  it('stops answering with a service address at the change to dns, before the address is released', () => {
+    expect([observed['vip'], observed['dns']]).toEqual(['10.1.255.254', skein]);
+  });
+
   it('answers bursts of outside names from a slow server, and another client meanwhile after 2.6 s', () => {
     expect(observed['bursts']).toEqual([700, 700, 1]);
   });

@@ -182,9 +182,10 @@ function addressesOf({ run, last }: Container): readonly string[] {
 }
 
 function serviceOn({ agent }: Host, { networkId, service }: Container) {
-  return agent?.current.share.services?.find(
-    (each) => each.networkId === networkId && each.name === service,
-  );
+  const share = agent?.current.share;
+  // After a change to `dns`, the services keep their unused addresses until a later commit.
+  if (share?.networks.find(({ id }) => id === networkId)?.services !== 'vip') return undefined;
+  return share.services?.find((each) => each.networkId === networkId && each.name === service);
 }
 
 /** A host that was away has missed the containers that were created meanwhile, and the changes of the network and of keys. */

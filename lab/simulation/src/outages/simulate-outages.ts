@@ -244,8 +244,10 @@ class Outages implements World<OutageFaultKind, Details> {
           if (push.revision >= this.restoredAt) this.current.set(host.id, host);
         },
         repaired: () => undefined,
-        refused: (request, { code }) => {
+        refused: (request, { code, message }) => {
           const { endpointId } = request as { endpointId?: string };
+          if (endpointId !== undefined)
+            simulation.record(`a request about ${endpointId} is refused: ${code}, ${message}`);
           if (code === 'pool_exhausted') keepsRunning.lacksService(endpointId);
         },
         restored: () => runtime.describeAgain(),

@@ -125,7 +125,9 @@ export class NameFeed implements Names {
     for (const entry of this.#entries.values()) {
       if (!ids.has(entry.network.id)) continue;
       const own = (service?: ShareService): ShareService[] =>
-        service?.networkId === entry.network.id && service.addresses.length > 0 ? [service] : [];
+        service?.networkId === entry.network.id && isBalanced(service, entry.network)
+          ? [service]
+          : [];
       const gone = changes.flatMap(({ before, after }) =>
         own(after).length > 0 ? [] : own(before),
       );
@@ -254,11 +256,16 @@ export class NameFeed implements Names {
       networks.get(endpoint.networkId)?.endpoints.set(endpoint.id, endpoint);
     }
     for (const service of share.services ?? []) {
-      if (service.addresses.length > 0)
-        networks.get(service.networkId)?.services.set(service.name, service);
+      const names = networks.get(service.networkId);
+      if (names && isBalanced(service, names.network)) names.services.set(service.name, service);
     }
     return new Map([...networks.values()].map((each) => [this.#netnsOf(each.network), each]));
   }
+}
+
+/** After a change to `dns`, a service has its addresses until a later commit, but they no longer lead to its backends. */
+function isBalanced({ addresses }: ShareService, { services }: ShareNetwork): boolean {
+  return services === 'vip' && addresses.length > 0;
 }
 
 /** Always with this host. After a long stop of the agent it may still count as down, but its containers reach each other. */
