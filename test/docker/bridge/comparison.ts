@@ -24,7 +24,7 @@ const differences: Readonly<Record<string, RegExp>> = {
   'a container that is not healthy':
     /^\S+ asks (pool[^:]*: (.*) app-sick-1 (.*) \| \2 \3|sick[^:]*: app-sick-1 \| refused)$/,
   'a service without running containers': /^\S+ asks sick[^:]*: nothing \| refused$/,
-  'a container that is named like the service of others':
+  'a container that has the same name as a service':
     /^app-(web|kafka)-1 asks client[^:]*: app-client-1 client \| client$/,
   'more than 16 aliases':
     /^app-(web|client)-1 asks (alias1[6-9]|id of app-many)[^:]*: app-many \| nothing$/,
