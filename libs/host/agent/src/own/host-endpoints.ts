@@ -109,6 +109,11 @@ export class HostEndpoints {
     );
   }
 
+  /** Whether the endpoint has kept addresses, which it got without knowing its container. */
+  isGuessed(endpointId: string): boolean {
+    return this.#options.own.find(endpointId)?.isGuessed === true;
+  }
+
   /** The containers that have had addresses in the network and have none now, the last to stop first. */
   idleContainers(networkId: string): Container[] {
     const idle = this.#options.own.records.filter(

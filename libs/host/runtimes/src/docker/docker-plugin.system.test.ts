@@ -5,18 +5,22 @@ import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import { withGivenRegistry } from '@skein/agent/test';
 import { attachOwnContract, detachOwnContract, SkeinError } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { DockerPlugin } from './docker-plugin';
+import { EngineLink } from './engine-link';
+import { StartingContainers } from './starting-containers';
 
 let folder: string;
 let plugin: DockerPlugin;
 let host: ReturnType<typeof withGivenRegistry>;
 /** Errors of the next attaches. After these, the pool is exhausted. */
 let errors: SkeinError[];
+/** If set, each attach succeeds with this endpoint. */
+let granted: object | undefined;
 /** Ids of endpoints in the requests to the registry. */
 let attached: string[];
 let detached: string[];
@@ -24,7 +28,7 @@ let nowMs: number;
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-plugin-'));
-  [attached, detached, errors] = [[], [], []];
+  [attached, detached, errors, granted] = [[], [], [], undefined];
   const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }];
   const share = { hosts: [], endpoints: [], networks: [{ id: 'n1', name: 'web', subnets }] };
   const messenger = {
@@ -32,6 +36,7 @@ beforeEach(async () => {
       if (contract === detachOwnContract) detached.push(endpointId);
       if (contract !== attachOwnContract) return { networks: [] };
       attached.push(endpointId);
+      if (granted) return { endpoint: { ...granted, id: endpointId }, behind: [], faults: [] };
       throw errors.shift() ?? new SkeinError('pool_exhausted', 'simulated');
     },
   };
@@ -42,6 +47,7 @@ beforeEach(async () => {
     hostId: 'h1',
     stateDir: folder,
     pluginSocket: join(folder, 'skein.sock'),
+    dockerSocket: join(folder, 'stopped-engine.sock'),
     endpoints: host.endpoints,
     logger: silentLogger,
   });
@@ -49,6 +55,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await plugin.stop();
+  jest.restoreAllMocks();
   rmSync(folder, { recursive: true });
 });
 
@@ -102,4 +109,23 @@ it.each([
   expect(host.link.answered()).toBe(true);
   if (!wasReached) await connect();
   expect(await askForAddress()).toContain('pool_exhausted');
+});
+
+it('starts a new container that has its address from a manager, although a heartbeat is lost then', async () => {
+  jest.spyOn(StartingContainers.prototype, 'find').mockResolvedValue([{ name: 'new' }]);
+  jest.spyOn(EngineLink.prototype, 'joiningName').mockResolvedValue('new');
+  const Interface = { Address: '10.1.0.2/24', MacAddress: '02:42:0a:01:00:02' };
+  granted = { networkId: 'n1', addresses: [Interface.Address], mac: Interface.MacAddress };
+  await connect();
+  await ask('/NetworkDriver.CreateNetwork', {
+    NetworkID: 'o1',
+    Options: { 'com.docker.network.generic': { net: 'web' } },
+    IPv4Data: [{ AddressSpace: 'skein', Pool: '10.1.0.0/24', Gateway: '10.1.0.1/24' }],
+  });
+  expect(await askForAddress()).toContain(Interface.Address);
+  jest.spyOn(host.link, 'isUp', 'get').mockReturnValue(false);
+  const endpoint = { NetworkID: 'o1', EndpointID: 'e' };
+  await ask('/NetworkDriver.CreateEndpoint', { ...endpoint, Interface });
+  const joining = { ...endpoint, SandboxKey: join(folder, 'netns') };
+  expect(await ask('/NetworkDriver.Join', joining)).toContain('InterfaceName');
 });

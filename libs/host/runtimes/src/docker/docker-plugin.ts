@@ -274,10 +274,10 @@ export class DockerPlugin implements RuntimePlugin {
   async #refuseUnknown(joining: JoiningEndpoint): Promise<void> {
     const { endpoints } = this.#options;
     const { id = '', network = '' } = this.#plugin.pluginState.byEngineId(joining.EndpointID) ?? {};
-    const { containers = [], isGuess } = this.#askers.get(id) ?? {};
+    const { containers = [] } = this.#askers.get(id) ?? {};
     this.#askers.delete(id);
     const areKnown = containers.every((container) => endpoints.hasRun(network, [container]));
-    if (isGuess !== true || areKnown || endpoints.cluster.hasManager) return;
+    if (!endpoints.isGuessed(id) || areKnown || endpoints.cluster.hasManager) return;
     const name = await this.#cluster?.engine?.joiningName(joining).catch(() => undefined);
     if (name !== undefined && !endpoints.hasRun(network, [{ name }])) throw newContainerRefused();
   }
