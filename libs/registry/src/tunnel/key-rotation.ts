@@ -40,6 +40,8 @@ const scheduleEveryMs = 60_000;
 const maxBegunTogether = 16;
 /** For packets that are still on their way when the last host confirms. */
 const inFlightMs = 250;
+/** A host that has been down for less may be rebooting, and then uses the keys of its saved state (P12). */
+const rebootMs = 5 * 60_000;
 
 export class KeyRotation {
   readonly #options: KeyRotationOptions;
@@ -121,8 +123,9 @@ export class KeyRotation {
     const { state } = this.#options.view;
     const { confirmed, gone, lagging = [id] } = this.#rotations.get(id) ?? {};
     const unconfirmed = [...state.peers.peersOf(id)].filter((peer) => {
-      const { state: life, tunnel } = state.host(peer) ?? {};
-      const isGone = life === 'down' && gone?.has(peer) === true;
+      const { state: life, since = 0, tunnel } = state.host(peer) ?? {};
+      const staysDown = life === 'down' && this.#options.time.wallMs() - since >= rebootMs;
+      const isGone = staysDown && gone?.has(peer) === true;
       return peer !== id && !isGone && tunnel !== undefined && !confirmed?.has(peer);
     });
     return [...new Set([...unconfirmed, ...lagging])];

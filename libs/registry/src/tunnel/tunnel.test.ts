@@ -161,11 +161,24 @@ describe('a published key', () => {
 it('keeps an old key for a peer that is down, while its kernel makes handshakes', async () => {
   await update(true);
   await world.domain.registry.takeDown([{ host: 'h2', reason: 'test' }]);
+  world.now += 5 * 60_000;
   await publish('h1', [keyOf('h1'), keyOf('new', 1)]);
   const awaited = () => world.domain.keyRotation.list({ limit: 1 }).keys[0]?.waitsFor;
   await until(() => awaited()?.includes('h1') !== true);
   expect(awaited()).toEqual(['h2']);
   statuses['h1'] = { unreached: ['h2'] };
+  await until(() => keysOf('h1').length === 1);
+});
+
+it('keeps an old key for five minutes for a peer that is off, since it may be rebooting', async () => {
+  await update(true);
+  await world.domain.registry.takeDown([{ host: 'h2', reason: 'test' }]);
+  statuses['h1'] = { unreached: ['h2'] };
+  await publish('h1', [keyOf('h1'), keyOf('new', 1)]);
+  const awaited = () => world.domain.keyRotation.list({ limit: 1 }).keys[0]?.waitsFor;
+  await until(() => awaited()?.includes('h1') !== true);
+  expect(awaited()).toEqual(['h2']);
+  world.now += 5 * 60_000;
   await until(() => keysOf('h1').length === 1);
 });
 
