@@ -21,7 +21,7 @@ import { buildInfo, systemTime as time } from '@skein/machine';
 import { tunnelMtuOf } from '@skein/share';
 import { isNamespace, tcpSocketIn } from '@skein/netlink';
 import { NameFeed } from '@skein/resolver';
-import { isOfRuntime, Runtimes } from '@skein/runtimes';
+import { Runtimes } from '@skein/runtimes';
 import { agentFiles, type AgentFiles } from './agent-files';
 import { AgentReport } from './agent-report';
 import { Forwards } from './forwards/forwards';
@@ -205,7 +205,6 @@ export class HostAgent {
       tunnelPort,
       time,
       logger,
-      isOfRuntime,
       settings: {
         self: hostId,
         vtep,

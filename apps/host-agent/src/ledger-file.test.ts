@@ -9,7 +9,7 @@ import type { Share, ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { IdentityFolder } from './identity/identity-folder';
 import { endpointEntries, LedgerFile, serviceEntries } from './ledger-file';
-import { isOfRuntime } from '../../../libs/host/runtimes/src/runtimes';
+import { isOfRuntime } from '@skein/share';
 import { UnsavedFiles } from './unsaved-files';
 
 let folder: string;

@@ -6,6 +6,7 @@ export * from './services/compose-labels';
 export { lackedForPorts, selects } from './services/entry-hosts';
 export * from './services/ignored-options';
 export * from './overlay/allowed-addresses';
+export * from './overlay/runtime-endpoints';
 export * from './discovery/listing';
 export { parseVariableNames } from './discovery/variable-names';
 export * from './declared-options';

@@ -35,7 +35,8 @@ export class KeepsRunning {
   private readonly owed = new Set<Container>();
   /** Hosts on which containers may have exchanged their addresses after a guess. */
   private readonly mayHaveSwapped = new Set<Host>();
-  private readonly withoutService = new Set<string>();
+  /** The ids of the endpoints whose names the registry has refused. */
+  readonly withoutService = new Set<string>();
   /** What is wrong at this look and was at the last, and since when. */
   private suspects = new Map<string, number>();
   private formerSuspects = new Map<string, number>();

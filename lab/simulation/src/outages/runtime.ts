@@ -4,9 +4,10 @@
 import type { HostEndpoints } from '@skein/agent';
 import { elapsed, type Time } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
+import { cniIdStart } from '@skein/share';
 import type { Random } from '../random';
 import { services, tiers } from '../system/attach-options';
-import { runtimePrefix, type Host } from '../system/host';
+import type { Host } from '../system/host';
 
 export interface Container {
   readonly name: string;
@@ -88,8 +89,8 @@ export class Runtime {
     }
   }
 
-  describeAgain(): void {
-    for (const { run } of this.containers) if (run !== undefined) run.isToldHealthy = undefined;
+  describeAgain(isMeant: (run: Run) => boolean = () => true): void {
+    for (const { run } of this.containers) if (run && isMeant(run)) run.isToldHealthy = undefined;
   }
 
   private changeSomething(): void {
@@ -155,7 +156,7 @@ export class Runtime {
     const used = new Set(this.containers.map(({ run }) => run?.id));
     const names = new Set(this.containers.flatMap(({ name }) => name));
     for (const { id, host: owner, networkId: network } of endpoints.side.share().endpoints) {
-      if (owner === host.id && id.startsWith(runtimePrefix) && !used.has(id))
+      if (owner === host.id && id.startsWith(cniIdStart) && !used.has(id))
         await this.call(endpoints.tryDetach(id, network));
     }
     for (const { id, container, networkId } of endpoints.stopped) {
@@ -178,7 +179,7 @@ export class Runtime {
   private async start(endpoints: HostEndpoints, container: Container): Promise<void> {
     const { host, time, random, observer } = this.options;
     const { name, networkId: network } = container;
-    const id = `${runtimePrefix}${name}-${(this.starts += 1)}`;
+    const id = `${cniIdStart}${name}-${(this.starts += 1)}`;
     const run: Run = { id, sandbox: `/run/netns/${id}`, state: 'starting', addresses: [] };
     const known = { name, isListed: true };
     // Like a Docker engine that starts its containers at a boot, and answers no request meanwhile.

@@ -2,7 +2,8 @@
 // and long outages in which the other faults happen.
 
 import { auditFindings, auditStateOf } from '@skein/audit';
-import { keys, stateRoot, type RevisionEvents } from '@skein/contracts';
+import { addSubnetContract, keys, stateRoot, type RevisionEvents } from '@skein/contracts';
+import { cniIdStart } from '@skein/share';
 import type { GossipPacket } from '../gossip-member';
 import { SimulatedNetwork } from '../network';
 import { Place } from '../place';
@@ -19,9 +20,9 @@ import { NoClearFrames } from '../system/checkers/no-clear-frames';
 import { OneHolder } from '../system/checkers/one-holder';
 import { Policies } from '../system/checkers/policies';
 import { CommittedHistory } from '../system/committed';
-import { Host, runtimePrefix, type PeerFrame } from '../system/host';
+import { Host, type PeerFrame } from '../system/host';
 import { Managers } from '../system/managers';
-import { makeNetworks, networks } from '../system/networks';
+import { makeNetworks, networks, smallNetwork } from '../system/networks';
 import { drawSystemConditions } from '../system/options';
 import { PolicyOwner } from '../system/policy-owner';
 import { Programs } from '../system/programs';
@@ -350,6 +351,7 @@ class Outages implements World<OutageFaultKind, Details> {
     do {
       await simulation.runFor(2_000);
       wrong = this.differences();
+      if (wrong.length > 0) this.makeRoom();
     } while (wrong.length > 0 && simulation.violations.isClean && simulation.queue.nowMs < endMs);
     if (wrong.length > 0 && simulation.violations.isClean)
       simulation.violations.report(
@@ -358,13 +360,30 @@ class Outages implements World<OutageFaultKind, Details> {
       );
   }
 
+  /** Services get no address in a full network. The operator then adds a subnet, and the runtimes report the refused names again. */
+  private makeRoom(): void {
+    const { state } = this.committed;
+    const { network, addresses } = smallNetwork;
+    const services = state.services().flatMap(({ record }) => record ?? []);
+    const holders = [...state.endpoints(), ...state.allKept(), ...services].filter(
+      (each) => each.networkId === network && each.addresses?.length === 1,
+    );
+    if (holders.length === addresses) {
+      const request = { network, subnet: { cidr: '10.2.3.0/26' } };
+      // A request that fails is repeated in the next round.
+      this.operator.messenger.request(addSubnetContract, request).catch(() => undefined);
+    }
+    for (const runtime of this.runtimes.values())
+      runtime.describeAgain(({ id }) => this.keepsRunning.withoutService.has(id));
+  }
+
   /** Between the store, the hosts and their containers. */
   private differences(): string[] {
     const { state } = this.committed;
     const wrong: string[] = [];
     for (const [host, { containers }] of this.runtimes) {
       const isOwn = (each: { host: string; id: string }): boolean =>
-        each.host === host.id && each.id.startsWith(runtimePrefix);
+        each.host === host.id && each.id.startsWith(cniIdStart);
       const running = containers.flatMap(({ run }) => (run?.state === 'running' ? run.id : []));
       const attached = [...state.endpoints()].filter(isOwn).map(({ id }) => id);
       if (running.sort().join() !== attached.sort().join())

@@ -75,9 +75,6 @@ export const netnsPrefix = 'skein-';
 /** A host whose heartbeats lack the features of its registration is told to register again, and gets no lease. */
 const features = [...featureNeeds.map(({ feature }) => feature), 'rest', 'resume'];
 
-/** The start of the ids that container runtimes choose. */
-export const runtimePrefix = 'run-';
-
 const noNames: Names = {
   withdraw: () => undefined,
   prepare: () => undefined,
@@ -212,7 +209,6 @@ export class Host implements KernelPlace {
       files: { tunnel: this.disk, state: this.stateDisk.open(time), endpoints },
       gsoMaxBytes: () => undefined,
       tunnelMtu: () => 1_440,
-      isOfRuntime: ({ id }) => id.startsWith(runtimePrefix),
       random: () => 0.5,
       hasSandbox: (path) => this.kernel.sandboxes.has(path),
       registration: () => ({

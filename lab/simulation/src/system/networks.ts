@@ -35,6 +35,9 @@ export const networks: readonly NetworkPlan[] = [
   { id: 'n3', name: 'jobs', subnets: [{ cidr: '10.3.0.0/28' }], onHostLoss: 'fence' },
 ];
 
+/** The network that fills up, and how many addresses it can give out. */
+export const smallNetwork = { network: 'n2', addresses: 9 };
+
 /** Subnets that are added while their network is in use. */
 export const laterSubnets = [
   { networkId: 'n2', cidr: '10.2.2.0/29' },

@@ -12,10 +12,11 @@
 // 7. `exchange` tells the other hosts if no manager does. Only now is the push confirmed.
 
 import type { Time } from '@skein/basics';
-import type { AgentFault, ShareEndpoint, SkeinError } from '@skein/contracts';
+import type { AgentFault, SkeinError } from '@skein/contracts';
 import type { OverlaySettings } from '@skein/dataplane';
 import type { Kernel } from '@skein/kernel';
 import type { Logger, Messenger } from '@skein/messaging';
+import { isOfRuntime } from '@skein/share';
 import { CurrentShare } from './current-share';
 import type { Repair } from './drift/repairs';
 import { HeartbeatLoop, type HeartbeatLoopOptions } from './heartbeat-loop';
@@ -78,7 +79,6 @@ export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | '
     readonly endpoints?: LedgerStorage | undefined;
     readonly services?: ServiceStorage | undefined;
   };
-  readonly isOfRuntime: (endpoint: ShareEndpoint) => boolean;
   readonly hasSandbox: (netns: string) => boolean;
   readonly registration: () => Omit<Registration, 'id' | 'bootId' | 'vtep'>;
   readonly heartbeat: () => Omit<
@@ -98,7 +98,7 @@ export type Agent = ReturnType<typeof assembleAgent>;
 
 /** Uses only the file ports. Nothing else runs before `start` is called. */
 export function assembleAgent(ports: AgentPorts) {
-  const { bootId, settings, kernel, files, followers, isOfRuntime, time, logger } = ports;
+  const { bootId, settings, kernel, files, followers, time, logger } = ports;
   const messenger = withRegistryProtocol(ports.messenger);
   const { self: hostId, netnsPrefix } = settings;
   const common = { hostId, bootId, messenger, kernel, time, logger };

@@ -1,4 +1,4 @@
 // The plugins through which Docker, Podman and CNI runtimes attach containers, and what all of them share.
 
-export { isOfRuntime, Runtimes } from './runtimes';
+export { Runtimes } from './runtimes';
 export { runCheck } from './services/run-check';

@@ -2,14 +2,13 @@
 
 import { join } from 'node:path';
 import type { Follower, HostEndpoints, ShareChanges, TimeLimit } from '@skein/agent';
-import { noNetwork, type AgentFault, type ShareEndpoint } from '@skein/contracts';
+import { noNetwork, type AgentFault } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { NameFeed } from '@skein/resolver';
 import { runCheck } from './services/run-check';
 import { ServiceChecks } from './services/service-checks';
 import { openCniPlugin } from './cni/cni-plugin';
-import { idStart } from './cni/container-interfaces';
 import { openPodmanReporter } from './cni/podman-reporter';
 import { openDockerPlugin } from './docker/open-docker-plugin';
 import { DefaultRoutes } from './default-routes';
@@ -38,11 +37,6 @@ const pluginTable: readonly OpenPlugin[] = [
 
 /** A fault is shown in one line. */
 const maxNamed = 10;
-
-/** Whether one of the plugins has attached the endpoint. */
-export function isOfRuntime({ engine, id }: ShareEndpoint): boolean {
-  return engine !== undefined || id.startsWith(idStart);
-}
 
 export class Runtimes implements Follower {
   readonly #plugins: RuntimePlugin[] = [];

@@ -3,6 +3,7 @@
 // interrupted, the next registration continues it, also at another registry.
 
 import type { RequestContext } from '@skein/messaging';
+import { isOfRuntime } from '@skein/share';
 import { resumesIn } from './kept-endpoints';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -26,7 +27,7 @@ export async function releaseFormerBoot(
   // First down, so that nothing more is attached to the host and the view contains all its endpoints.
   if (known.state === 'up' && !(await takeDown(id, 'rebooted'))) return;
   const host = view.state.host(id);
-  const isKept = ({ engine, container, networkId }: EndpointEntry): boolean =>
-    (engine ?? container) !== undefined && resumesIn({ features }, view.state.network(networkId));
+  const isKept = (endpoint: EndpointEntry): boolean =>
+    isOfRuntime(endpoint) && resumesIn({ features }, view.state.network(endpoint.networkId));
   if (host?.state === 'down') await release.release(host, () => true, context, isKept);
 }

@@ -121,6 +121,12 @@ it('keeps the addresses of a host that registers after a reboot, which may have 
   expect(await resume('h1', 'third', 'second')).toBe(kept);
 });
 
+it('keeps the address of a Podman container at a reboot, although a restore has left its record without the container', async () => {
+  await attach('h2', 'cni-restored', { engine: undefined, sandbox: { netns: '/run/netns/pod' } });
+  await world.host('h2', { ...resumes, bootId: 'boot-2' });
+  expect(keptIds()).toContain('cni-restored');
+});
+
 it('keeps nothing for an agent that cannot use it', async () => {
   await world.host('h3', { features: [] });
   await attach('h3', 'old');

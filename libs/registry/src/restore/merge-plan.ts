@@ -6,7 +6,7 @@ import type {
   ReportedService,
   ShareEndpoint,
 } from '@skein/contracts';
-import { floatingAddressesOf } from '@skein/share';
+import { floatingAddressesOf, isOfRuntime } from '@skein/share';
 
 export interface HostReport {
   readonly bootId: string;
@@ -45,12 +45,11 @@ export function planMerge(
   // Endpoints may share a floating address, but none may have it as its own.
   const floating = new Set(reported.flatMap(floatingClaimsOf));
   const ended = stored.filter((endpoint) => {
-    const { id, host, engine, container } = endpoint;
+    const { id, host } = endpoint;
     if (permitted.has(id) || reports.get(host)?.endpoints === undefined) return false;
     // An endpoint that was attached by a request returns, since its deletion may be the reason for the restore.
-    const isOfRuntime = engine !== undefined || container !== undefined;
     return (
-      isOfRuntime ||
+      isOfRuntime(endpoint) ||
       claimsOf(endpoint).some((claim) => needed.has(claim) || floating.has(claim)) ||
       floatingClaimsOf(endpoint).some((claim) => needed.has(claim))
     );

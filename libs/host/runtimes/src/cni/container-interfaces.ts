@@ -20,7 +20,7 @@ import {
 import { address, cidr, contains } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
-import { hasPolicy } from '@skein/share';
+import { cniIdStart, hasPolicy } from '@skein/share';
 import type { Time } from '@skein/basics';
 import { endpointNames } from '../docker/plugin-core';
 import { skeinLabels } from '../container-labels';
@@ -309,14 +309,12 @@ function usableNames({ name, aliases }: InterfaceSpec): { name?: string; aliases
   };
 }
 
-export const idStart = 'cni-';
-
 /** Ids of a configuration's endpoints begin with `ofConfig`, those of one interface of one container with `ofInterface`. */
 export function idPrefixes({ configName, containerId, ifname }: InterfaceKey): {
   readonly ofConfig: string;
   readonly ofInterface: string;
 } {
-  const ofConfig = `${idStart}${digest(configName, 8)}-`;
+  const ofConfig = `${cniIdStart}${digest(configName, 8)}-`;
   return { ofConfig, ofInterface: `${ofConfig}${interfaceDigest(containerId, ifname)}-` };
 }
 

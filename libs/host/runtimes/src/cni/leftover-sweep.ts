@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import type { ClusterSide, HostEndpoints } from '@skein/agent';
 import type { Logger } from '@skein/messaging';
 import { every, type Time } from '@skein/basics';
-import { idStart } from './container-interfaces';
+import { cniIdStart } from '@skein/share';
 
 export interface LeftoverSweepOptions {
   readonly endpoints: HostEndpoints;
@@ -59,7 +59,7 @@ export class LeftoverSweep {
     );
     for (const id of this.#lostSince.keys()) if (!lost.has(id)) this.#lostSince.delete(id);
     for (const id of lost) if (!this.#lostSince.has(id)) this.#lostSince.set(id, now);
-    for (const { id, networkId, sandbox } of await endpoints.list(idStart)) {
+    for (const { id, networkId, sandbox } of await endpoints.list(cniIdStart)) {
       const lostForMs = now - (this.#lostSince.get(id) ?? now);
       if (lostForMs < leftoverMs && !isOfEndedProcess(sandbox?.netns ?? '')) continue;
       logger.info({ endpoint: id }, 'detaching an endpoint whose container is gone');

@@ -7,7 +7,7 @@ import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
-import { ignoredOptionsLabels } from '@skein/share';
+import { cniIdStart, ignoredOptionsLabels } from '@skein/share';
 import { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
@@ -15,7 +15,7 @@ import { containerReadiness } from '../container-readiness';
 import { listingsField } from '../container-listing';
 import { portLabels } from '../services/published-ports';
 import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
-import { idStart, interfaceDigest, interfaceDigestIn } from './container-interfaces';
+import { interfaceDigest, interfaceDigestIn } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
 import { PodmanInspections } from './podman-inspections';
 
@@ -90,7 +90,7 @@ export class PodmanReporter implements RuntimePlugin {
   async reportAll({ describe }: Pick<ClusterSide, 'describe'>): Promise<void> {
     const { hostId: host, socket, endpoints, time } = this.#options;
     if (!existsSync(socket)) return;
-    const own = await endpoints.list(idStart);
+    const own = await endpoints.list(cniIdStart);
     const ids = new Set(own.map(({ id }) => id));
     this.#sentLabels = new Map([...this.#sentLabels].filter(([id]) => ids.has(id)));
     const stopped = endpoints.stopped.filter(({ container }) => container?.isListed);
