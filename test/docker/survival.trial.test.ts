@@ -131,6 +131,12 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'containers stay conne
         ).toEqual([]),
       60_000,
     );
+    // Only the host can give up a kept address, and it needs its share for that.
+    await eventually(async () => {
+      const { body } = await docker.stack.call('GET', '/v1/hosts/h3');
+      expect(body.state).toBe('up');
+      expect(body.programmed).toBeGreaterThanOrEqual(body.revision);
+    });
     await docker.run('h1', 'heir', '--network', 'web', '--ip', before);
     await control().call('start', { process: 'engine-h3' });
     await docker.engines.h3.run('start', 'three');
