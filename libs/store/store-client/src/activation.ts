@@ -58,12 +58,15 @@ export class Activation {
     const { lease } = await store.grantLease({ ttlMs });
     const value = JSON.stringify({ replica, at: time.wallMs() });
     const absent = { key, target: 'createRevision', operator: '=', value: 0 } as const;
+    const put = { type: 'put', key, value, lease } as const;
     const take = () =>
-      store.txn({
-        compare: [absent],
-        success: [{ type: 'put', key, value, lease }],
-        failure: [{ type: 'range', key }],
-      });
+      store
+        .txn({ compare: [absent], success: [put], failure: [{ type: 'range', key }] })
+        .catch((thrown: unknown) => {
+          if (SkeinError.from(thrown).code !== 'lease_not_found') throw thrown;
+          // The client knows nothing of this lease, and would take that code for a final refusal.
+          throw new SkeinError('unavailable', 'The store has answered too slowly: try again');
+        });
     let taken = await take();
     let holder = holderIn(taken);
     if (holder?.lease !== undefined && replicaOf(holder.value) === replica) {

@@ -147,3 +147,12 @@ describe('activation', () => {
     }
   });
 });
+
+it('an activation whose lease expires before it has the key fails with an error that clients retry', async () => {
+  const store = createMemoryStore();
+  const expired = await store.grantLease({ ttlMs: 5_000 });
+  await store.revokeLease(expired.lease);
+  jest.spyOn(store, 'grantLease').mockResolvedValue(expired);
+  const options = { store, kind: 'network', id: 'n1', replica: 'i1', onLost: jest.fn() };
+  await expect(Activation.take(options)).rejects.toMatchObject({ code: 'unavailable' });
+});

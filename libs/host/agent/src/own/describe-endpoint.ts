@@ -3,6 +3,7 @@
 import {
   asksForRetry,
   describeOwnContract,
+  errorCodes,
   SkeinError,
   type ReplyOf,
   type RequestOf,
@@ -16,8 +17,8 @@ export type TakenName = ReplyOf<typeof describeOwnContract>['taken'][number];
 
 /** Whether a request may succeed later as it is. A host is down for a moment when the cluster returns. */
 export function mayPass(error: SkeinError): boolean {
-  const unanswered = ['deadline_exceeded', 'unknown_outcome', 'host_not_up'];
-  return error.retryable || asksForRetry(error) || unanswered.includes(error.code);
+  const isFaultOfCluster = errorCodes[error.code].status >= 500 || error.code === 'host_not_up';
+  return error.retryable || asksForRetry(error) || isFaultOfCluster;
 }
 
 export async function describeEndpoint(

@@ -40,9 +40,17 @@ async function outcomeAfter(...codes: ErrorCode[]): Promise<string[]> {
   return steps;
 }
 
-it.each(['endpoint_name_taken', 'precondition_failed', 'host_not_up', 'unknown_outcome'] as const)(
-  'runs on, and is reported again after %s',
-  async (code) => expect(await outcomeAfter(code)).toEqual(['sent', 'sent']),
+it.each([
+  'endpoint_name_taken',
+  'precondition_failed',
+  'host_not_up',
+  'unknown_outcome',
+  'no_space',
+  'store_corrupt',
+  'locked',
+  'internal',
+] as const)('runs on, and is reported again after %s', async (code) =>
+  expect(await outcomeAfter(code)).toEqual(['sent', 'sent']),
 );
 
 it.each(['pool_exhausted', 'limit_reached'] as const)(
