@@ -29,7 +29,7 @@ const savedWithinMs = 1_000;
 const programmingMs = 1_000;
 
 export class KeepsRunning {
-  readonly counts = { resumed: 0, withoutManager: 0, pairs: 0, backends: 0 };
+  readonly counts = { resumed: 0, fromSavedState: 0, pairs: 0, backends: 0 };
   private readonly changedAtMs = new Map<string, number>();
   /** The containers that their hosts have run, and whose addresses nobody has taken away. */
   private readonly owed = new Set<Container>();
@@ -77,7 +77,7 @@ export class KeepsRunning {
     const keeps = last?.addresses.join() === run?.addresses.join();
     if (this.owed.has(container)) {
       this.counts.resumed += 1;
-      if (host.agent?.link.isUp === false) this.counts.withoutManager += 1;
+      if (host.agent?.current.committed.revision === 0) this.counts.fromSavedState += 1;
       if (!keeps && !isGuess && !this.mayHaveSwapped.has(host))
         this.world.violations.report(
           'P12',

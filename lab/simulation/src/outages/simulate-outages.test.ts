@@ -10,12 +10,13 @@ it(
   'restarts containers without a manager, also after power cuts, and the other hosts follow',
   async () => {
     const faultKinds = ['managersOff', 'powerCutOfAll'] as const;
-    const { violations, withoutManager, pairs, backends } = await simulateOutages(6, {
+    const { violations, fromSavedState, pairs, backends } = await simulateOutages(6, {
       faultKinds,
       faultMs: 60_000,
     });
     expect(violations).toEqual([]);
-    expect(Math.min(withoutManager, pairs, backends)).toBeGreaterThan(0);
+    // A change of the code can give the seed another course. If a count is 0 then, choose another seed.
+    expect(Math.min(fromSavedState, pairs, backends)).toBeGreaterThan(0);
   },
   timeoutMs,
 );
