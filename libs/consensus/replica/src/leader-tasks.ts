@@ -73,17 +73,20 @@ export class LeaderTasks {
       const outcome = outcomes[at];
       if (request === undefined || outcome?.ok !== true) continue;
       if (request.type === 'grantLease') {
-        const { lease, ttlMs } = outcome.reply as ReplyByType['grantLease'];
-        // A repeated request gets the earlier reply, but the lease may have ended since.
-        if (this.ports.store().lease(lease)) {
-          this.deadlines.granted(lease, ttlMs, this.ports.nowMs());
-        }
+        this.follow((outcome.reply as ReplyByType['grantLease']).lease);
       } else if (request.type === 'checkpointLease') {
         this.deadlines.checkpointed(request.leases);
       } else if (request.type === 'revokeLease' || request.type === 'expireLease') {
-        this.deadlines.ended(request.lease);
+        this.follow(request.lease);
       }
     }
+  }
+
+  /** A repeated request gets the earlier reply, so only the store tells whether the lease exists now. */
+  private follow(lease: string): void {
+    const record = this.ports.store().lease(lease);
+    if (record === undefined) this.deadlines.ended(lease);
+    else this.deadlines.granted(record, this.ports.nowMs());
   }
 
   tick(nowMs: number): void {

@@ -157,3 +157,29 @@ describe('a voter that restarts with an empty disk', () => {
     }
   });
 });
+
+describe('a request about a lease that is in the log twice', () => {
+  const once = { client: 'c1', sequence: 1, settledBelow: 1 };
+  const grant = { type: 'grantLease', ttlMs: 1_000, lease: 'a' } as const;
+  const entry = (request: StoreRequest) => ({ request, answer: () => undefined });
+
+  it('does not let a lease be renewed whose end is proposed', () => {
+    const { leaderTasks, log, clock, applyNext } = leader();
+    log.push(entry({ ...grant, once }), entry({ ...grant, once }));
+    applyNext();
+    leaderTasks.tick((clock.nowMs = 1_000));
+    applyNext();
+    const renewals: boolean[] = [];
+    leaderTasks.keepAlive('a', ({ ok }) => renewals.push(ok));
+    expect([renewals, applyNext().type]).toEqual([[false], 'expireLease']);
+  });
+
+  it('does not keep a later lease of the same name from expiring', () => {
+    const { leaderTasks, log, clock, applyNext } = leader();
+    const revoke = { type: 'revokeLease', lease: 'a', once } as const;
+    log.push(...[grant, revoke, grant, revoke].map(entry));
+    while (log.length > 0) applyNext();
+    leaderTasks.tick((clock.nowMs = 1_000));
+    expect(log).toMatchObject([{ request: { type: 'expireLease', lease: 'a' } }]);
+  });
+});

@@ -191,8 +191,8 @@ describe('command', () => {
 describe('lease deadlines', () => {
   it('expire once, unless the lease is renewed in time', () => {
     const deadlines = new LeaseDeadlines();
-    deadlines.restart([{ lease: 'a', ttlMs: 100 }], 0);
-    deadlines.granted('b', 100, 50);
+    deadlines.restart([{ lease: 'a', grant: 1, ttlMs: 100 }], 0);
+    deadlines.granted({ lease: 'b', ttlMs: 100, grant: 1 }, 50);
     expect(deadlines.renew('a', 90)).toBe(100);
     expect(deadlines.takeExpired(150)).toEqual(['b']);
     expect(deadlines.takeExpired(150)).toEqual([]);
@@ -201,7 +201,7 @@ describe('lease deadlines', () => {
 
   it('refuse a renewal while the end of the lease is proposed, and allow it if the proposal fails', () => {
     const deadlines = new LeaseDeadlines();
-    deadlines.granted('a', 100, 0);
+    deadlines.granted({ lease: 'a', ttlMs: 100, grant: 1 }, 0);
     expect(deadlines.takeExpired(100)).toEqual(['a']);
     expect(deadlines.renew('a', 101)).toBeUndefined();
     deadlines.endingFailed('a');
@@ -210,8 +210,8 @@ describe('lease deadlines', () => {
 
   it('are restarted with the full time when a replica becomes leader', () => {
     const deadlines = new LeaseDeadlines();
-    deadlines.granted('a', 100, 0);
-    deadlines.restart([{ lease: 'a', ttlMs: 100 }], 99);
+    deadlines.granted({ lease: 'a', ttlMs: 100, grant: 1 }, 0);
+    deadlines.restart([{ lease: 'a', grant: 1, ttlMs: 100 }], 99);
     expect(deadlines.takeExpired(198)).toEqual([]);
     expect(deadlines.takeExpired(199)).toEqual(['a']);
   });

@@ -5,7 +5,10 @@
 
 import { type LeaseCheckpoint, type LeaseRecord } from './types';
 
+type Granted = Pick<LeaseRecord, 'lease' | 'ttlMs' | 'grant' | 'remainingMs'>;
+
 interface Deadline {
+  readonly grant: number;
   readonly ttlMs: number;
   at: number;
   /** The remaining time according to the log or a pending checkpoint. Absent: the full time. */
@@ -20,25 +23,22 @@ export class LeaseDeadlines {
   private readonly deadlines = new Map<string, Deadline>();
 
   /** Restarts all deadlines when this replica becomes leader. */
-  restart(
-    leases: readonly Pick<LeaseRecord, 'lease' | 'ttlMs' | 'remainingMs'>[],
-    nowMs: number,
-  ): void {
+  restart(leases: readonly Granted[], nowMs: number): void {
     this.deadlines.clear();
-    for (const { lease, ttlMs, remainingMs: noted } of leases) {
-      this.deadlines.set(lease, {
-        ttlMs,
-        at: nowMs + (noted ?? ttlMs),
-        noted,
-        isNoting: false,
-        ending: false,
-      });
-    }
+    for (const lease of leases) this.granted(lease, nowMs);
   }
 
-  granted(lease: string, ttlMs: number, nowMs: number): void {
-    const at = nowMs + ttlMs;
-    this.deadlines.set(lease, { ttlMs, at, noted: undefined, isNoting: false, ending: false });
+  /** A known grant changes nothing, since the log may already have a checkpoint of the lease, or its end. */
+  granted({ lease, ttlMs, grant, remainingMs: noted }: Granted, nowMs: number): void {
+    if (this.deadlines.get(lease)?.grant === grant) return;
+    this.deadlines.set(lease, {
+      grant,
+      ttlMs,
+      at: nowMs + (noted ?? ttlMs),
+      noted,
+      isNoting: false,
+      ending: false,
+    });
   }
 
   /** Called when a `checkpointLease` is applied. */

@@ -181,7 +181,7 @@ describe('lease', () => {
 
   it('cannot be renewed once the leader has decided to end it', () => {
     const deadlines = new LeaseDeadlines();
-    deadlines.granted('l', 1_000, 0);
+    deadlines.granted({ lease: 'l', ttlMs: 1_000, grant: 1 }, 0);
     expect(deadlines.takeExpired(1_000)).toEqual(['l']);
     expect(deadlines.renew('l', 1_001)).toBeUndefined();
   });
@@ -204,7 +204,7 @@ describe('lease', () => {
 
   it('continues with the saved time under a new leader, until a renewal has replaced that time', () => {
     const deadlines = new LeaseDeadlines();
-    deadlines.restart([{ lease: 'l', ttlMs: 9_000, remainingMs: 4_000 }], 100);
+    deadlines.restart([{ lease: 'l', grant: 1, ttlMs: 9_000, remainingMs: 4_000 }], 100);
     expect(deadlines.remainingMs('l', 100)).toBe(4_000);
     expect(deadlines.isNoted('l')).toBe(true);
     expect(deadlines.dueCheckpoints(1_099, 1_000, 10)).toEqual([]);
