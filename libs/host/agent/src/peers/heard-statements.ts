@@ -5,6 +5,7 @@ import type { Time } from '@skein/basics';
 import type { Share } from '@skein/contracts';
 import * as z from 'zod';
 import { isFenced, type Correction, type CorrectionSource } from '../current-share';
+import { unnamed } from '../own/own-endpoint';
 import type { ShareIntake } from '../share-intake';
 import { statementSchema, type Statement } from './statement';
 import { KnownNetwork } from './statement-corrections';
@@ -151,12 +152,17 @@ export class HeardStatements implements CorrectionSource {
     }
   }
 
-  /** A host that is down has no lease, so its endpoints in fenced networks get no names back. */
+  /** A host that is down has no lease, so its endpoints in fenced networks get no names back. Their rows stay as committed (P2). */
   #silenced(share: Share): Correction[] {
     if (this.#revived.length === 0) return [];
     return share.endpoints
       .filter(({ host, networkId }) => this.#revived.includes(host) && isFenced(share, networkId))
-      .map(({ id, networkId }) => ({ networkId, replaces: id }));
+      .filter(({ isKept }) => isKept !== true)
+      .map(({ given: _given, service: _service, ...row }) => ({
+        networkId: row.networkId,
+        replaces: row.id,
+        endpoint: { ...row, name: unnamed(row.id), aliases: [], unready: 'stopped' },
+      }));
   }
 
   #findRevived(): string[] {
