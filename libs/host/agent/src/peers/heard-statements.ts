@@ -32,6 +32,8 @@ export interface HeardStatementsOptions {
 const outdatedAfterMs = 15_000;
 /** A host that the store has as down counts as up while it has answered within this time. Hosts ask each second. */
 const revivedForMs = 5_000;
+/** For this long after a push, other hosts may still lack it. An attach waits as long for them. */
+const pushSpreadsMs = 3_000;
 
 export const pairKey = (networkId: string, host: string): string => `${networkId} ${host}`;
 
@@ -44,6 +46,7 @@ export class HeardStatements implements CorrectionSource {
   /** By id, built when they are needed. */
   readonly #networks = new Map<string, KnownNetwork>();
   #revision = 0;
+  #pushedAtMs = -Infinity;
   #digest = '';
   #revived: readonly string[] = [];
 
@@ -74,7 +77,7 @@ export class HeardStatements implements CorrectionSource {
   put(statement: Statement, version: string): void {
     const key = keyOf(statement);
     this.#confirmedAtMs.set(key, this.#options.time.monotonicMs());
-    this.#set(key, { statement, version, isNewer: !this.#options.hasManager() });
+    this.#set(key, { statement, version, isNewer: this.#isCutOff() });
   }
 
   /** The sender says that the known statement still holds. Returns whether the share may change. */
@@ -83,7 +86,7 @@ export class HeardStatements implements CorrectionSource {
     const heard = this.#heard.get(key);
     if (heard === undefined) return false;
     this.#confirmedAtMs.set(key, this.#options.time.monotonicMs());
-    const becomesNewer = !heard.isNewer && !this.#options.hasManager();
+    const becomesNewer = !heard.isNewer && this.#isCutOff();
     if (becomesNewer) this.#set(key, { ...heard, isNewer: true });
     return becomesNewer || (!this.#revived.includes(host) && this.#downHosts().has(host));
   }
@@ -106,6 +109,7 @@ export class HeardStatements implements CorrectionSource {
   follow(): void {
     const { committed } = this.#options;
     const isPushed = committed.revision !== this.#revision;
+    if (isPushed) this.#pushedAtMs = this.#options.time.monotonicMs();
     if (isPushed || committed.digest !== this.#digest) {
       [this.#revision, this.#digest] = [committed.revision, committed.digest];
       this.#networks.clear();
@@ -136,6 +140,12 @@ export class HeardStatements implements CorrectionSource {
 
   revived(): readonly string[] {
     return this.#revived;
+  }
+
+  /** Invariant (P6): after an outage, pushes can arrive before a heartbeat is answered. A statement may be older than those. */
+  #isCutOff(): boolean {
+    const { hasManager, time } = this.#options;
+    return !hasManager() && time.monotonicMs() - this.#pushedAtMs >= pushSpreadsMs;
   }
 
   /** Invariant (P5): nothing stays of a network or a host that has left the share. */
