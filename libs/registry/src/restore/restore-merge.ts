@@ -120,12 +120,13 @@ export class RestoreMerge {
 
   /** Changes nothing while a report is missing. */
   async #tryMerge(): Promise<void> {
-    const { store, view, messenger, fence, onReplaced, logger } = this.#options;
+    const { store, view, messenger, fence, onReplaced, time, logger } = this.#options;
+    const within = (ms: number): Deadline => Deadline.after(ms, () => time.monotonicMs());
     // After a quick restore, the lease of the activation still exists, so nothing else shows that its key is gone.
     if (!(await store.txn({ compare: [fence()] })).succeeded) {
       return onReplaced?.('the store was restored');
     }
-    const deadline = Deadline.after(removalMs);
+    const deadline = within(removalMs);
     await this.#options.removal.removeAgain({ requestId: 'restore', subject: 'restore', deadline });
     await Promise.allSettled(
       this.#awaited().map(async ({ id }) => this.#reports.set(id, await askHost(messenger, id))),
@@ -133,8 +134,8 @@ export class RestoreMerge {
     if (this.#awaited().length > 0) return;
     // An earlier attempt may have ended the merge, and hosts may have attached since.
     if ((await store.get(keys.restored)) === undefined) return;
-    await view.refresh(keys.allEndpoints, Deadline.after(catchUpMs));
-    await view.refresh(keys.allServices, Deadline.after(catchUpMs));
+    await view.refresh(keys.allEndpoints, within(catchUpMs));
+    await view.refresh(keys.allServices, within(catchUpMs));
     const reports = await this.#believedReports();
     const stored = view.state.services().flatMap(({ record }) => record ?? []);
     const { trimmed, moved } = planServices(stored, reports);
@@ -156,7 +157,7 @@ export class RestoreMerge {
     for (const [networkId, batch] of batchesOf(unknown, batchSize))
       await this.#keep(networkId, batch);
     await this.#restoreServices(moved);
-    if (widened.size > 0) await view.refresh(keys.allEndpoints, Deadline.after(catchUpMs));
+    if (widened.size > 0) await view.refresh(keys.allEndpoints, within(catchUpMs));
     for (const [id, added] of widened) await this.#widen(id, added);
     await this.#restoreTunnels();
     const { succeeded, revision } = await store.txn({

@@ -129,7 +129,7 @@ export class EncryptionStages {
   }
 
   async #commit({ revision: readAt, ...record }: NetworkEntry, change: Partial<NetworkRecord>) {
-    const { store, view, fence } = this.#options;
+    const { store, view, fence, time } = this.#options;
     const key = keys.network(record.id);
     const { succeeded, revision } = await store.txn({
       compare: [fence(), unchanged(key, readAt)],
@@ -137,7 +137,8 @@ export class EncryptionStages {
         { type: 'put', key, value: JSON.stringify(storedNetwork({ ...record, ...change })) },
       ],
     });
-    if (succeeded) await view.demandReached(revision, Deadline.after(catchUpMs));
+    const deadline = Deadline.after(catchUpMs, () => time.monotonicMs());
+    if (succeeded) await view.demandReached(revision, deadline);
     return succeeded;
   }
 }

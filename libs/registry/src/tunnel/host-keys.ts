@@ -21,7 +21,7 @@ import type { FreshView } from '../state/fresh-view';
 export interface HostKeysOptions {
   readonly store: Store;
   readonly view: FreshView;
-  readonly time: Pick<Time, 'wallMs'>;
+  readonly time: Time;
   readonly fence: Fence;
 }
 
@@ -89,8 +89,8 @@ export class HostKeys {
   }
 
   async #commit(hostIds: readonly string[], change: Change): Promise<void> {
-    const { store, view, fence } = this.options;
-    const deadline = Deadline.after(changeMs);
+    const { store, view, fence, time } = this.options;
+    const deadline = Deadline.after(changeMs, () => time.monotonicMs());
     return withAttempts(maxAttempts, async () => {
       const hosts = hostIds.flatMap((id) => view.state.host(id) ?? []);
       const success = hosts.flatMap((host) => {
