@@ -15,7 +15,7 @@ import type { Conversations } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { EventQueue } from '../event-queue';
 import { Faults, type FaultConditions } from '../faults';
-import type { SimulatedNetwork } from '../network';
+import { calmNetwork, type SimulatedNetwork } from '../network';
 import type { Place } from '../place';
 import type { Random } from '../random';
 import { bare, type CommittedHistory } from '../system/committed';
@@ -272,6 +272,7 @@ export class OutageFaults extends Faults<OutageFaultKind> {
     this.turnManagersOn();
     nats.network.mendAll();
     overlay.mendAll();
+    nats.network.conditions = calmNetwork;
     for (const manager of store.members) if (!manager.isUp) manager.start();
     for (const [host, runtime] of runtimes) {
       runtime.isShuttingDown = false;
