@@ -265,20 +265,21 @@ async function shout(text: string): Promise<string[]> {
   return got.flat().filter((each) => each.startsWith(text));
 }
 
-/** Whether `b` gets a packet of protocol 253 from `one`. */
-function otherProtocol(): boolean {
+/** Whether `b` gets a packet of protocol 253 from `one`. The limit counts from when the packet is sent. */
+function otherProtocol(limitMs = 5_000): boolean {
   const perl = (code: string) => `perl -MSocket -e 'socket(S,AF_INET,SOCK_RAW,253)||die;${code}'`;
+  // The listener opens its socket, runs the sender to its end, and only then starts to wait.
   const listen = perl(
-    `$|=1;print "\\n";vec($r,fileno(S),1)=1;print scalar select($r,undef,undef,${briefMs / 1_000})`,
+    `system(@ARGV)==0||die;vec($r,fileno(S),1)=1;print scalar select($r,undef,undef,${limitMs / 1_000})`,
   );
   const send = perl('send(S,"x",0,pack_sockaddr_in(0,inet_aton("10.1.0.5")))');
-  return inside('b', `${listen} | { read; nsenter --net=/run/netns/one ${send}; cat; }`) === '1';
+  return inside('b', `${listen} nsenter --net=/run/netns/one ${send}`) === '1';
 }
 
 async function groups() {
   const setup = { ...deny, multicast: true, outbound: true };
   await program(setup, 'name=one service=app 80 80/udp', 'name=one outside');
-  const refused = { heard: await shout('first'), other: otherProtocol() };
+  const refused = { heard: await shout('first'), other: otherProtocol(briefMs) };
   await program(setup, 'name=one any');
   return { refused, allowed: { heard: (await shout('second')).length, other: otherProtocol() } };
 }
