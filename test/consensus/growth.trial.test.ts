@@ -107,15 +107,14 @@ describe('log and database under steady writes', () => {
           writtenBytes += valueBytes;
         }
       });
-      while (!isDone()) {
+      const measuring = setInterval(() => {
         for (const id of replicaIds) {
           const log = join(cluster.dataDir(id), logFileName);
           largest.database = Math.max(largest.database, bytesOf(log));
           largest.wal = Math.max(largest.wal, bytesOf(`${log}-wal`));
         }
-        await wait(100);
-      }
-      await Promise.all(writing);
+      }, 100);
+      await Promise.all(writing).finally(() => clearInterval(measuring));
       printFigures('growth', { writtenBytes, ...largest });
       expect(largest.database).toBeLessThan(boundBytes.database);
       expect(largest.wal).toBeLessThan(boundBytes.wal);
