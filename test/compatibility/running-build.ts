@@ -2,10 +2,12 @@
 // folder, so a local cluster of this clone is not affected. The cluster can use data that another build has written.
 
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node';
+import type { LocalLayout } from '@skein/local-cluster';
+import { prepareCleanUp, type CleanUp } from '../support/clean-up';
 import { CommandHost, type Run } from '../support/command-host';
 import { saveLogs } from '../support/save-logs';
 import { Installation, type ProgramSettings } from './installation';
@@ -22,6 +24,8 @@ export interface Answer {
 export interface BuildOptions {
   /** Folder with the data of a local cluster; without it, the cluster is new. */
   readonly data?: string;
+  /** The processes of a new cluster, if they are not those that `skein up` chooses. */
+  readonly layout?: LocalLayout;
   readonly hosts?: number;
   /** By program, such as `consensus`. */
   readonly settings?: Readonly<Record<string, ProgramSettings>>;
@@ -40,18 +44,25 @@ export class RunningBuild {
     readonly url: string,
     readonly token: string,
     readonly nats: NatsConnection,
+    private readonly cleanUp: CleanUp,
   ) {
     this.#host = new CommandHost(join(folder, 'dist', 'cli.js'), folder, environmentIn(folder));
   }
 
   static async start(
     build: string,
-    { data, settings = {}, hosts = 3 }: BuildOptions = {},
+    { data, layout, settings = {}, hosts = 3 }: BuildOptions = {},
   ): Promise<RunningBuild> {
     const folder = mkdtempSync(join(tmpdir(), 'skein-build-'));
+    const skein = [process.execPath, join(folder, 'dist', 'cli.js')];
+    const cleanUp = prepareCleanUp(folder, skein, environmentIn(folder));
     const installation = new Installation(folder, build);
     for (const [program, each] of Object.entries(settings)) installation.configure(program, each);
     if (data !== undefined) cpSync(data, dataDirIn(folder), { recursive: true });
+    if (layout !== undefined) {
+      mkdirSync(dataDirIn(folder), { recursive: true });
+      writeFileSync(join(dataDirIn(folder), 'layout.json'), JSON.stringify(layout));
+    }
     try {
       const { code, stderr } = await run(
         folder,
@@ -63,9 +74,10 @@ export class RunningBuild {
       ) as Json;
       const authenticator = credsAuthenticator(readFileSync(client.natsCreds));
       const nats = await connect({ servers: client.natsUrl, authenticator });
-      return new RunningBuild(installation, folder, client.url, client.token, nats);
+      return new RunningBuild(installation, folder, client.url, client.token, nats, cleanUp);
     } catch (thrown) {
-      await end(folder);
+      saveLogs(dataDirIn(folder));
+      await cleanUp();
       throw thrown;
     }
   }
@@ -77,7 +89,8 @@ export class RunningBuild {
   async stop(): Promise<void> {
     this.#host.stop();
     await this.nats.close();
-    await end(this.folder);
+    saveLogs(this.dataDir);
+    await this.cleanUp();
   }
 
   skein(...args: string[]): Promise<Run> {
@@ -144,12 +157,6 @@ export class RunningBuild {
     const error = reply.headers?.get('Nats-Service-Error') ?? '';
     return error === '' ? reply.json() : { error, ...reply.json<object>() };
   }
-}
-
-async function end(folder: string): Promise<void> {
-  saveLogs(dataDirIn(folder));
-  await run(folder, 'down', '--purge');
-  rmSync(folder, { recursive: true, force: true });
 }
 
 function environmentIn(folder: string): NodeJS.ProcessEnv {

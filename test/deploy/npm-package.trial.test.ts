@@ -1,10 +1,11 @@
 // Skein as an npm package: packed from this clone, installed elsewhere, and used like a new user does.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { prepareCleanUp } from '../support/clean-up';
 import { home } from '../support/skein-command';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-npm-'));
@@ -40,10 +41,7 @@ beforeAll(() => {
   execFileSync('npm', [...install, '--prefix', join(folder, 'prefix'), archive], { cwd: folder });
 });
 
-afterAll(() => {
-  type('skein down --purge');
-  rmSync(folder, { recursive: true, force: true });
-});
+afterAll(prepareCleanUp(folder, [join(folder, 'prefix/bin/skein')], env));
 
 it('contains the product, but no sources, tests or lab', () => {
   const packed = execFileSync('tar', ['-tzf', archive], { encoding: 'utf8' }).trim().split('\n');

@@ -2,11 +2,13 @@
 // cluster, or in a folder that looks like a separate clone, with its own clusters and data.
 
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LocalCluster, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
+import { prepareCleanUp, type CleanUp } from '../support/clean-up';
 import { saveLogs } from '../support/save-logs';
 import { home } from '../support/skein-command';
 import { freePort } from '../support/nats-server';
@@ -19,11 +21,17 @@ export interface Typed {
 export class DocumentShell {
   /** Stop the commands that still run when the test ends. */
   readonly #interrupts: (() => Promise<string>)[] = [];
+  readonly #cleanUp: CleanUp;
 
   private constructor(
     readonly folder: string,
     private readonly env: NodeJS.ProcessEnv,
-  ) {}
+  ) {
+    const hasOwnCluster = env['SKEIN_URL'] === undefined;
+    this.#cleanUp = hasOwnCluster
+      ? prepareCleanUp(folder, ['./skein'], env)
+      : () => rm(folder, { recursive: true, force: true });
+  }
 
   static open({ url, token }: Pick<LocalCluster, 'url' | 'token'>): DocumentShell {
     const folder = mkdtempSync(join(tmpdir(), 'skein-reader-'));
@@ -101,7 +109,6 @@ export class DocumentShell {
   async close(): Promise<void> {
     for (const interrupt of this.#interrupts) await interrupt();
     saveLogs(join(runsDir(this.folder), 'local'));
-    if (this.env['SKEIN_URL'] === undefined) await this.type('./skein down --purge');
-    rmSync(this.folder, { recursive: true, force: true });
+    await this.#cleanUp();
   }
 }

@@ -1,8 +1,6 @@
 // A local cluster of an earlier release, with traffic, for the trials of a rolling upgrade.
 
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect } from '@jest/globals';
@@ -97,7 +95,8 @@ export function clusterOf(commit: string): () => RollingCluster {
   beforeAll(async () => {
     const script = join(thisBuild, 'lab/application/previous-release.sh');
     const old = (await promisify(execFile)(script, ['build', commit])).stdout.trim();
-    const cluster = await startOf(old);
+    const layout = createLayout({ managers: 3, hosts: 3, replicas: 2 });
+    const cluster = await RunningBuild.start(old, { layout });
     const control = await ControlClient.connect(join(cluster.dataDir, 'control.sock'));
     rolling = new RollingCluster(old, cluster, control);
     await rolling.traffic.prepare();
@@ -107,17 +106,4 @@ export function clusterOf(commit: string): () => RollingCluster {
     await rolling?.cluster.stop();
   });
   return () => rolling;
-}
-
-async function startOf(build: string): Promise<RunningBuild> {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-rolling-'));
-  const data = join(folder, 'data');
-  try {
-    mkdirSync(data);
-    const layout = createLayout({ managers: 3, hosts: 3, replicas: 2 });
-    writeFileSync(join(data, 'layout.json'), JSON.stringify(layout));
-    return await RunningBuild.start(build, { data });
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
 }
