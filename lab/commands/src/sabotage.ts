@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { SkeinError } from '@skein/errors';
-import { readJson, readOwnFile } from '@skein/machine';
+import { readJson, readOwnFile, stderr } from '@skein/machine';
 import * as z from 'zod';
 import type { Output } from '@skein/cli-output';
 import { mark, runProof, type ProofOptions, type ProofRun } from './verify-run';
@@ -149,6 +149,8 @@ async function demandHealthy(copy: Tree, chosen: readonly Sabotage[]): Promise<v
   if (paths.length === 0) return;
   const { code, output } = await test(copy, paths);
   if (code === 0) return;
+  // The copy is deleted with its logs, so only this output can show why the test has failed.
+  stderr.line(output);
   throw new SkeinError('internal', `The tests fail without any sabotage: ${failedTest(output)}`);
 }
 
