@@ -28,30 +28,30 @@ export function agentFaults(
   tunnelVnis: () => readonly number[],
 ): AgentFault[] {
   const found = new Map<string, AgentFault>();
+  const keepFirst = (key: string, fault: AgentFault): void => {
+    if (!found.has(key)) found.set(key, fault);
+  };
   for (const { change, code: reason, message: text } of failed.filter(isReported)) {
     const { netns } = change.object;
     const message = (clashOf(change, text, vxlanPort) + text).slice(0, maxMessageLength);
     if (change.object.kind === 'claim') {
       const { serviceId } = change.object;
-      const fault = { vni: noNetwork, serviceId, code: 'port_in_use', message };
-      if (!found.has(serviceId)) found.set(serviceId, fault);
+      keepFirst(serviceId, { vni: noNetwork, serviceId, code: 'port_in_use', message });
       continue;
     }
     if (isTunnelNetns(netns)) {
       const vnis = tunnelVnis();
-      for (const vni of vnis.length > 0 ? vnis : [noNetwork]) {
-        const key = `${netnsPrefix}${vni} ${reason}`;
-        if (!found.has(key)) found.set(key, { vni, code: reason, message });
-      }
+      for (const vni of vnis.length > 0 ? vnis : [noNetwork])
+        keepFirst(`${netnsPrefix}${vni} ${reason}`, { vni, code: reason, message });
       continue;
     }
     const endpointId = change.action === 'put' ? change.object.endpointId : undefined;
     const code = isRemoval(change) ? 'removal_failed' : reason;
-    const key = endpointId ?? `${netns} ${code}`;
-    if (found.has(key)) continue;
-    if (endpointId !== undefined) found.set(key, { endpointId, code, message });
-    else if (netns === hostNetns) found.set(key, { code, message });
-    else found.set(key, { vni: Number(netns.slice(netnsPrefix.length)), code, message });
+    if (endpointId !== undefined) keepFirst(endpointId, { endpointId, code, message });
+    // Invariant (P6): while the firewall lacks an element, no new port of the network comes up. So the network has a fault too.
+    if (endpointId !== undefined && change.object.kind !== 'element') continue;
+    const network = netns === hostNetns ? {} : { vni: Number(netns.slice(netnsPrefix.length)) };
+    keepFirst(`${netns} ${code}`, { ...network, code, message });
   }
   return [...found.values()].sort((one, other) => order(one) - order(other));
 }

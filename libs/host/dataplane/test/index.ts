@@ -2,6 +2,8 @@
 
 import type { OverlayEndpoint, OverlaySettings, OverlayShare } from '../src';
 
+export { sampleChanges } from '../src/sample-host';
+
 export const settings: OverlaySettings = {
   self: 'h1',
   vtep: '192.0.2.1',
