@@ -129,6 +129,7 @@ export function assembleAgent(ports: AgentPorts) {
     committed,
     time,
     saved: saved.loaded?.heard ?? [],
+    isRestart: saved.loaded?.hasRebooted === false,
     hasManager: () => link.isUp,
     save: (key, statement) => saved.note({ key, heard: statement }),
   });

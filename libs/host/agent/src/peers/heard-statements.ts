@@ -22,6 +22,8 @@ export interface HeardStatementsOptions {
   readonly committed: ShareIntake;
   /** From the agent's last run. */
   readonly saved: readonly Heard[];
+  /** That run was during this boot, so it may have confirmed a push a moment ago. */
+  readonly isRestart: boolean;
   readonly hasManager: () => boolean;
   /** Null: the statement is forgotten. */
   readonly save: (key: string, heard: Heard | null) => void;
@@ -53,6 +55,9 @@ export class HeardStatements implements CorrectionSource {
   constructor(options: HeardStatementsOptions) {
     this.#options = options;
     for (const heard of options.saved) this.#heard.set(keyOf(heard.statement), heard);
+    // A statement that is already newer than the share shows that the last push is old. It must stay in force (P4).
+    if (options.isRestart && !options.saved.some(({ isNewer }) => isNewer))
+      this.#pushedAtMs = options.time.monotonicMs();
   }
 
   get all(): Heard[] {
