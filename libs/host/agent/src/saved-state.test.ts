@@ -61,6 +61,12 @@ describe('the saved state', () => {
     });
   });
 
+  it('expects the id of a container in the store after a power cut, also without a note that it was sent (P12)', () => {
+    const restart = JSON.stringify({ key: 'n1 10.1.0.2', own: { ...own, id: 'e2' } });
+    const { loaded } = opened(`${written()}${restart}\n`, { bootId: 'boot-2' }).saved;
+    expect(loaded?.own).toMatchObject([{ state: 'stopped', storedIds: ['e1', 'e2'] }]);
+  });
+
   it.each([
     ['half a line', '{"key":"n1 10.1.0.2","ow'],
     ['zeros, and lines after them', '\0\0\0\n{"key":"n1 10.1.0.2","own":null}\n'],

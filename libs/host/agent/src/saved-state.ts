@@ -85,8 +85,6 @@ export class SavedState implements CorrectionSource {
     const read = readState(file?.read() ?? '');
     if (read?.hostId !== hostId) return;
     const hasRebooted = read.bootId !== bootId;
-    const afterBoot = (own: OwnEndpoint): OwnEndpoint =>
-      own.state === 'running' ? ended(own, own.container ? 'stopped' : 'released') : own;
     const own = hasRebooted ? read.own.map(afterBoot) : read.own;
     this.#confirmedBootId = read.confirmedBootId;
     this.loaded = { ...read, own, hasRebooted, isConfirmed: read.confirmedBootId === bootId };
@@ -147,6 +145,13 @@ export class SavedState implements CorrectionSource {
     const head = { format: 1, hostId, bootId, confirmedBootId: this.#confirmedBootId };
     return `${JSON.stringify({ ...head, ...current() })}\n`;
   }
+}
+
+function afterBoot(own: OwnEndpoint): OwnEndpoint {
+  if (own.state !== 'running') return own;
+  // Invariant (P12): the store may have this id, even if a power cut has lost the note that it was sent.
+  const storedIds = [...new Set([...own.storedIds, own.id])];
+  return { ...ended(own, own.container ? 'stopped' : 'released'), storedIds };
 }
 
 function changesRulesOrPorts({ services, rules = [] }: ShareChanges): boolean {
