@@ -12,13 +12,14 @@ import { createHostKey, signText } from '@skein/authority';
 import { parseClusterToken, secretsRequestText } from '@skein/contracts';
 import { createCluster, defaultPorts, managerCertificate } from '@skein/install';
 import { eventually } from '@skein/waiting';
+import { freePort } from '@skein/free-port';
 import { Api } from '../../apps/cli/src/client/api';
 import { usualPlaces } from '../../apps/cli/src/doctor/agent-checks';
 import { waitUntilUp } from '../../apps/cli/src/machine/agent-start';
 import { examineAll } from '../../apps/cli/src/doctor/doctor';
 import { contactCluster, demandDatagrams } from '../../apps/cli/src/machine/gateway-contact';
 import { inherited } from '../support/built-program';
-import { freePort, startNatsServer, type NatsServer } from '../support/nats-server';
+import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort } from '../support/refusing-port';
 import { home } from '../support/skein-command';
 

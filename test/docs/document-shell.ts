@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LocalCluster, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
+import { freePort } from '@skein/free-port';
 import { prepareCleanUp, type CleanUp } from '../support/clean-up';
 import { saveLogs } from '../support/save-logs';
 import { home } from '../support/skein-command';
-import { freePort } from '../support/nats-server';
 
 export interface Typed {
   readonly code: number | null;

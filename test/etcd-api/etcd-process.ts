@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '@skein/waiting';
-import { freePort } from '../support/nats-server';
+import { freePort } from '@skein/free-port';
 import { EtcdClient } from './etcd-client';
 
 export interface EtcdProcess {

@@ -8,7 +8,7 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../support/nats-server';
+import { freePort } from '@skein/free-port';
 
 export interface KubeApiserver {
   send(method: string, path: string, body?: object): Promise<IncomingMessage>;

@@ -4,9 +4,9 @@ import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
+import { freePort } from '@skein/free-port';
 import { ConsensusCluster, replicaIds } from '../consensus/consensus-cluster';
 import { clientProgram } from '../support/client-programs';
-import { freePort } from '../support/nats-server';
 import { describeWherePossible } from '../support/where-possible';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver';
 

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { freePort } from '../support/nats-server';
+import { freePort } from '@skein/free-port';
 
 export interface TraefikOptions {
   /** `host:port` of the etcd API. */

@@ -2,8 +2,8 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { createEndpointsContract, createNetworkContract } from '@skein/contracts';
+import { freePort } from '@skein/free-port';
 import { RegistryStack } from './registry-stack';
-import { freePort } from '../support/nats-server';
 
 let stack: RegistryStack;
 const ports = { consensus: 0, ipam: 0, registry: 0 };

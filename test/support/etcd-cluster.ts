@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { ClusterService } from '@skein/etcd-protocol';
 import { EtcdStore, type EtcdStoreOptions } from '@skein/store-etcd';
-import { freePort } from './nats-server';
+import { freePort } from '@skein/free-port';
 import { home } from './skein-command';
 
 interface Member {

@@ -3,10 +3,10 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '@skein/waiting';
+import { freePort } from '@skein/free-port';
 
 export interface NatsServer {
   readonly url: string;
@@ -35,7 +35,7 @@ export async function startNatsServer(options: NatsServerOptions = {}): Promise<
   const configPath = join(folder, 'nats.conf');
   await writeFile(configPath, options.config ?? '');
   const { address = '127.0.0.1' } = options;
-  let running = await launch(folder, configPath, address, -1);
+  let running = await launch(folder, configPath, address, await freePort());
   const port = running.port;
   return {
     url: `nats://${address}:${port}`,
@@ -119,13 +119,4 @@ async function end(child: ChildProcess): Promise<void> {
   const ended = new Promise((resolve) => child.once('exit', resolve));
   child.kill('SIGKILL');
   await ended;
-}
-
-/** A currently unused TCP port of 127.0.0.1. */
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }

@@ -2,8 +2,8 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { freePort } from '@skein/free-port';
 import { waitFor } from '../bench-run';
-import { freePorts } from './free-ports';
 
 interface Agent {
   readonly name: string;
@@ -22,10 +22,8 @@ export class SerfPeer {
   }
 
   static async start(serf: string, count: number): Promise<SerfPeer> {
-    const ports = await freePorts(2 * count);
-    const pairs = Array.from(
-      { length: count },
-      (_, index) => [ports[2 * index] ?? 0, ports[2 * index + 1] ?? 0] as const,
+    const pairs = await Promise.all(
+      Array.from({ length: count }, () => Promise.all([freePort(), freePort()])),
     );
     const peer = new SerfPeer(serf, pairs);
     for (let index = 0; index < count; index += 1) peer.#spawn(index);

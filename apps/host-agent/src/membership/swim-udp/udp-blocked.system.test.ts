@@ -4,7 +4,7 @@ import { createSocket, type Socket } from 'node:dgram';
 import { connect, createServer, type Server } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { swimConfig, type SwimEvent } from '@skein/swim';
-import { parseAddress } from './socket-address';
+import { freePort } from '@skein/free-port';
 import { SwimUdp, type SwimUdpOptions } from './swim-udp';
 
 const started: { stop(): Promise<void> }[] = [];
@@ -122,11 +122,3 @@ describe('a member that receives no datagrams', () => {
     expect(reach?.isUdpBlocked).toBe(false);
   });
 });
-
-/** A port from the system that was closed again: b must know its port before it binds it. */
-async function freePort(): Promise<number> {
-  const probe = await start('probe');
-  const port = parseAddress(probe.self.address)?.port ?? 0;
-  await probe.stop();
-  return port;
-}
