@@ -3,12 +3,13 @@
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { build } from 'esbuild';
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describeWherePossible } from '../support/where-possible';
+import { whyNoMounts } from './mounts';
 
 const run = promisify(execFile);
 const root = new URL('../..', import.meta.url).pathname;
@@ -90,8 +91,3 @@ describe('a log on a disk that refuses to write', () => {
     expect(found.restored).toBeGreaterThanOrEqual(told.confirmed);
   });
 });
-
-function whyNoMounts(): string | null {
-  const tried = spawnSync('unshare', ['-m', 'mount', '-t', 'tmpfs', 'tmpfs', '/mnt']);
-  return tried.status === 0 ? null : 'mounting in a separate namespace requires root';
-}

@@ -1,11 +1,11 @@
 // The file that keeps a ledger of this host's endpoints or services. The first line names the boot, and each further line is an entry or
 // the id of a deleted one. Changes are appended, so that an attach costs the same among many endpoints.
 
-import { appendFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { ledgerEntrySchema, type LedgerEntry, type LedgerStorage } from '@skein/agent';
 import { reportedServiceSchema, type ReportedService } from '@skein/contracts';
-import { readOwnFile } from '@skein/machine';
+import { Journal } from '@skein/machine';
 import type * as z from 'zod';
 import type { UnsavedFiles } from './unsaved-files';
 
@@ -26,13 +26,11 @@ export const serviceEntries: LedgerKind<ReportedService> = {
   idOf: ({ id }) => id,
 };
 
-/** The file is written again when it has this many lines more than twice the entries. */
-const spareLines = 1_000;
+/** A ledger matters only until the next boot. */
+const journalOptions = { compactAfterBytes: 100 * 1_024, isVolatile: true };
 
 export class LedgerFile<Entry> implements LedgerStorage<Entry> {
-  readonly #path: string;
-  /** Undefined: the next write must write all entries. */
-  #lines: number | undefined;
+  readonly #journal: Journal;
 
   constructor(
     private readonly kind: LedgerKind<Entry>,
@@ -40,13 +38,12 @@ export class LedgerFile<Entry> implements LedgerStorage<Entry> {
     private readonly bootId: string,
     private readonly unsaved: UnsavedFiles,
   ) {
-    this.#path = join(folder, `${kind.name}.jsonl`);
+    this.#journal = new Journal(join(folder, `${kind.name}.jsonl`), journalOptions);
   }
 
   read(): Map<string, Entry> | undefined {
     try {
-      // After the last line break, there is nothing or an incomplete line.
-      const [bootId, ...lines] = readOwnFile(this.#path).split('\n').slice(0, -1);
+      const [bootId, ...lines] = (this.#journal.read() ?? '').split('\n').slice(0, -1);
       if (bootId !== JSON.stringify(this.bootId)) return undefined;
       const entries = new Map<string, Entry>();
       for (const line of lines) {
@@ -64,33 +61,21 @@ export class LedgerFile<Entry> implements LedgerStorage<Entry> {
   }
 
   write(entries: ReadonlyMap<string, Entry>, changed: readonly string[]): void {
-    const lines = (this.#lines ?? Infinity) + changed.length;
-    const writeAll = (): void => {
-      this.#lines = undefined;
+    if (this.#journal.append(textOf(changed.map((id) => entries.get(id) ?? id)))) return;
+    this.unsaved.save(`the list of its ${this.kind.name}`, () => {
       try {
-        writeFileSync(`${this.#path}.new`, textOf([this.bootId, ...entries.values()]), {
-          mode: 0o600,
-        });
-        renameSync(`${this.#path}.new`, this.#path);
+        this.#journal.replace(textOf([this.bootId, ...entries.values()]));
       } catch (thrown) {
-        // An outdated file would be reported as current.
-        for (const path of [this.#path, `${this.#path}.new`]) rmSync(path, { force: true });
+        // An outdated file would be reported as current. Without a file, the host reports nothing.
+        if (!isDeepStrictEqual(asJson(this.read()), asJson(entries))) this.#journal.remove();
         throw thrown;
       }
-      this.#lines = entries.size;
-    };
-    if (lines <= 2 * entries.size + spareLines) {
-      try {
-        appendFileSync(this.#path, textOf(changed.map((id) => entries.get(id) ?? id)));
-        this.#lines = lines;
-        return;
-      } catch {
-        // The last line may be incomplete, so nothing more is appended.
-      }
-    }
-    this.unsaved.save(`the list of its ${this.kind.name}`, writeAll);
+    });
   }
 }
+
+const asJson = (entries: ReadonlyMap<string, unknown> | undefined): unknown =>
+  entries && JSON.parse(JSON.stringify(Object.fromEntries(entries)));
 
 const textOf = (lines: readonly unknown[]): string =>
   lines.map((line) => `${JSON.stringify(line)}\n`).join('');

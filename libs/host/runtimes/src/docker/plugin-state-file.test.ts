@@ -1,12 +1,13 @@
 // The file of the plugin's state, on a real file system.
 
 import {
+  appendFileSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -78,15 +79,15 @@ describe('the plugin’s state file', () => {
     expect(JSON.parse(readFileSync(path, 'utf8'))).toMatchObject({ holds: [{ id: 'a' }] });
   });
 
-  it('keeps its content if it is closed on a full disk', () => {
+  it('keeps its content if it cannot be rewritten when it is closed', () => {
     const file = open();
     const pluginState = new PluginState();
     file.write(pluginState);
     pluginState.put(hold('a'));
     file.write(pluginState);
-    symlinkSync('/dev/full', `${path}.new`);
+    mkdirSync(`${path}.new`);
     file.close(pluginState);
-    rmSync(`${path}.new`);
+    rmSync(`${path}.new`, { recursive: true });
     expect(readBack()).toEqual([hold('a')]);
   });
 
@@ -106,21 +107,29 @@ describe('the plugin’s state file', () => {
     expect(readBack()).toEqual([hold('b'), hold('c')]);
   });
 
+  it('keeps its content if a power cut has filled later changes with zeros', () => {
+    const pluginState = new PluginState();
+    pluginState.put(hold('a'));
+    open().write(pluginState);
+    appendFileSync(path, '\0\0\0"}\n');
+    expect(readBack()).toEqual([hold('a')]);
+  });
+
   it('is renamed if it is invalid', () => {
     writeFileSync(path, 'invalid\n');
     expect(readBack()).toEqual([]);
     expect(readdirSync(folder)).toEqual(['docker-door.json.damaged']);
   });
 
-  it('cannot be written on a full disk, and is complete after the next write', () => {
+  it('throws if it cannot be written, and is complete after the next write', () => {
     const file = open();
     const pluginState = new PluginState();
     file.write(pluginState);
     pluginState.put(hold('a'));
     file.close(pluginState);
-    symlinkSync('/dev/full', `${path}.new`);
-    expect(() => file.write(pluginState)).toThrow('ENOSPC');
-    rmSync(`${path}.new`);
+    mkdirSync(`${path}.new`);
+    expect(() => file.write(pluginState)).toThrow('EISDIR');
+    rmSync(`${path}.new`, { recursive: true });
     file.write(pluginState);
     expect(readBack()).toEqual([hold('a')]);
   });

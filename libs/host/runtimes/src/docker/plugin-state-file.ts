@@ -2,39 +2,31 @@
 // a new file that replaces the old one, which is much more expensive. What it says about networks is synced, since the engine needs
 // that after a power cut, when no manager may answer (P12).
 
-import { closeSync, fdatasyncSync, mkdirSync, openSync, renameSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { readOwnFile } from '@skein/machine';
+import { ensureFolder, Journal, moveFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { PluginState, PluginStateJournal, readPluginState } from './plugin-core';
 
-/** Size of the appended changes after which the whole state is written again. */
-const maxChangesBytes = 256 * 1_024;
+const compactAfterBytes = 256 * 1_024;
 
 export class PluginStateFile {
-  readonly #path: string;
+  readonly #file: Journal;
   readonly #journal = new PluginStateJournal();
-  /** The open file, for appending. Undefined: the next write must write the whole state. */
-  #file: number | undefined;
-  #changesBytes = 0;
+  #hasChanges = false;
 
   constructor(stateDir: string) {
-    this.#path = join(stateDir, 'docker-door.json');
+    this.#file = new Journal(join(stateDir, 'docker-door.json'), { compactAfterBytes });
   }
 
   /** Renames an unreadable file. Its content is then restored from the lists of the engine and the registry. */
   read(logger: Logger): PluginState {
-    let text: string;
-    try {
-      text = readOwnFile(this.#path);
-    } catch {
-      return new PluginState();
-    }
+    const text = this.#file.read();
+    if (text === undefined) return new PluginState();
     try {
       return readPluginState(text);
     } catch (thrown) {
-      const aside = `${this.#path}.damaged`;
-      renameSync(this.#path, aside);
+      const aside = `${this.#file.path}.damaged`;
+      moveFile(this.#file.path, aside);
       logger.error(
         { fault: String(thrown), aside },
         'the state file of the Docker plugin is damaged',
@@ -45,56 +37,25 @@ export class PluginStateFile {
 
   /** Throws if it fails: the engine must not get a successful reply then. */
   write(pluginState: PluginState): void {
-    if (this.#file === undefined || this.#changesBytes > maxChangesBytes) {
-      this.#writeWhole(pluginState);
-      return;
-    }
     const text = this.#journal.changes(pluginState);
-    if (text !== '') this.#append(this.#file, text, this.#journal.hasChangedNetworks);
+    const mustSync = this.#journal.hasChangedNetworks;
+    if (this.#file.append(text, { mustSync })) this.#hasChanges ||= text !== '';
+    else this.#writeWhole(pluginState);
   }
 
   /** Writes the whole state, because agents of earlier releases cannot read appended changes. */
   close(pluginState: PluginState): void {
     try {
-      if (this.#file !== undefined && this.#changesBytes > 0) this.#writeWhole(pluginState);
+      if (this.#hasChanges) this.#writeWhole(pluginState);
     } catch {
       // The file already contains the same state, so a full disk must not keep the agent from stopping.
     }
-    this.#closeFile();
-  }
-
-  #closeFile(): void {
-    if (this.#file !== undefined) closeSync(this.#file);
-    this.#file = undefined;
+    this.#file.close();
   }
 
   #writeWhole(pluginState: PluginState): void {
-    this.#closeFile();
-    mkdirSync(dirname(this.#path), { recursive: true });
-    const fresh = `${this.#path}.new`;
-    const file = openSync(fresh, 'w', 0o600);
-    this.#file = file;
-    this.#append(file, this.#journal.whole(pluginState), true);
-    try {
-      renameSync(fresh, this.#path);
-    } catch (thrown) {
-      this.#closeFile();
-      throw thrown;
-    }
-    this.#changesBytes = 0;
-  }
-
-  #append(file: number, text: string, mustSync: boolean): void {
-    const bytes = Buffer.from(text);
-    this.#changesBytes += bytes.length;
-    let written = 0;
-    try {
-      while (written < bytes.length) written += writeSync(file, bytes, written);
-      if (mustSync) fdatasyncSync(file);
-    } catch (thrown) {
-      // The last line is incomplete, so nothing may be appended to it.
-      this.#closeFile();
-      throw thrown;
-    }
+    this.#hasChanges = false;
+    ensureFolder(dirname(this.#file.path));
+    this.#file.replace(this.#journal.whole(pluginState));
   }
 }
