@@ -1,20 +1,9 @@
 // The key file of an encrypted log, readable only by the replica's user. A key is 32 random bytes in base64.
 
 import { randomBytes } from 'node:crypto';
-import {
-  chmodSync,
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import { chmodSync, existsSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { readKey } from '@skein/machine';
+import { ensureFolder, moveFile, readKey, replaceFile } from '@skein/machine';
 
 export const keyFileName = 'raft-log.key';
 const keyBytes = 32;
@@ -36,34 +25,24 @@ export class KeyFile {
 
   /** Saves a new key durably beside the old one. */
   prepare(key: Uint8Array): void {
-    mkdirSync(dirname(this.path), { recursive: true, mode: 0o700 });
-    const file = openSync(this.nextPath, 'w', 0o600);
-    writeSync(file, `${Buffer.from(key).toString('base64')}\n`);
-    fsyncSync(file);
-    closeSync(file);
-    this.syncFolder();
+    ensureFolder(dirname(this.path), 0o700);
+    replaceFile(this.nextPath, `${Buffer.from(key).toString('base64')}\n`);
   }
 
   /** Replaces the old key by the new one. */
   commit(): void {
-    renameSync(this.nextPath, this.path);
-    this.syncFolder();
+    moveFile(this.nextPath, this.path);
   }
 
   /** To be called with the index of the candidate that has opened the log. Keeps that key and deletes the other. */
   settle(at: number): void {
-    if (at > 0) this.commit();
+    // After a crash during the first start, the next key is the only candidate.
+    if (at > 0 || !existsSync(this.path)) this.commit();
     else rmSync(this.nextPath, { force: true });
   }
 
   private get nextPath(): string {
     return `${this.path}.next`;
-  }
-
-  private syncFolder(): void {
-    const folder = openSync(dirname(this.path), 'r');
-    fsyncSync(folder);
-    closeSync(folder);
   }
 }
 
