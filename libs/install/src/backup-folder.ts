@@ -1,8 +1,9 @@
 // The scheduled backups of a manager. Each is named after its time. Files with other names are never deleted.
 
-import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BackupSchedule } from '@skein/contracts';
+import { ensureFolder } from '@skein/machine';
 
 export const backupFolder = '/var/lib/skein-backups';
 
@@ -25,7 +26,7 @@ export async function keepBackups(
   write: (path: string) => Promise<void>,
 ): Promise<void> {
   if (keep === 0) return;
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  ensureFolder(folder, 0o700);
   const names = readdirSync(folder);
   const remove = (name: string): void => rmSync(join(folder, name));
   // Left by a power cut.

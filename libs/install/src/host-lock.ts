@@ -17,6 +17,7 @@ export async function whileLocked<Result>(
   onWait: () => void,
 ): Promise<Result> {
   for (;;) {
+    // eslint-disable-next-line skein/one-file-writer -- a lock, which has no content
     const file = openSync(path, 'a', 0o600);
     try {
       if (!(await flock(file, '--nonblock'))) {

@@ -1,11 +1,11 @@
 // The machine that Skein is installed on. This library writes, removes and calls systemctl through this port, so that tests can use a folder.
 
 import { execFile } from 'node:child_process';
-import { chmodSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { chmodSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
-import { stderr } from '@skein/machine';
+import { ensureFolder, moveFile, stderr } from '@skein/machine';
 import type { InstalledFile } from './agent-files';
 import { lockPath, whileLocked } from './host-lock';
 import { putFile } from './put-file';
@@ -43,8 +43,8 @@ export const thisMachine: Machine = {
   chmod: chmodSync,
   remove: (path) => rmSync(path, { recursive: true, force: true }),
   move(from, to) {
-    mkdirSync(dirname(to), { recursive: true, mode: 0o700 });
-    renameSync(from, to);
+    ensureFolder(dirname(to), 0o700);
+    moveFile(from, to);
   },
   locked: (work) =>
     whileLocked(lockPath, work, () =>

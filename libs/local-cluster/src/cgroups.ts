@@ -20,6 +20,7 @@ export function thawContainers(parent: string): void {
     if (!existsSync(join(group, 'freezer.state'))) continue;
     for (const container of readdirSync(group)) {
       try {
+        // eslint-disable-next-line skein/one-file-writer -- a setting of the kernel
         writeFileSync(join(group, container, 'freezer.state'), 'THAWED');
       } catch {
         // A file of the group itself, or a container that has just been removed.

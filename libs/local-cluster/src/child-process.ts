@@ -59,6 +59,7 @@ export class ServiceProcess {
     const enter =
       spec.netns === undefined ? [] : [options.nsenter, `--net=/run/netns/${spec.netns}`, '--'];
     const [command, ...args] = [...enter, ...spec.command] as [string, ...string[]];
+    // eslint-disable-next-line skein/one-file-writer -- a log
     const log = openSync(join(options.logDir, `${spec.name}.log`), 'a', fileMode);
     const child = spawn(command, args, {
       env: {

@@ -1,9 +1,9 @@
 // `client.json` in the state folder tells the command line which local cluster to use. It is derived from the running
 // clusters, so starting or stopping one doesn't break the others.
 
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { isMissingFile, readJson, stateFolder } from '@skein/machine';
+import { isMissingFile, readJson, replaceFile, stateFolder } from '@skein/machine';
 import { readLayout } from './layout';
 import { isAlive, listRuns, runsDir, type RunRecord } from './run-record';
 
@@ -32,8 +32,8 @@ export function updateClientFile(home: string): void {
   if (run === undefined) return rmSync(path, { force: true });
   const { url, natsUrl, natsCreds, dataDir } = run;
   const client = { url, token: readLayout(dataDir)?.adminToken, natsUrl, natsCreds };
-  writeFileSync(`${path}.new`, `${JSON.stringify(client, null, 2)}\n`, { mode: 0o600 });
-  renameSync(`${path}.new`, path);
+  // Two clusters may start at the same time.
+  replaceFile(path, `${JSON.stringify(client, null, 2)}\n`, { suffix: `.${process.pid}` });
 }
 
 /** True if there is no file, or if it contains the credentials of a local cluster. */

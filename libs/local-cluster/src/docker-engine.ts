@@ -1,9 +1,10 @@
 // One Docker engine on one host of a local cluster: its folders and the command that starts it. Several engines can run on one machine,
 // since each has its own folders, its own mount at /run/docker and its own network namespace.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
+import { replaceFile } from '@skein/machine';
 
 export interface EnginePaths {
   /** The engine's API. */
@@ -83,7 +84,7 @@ export function prepareEngine(dataDir: string, host: string): void {
   const paths = enginePaths(dataDir, host);
   mkdirSync(paths.plugins, { recursive: true });
   mkdirSync(paths.dataRoot, { recursive: true });
-  writeFileSync(paths.settings, '{}');
+  replaceFile(paths.settings, '{}', { isVolatile: true });
 }
 
 /** Whether an engine answers on this socket. */

@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
 import { cgroupJanitor } from './cgroups';
-import { readOwnFile } from '@skein/machine';
+import { readOwnFile, replaceFile } from '@skein/machine';
 import { outsideMembers } from './etcd';
 import { Watchdog } from './watchdog';
 import { ownEtcd, type LocalLayout } from './layout';
 import type { ListeningSocket } from './listening-socket';
 import { credentialsFile } from './nats-configuration';
-import { fileMode, writePrivateFile } from './private-files';
+import { fileMode } from './private-files';
 import { findProgram, libraryPath, searchPath } from './programs';
 import * as records from './run-record';
 import { cgroupParentOf } from './service-list';
@@ -137,7 +137,8 @@ function spawnSupervisor(
   };
   const configPath = join(dataDir, 'supervisor.json');
   const config = { layout, home, dataDir, programs, attached, ephemeral, restart, profileDir };
-  writePrivateFile(configPath, JSON.stringify(config));
+  replaceFile(configPath, JSON.stringify(config));
+  // eslint-disable-next-line skein/one-file-writer -- a log
   const log = openSync(join(dataDir, 'logs', 'supervisor.log'), 'a', fileMode);
   const bundle = join(home, 'dist', 'local-supervisor.js');
   const flags = unshareFlags(process.getuid?.() !== 0);

@@ -8,7 +8,7 @@ import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import { commandName, stateFolder } from '@skein/machine';
+import { commandName, replaceFile, stateFolder } from '@skein/machine';
 import { thawContainers } from './cgroups';
 import { demoPrefix, isDemoDir, updateClientFile } from './client-file';
 import { ControlClient } from './control-client';
@@ -24,7 +24,7 @@ import {
   type LocalLayout,
 } from './layout';
 import { bindSocket, type ListeningSocket } from './listening-socket';
-import { ensurePrivateFolder, makePrivate, writePrivateFile } from './private-files';
+import { ensurePrivateFolder, makePrivate } from './private-files';
 import * as records from './run-record';
 import { cgroupParentOf } from './service-list';
 import type { TracingSettings } from './tracing';
@@ -209,6 +209,7 @@ export function keepLogs(home: string, dataDir: string): string {
   if (!existsSync(logs)) return kept;
   rmSync(kept, { recursive: true, force: true });
   ensurePrivateFolder(kept);
+  // eslint-disable-next-line skein/one-file-writer -- a copy of logs
   cpSync(logs, kept, { recursive: true });
   makePrivate(kept);
   return kept;
@@ -239,7 +240,7 @@ function prepareDataDir(
   const kept = earlier === null ? createLayout(options) : rebootLayout(earlier);
   const chosen = kept.isStoreFixed === true ? {} : { store, storeSettings };
   const layout: LocalLayout = { ...kept, tracing, etcdPort, ...chosen };
-  writePrivateFile(join(dataDir, 'layout.json'), JSON.stringify(layout));
+  replaceFile(join(dataDir, 'layout.json'), JSON.stringify(layout));
   return layout;
 }
 

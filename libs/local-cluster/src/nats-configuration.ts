@@ -9,8 +9,9 @@ import {
   userNames,
   type UserName,
 } from '@skein/authority';
+import { replaceFile } from '@skein/machine';
 import type { LocalLayout } from './layout';
-import { ensurePrivateFolder, writePrivateFile } from './private-files';
+import { ensurePrivateFolder } from './private-files';
 
 const keysDir = (dataDir: string): string => join(dataDir, 'keys');
 
@@ -29,14 +30,14 @@ export async function writeNatsFiles(
   const { authority, clusterId } = layout;
   ensurePrivateFolder(keysDir(dataDir));
   for (const user of userNames) {
-    writePrivateFile(credentialsFile(dataDir, user), await userCredentials(authority, user));
+    replaceFile(credentialsFile(dataDir, user), await userCredentials(authority, user));
   }
-  writePrivateFile(hostSigningKeyFile(dataDir), `${hostSigningOf(authority, 0).seed}\n`);
+  replaceFile(hostSigningKeyFile(dataDir), `${hostSigningOf(authority, 0).seed}\n`);
   const lines = [
     `server_name: ${clusterId}`,
     `listen: "0.0.0.0:${port}"`,
     'write_deadline: "5s"',
     await serverConfiguration(authority),
   ];
-  writePrivateFile(natsConfigurationFile(dataDir), lines.join('\n'));
+  replaceFile(natsConfigurationFile(dataDir), lines.join('\n'));
 }

@@ -2,21 +2,13 @@
 // namespace per host, and an empty network namespace per container. The agents create the overlay networks.
 
 import { execFile } from 'node:child_process';
-import {
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  readdirSync,
-  readlinkSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
 import { isTunnelNetns, linkGroup } from '@skein/kernel';
-import { readOwnFile } from '@skein/machine';
+import { readOwnFile, replaceFile, writeMarker } from '@skein/machine';
 import { resolverSocket } from '@skein/names';
 import { type LocalLayout, placesOf, underlayAddress, underlayPrefixLength } from './layout';
 import { agentNetnsPrefix, netnsOfHost } from './service-list';
@@ -101,7 +93,7 @@ export class Network {
     const target = resolve('/etc', readlinkSync(path));
     if (!target.startsWith('/run/')) return;
     mkdirSync(dirname(target), { recursive: true });
-    writeFileSync(target, '');
+    writeMarker(target);
   }
 
   /** Gives the cluster the addresses and names of programs outside, to which connections are forwarded. */
@@ -116,7 +108,8 @@ export class Network {
     if (names.length === 0) return;
     const lines = names.map(({ host, address }) => `${address} ${host}\n`).join('');
     const file = '/run/skein-hosts';
-    writeFileSync(file, `${readOwnFile('/etc/hosts').trimEnd()}\n${lines}`);
+    const text = `${readOwnFile('/etc/hosts').trimEnd()}\n${lines}`;
+    replaceFile(file, text, { mode: 0o644, isVolatile: true });
     await stage('name the store', this.programs.mount, ['--bind', file, '/etc/hosts']);
   }
 

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { keepLogs } from './local-cluster';
-import { makePrivate, writePrivateFile } from './private-files';
+import { makePrivate } from './private-files';
 
 let folder = '';
 beforeEach(() => {
@@ -40,12 +40,6 @@ it('removes access for all other users, except to files of containers', () => {
   expect(modeOf('run', 'm1', 'raft-log.sqlite')).toBe(0o600);
   expect(modeOf('run', 'engines', 'h1', 'passwd')).toBe(0o644);
   expect(modeOf('elsewhere')).toBe(0o644);
-});
-
-it('replaces a file that others could read', () => {
-  leave('client.json');
-  writePrivateFile(join(folder, 'client.json'), 'token');
-  expect(modeOf('client.json')).toBe(0o600);
 });
 
 it('protects the logs of a failure too', () => {

@@ -1,7 +1,7 @@
 // Makes a cluster's state, keys, logs and sockets readable only by the user who started it, including those of
 // earlier releases.
 
-import { chmodSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 const folderMode = 0o700;
@@ -11,12 +11,6 @@ export const fileMode = 0o600;
 export function ensurePrivateFolder(path: string): void {
   mkdirSync(path, { recursive: true, mode: folderMode });
   chmodSync(path, folderMode);
-}
-
-/** Writes the file and sets its mode, also if the file exists. */
-export function writePrivateFile(path: string, text: string): void {
-  writeFileSync(path, text, { mode: fileMode });
-  chmodSync(path, fileMode);
 }
 
 /** The folder and its contents, except folders with these names, whose files belong to other users. */

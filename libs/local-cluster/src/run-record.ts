@@ -1,10 +1,10 @@
 // The record of a running cluster on disk, with which later commands find it and clean up after it.
 
-import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { readOwnFile, stateFolder } from '@skein/machine';
-import { ensurePrivateFolder, writePrivateFile } from './private-files';
+import { readOwnFile, replaceFile, stateFolder } from '@skein/machine';
+import { ensurePrivateFolder } from './private-files';
 
 export interface RunRecord {
   readonly name: string;
@@ -63,9 +63,7 @@ const recordFile = (dataDir: string): string => join(dataDir, 'run.json');
 
 export function writeRecord(record: RunRecord): void {
   ensurePrivateFolder(record.dataDir);
-  const path = recordFile(record.dataDir);
-  writePrivateFile(`${path}.new`, JSON.stringify(record, null, 2));
-  renameSync(`${path}.new`, path);
+  replaceFile(recordFile(record.dataDir), JSON.stringify(record, null, 2));
 }
 
 export function readRecord(dataDir: string): RunRecord | null {

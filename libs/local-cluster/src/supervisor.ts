@@ -3,11 +3,12 @@
 // namespaces.
 
 import { execFile, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pauseMs, SkeinError } from '@skein/errors';
+import { replaceFile } from '@skein/machine';
 import { thawContainers } from './cgroups';
 import { prepareEngine } from './docker-engine';
 import { ServiceProcess } from './child-process';
@@ -30,7 +31,7 @@ import { memberAddress, outsideMembers } from './etcd';
 import { memoryOf } from './memory';
 import { writeNatsFiles } from './nats-configuration';
 import { netnsOfContainer, Network } from './network';
-import { ensurePrivateFolder, writePrivateFile } from './private-files';
+import { ensurePrivateFolder } from './private-files';
 import { proxyTo } from './proxy';
 import { cgroupParentOf, processList, registryDir, type ProcessSpec } from './service-list';
 import { StoreChange } from './store-change';
@@ -118,9 +119,7 @@ export class Supervisor {
   /** Uses the layout from now on, and at later starts. */
   #keepLayout(layout: LocalLayout): void {
     this.#layout = layout;
-    const path = join(this.config.dataDir, 'layout.json');
-    writePrivateFile(`${path}.new`, JSON.stringify(layout));
-    renameSync(`${path}.new`, path);
+    replaceFile(join(this.config.dataDir, 'layout.json'), JSON.stringify(layout));
   }
 
   /** The first running manager answers clients of etcd, unless the cluster has moved to one. */
@@ -317,6 +316,7 @@ export class Supervisor {
       },
       setNameserver: async ({ container, address }) => {
         const text = `nameserver ${address}\noptions ndots:0 timeout:1 attempts:2\n`;
+        // eslint-disable-next-line skein/one-file-writer -- running commands have mounted this file
         writeFileSync(join(resolverDir, container), text);
         return {};
       },

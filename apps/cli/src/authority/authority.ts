@@ -1,10 +1,10 @@
 // skein authority create: writes the keys of a cluster's authority on NATS, and everything signed with them, as files on this machine. Uses
 // no network.
 
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
 import { isSeed } from '@skein/authority';
-import { fileError, readJson } from '@skein/machine';
+import { ensureFolder, fileError, readJson, replaceFile } from '@skein/machine';
 import { parseAddress } from '@skein/ip';
 import { counted, Output } from '@skein/cli-output';
 import { invalidField } from '../framework/invalid-field';
@@ -36,18 +36,19 @@ export async function create(folder: string, options: CreateOptions): Promise<vo
   const managers = options.manager.map(parseManager);
   const dir = resolve(folder);
   const keysPath = join(dir, 'keys.json');
-  mkdirSync(dir, { recursive: true, mode: 0o700 });
+  ensureFolder(dir, 0o700);
   const isNew = !existsSync(keysPath);
   const known = isNew ? {} : readKeys(keysPath);
   const nowMs = Date.now();
   const keys = await makeKeys(known, renew, nowMs);
   // Written first, because credentials signed with lost keys could never be renewed.
-  write(keysPath, `${JSON.stringify(keys, null, 2)}\n`);
+  replaceFile(keysPath, `${JSON.stringify(keys, null, 2)}\n`);
   const { joinToken = false } = options;
   const files = await authorityFiles(keys, { folder: dir, servers, managers, joinToken, nowMs });
   // Copies keep the modes. Other users of a manager can read only the certificate.
-  for (const { id } of managers) mkdirSync(join(dir, id), { recursive: true, mode: 0o755 });
-  for (const [name, text] of Object.entries(files)) write(join(dir, name), text);
+  for (const { id } of managers) ensureFolder(join(dir, id));
+  for (const [name, text] of Object.entries(files))
+    replaceFile(join(dir, name), text, { mode: basename(name) === 'ca.pem' ? 0o644 : 0o600 });
   const written = {
     folder: dir,
     isNew,
@@ -67,12 +68,6 @@ export function readKeys(path: string): Partial<Keys> {
   if (keys !== null && isSeed('operator', keys.operator)) return keys;
   const reason = 'contains no keys of an authority; restore it, or delete it to replace all keys';
   throw fileError(path, undefined, reason);
-}
-
-/** Atomic, since a server may be reading the existing file. */
-function write(path: string, text: string): void {
-  writeFileSync(`${path}.new`, text, { mode: path.endsWith('/ca.pem') ? 0o644 : 0o600 });
-  renameSync(`${path}.new`, path);
 }
 
 function parseRenewable(text: string): Renewable {

@@ -1,7 +1,6 @@
 // Writes a store to a backup file, as managers do.
 
 import { createHash } from 'node:crypto';
-import { open, rename, rm } from 'node:fs/promises';
 import {
   backupEnding,
   backupFrameHead,
@@ -9,10 +8,11 @@ import {
   maxBackupFrameBytes,
   type BackupHeader,
 } from '@skein/contracts';
+import { DraftFile } from '@skein/machine';
 import type { Store } from '@skein/store';
 
-/** The file is complete and on disk when this resolves. */
-export async function writeBackup(path: string, store: Store, clusterId: string): Promise<void> {
+/** The file is complete and on disk when this returns. */
+export function writeBackup(path: string, store: Store, clusterId: string): void {
   const { appliedIndex, revision, protocolVersion } = store.status;
   const header: BackupHeader = {
     clusterId,
@@ -26,12 +26,9 @@ export async function writeBackup(path: string, store: Store, clusterId: string)
     voters: [],
     learners: [],
   };
-  const partial = `${path}.partial`;
-  // Another user may have put a link or a file of their own there.
-  await rm(partial, { force: true });
-  const file = await open(partial, 'wx', 0o600);
+  const file = new DraftFile(path, { suffix: '.partial' });
   try {
-    await file.writeFile(backupOpening(header));
+    file.write(backupOpening(header));
     const source = store.beginSnapshot();
     const sha256 = createHash('sha256');
     let size = 0;
@@ -40,13 +37,12 @@ export async function writeBackup(path: string, store: Store, clusterId: string)
       if (bytes === null) break;
       sha256.update(bytes);
       size += bytes.length;
-      await file.writeFile(backupFrameHead(bytes.length));
-      await file.writeFile(bytes);
+      file.write(backupFrameHead(bytes.length));
+      file.write(bytes);
     }
-    await file.writeFile(backupEnding({ size, sha256: sha256.digest('hex') }));
-    await file.sync();
+    file.write(backupEnding({ size, sha256: sha256.digest('hex') }));
+    file.commit();
   } finally {
-    await file.close();
+    file.close();
   }
-  await rename(partial, path);
 }

@@ -1,11 +1,10 @@
 // skein cluster backup: writes the whole store to a temporary file, and renames it after verification. Also its schedule.
 
-import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { backupEnding, backupFrameHead, backupOpening } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import type { HttpReply } from '@skein/gateway-client';
 import { backupFolder } from '@skein/install';
-import { stdout } from '@skein/machine';
+import { DraftFile, stdout } from '@skein/machine';
 import { formatBytes, formatDuration, parseDuration } from '@skein/cli-output';
 import { BackupReader, type Backup } from './backup-reader';
 import type { Session } from '../framework/session';
@@ -29,16 +28,11 @@ export async function backup(
     return;
   }
   const path = file ?? nameOf(reply);
-  const partial = `${path}.partial`;
+  let draft: DraftFile | undefined;
   try {
-    const target = await opened(partial);
-    const taken = await receive(session, reply.parts, control, (bytes) => target.writeFile(bytes))
-      .then(async (whole) => {
-        await target.sync();
-        return whole;
-      })
-      .finally(() => target.close());
-    await rename(partial, path);
+    draft = new DraftFile(path, { suffix: '.partial' });
+    const taken = await receive(session, reply.parts, control, draft.write.bind(draft));
+    draft.commit();
     const { sealedKeys, ...trailer } = taken.trailer;
     const { recoveryKeyId } = sealedKeys ?? {};
     out.show({ file: path, ...taken.header, ...trailer, recoveryKeyId }, () =>
@@ -46,8 +40,11 @@ export async function backup(
     );
   } catch (thrown) {
     control.abort(thrown);
-    await rm(partial, { force: true });
-    throw thrown;
+    if (thrown instanceof SkeinError) throw thrown;
+    const message = `Cannot write the backup: ${(thrown as Error).message}`;
+    throw new SkeinError('invalid_request', message, { field: 'file', cause: thrown });
+  } finally {
+    draft?.close();
   }
 }
 
@@ -64,23 +61,12 @@ export async function schedule({ api, out }: Session, options: { every?: string;
   );
 }
 
-async function opened(path: string): Promise<FileHandle> {
-  try {
-    // Another user may have put a link or a file of their own there.
-    await rm(path, { force: true });
-    return await open(path, 'wx', 0o600);
-  } catch (cause) {
-    const message = `Cannot write the backup: ${(cause as Error).message}`;
-    throw new SkeinError('invalid_request', message, { field: 'file', cause });
-  }
-}
-
 /** Verifies the data while writing. If the gateway fails, it closes the connection, so the end is missing. */
 async function receive(
   { out }: Session,
   body: AsyncIterable<Uint8Array>,
   control: AbortController,
-  write: (bytes: Uint8Array) => Promise<void>,
+  write: (bytes: Uint8Array) => Promise<void> | void,
 ): Promise<Backup> {
   const frames: Uint8Array[] = [];
   const reader = new BackupReader((frame) => frames.push(backupFrameHead(frame.length), frame));

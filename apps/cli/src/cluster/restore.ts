@@ -1,11 +1,11 @@
 // skein cluster restore: creates data directories from a backup, for the local cluster of this clone or for one replica of another cluster,
 // while they are stopped. On a manager of `skein init` it restores the whole cluster.
 
-import { existsSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { configFolder, descriptionName, readSetup } from '@skein/install';
-import { commandName, readOwnFile } from '@skein/machine';
+import { commandName, readOwnFile, replaceFile } from '@skein/machine';
 import { isAlive, listRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
 import { fields, formatBytes, time, Output } from '@skein/cli-output';
 import { localName } from '../local/cluster';
@@ -126,7 +126,8 @@ function localTarget(home: string): Target {
     members: layout.managers,
     places: layout.managers.map((id) => ({ replicaId: id, directory: join(dataDir, id) })),
     // In the restored state, all of them are members from the first entry, so none joins.
-    settle: () => writeFileSync(path, JSON.stringify({ ...layout, joined: [] }), { mode: 0o600 }),
+    settle: () =>
+      replaceFile(path, JSON.stringify({ ...layout, joined: [] }), { owner: statSync(path) }),
   };
 }
 

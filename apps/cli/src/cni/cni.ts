@@ -1,9 +1,9 @@
 // skein cni install: writes the CNI plugin, and a configuration that names the network.
 
-import { chmodSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { readOwnFile } from '@skein/machine';
+import { ensureFolder, readOwnFile, replaceFile } from '@skein/machine';
 import { cniConfigurationOf, plainValue } from '@skein/basics';
 import { Output } from '@skein/cli-output';
 import { invalidField } from '../framework/invalid-field';
@@ -57,14 +57,10 @@ export function installCni(options: CniOptions): void {
   );
 }
 
-/** Writes under another name and then renames, because a runtime that reads a half-written file may refuse the whole folder. */
 function put({ path, mode, text }: { path: string; mode: number; text: string }): void {
   try {
-    mkdirSync(dirname(path), { recursive: true });
-    const partial = `${path}.new`;
-    writeFileSync(partial, text);
-    chmodSync(partial, mode);
-    renameSync(partial, path);
+    ensureFolder(dirname(path));
+    replaceFile(path, text, { mode });
   } catch (thrown) {
     const reason = SkeinError.from(thrown).message;
     throw new SkeinError('forbidden', `Cannot write ${path}: ${reason}`, { cause: thrown });

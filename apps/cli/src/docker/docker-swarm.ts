@@ -2,12 +2,12 @@
 // in Swarm mode accept no plugin that is only a socket for the networks of services. They need one that the engine starts itself.
 
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { swarmDriver, swarmNetwork, swarmPlugin } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { copyProgram } from '@skein/machine';
+import { copyProgram, replaceFile } from '@skein/machine';
 import * as z from 'zod';
 import { Output } from '@skein/cli-output';
 import { askEngine, refusalOf } from '../client/engine';
@@ -96,7 +96,7 @@ async function createPlugin(socket: string): Promise<void> {
     const root = join(folder, 'rootfs');
     mkdirSync(join(root, socketFolder), { recursive: true });
     for (const program of ['sh', 'ln', 'sleep']) copyProgram(root, `/bin/${program}`);
-    writeFileSync(join(folder, 'config.json'), JSON.stringify(pluginConfig));
+    replaceFile(join(folder, 'config.json'), JSON.stringify(pluginConfig), { isVolatile: true });
     const tar = spawn('tar', ['-C', folder, '-c', '.'], { stdio: ['ignore', 'pipe', 'ignore'] });
     const path = `/plugins/create?name=${swarmPlugin}`;
     const answer = await askEngine(socket, 'POST', path, { archive: tar.stdout });

@@ -1,12 +1,12 @@
 // skein nats credentials: signs credentials for the NATS CLI with the key that managers have. Uses no network.
 
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { inboxPrefixOf, viewerCredentials } from '@skein/authority';
 import { Output, parseDuration, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { authorityPath, natsUrlsOf, readSetup } from '@skein/install';
-import { fileError, readOwnFile } from '@skein/machine';
+import { fileError, readOwnFile, replaceFile } from '@skein/machine';
 import { invalidField } from '../framework/invalid-field';
 
 export interface CredentialsOptions {
@@ -52,8 +52,8 @@ function readManager(root: string) {
 function write(file: string, text: string): void {
   const heading = '# Written by skein nats credentials. Can read, and change nothing.\n';
   try {
-    if (existsSync(file) && readOwnFile(file).startsWith(heading)) rmSync(file);
-    writeFileSync(file, heading + text, { mode: 0o600, flag: 'wx' });
+    const isOwn = existsSync(file) && readOwnFile(file).startsWith(heading);
+    replaceFile(file, heading + text, { isExclusive: !isOwn, suffix: '.partial' });
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     const reason =

@@ -84,7 +84,7 @@ async function writeVerified(
 ): Promise<LoadedBackup> {
   const source = await copy.read();
   copy.demandSource(source);
-  await writeBackup(file, storeWith(source, Date.now()), clusterId);
+  writeBackup(file, storeWith(source, Date.now()), clusterId);
   const loaded = await loadBackup(file, revisionsSkipped, () => undefined);
   const [different] = differences(await copy.read(), contentOf(loaded.store));
   if (different === undefined) return loaded;

@@ -1,10 +1,10 @@
 // The folder of a host's identity: its private key, which is created here and never sent, its latest credential, and the join token
 // that an operator may put there. Only the agent's user can read the files.
 
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createHostKey, isSeed, publicKeyOf } from '@skein/authority';
-import { fileError, readValue } from '@skein/machine';
+import { ensureFolder, fileError, readValue, replaceFile } from '@skein/machine';
 import type { UnsavedFiles } from '../unsaved-files';
 
 export class IdentityFolder {
@@ -22,9 +22,10 @@ export class IdentityFolder {
 
   /** Creates the folder and the key if they do not exist. */
   static open(folder: string, unsaved: UnsavedFiles): IdentityFolder {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    ensureFolder(folder, 0o700);
     const keyPath = join(folder, 'host.nk');
-    if (!existsSync(keyPath)) writeFile(keyPath, new TextDecoder().decode(createHostKey().seed));
+    if (!existsSync(keyPath))
+      replaceFile(keyPath, `${new TextDecoder().decode(createHostKey().seed)}\n`);
     const seed = readValue(keyPath);
     if (!isSeed('user', seed)) {
       const reason = 'is damaged; restore it, or delete it and join the host again';
@@ -39,7 +40,9 @@ export class IdentityFolder {
 
   /** Never throws: the saved credential is needed only by an agent that starts while the registry is away. */
   saveCredential(jwt: string): void {
-    this.unsaved.save('its credential', () => writeFile(join(this.folder, 'host.jwt'), jwt));
+    this.unsaved.save('its credential', () =>
+      replaceFile(join(this.folder, 'host.jwt'), `${jwt}\n`),
+    );
   }
 
   /** The join token from an operator. The file is read each time. */
@@ -52,10 +55,4 @@ function readIfThere(path: string): string | undefined {
   if (!existsSync(path)) return undefined;
   const text = readValue(path);
   return text === '' ? undefined : text;
-}
-
-/** Atomic. */
-function writeFile(path: string, text: string): void {
-  writeFileSync(`${path}.new`, `${text}\n`, { mode: 0o600, flush: true });
-  renameSync(`${path}.new`, path);
 }

@@ -1,6 +1,6 @@
 // The files through which the agent and `skein upkeep` talk. The agent itself never writes to /etc, and never sees a manager's secrets.
 
-import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import {
@@ -11,7 +11,7 @@ import {
   type ManagerList,
   type UpkeepResult,
 } from '@skein/contracts';
-import { readJson } from '@skein/machine';
+import { readJson, replaceFile, writeMarker } from '@skein/machine';
 import type * as z from 'zod';
 import type { HostAgentConfig } from '../host-agent.config';
 
@@ -38,23 +38,17 @@ export class ManagerFolder {
 
   /** Tells `skein join --manager` why the host does not become a manager. */
   refuseWish(reason: string): void {
-    this.#write(upkeepFiles.refusal, reason);
+    replaceFile(join(this.folder, upkeepFiles.refusal), `${reason}\n`);
   }
 
   /** Saves the list, and lets systemd start `skein upkeep`. */
   handOver(list: ManagerList): void {
-    this.#write(upkeepFiles.list, JSON.stringify(list));
+    replaceFile(join(this.folder, upkeepFiles.list), `${JSON.stringify(list)}\n`);
     this.startUpkeep();
   }
 
   startUpkeep(): void {
-    writeFileSync(join(this.folder, upkeepFiles.trigger), '');
-  }
-
-  #write(name: string, line: string): void {
-    const path = join(this.folder, name);
-    writeFileSync(`${path}.new`, `${line}\n`, { flush: true });
-    renameSync(`${path}.new`, path);
+    writeMarker(join(this.folder, upkeepFiles.trigger));
   }
 
   /** A damaged file counts as missing: the registry and `skein upkeep` give both again. */

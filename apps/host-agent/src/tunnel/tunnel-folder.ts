@@ -2,12 +2,12 @@
 // in no other file and no message. Without a folder, all of it ends with the agent.
 
 import { generateKeyPairSync } from 'node:crypto';
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KeyPair, StoredKey, TunnelStorage } from '@skein/agent';
 import type { Time } from '@skein/basics';
 import { tunnelKeySchema, type ShareNetwork } from '@skein/contracts';
-import { readOwnFile } from '@skein/machine';
+import { readOwnFile, replaceFile } from '@skein/machine';
 import { publicKeySchema } from '@skein/share';
 import type { TunnelPlan } from '@skein/dataplane';
 import * as z from 'zod';
@@ -96,9 +96,7 @@ export class TunnelFolder implements TunnelStorage {
     this.unsaved.save(files[kind].content, () => {
       if (this[kind] === undefined) return rmSync(path, { force: true });
       // A plan matters only until the next boot.
-      const options = { mode: 0o600, flush: kind !== 'plan' };
-      writeFileSync(`${path}.new`, JSON.stringify(this[kind]), options);
-      renameSync(`${path}.new`, path);
+      replaceFile(path, JSON.stringify(this[kind]), { isVolatile: kind === 'plan' });
     });
   }
 }

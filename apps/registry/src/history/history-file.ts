@@ -1,7 +1,7 @@
 // Opens the history's database, and moves a damaged one out of the way.
 
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
-import { openDatabase, type Connection } from '@skein/machine';
+import { existsSync, rmSync, statSync } from 'node:fs';
+import { moveFile, openDatabase, type Connection } from '@skein/machine';
 import { migrate } from './migrations';
 
 /** SQLite's default. */
@@ -38,6 +38,6 @@ function endsInsidePage(path: string): boolean {
 export function setAside(path: string): void {
   for (const end of ['-wal', '-shm', '']) {
     rmSync(`${path}.damaged${end}`, { force: true });
-    if (existsSync(`${path}${end}`)) renameSync(`${path}${end}`, `${path}.damaged${end}`);
+    if (existsSync(`${path}${end}`)) moveFile(`${path}${end}`, `${path}.damaged${end}`);
   }
 }

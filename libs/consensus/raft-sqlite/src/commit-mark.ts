@@ -27,6 +27,7 @@ export class CommitMark {
 
   static open(directory: string): CommitMark {
     return new CommitMark(
+      // eslint-disable-next-line skein/one-file-writer -- two slots, overwritten in turn
       openSync(join(directory, markName), constants.O_RDWR | constants.O_CREAT, 0o600),
     );
   }

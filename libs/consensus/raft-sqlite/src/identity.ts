@@ -2,8 +2,9 @@
 // in a file beside it, because either may be damaged. If they differ, the higher generation is valid.
 
 import { crc32 } from 'node:zlib';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { readFileIfAny, replaceFile } from './durable-file';
+import { readOwnFile, replaceFile } from '@skein/machine';
 import type { WrappedKey } from './keyring';
 import { RaftLogError } from './raft-log-error';
 
@@ -42,12 +43,12 @@ export function decodeIdentity(line: string | null): Identity | null {
 }
 
 export function readSidecar(directory: string): Identity | null {
-  return decodeIdentity(readFileIfAny(join(directory, sidecarName)));
+  return hasSidecar(directory) ? decodeIdentity(readOwnFile(join(directory, sidecarName))) : null;
 }
 
 /** The file exists, so this directory contained a log. */
 export function hasSidecar(directory: string): boolean {
-  return readFileIfAny(join(directory, sidecarName)) !== null;
+  return statSync(join(directory, sidecarName), { throwIfNoEntry: false }) !== undefined;
 }
 
 export function writeSidecar(directory: string, identity: Identity): void {

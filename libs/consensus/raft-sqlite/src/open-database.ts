@@ -2,11 +2,11 @@
 // to a new file. In the last case the replica is recovering until the leader has restored it. Errors are found before
 // anything is changed.
 
-import { accessSync, constants, existsSync, mkdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { accessSync, constants, existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { ensureFolder } from '@skein/machine';
 import type { HardState, SnapshotHeader } from '@skein/raft';
 import { CommitMark, type Mark } from './commit-mark';
-import { syncDirectory } from './durable-file';
 import { examine, faultOf, foundNothing, type Found } from './examine';
 import {
   decodeIdentity,
@@ -93,7 +93,7 @@ class Opening {
 
   constructor(private readonly location: OpenLocation) {
     const { directory } = location;
-    makeDirectory(directory);
+    ensureFolder(directory, 0o700);
     this.identity = readSidecar(directory);
     if (this.identity !== null) this.unlock(this.identity);
   }
@@ -284,12 +284,6 @@ function readIdentity(connection: Connection): Identity | null {
     faultOf(thrown);
     return null;
   }
-}
-
-function makeDirectory(directory: string): void {
-  if (existsSync(directory)) return;
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  syncDirectory(dirname(directory));
 }
 
 /** The directory contains a log, intact or not. */

@@ -1,9 +1,9 @@
 // Replaces a database: writes and flushes the new one beside it, then renames both. A crash at any point is safe. The
 // old database is kept for a while.
 
-import { existsSync, readdirSync, renameSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { removeFile, renameDurably, syncDirectory, syncFile } from './durable-file';
+import { moveFile, syncFile, syncFolder } from '@skein/machine';
 import { encodeIdentity, writeSidecar, type Identity } from './identity';
 import { createTables, logFileName, openConnection, type Connection } from './schema';
 import { initialState, stateWriter, type StateRow } from './state-row';
@@ -23,7 +23,7 @@ export interface FreshContent {
  */
 export function buildFresh(directory: string, { identity, state, fill }: FreshContent): void {
   const path = join(directory, freshName);
-  for (const end of ['', '-wal', '-shm', '-journal']) removeFile(`${path}${end}`);
+  for (const end of ['', '-wal', '-shm', '-journal']) rmSync(`${path}${end}`, { force: true });
   const connection = openConnection(path);
   try {
     connection.exec('BEGIN IMMEDIATE');
@@ -38,7 +38,7 @@ export function buildFresh(directory: string, { identity, state, fill }: FreshCo
     connection.close();
   }
   syncFile(path);
-  syncDirectory(directory);
+  syncFolder(directory);
 }
 
 /**
@@ -62,7 +62,7 @@ export function finishReplacing(directory: string, identity: Identity): string {
 
 function replace(directory: string): string {
   const aside = setAside(directory);
-  renameDurably(join(directory, freshName), join(directory, logFileName));
+  moveFile(join(directory, freshName), join(directory, logFileName));
   return aside;
 }
 
@@ -75,14 +75,13 @@ function setAside(directory: string): string {
   let isThere = false;
   for (const end of ['-wal', '-shm', '-journal', '']) {
     if (!existsSync(`${log}${end}`)) continue;
-    renameSync(`${log}${end}`, join(directory, `${name}${end}`));
+    moveFile(`${log}${end}`, join(directory, `${name}${end}`));
     isThere = true;
   }
-  syncDirectory(directory);
   if (!isThere) return '';
   for (const old of earlier.slice(0, Math.max(0, earlier.length + 1 - keptAside))) {
     const path = join(directory, `${logFileName}.damaged-${old}`);
-    for (const end of ['-wal', '-shm', '-journal', '']) removeFile(`${path}${end}`);
+    for (const end of ['-wal', '-shm', '-journal', '']) rmSync(`${path}${end}`, { force: true });
   }
   return name;
 }

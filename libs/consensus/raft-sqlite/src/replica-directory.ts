@@ -1,11 +1,9 @@
 // Creates a replica's directory from a snapshot while no replica uses it: to restore a backup, or to recover a
 // cluster from one member. The result is the same as if the replica had saved that snapshot itself.
 
-import { existsSync, mkdirSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { ensureFolder } from '@skein/machine';
 import type { SnapshotHeader } from '@skein/raft';
 import { CommitMark } from './commit-mark';
-import { syncDirectory } from './durable-file';
 import { readSidecar, schemaVersion, type Identity } from './identity';
 import { Keyring } from './keyring';
 import { holdsLog } from './open-database';
@@ -39,10 +37,7 @@ function create(location: LogLocation, content: ReplicaContent): void {
   if (holdsLog(directory) && !setAside) {
     throw new RaftLogError('directory_holds_log', `There is a log in ${directory}`, { directory });
   }
-  if (!existsSync(directory)) {
-    mkdirSync(directory, { recursive: true, mode: 0o700 });
-    syncDirectory(dirname(directory));
-  }
+  ensureFolder(directory, 0o700);
   const keyring = Keyring.open([], encryption?.key ?? null);
   const generation = (readSidecar(directory)?.generation ?? 0) + 1;
   const keys = keyring.wrapped();

@@ -4,9 +4,9 @@
 // Each agent starts its own, so the two are always of one release. The new process moves its socket over the old one when it has the
 // whole list, and the old process then ends. It also ends when its socket is deleted, and when it has neither an agent nor a network.
 
-import { chmodSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { chmodSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemTime } from '@skein/machine';
+import { moveFile, systemTime } from '@skein/machine';
 import { discoveryNetworksFolder, discoverySocketName as socketName } from '@skein/share';
 import { ApiServer } from './api-server';
 import type { CatalogUpdate } from './catalog';
@@ -75,7 +75,7 @@ function listen(path: string, first: CatalogUpdate): Socket {
   const listening = new Promise<void>((resolve) => server.http.listen(fresh, resolve)).then(() => {
     chmodSync(fresh, 0o666);
     ({ ino } = statSync(fresh));
-    renameSync(fresh, path);
+    moveFile(fresh, path, { isVolatile: true });
   });
   const isOwn = (): boolean => statSync(path, { throwIfNoEntry: false })?.ino === ino;
   const close = async (): Promise<void> => {

@@ -50,6 +50,7 @@ export class NamespaceFiles {
     const path = this.pathOf(name);
     if (isNamespace(path)) return;
     mkdirSync(this.#directory, { recursive: true });
+    // eslint-disable-next-line skein/one-file-writer -- a mount point
     writeFileSync(path, '', { flag: 'a' });
     inNewNamespace(libc, () =>
       check(libc, 'mount', libc.mount(ownNamespace, path, 'none', MS_BIND, null)),

@@ -33,6 +33,7 @@ export function readSysctl(name: string): string | undefined {
 
 export function writeSysctl(name: string, value: string, isRequired = false): void {
   const path = pathOf(name);
+  // eslint-disable-next-line skein/one-file-writer -- a setting of the kernel
   if (path !== undefined) writeFileSync(path, value);
   else if (isRequired) throw new Error(`The kernel lacks the setting ${name}`);
 }

@@ -6,10 +6,11 @@
 // a newer process has taken over, and when a release without this program has been installed.
 
 import { once } from 'node:events';
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, rmSync, statSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { moveFile } from '@skein/machine';
 import type { ResolverStatus } from '@skein/names';
 import { loadLibc } from '@skein/netlink';
 import { NameService } from './name-service';
@@ -42,7 +43,7 @@ class ResolverProcess {
     rmSync(fresh, { force: true });
     await once(createServer((client) => this.#serve(client)).listen(fresh), 'listening');
     this.#inode = statSync(fresh).ino;
-    renameSync(fresh, settings.socket);
+    moveFile(fresh, settings.socket, { isVolatile: true });
     this.names.openHost();
     process.on('SIGTERM', () => this.#end());
     setInterval(() => this.#check(), checkEveryMs);

@@ -39,6 +39,7 @@ export function programPath(): string | undefined {
 export function lackOfProgram(): string | null {
   if (programPath() === undefined) return 'wireguard-go is not installed';
   // A container may have the file without the right to open it.
+  // eslint-disable-next-line skein/one-file-writer -- a device
   const hasTun = succeeds(() => closeSync(openSync('/dev/net/tun', 'r+')));
   return hasTun ? null : "wireguard-go can't open /dev/net/tun";
 }

@@ -2,21 +2,11 @@
 // directly, because Podman with CNI can't create a network of a plugin, and Podman's API waits while a container waits for this agent.
 
 import { createHash } from 'node:crypto';
-import {
-  chmodSync,
-  existsSync,
-  linkSync,
-  mkdirSync,
-  readdirSync,
-  rmSync,
-  watch,
-  writeFileSync,
-  type FSWatcher,
-} from 'node:fs';
+import { existsSync, readdirSync, rmSync, watch, type FSWatcher } from 'node:fs';
 import { join } from 'node:path';
 import { cniConfigurationOf } from '@skein/basics';
 import type { PodmanSetup } from '@skein/contracts';
-import { readOwnFile } from '@skein/machine';
+import { ensureFolder, readOwnFile, replaceFile } from '@skein/machine';
 import * as z from 'zod';
 import { keptLabel } from '../docker/plugin-core';
 import { skeinNetworkOf } from './netavark-call';
@@ -80,17 +70,9 @@ export class PodmanFolder {
 
   /** Throws if the file exists. Podman never sees half of it. */
   add(name: string, nowMs: number): void {
-    const path = this.#pathOf(name);
-    const partial = `${path}.skein`;
-    mkdirSync(this.setup.folder, { recursive: true });
-    try {
-      const text = `${JSON.stringify(this.#contentOf(name, nowMs), null, 2)}\n`;
-      writeFileSync(partial, text, { flush: true });
-      chmodSync(partial, 0o644);
-      linkSync(partial, path);
-    } finally {
-      rmSync(partial, { force: true });
-    }
+    const text = `${JSON.stringify(this.#contentOf(name, nowMs), null, 2)}\n`;
+    ensureFolder(this.setup.folder);
+    replaceFile(this.#pathOf(name), text, { mode: 0o644, isExclusive: true, suffix: '.skein' });
   }
 
   remove(name: string): void {

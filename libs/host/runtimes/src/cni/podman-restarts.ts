@@ -2,9 +2,10 @@
 // as the containers of a pod. `podman-restart.service` tries only once. Older releases of Podman do not keep the error with the container,
 // so the agent keeps an empty file for each container that waits.
 
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { elapsed, type Time } from '@skein/basics';
+import { writeMarker } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { Client } from 'undici';
 import * as z from 'zod';
@@ -70,7 +71,7 @@ export class PodmanRestarts {
     this.#waiting.add(containerId);
     try {
       mkdirSync(this.#folder, { recursive: true });
-      writeFileSync(join(this.#folder, containerId), '');
+      writeMarker(join(this.#folder, containerId));
     } catch (thrown) {
       const facts = { container: containerId, fault: String(thrown) };
       logger.warn(facts, 'failed to save that a container waits for the cluster');

@@ -9,6 +9,7 @@ export function copyProgram(folder: string, program: string): void {
   for (const file of [program, ...librariesOf(program)]) {
     const target = file === program ? join(folder, 'bin', basename(file)) : join(folder, file);
     mkdirSync(dirname(target), { recursive: true });
+    // eslint-disable-next-line skein/one-file-writer -- the folder is not in use yet
     copyFileSync(file, target);
   }
 }
