@@ -131,14 +131,23 @@ export default tseslint.config(
     rules: { 'skein/one-reader': 'error', 'skein/one-writer': 'error' },
   },
   {
+    files: ['{apps,libs}/**/src/**/*.ts'],
+    ignores: [
+      '**/*.test.ts',
+      'apps/dashboard/**',
+      'libs/platform/machine/src/files/{journal,write-file}.ts',
+    ],
+    rules: { 'skein/one-file-writer': 'error' },
+  },
+  {
     files: ['{apps,libs,lab,tools}/**/src/**/*.{ts,tsx}'],
     ignores: ['**/*.test.ts'],
     plugins: { folders: { rules: { 'no-circles': noFolderCircles } } },
     rules: { 'folders/no-circles': 'error' },
   },
   {
-    // The reader itself, and a library that reads only its own binary files.
-    files: ['libs/platform/machine/src/files/*.ts', 'libs/consensus/raft-sqlite/src/**/*.ts'],
+    // The reader itself.
+    files: ['libs/platform/machine/src/files/*.ts'],
     rules: { 'skein/one-reader': 'off' },
   },
   {

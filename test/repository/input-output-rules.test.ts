@@ -6,6 +6,7 @@ import { describe, expect, it } from '@jest/globals';
 
 const root = new URL('../..', import.meta.url).pathname;
 const [reader, writer] = ['skein/one-reader', 'skein/one-writer'];
+const fileWriter = 'skein/one-file-writer';
 const circles = 'folders/no-circles';
 const syntax = 'no-restricted-syntax';
 const command = 'apps/cli/src/network/planted.ts';
@@ -38,7 +39,15 @@ const planted: [string, string, string | null][] = [
   [command, "import '../service/service';", circles],
   [command, "await import('../doctor/doctor');", circles],
   [command, "import '../client/api';", null],
-  [command, "import { existsSync, writeFileSync } from 'node:fs';", null],
+  [command, "import { writeFileSync } from 'node:fs'; writeFileSync(path, text);", fileWriter],
+  [command, "import { rename as move } from 'node:fs/promises'; await move(from, to);", fileWriter],
+  [command, "import { appendFile } from 'node:fs'; promisify(appendFile);", fileWriter],
+  [command, "import { createWriteStream } from 'node:fs'; createWriteStream(path);", fileWriter],
+  [command, "import { copyFileSync } from 'node:fs'; copyFileSync(from, to);", fileWriter],
+  [command, "import { openSync } from 'node:fs'; openSync(path, 'w');", fileWriter],
+  [command, "import { open } from 'node:fs/promises'; await open(path, flags);", fileWriter],
+  ['libs/install/src/planted.ts', "export { renameSync } from 'fs';", fileWriter],
+  [command, "import { openSync, rmSync } from 'node:fs'; openSync(path, 'r'); rmSync(path);", null],
   [command, 'writeSync(file, text); child.stdout.pipe(log); process.stdin.isTTY;', null],
   ['libs/platform/machine/src/files/planted.ts', "import { readFileSync } from 'node:fs';", null],
 ];

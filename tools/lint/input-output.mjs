@@ -1,4 +1,5 @@
-// Two ESLint rules: files are read through `@skein/machine`, and text is printed through `@skein/machine`.
+// Three ESLint rules: files are read, files are written and text is printed through
+// `@skein/machine`.
 
 const modulePattern = (names) => `/^(node:)?(${names.replaceAll('/', '\\u002f')})$/`;
 const fs = modulePattern('fs|fs/promises');
@@ -36,6 +37,40 @@ function forbid(selectors, message) {
 const readers = '/^(readFile|readFileSync|createReadStream|readLines|openAsBlob|promises)$/';
 const writers = '/^(write|writeSync|writeFile|writeFileSync|appendFileSync|createWriteStream)$/';
 
+const changesFile =
+  /^(writeFile|appendFile|createWriteStream|rename|link|symlink|copyFile|cp|f?truncate|fsync|fdatasync)(Sync)?$/;
+const opensFile = /^open(Sync)?$/;
+
+function opensForReading(identifier) {
+  const { callee, arguments: args } = identifier.parent;
+  return callee === identifier && (args.length === 1 || args[1]?.value === 'r');
+}
+
+/**
+ * Reports each use instead of the import, so that an exception covers only one call. `one-reader`
+ * refuses imports of the whole module.
+ */
+const oneFileWriter = {
+  meta: {
+    type: 'problem',
+    schema: [],
+    messages: {
+      forbidden:
+        'Write files with replaceFile or Journal of @skein/machine, which keep the old content after a crash or on a full disk.',
+    },
+  },
+  create: (context) => ({
+    [[changesFile, opensFile].flatMap((names) => imported(fs, names)).join(', ')](node) {
+      if (node.type === 'ExportSpecifier') return context.report({ node, messageId: 'forbidden' });
+      const [{ references }] = context.sourceCode.getDeclaredVariables(node);
+      for (const { identifier } of references) {
+        if (opensFile.test(node.imported.name) && opensForReading(identifier)) continue;
+        context.report({ node: identifier, messageId: 'forbidden' });
+      }
+    },
+  }),
+};
+
 export default {
   rules: {
     'one-reader': forbid(
@@ -50,6 +85,7 @@ export default {
       ],
       'Read files with @skein/machine, which accepts the encodings and line ends of common editors and explains errors.',
     ),
+    'one-file-writer': oneFileWriter,
     'one-writer': forbid(
       [
         ...ofProcess('/^(stdout|stderr)$/'),
