@@ -13,6 +13,7 @@ const cores = [
   'store',
   'replica',
   'swim',
+  'uses',
   'ipam',
   'kernel',
   'dataplane',

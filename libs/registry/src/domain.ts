@@ -11,6 +11,7 @@ import { Allowances } from './endpoints/allowances';
 import { Attachments } from './endpoints/attachments';
 import { Detachments } from './endpoints/detachments';
 import { OwnEndpoints } from './endpoints/own-endpoints';
+import { ReportedUses } from './endpoints/reported-uses';
 import { releasingKept } from './hosts/kept-endpoints';
 import { LastHolder } from './endpoints/last-holder';
 import { NameHandover } from './endpoints/name-handover';
@@ -176,6 +177,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     send,
     time,
   });
+  const uses = new ReportedUses({ view, ownEndpoints, restore, send, time });
   const records = new PortRecords({ store, view, time, fence });
   const portLabels = new PortLabels({ view, records, time, logger });
   const ports = new PublishedPorts({
@@ -224,6 +226,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       logger,
     }),
     ownEndpoints,
+    uses,
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
     flows,

@@ -308,6 +308,7 @@ export class CommittedState<
       touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
       this.#kept.delete(id);
       if (network.removeKept(before)) this.#participate('part', host, networkId, touched);
+      if (network.dependsOn(before)) this.#refreshNetwork(networkId, touched);
       this.#services.endpointChanged(before);
       this.#left.networks.add(networkId);
       this.#left.hosts.add(host);
@@ -316,6 +317,7 @@ export class CommittedState<
     const network = this.#networkState(record.networkId);
     this.#kept.set(id, record);
     if (network.addKept(record)) this.#participate('meet', record.host, record.networkId, touched);
+    if (network.dependsOn(record)) this.#refreshNetwork(record.networkId, touched);
     touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
     this.#services.endpointChanged(record);
   }

@@ -6,6 +6,7 @@ import type { HostOptions } from './host-options';
 import type { PolicyRule } from './policy/policy';
 import type { PublishedPort, SharedPort } from './services/published-port';
 import type { ServiceOptions } from './services/service-options';
+import type { Stamp } from './stamp';
 import type { EncryptionStage, StoredStage, TunnelFact, TunnelPeer } from './tunnel/tunnel';
 
 export type AddressFamily = 'ipv4' | 'ipv6';
@@ -85,6 +86,7 @@ export interface EndpointFact {
   readonly checks?: Readonly<Record<string, 'passing' | 'failing'>> | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly listings?: Listings | undefined;
+  readonly use?: Stamp | undefined;
   readonly created?: { readonly at: number } | undefined;
 }
 
@@ -136,6 +138,8 @@ export interface SharedRoute {
 export interface SharedNetwork extends HostOptions {
   /** Those whose endpoint is attached. */
   routes?: SharedRoute[] | undefined;
+  /** For each prefix that is routed through an endpoint, that endpoint's name. */
+  routers?: Record<string, string> | undefined;
   hasFloatingAddresses?: true | undefined;
   /** While encryption is turned on or off. `encrypted` is absent then. */
   encryptionStage?: EncryptionStage | undefined;
@@ -185,6 +189,7 @@ export interface SharedEndpoint {
   failsCheck?: true | undefined;
   /** Its container has stopped. The item says only that these addresses belong to this host. */
   isKept?: true | undefined;
+  use?: Stamp | undefined;
 }
 
 /** `draining`: it gets no new connections, and open ones stay. `gone`: its connections are reset. */
@@ -216,6 +221,10 @@ export interface SharedService {
   backends: SharedBackend[];
   /** Only with published ports: the hosts of its backends, stopped ones included, sorted. */
   backendHosts?: string[] | undefined;
+  /** The backends that could serve, and do not because others are preferred. */
+  standby?: string[] | undefined;
+  /** Only with published ports: by first address, the backends that have a stamp or are kept. */
+  grants?: Record<string, { host: string; use: Stamp }> | undefined;
   /** Only with ports of a label: its backends are those that this Compose project has in this service. */
   onlyOf?: { project: string; service: string } | undefined;
 }

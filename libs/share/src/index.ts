@@ -1,7 +1,7 @@
 // A share is the part of the committed state that one host needs. This library derives shares, their changes, and
 // digests with which registry and agent check that they have the same.
 
-export { serviceNamesOf, type ServiceBackend } from './services/backends';
+export { backendStates, serviceNamesOf, type ServiceBackend } from './services/backends';
 export * from './services/compose-labels';
 export { lackedForPorts, selects } from './services/entry-hosts';
 export * from './services/ignored-options';
@@ -11,6 +11,7 @@ export * from './discovery/listing';
 export { parseVariableNames } from './discovery/variable-names';
 export * from './declared-options';
 export * from './facts';
+export * from './stamp';
 export * from './policy/flows';
 export type { ServiceState } from './services/service-state';
 export { labelOf, withGivenNames, withLabels } from './overlay/given-names';

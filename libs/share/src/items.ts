@@ -111,6 +111,7 @@ export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetw
     ...options,
     ...sharedEncryption(network),
     entryHosts: [hostId],
+    ...(network.drainedHosts && { drainedHosts: network.drainedHosts }),
   };
 }
 
@@ -133,6 +134,7 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   const given: SharedEndpoint = { id, networkId, host, name, aliases, addresses, mac };
   if (service !== undefined) given[isOneOff(endpoint) ? 'oneOffOf' : 'service'] = service;
   const item = withLabels(given);
+  if (endpoint.use !== undefined) item.use = endpoint.use;
   if (unready !== undefined) markUnready(item, unready);
   if (sandbox !== undefined && host === hostId) item.sandbox = sandbox;
   if (engine !== undefined && host === hostId) item.engine = engine;
@@ -151,8 +153,11 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
 
 /** The same for all hosts. It has no names, since its host tells them when the container runs again. */
 export function keptEndpoint(endpoint: EndpointFact): SharedEndpoint {
-  const { id, networkId, host, addresses, mac } = endpoint;
-  return { id, networkId, host, name: 'kept', aliases: [], addresses, mac, isKept: true };
+  const { id, networkId, host, addresses, mac, use } = endpoint;
+  const item = { id, networkId, host, name: 'kept', aliases: [], addresses, mac };
+  const floating = floatingAddressesOf(endpoint);
+  const allowed = floating.length > 0 && { allowedAddresses: [...floating] };
+  return { ...item, isKept: true, ...allowed, ...(use && { use }) };
 }
 
 /** The addresses at which the endpoint can be reached. */

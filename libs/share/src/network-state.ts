@@ -1,6 +1,7 @@
 // One network in the committed state: its record, its endpoints, its services and the hosts on it, with hashes that are kept up to
 // date.
 
+import { parseAddress } from '@skein/ip';
 import { floatingAddressesOf } from './overlay/allowed-addresses';
 import {
   addHash,
@@ -54,7 +55,7 @@ export class NetworkState<
   readonly attached = new Map<string, number>();
   /** Number of endpoints with an interface, by host. Invariant: no count is zero. */
   readonly interfaces = new Map<string, number>();
-  /** Number of endpoints by floating address. Invariant: no count is zero. */
+  /** Number of attached and kept endpoints by floating address. Invariant: no count is zero. */
   readonly #floating = new Map<string, number>();
   /** The network as it appears in shares. Absent while it has no record. */
   shared: SharedNetwork | undefined;
@@ -88,6 +89,7 @@ export class NetworkState<
   /** Like `add`, for a kept endpoint. */
   addKept(endpoint: Endpoint): boolean {
     this.kept.set(endpoint.id, endpoint);
+    for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, 1);
     this.keptHash = addHash(this.keptHash, hashEndpoint(keptEndpoint(endpoint)));
     return add(this.participants, endpoint.host, 1) === 1;
   }
@@ -95,6 +97,7 @@ export class NetworkState<
   /** Like `remove`, for a kept endpoint. */
   removeKept(endpoint: Endpoint): boolean {
     this.kept.delete(endpoint.id);
+    for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, -1);
     this.keptHash = subtractHash(this.keptHash, hashEndpoint(keptEndpoint(endpoint)));
     return add(this.participants, endpoint.host, -1) === 0;
   }
@@ -127,6 +130,10 @@ export class NetworkState<
     }
     const routes = this.#routes();
     if (this.shared && routes.length > 0) this.shared.routes = routes;
+    const routers = Object.entries(this.record?.routes ?? {}).filter(
+      ([, via]) => !parseAddress(via).ok,
+    );
+    if (this.shared && routers.length > 0) this.shared.routers = Object.fromEntries(routers);
     if (canonicalJson(before) === canonicalJson(this.shared)) return false;
     for (const [item, operation] of [
       [before, subtractHash],

@@ -11,6 +11,7 @@ import {
   deleteEndpointContract,
   describeOwnContract,
   detachOwnContract,
+  reportUseContract,
   gatheredAttachesContract,
   updateEndpointContract,
   updateNetworkContract,
@@ -89,6 +90,11 @@ export class RegistryEndpointsController {
   @Serve(detachOwnContract, { role: 'active' })
   detachOwn(request: ParsedRequestOf<typeof detachOwnContract>, context: RequestContext) {
     return this.current.domain.ownEndpoints.detach(request, context);
+  }
+
+  @Serve(reportUseContract, { role: 'active' })
+  async reportUse(request: ParsedRequestOf<typeof reportUseContract>, context: RequestContext) {
+    return { taken: await this.current.domain.uses.take(request, context) };
   }
 
   @Serve(declareServiceContract, { role: 'active' })

@@ -28,7 +28,8 @@ export class StateDisk {
     let isSyncDue = false;
     return {
       read: () => this.#text,
-      sync,
+      sync: () => sync().then(() => true),
+      discard: () => this.replace(undefined),
       write: (whole, line) => {
         if (line === undefined || this.#changes >= maxChanges) return this.replace(whole());
         this.#text += line;

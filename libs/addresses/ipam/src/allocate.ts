@@ -330,7 +330,7 @@ export function staticAddress(
   return refuse('address_taken', message, { field, facts });
 }
 
-function heldRecord(
+export function heldRecord(
   view: NetworkView,
   { endpointId, host, bootId }: AllocationRequest,
   { address, context }: { address: Address; context: AllocationContext },
@@ -390,7 +390,7 @@ function assignMac(
 }
 
 /** The IPv4 address from which this MAC is derived, or null. */
-function ipv4FromMac(mac: string): Address | null {
+export function ipv4FromMac(mac: string): Address | null {
   if (!mac.startsWith('02:42:')) return null;
   const bytes = mac.split(':').slice(2);
   return address(bytes.map((byte) => Number.parseInt(byte, 16)).join('.'));

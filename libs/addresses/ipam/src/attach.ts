@@ -140,7 +140,7 @@ function checkEndpoint(
 }
 
 /** Assigns the names that the endpoint does not have yet. Returns an error if another endpoint has one. */
-function takeNames(
+export function takeNames(
   view: NetworkView,
   change: {
     readonly record: EndpointRequest['record'];

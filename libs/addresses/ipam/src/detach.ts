@@ -78,8 +78,8 @@ export function detach(
     else if (isFinal && !view.endpoints.isGone(id))
       view.endpoints.writeDetachment(id, detachmentOf(view, id, command));
   }
-  // The containers of kept endpoints have stopped, so they send nothing from floating addresses.
-  const stopped = detached.filter((id) => keep.has(id));
+  // A stopped container leaves its floating addresses, unless it gets them again when it starts.
+  const stopped = detached.filter((id) => keep.has(id) && !keep.get(id)?.allowedAddresses);
   if (isSilent) {
     const released = releaseAll(view, ended, context, stopped);
     if (!released.ok) return released;

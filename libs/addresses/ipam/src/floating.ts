@@ -8,12 +8,16 @@ import { holdAddress } from './free-address';
 import { type NetworkView } from './network-view';
 import { accept, refuse, type AddressRecord, type EndpointDraft, type Outcome } from './records';
 
-/** Adds the endpoints to the groups of their floating addresses. `fieldOf` names the field of an endpoint in errors. */
+/**
+ * Adds the endpoints to the groups of their floating addresses, in place of the endpoint `replaced`.
+ * `fieldOf` names the field of an endpoint in errors.
+ */
 export function joinFloating(
   view: NetworkView,
   records: readonly EndpointDraft[],
   { cause, fencing, dependencies }: AllocationContext,
   fieldOf: (index: number) => string,
+  replaced?: string,
 ): Outcome<null> {
   // A command writes each key once.
   const joining = new Map<string, { readonly ids: string[]; readonly field: string }>();
@@ -27,14 +31,15 @@ export function joinFloating(
   for (const [sortable, { ids, field }] of joining) {
     dependencies.address(sortable);
     const known = view.entry(sortable)?.record;
-    const floating = [...new Set([...(known?.floating ?? []), ...ids])];
+    const before = known?.floating ?? [];
+    const floating = [...new Set([...before.filter((id) => id !== replaced), ...ids])];
     const { endpointsOfFloatingAddress: limit } = routingLimits;
     if (floating.length > limit) {
       const message = `A floating address would have ${floating.length} endpoints: the limit is ${limit}`;
       return refuse('limit_reached', message, { field, facts: { limit, wanted: floating.length } });
     }
     if (known?.floating !== undefined) {
-      if (floating.length > known.floating.length) view.write(sortable, { ...known, floating });
+      if (ids.some((id) => !before.includes(id))) view.write(sortable, { ...known, floating });
       continue;
     }
     const free = staticAddress(view, addressFromSortable(sortable), { field, dependencies });

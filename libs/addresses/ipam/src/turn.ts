@@ -43,6 +43,7 @@ import {
   type DeclareServiceCommand,
   type WithdrawServiceCommand,
 } from './services';
+import { use, type UseCommand } from './use';
 
 /** Allocates addresses for endpoints that will be attached later. */
 interface AllocateCommand extends Command {
@@ -55,6 +56,7 @@ export type NetworkCommand =
   | AttachCommand
   | DetachCommand
   | UpdateCommand
+  | UseCommand
   | DeclareServiceCommand
   | WithdrawServiceCommand
   | SettleServicesCommand
@@ -68,7 +70,7 @@ export type CommandReply =
   | DetachReply
   | UpkeepReply
   | { readonly kind: 'release'; readonly released: number }
-  | { readonly kind: 'update' | 'declareService' | 'withdrawService' }
+  | { readonly kind: 'update' | 'use' | 'declareService' | 'withdrawService' }
   | { readonly kind: 'repair'; readonly hasShortage?: true };
 
 export interface TurnContext {
@@ -254,6 +256,8 @@ export class Turn {
         return detach(view, command, context);
       case 'update':
         return update(view, command, context);
+      case 'use':
+        return use(view, command, context);
       case 'declareService':
         return declareService(view, command, context);
       case 'withdrawService':

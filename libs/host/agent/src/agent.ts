@@ -4,7 +4,7 @@
 // A share comes from a push of the registry or from the saved state. Then, in this order:
 //
 // 1. `saved` writes it to the disk.
-// 2. `own` and `heard` compare it with what this host and the others know of their containers, and correct it.
+// 2. `own` and `heard` correct it with the newer uses of this host and of the others.
 // 3. `endpoints` answers the runtime that waits for an address, and the followers are told with `taken`.
 // 4. The ledgers and the followers get it with `share`.
 // 5. `tunnel` plans for its peers, and `reconciler` programs the kernel and the names.
@@ -16,7 +16,7 @@ import type { AgentFault, SkeinError } from '@skein/contracts';
 import type { OverlaySettings } from '@skein/dataplane';
 import type { Kernel } from '@skein/kernel';
 import type { Logger, Messenger } from '@skein/messaging';
-import { isOfRuntime } from '@skein/share';
+import { hashText, hashToHex, isOfRuntime } from '@skein/share';
 import { CurrentShare } from './current-share';
 import type { Repair } from './drift/repairs';
 import { HeartbeatLoop, type HeartbeatLoopOptions } from './heartbeat-loop';
@@ -24,16 +24,18 @@ import { ManagerLink } from './manager-link';
 import { EndpointLedger, type LedgerStorage } from './overlay/endpoint-ledger';
 import { LeaseGuard } from './overlay/lease-guard';
 import { HostEndpoints } from './own/host-endpoints';
-import { OwnRecords } from './own/own-records';
-import { OwnReports } from './own/own-reports';
-import { HeardStatements } from './peers/heard-statements';
+import { stoppedItem } from './own/own-endpoint';
+import { OwnUses } from './own/own-uses';
+import { UseReports } from './own/use-reports';
+import { HeardUses } from './peers/heard-uses';
 import { StatementExchange, type PeerLink, type Sealing } from './peers/statement-exchange';
 import type { ChangeWatch, Names } from './ports';
 import { Programmer } from './programmer';
 import { Reconciler } from './reconciler';
 import { withRegistryProtocol } from './registry-protocol';
-import { SavedStart } from './saved-start';
+import { SavedStart, savedUses } from './saved-start';
 import { SavedState, type StateFile } from './saved-state';
+import { RevivedHosts } from './services/revived-hosts';
 import { ServiceLedger, type ServiceStorage } from './services/service-ledger';
 import { ShareIntake, type ShareChanges } from './share-intake';
 import { Tunnel, type TunnelStorage } from './tunnel/tunnel';
@@ -108,7 +110,6 @@ export function assembleAgent(ports: AgentPorts) {
   const saved: SavedState = new SavedState({
     ...common,
     file: files.state,
-    isOfRuntime,
     current: () => ({
       share: committed.received,
       own: own.records,
@@ -116,24 +117,36 @@ export function assembleAgent(ports: AgentPorts) {
       aloneSince: link.aloneSince,
     }),
   });
-  const own: OwnRecords = new OwnRecords({
+  const ledger: EndpointLedger = new EndpointLedger({
+    hostId,
+    isOfRuntime,
+    hasSandbox: ports.hasSandbox,
+    storage: files.endpoints,
+    share: () => current.share,
+    stopped: () => own.stopped.map((use) => stoppedItem(use, hostId)),
+    onRestored: () => {
+      for (const follower of followers) follower.restored?.();
+    },
+  });
+  const program = (): void => void programmer.refresh();
+  const own: OwnUses = new OwnUses({
     hostId,
     committed,
-    saved: saved.loaded?.own ?? [],
-    isOverdue: (key) => reports.isOverdue(key),
-    save: (key, record) => saved.note({ key, own: record }),
-    onChange: (key) => reports.changed(key),
-    onCorrection: () => void programmer.refresh(),
+    program,
+    writer: hashToHex(hashText(`${bootId} ${time.wallMs()} ${time.monotonicMs()}`)).slice(0, 8),
+    saved: savedUses(saved.loaded, ledger.programmedIds),
+    hasRebooted: saved.loaded?.hasRebooted === true,
+    isOnItsWay: (key) => !reports.isOverdue(key),
+    save: (key, use) => saved.note({ key, own: use }),
+    onStep: (key, isReportDue) => reports.stepped(key, isReportDue),
   });
-  const heard: HeardStatements = new HeardStatements({
+  const heard: HeardUses = new HeardUses({
     committed,
-    time,
     saved: saved.loaded?.heard ?? [],
-    isRestart: saved.loaded?.hasRebooted === false,
-    hasManager: () => link.isUp,
-    save: (key, statement) => saved.note({ key, heard: statement }),
+    save: (key, use) => saved.note({ key, heard: use }),
   });
-  const current = new CurrentShare(committed, [saved, own, heard]);
+  const revived = new RevivedHosts(committed, time, program);
+  const current = new CurrentShare(committed, [saved, own, heard, revived]);
 
   // The kernel.
   const reconciler: Reconciler = new Reconciler({
@@ -156,18 +169,6 @@ export function assembleAgent(ports: AgentPorts) {
     onHandshakes: ports.onHandshakes,
   });
   const services = new ServiceLedger(files.services, () => current.share);
-  const ledger: EndpointLedger = new EndpointLedger({
-    hostId,
-    isOfRuntime,
-    hasSandbox: ports.hasSandbox,
-    storage: files.endpoints,
-    share: () => current.share,
-    stopped: () => own.reportStopped(),
-    onRestored: () => {
-      reports.sendAgain();
-      for (const follower of followers) follower.restored?.();
-    },
-  });
   const programmer: Programmer = new Programmer({
     ...common,
     reconcileMs: ports.reconcileMs,
@@ -175,8 +176,10 @@ export function assembleAgent(ports: AgentPorts) {
     saved,
     reconciler,
     tunnel,
+    admits: (share) => own.admits(share),
     onTaken: (changes) => {
       link.update();
+      reports.waiters.check();
       for (const follower of followers) follower.taken?.(changes);
       return endpoints.shareChanged();
     },
@@ -197,6 +200,7 @@ export function assembleAgent(ports: AgentPorts) {
       ...followers.flatMap((follower) => follower.faults?.() ?? []),
       ...tunnel.faults,
       ...ledger.faults(),
+      ...reports.faults,
     ],
   });
 
@@ -235,17 +239,17 @@ export function assembleAgent(ports: AgentPorts) {
     ask: () => void heartbeats.endRest(),
     onChange: () => {
       saved.note({ aloneSince: link.aloneSince ?? null });
-      reports.sendAgain();
-      if (own.aheadKeys.size > 0) void programmer.refresh();
+      reports.waiters.check();
+      if (own.aheadKeys.size > 0) program();
       else exchange.changed();
     },
   });
-  const reports: OwnReports = new OwnReports({
+  const reports: UseReports = new UseReports({
     ...common,
     own,
     link,
     revision: () => committed.revision,
-    onOverdue: () => void programmer.refresh(),
+    onOverdue: program,
   });
 
   // The other hosts, and the container runtimes.
@@ -254,6 +258,7 @@ export function assembleAgent(ports: AgentPorts) {
     current,
     own,
     heard,
+    revived,
     link,
     peers: ports.peers,
     sealing: ports.sealing,
@@ -269,6 +274,7 @@ export function assembleAgent(ports: AgentPorts) {
     reports,
     exchange,
     isShareKnown: () => committed.isKnown,
+    isShareSaved: () => committed.isKnown && committed.revision === 0,
     isDrained: () => heartbeats.isDrained,
     savedStartMs: () => savedStart.withinMs,
     random: ports.random,
@@ -279,7 +285,6 @@ export function assembleAgent(ports: AgentPorts) {
     logger,
     saved,
     committed,
-    own,
     waitsForManager: ports.waitsForManager,
     programmedIds: ledger.programmedIds,
     isConnected: () => ports.messenger.connected,
@@ -331,8 +336,8 @@ export function assembleAgent(ports: AgentPorts) {
     },
     /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
     stop: (): void => {
-      for (const part of [savedStart, heartbeats, link, reports, exchange, programmer, tunnel])
-        part.stop();
+      const parts = [savedStart, heartbeats, link, reports, exchange, revived, programmer, tunnel];
+      for (const part of parts) part.stop();
     },
   };
 }

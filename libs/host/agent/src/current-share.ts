@@ -1,28 +1,23 @@
 // The share that the host programs: the committed one, corrected by what hosts know of their own containers and the store does not yet.
 // While a manager answers, a correction lasts for a few milliseconds. Without one, it lasts until a manager is back (P12).
 
-import type { Share, ShareEndpoint, ShareService } from '@skein/contracts';
+import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import type { Member } from '@skein/dataplane';
-import { append, type BackendState, type SharedBackend } from '@skein/share';
+import { append } from '@skein/share';
+import {
+  bare,
+  withCorrectedBackends,
+  withCorrectedRoutes,
+  type Correction,
+} from './corrected-items';
 import type { ItemChange, ShareChanges, ShareIntake } from './share-intake';
 
-/** By the name of the service. */
-export type BackendStates = Readonly<Record<string, BackendState>>;
-
-/** What one address of a host is used for now. */
-export interface Correction {
-  readonly networkId: string;
-  /** The id of the committed endpoint with that address. A host that only publishes ports may know none. */
-  readonly replaces: string | undefined;
-  /** Absent: no container runs there. */
-  readonly endpoint?: ShareEndpoint | undefined;
-  readonly backendOf?: BackendStates | undefined;
-}
+export { bare, type Correction };
 
 export interface CorrectionSource {
   /** Called first, with the changes of the committed share. Null: anything may have changed. */
-  follow(changes: ShareChanges | null): void;
-  corrections(): readonly Correction[];
+  follow?(changes: ShareChanges | null): void;
+  corrections?(): readonly Correction[];
   /** Hosts that the committed share has as down, although they answer. */
   revived?(): readonly string[];
 }
@@ -35,6 +30,7 @@ export interface HostShare extends Share {
 interface Corrected {
   readonly endpoints: ReadonlyMap<string, ShareEndpoint | undefined>;
   readonly services: ReadonlyMap<string, ShareService>;
+  readonly networks: ReadonlyMap<string, ShareNetwork>;
 }
 
 /** Identifies an address of a network. An endpoint with several addresses is known by its first. */
@@ -42,14 +38,33 @@ export function addressKey(networkId: string, [address = '']: readonly string[])
   return `${networkId} ${bare(address)}`;
 }
 
-export const bare = (address: string): string => address.replace(/\/.*/, '');
+export function keyOf({
+  networkId,
+  addresses,
+}: Pick<ShareEndpoint, 'networkId' | 'addresses'>): string {
+  return addressKey(networkId, addresses);
+}
+
+/** Whether the store holds a floating address for an attached or kept endpoint of the host (P1). */
+export function holdsFloating(
+  { endpoints }: Share,
+  { host, networkId }: Pick<ShareEndpoint, 'host' | 'networkId'>,
+  address: string,
+): boolean {
+  return endpoints.some(
+    (endpoint) =>
+      endpoint.host === host &&
+      endpoint.networkId === networkId &&
+      endpoint.allowedAddresses?.includes(address) === true,
+  );
+}
 
 export function isFenced({ networks }: Share, networkId: string): boolean {
   return networks.some(({ id, onHostLoss }) => id === networkId && onHostLoss === 'fence');
 }
 
 export class CurrentShare {
-  #corrected: Corrected = { endpoints: new Map(), services: new Map() };
+  #corrected: Corrected = { endpoints: new Map(), services: new Map(), networks: new Map() };
   #revived: readonly string[] = [];
   #members: readonly Member[] = [];
   /** The networks in which this host has attached or kept endpoints. Of the others it only publishes ports. */
@@ -83,16 +98,21 @@ export class CurrentShare {
     const { committed, sources } = this;
     const changes = committed.changes();
     if (changes === null) this.#findMembers();
-    for (const source of sources) source.follow(changes);
-    const [before, wereRevived] = [this.#corrected, this.#revived];
-    const after = this.#itemsOf(sources.flatMap((source) => source.corrections()));
+    for (const source of sources) source.follow?.(changes);
+    const before = this.#corrected;
+    const wereRevived = this.#revived;
+    this.#revived = sources.flatMap((source) => source.revived?.() ?? []).sort();
+    const after = this.#itemsOf(sources.flatMap((source) => source.corrections?.() ?? []));
     this.#corrected = {
       endpoints: withSameObjects(after.endpoints, before.endpoints),
       services: withSameObjects(after.services, before.services),
+      networks: withSameObjects(after.networks, before.networks),
     };
-    this.#revived = sources.flatMap((source) => source.revived?.() ?? []).sort();
     this.#share = undefined;
-    if (changes === null || wereRevived.join() !== this.#revived.join()) return null;
+    const hasOtherRoutes =
+      JSON.stringify([...after.networks]) !== JSON.stringify([...before.networks]);
+    if (changes === null || hasOtherRoutes || wereRevived.join() !== this.#revived.join())
+      return null;
     const { endpoints, services } = this.#corrected;
     const running = changes.endpoints.map((change) => ({
       before: unlessKept(change.before),
@@ -121,7 +141,9 @@ export class CurrentShare {
   #itemsOf(corrections: readonly Correction[]): Corrected {
     const endpoints = new Map<string, ShareEndpoint | undefined>();
     const services = new Map<string, ShareService>();
-    if (corrections.length === 0) return { endpoints, services };
+    const networks = new Map<string, ShareNetwork>();
+    const revived = this.#revived;
+    if (corrections.length + revived.length === 0) return { endpoints, services, networks };
     const byNetwork = new Map<string, Correction[]>();
     for (const correction of corrections) {
       const { networkId, replaces, endpoint } = correction;
@@ -130,19 +152,29 @@ export class CurrentShare {
       if (replaces !== undefined) endpoints.set(replaces, undefined);
       if (endpoint !== undefined) endpoints.set(endpoint.id, endpoint);
     }
-    for (const service of this.committed.share.services ?? []) {
-      const changed = withCorrectedBackends(service, byNetwork.get(service.networkId) ?? []);
+    const { share } = this.committed;
+    const down = new Set(share.hosts.flatMap(({ id, live }) => (live ? [] : id)));
+    const drained = share.networks.flatMap(({ drainedHosts = [] }) => drainedHosts);
+    for (const service of share.services ?? []) {
+      const ofNetwork = byNetwork.get(service.networkId) ?? [];
+      const changed = withCorrectedBackends(service, ofNetwork, { down, revived, drained });
       if (changed !== service) services.set(service.id, changed);
     }
-    return { endpoints, services };
+    for (const network of share.networks) {
+      const ofNetwork = byNetwork.get(network.id) ?? [];
+      const changed = withCorrectedRoutes(network, ofNetwork, (id) => this.committed.endpoint(id));
+      if (changed !== network) networks.set(network.id, changed);
+    }
+    return { endpoints, services, networks };
   }
 
   #correct(share: Share): Share {
-    const { endpoints, services } = this.#corrected;
+    const { endpoints, services, networks } = this.#corrected;
     const revived = new Set(this.#revived);
     return {
       ...share,
       hosts: share.hosts.map((host) => (revived.has(host.id) ? { ...host, live: true } : host)),
+      networks: share.networks.map((network) => networks.get(network.id) ?? network),
       endpoints: [
         ...share.endpoints.filter(({ id, isKept }) => isKept !== true && !endpoints.has(id)),
         ...[...endpoints.values()].filter((endpoint) => endpoint !== undefined),
@@ -156,35 +188,6 @@ export class CurrentShare {
 
 function unlessKept(endpoint: ShareEndpoint | undefined): ShareEndpoint | undefined {
   return endpoint?.isKept === true ? undefined : endpoint;
-}
-
-/** The service itself if no correction concerns it. */
-function withCorrectedBackends(
-  service: ShareService,
-  corrections: readonly Correction[],
-): ShareService {
-  if (corrections.length === 0) return service;
-  const replaced = new Set(corrections.map(({ replaces }) => replaces));
-  const others = service.backends.filter(({ endpointId }) => !replaced.has(endpointId));
-  const added = corrections.flatMap(({ endpoint, backendOf = {} }): SharedBackend[] => {
-    const state = Object.hasOwn(backendOf, service.name) ? backendOf[service.name] : undefined;
-    if (endpoint === undefined || state === undefined) return [];
-    const { id: endpointId, host, mac, addresses } = endpoint;
-    const selectors = service.backendHosts && endpoint.selectors;
-    return [
-      {
-        endpointId,
-        host,
-        mac,
-        addresses: addresses.map(bare),
-        state,
-        ...(selectors && { selectors }),
-      },
-    ];
-  });
-  if (added.length === 0 && others.length === service.backends.length) return service;
-  const backends = [...others, ...added].sort((a, b) => (a.endpointId < b.endpointId ? -1 : 1));
-  return { ...service, backends };
 }
 
 /** An item that has not changed stays the same object, which is how its readers know. */

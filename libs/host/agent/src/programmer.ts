@@ -39,6 +39,8 @@ export interface ProgrammerOptions {
   /** Default: the committed share without corrections. */
   readonly current?: CurrentShare | undefined;
   readonly saved?: Pick<SavedState, 'pushed' | 'synced'> | undefined;
+  /** Whether a whole share may be taken now. If not, the registry sends it again. */
+  readonly admits?: ((share: Share) => boolean) | undefined;
   readonly tunnel?: Pick<Tunnel, 'follow' | 'plan' | 'programmed'> | undefined;
   readonly time: Time;
   readonly onRepair: (repair: Repair) => void;
@@ -305,7 +307,9 @@ export class Programmer {
   }
 
   #take(push: Push): boolean {
-    const isTaken = this.#intake.take(push);
+    // The empty share of a removed host is not the registry's, and needs no admission.
+    const admits = this.#refusal === undefined ? this.#options.admits : undefined;
+    const isTaken = this.#intake.take(push, admits);
     if (isTaken) this.#options.saved?.pushed(push);
     return isTaken;
   }

@@ -29,7 +29,6 @@ async function runsAfterMs(
       saveAll: () => undefined,
     },
     committed: new ShareIntake(),
-    own: { endAll: () => undefined },
     waitsForManager: false,
     programmedIds: [],
     isConnected: () => false,

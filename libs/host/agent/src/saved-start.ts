@@ -3,14 +3,13 @@
 
 import type { Time } from '@skein/basics';
 import type { Logger } from '@skein/messaging';
-import type { OwnRecords } from './own/own-records';
+import type { OwnEndpoint } from './own/own-endpoint';
 import type { LoadedState, SavedState } from './saved-state';
 import type { ShareIntake } from './share-intake';
 
 export interface SavedStartOptions {
   readonly saved: Pick<SavedState, 'loaded' | 'saveAll'>;
   readonly committed: ShareIntake;
-  readonly own: Pick<OwnRecords, 'endAll'>;
   readonly waitsForManager: boolean;
   /** The endpoints that an agent of any release has programmed during this boot. */
   readonly programmedIds: readonly string[];
@@ -58,7 +57,7 @@ export class SavedStart {
 
   /** Runs from the saved state, unless the host has a share already or must not. Resolves when that is programmed. */
   async now(): Promise<void> {
-    const { saved, committed, own, run, logger } = this.#options;
+    const { saved, committed, run, logger } = this.#options;
     const state = saved.loaded;
     if (state !== undefined && !committed.isKnown && this.#isUsable(state)) {
       logger.warn(
@@ -66,7 +65,6 @@ export class SavedStart {
         'no manager answers: running from the saved state',
       );
       committed.restore(state.share);
-      if (state.hasRebooted) own.endAll(state.share.endpoints);
       saved.saveAll();
       this.#running = run();
     }
@@ -77,10 +75,26 @@ export class SavedStart {
     this.#cancel?.();
   }
 
-  /** Invariant (P4): an agent of an earlier release saves nothing. If it has attached containers since, this state would unplug them. */
-  #isUsable({ isConfirmed, share, own }: LoadedState): boolean {
+  #isUsable(state: LoadedState): boolean {
     const { waitsForManager, programmedIds } = this.#options;
-    const known = new Set([...share.endpoints, ...own].map(({ id }) => id));
-    return (isConfirmed || !waitsForManager) && programmedIds.every((id) => known.has(id));
+    return (state.isConfirmed || !waitsForManager) && !isOutdated(state, programmedIds);
   }
+}
+
+/** Returns the saved uses that the host goes by. An outdated state may have ended containers. */
+export function savedUses(
+  state: LoadedState | undefined,
+  programmedIds: readonly string[],
+): readonly OwnEndpoint[] {
+  if (state === undefined || !isOutdated(state, programmedIds)) return state?.own ?? [];
+  return state.own.filter(({ id }) => programmedIds.includes(id));
+}
+
+/**
+ * Invariant (P4): an agent before release 0.3.0 saves nothing. If it has attached containers since,
+ * this state would unplug them.
+ */
+function isOutdated({ share, own }: LoadedState, programmedIds: readonly string[]): boolean {
+  const known = new Set([...share.endpoints, ...own].map(({ id }) => id));
+  return programmedIds.some((id) => !known.has(id));
 }

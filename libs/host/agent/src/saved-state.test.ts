@@ -20,21 +20,26 @@ const share: Share = { hosts: [], networks: [], endpoints: [endpoint] };
 const own: OwnEndpoint = {
   ...endpoint,
   state: 'running',
-  storedIds: ['e1'],
+  stamp: { grant: 'e1', version: 3, writer: 'a' },
   container: { name: 'db' },
 };
 
-function opened(text: string, { bootId = 'boot-1', hostId = 'h1' } = {}) {
+function opened(
+  text: string,
+  { bootId = 'boot-1', hostId = 'h1', isFull = false, now = share } = {},
+) {
   const disk = { text, syncs: 0 };
   const saved = new SavedState({
     hostId,
     bootId,
-    isOfRuntime: () => true,
-    current: () => ({ share, own: [], heard: [] }),
+    current: () => ({ share: now, own: [], heard: [] }),
     file: {
       read: () => disk.text,
-      write: (whole, line) => void (disk.text = line === undefined ? whole() : disk.text + line),
-      sync: async () => void (disk.syncs += 1),
+      write: (whole, line) => {
+        if (!isFull) disk.text = line === undefined ? whole() : disk.text + line;
+      },
+      sync: async () => (disk.syncs += 1) > 0 && !isFull,
+      discard: () => void (disk.text = ''),
     },
   });
   return { saved, disk };
@@ -49,29 +54,51 @@ function written(): string {
 }
 
 describe('the saved state', () => {
-  it('has running containers after a restart of the agent, and stopped ones after a boot', () => {
+  it('tells a restart of the agent from a boot', () => {
     expect(opened(written()).saved.loaded).toMatchObject({
       share,
-      own: [{ state: 'running' }],
+      own: [{ state: 'running', stamp: own.stamp }],
+      hasRebooted: false,
       isConfirmed: true,
     });
     expect(opened(written(), { bootId: 'boot-2' }).saved.loaded).toMatchObject({
-      own: [{ state: 'stopped' }],
+      hasRebooted: true,
       isConfirmed: false,
     });
   });
 
-  it('expects the id of a container in the store after a power cut, also without a note that it was sent (P12)', () => {
-    const restart = JSON.stringify({ key: 'n1 10.1.0.2', own: { ...own, id: 'e2' } });
-    const { loaded } = opened(`${written()}${restart}\n`, { bootId: 'boot-2' }).saved;
-    expect(loaded?.own).toMatchObject([{ state: 'stopped', storedIds: ['e1', 'e2'] }]);
+  it('takes a restart that release 0.3.0 has saved for newer than the share', () => {
+    const restart = { ...own, id: 'e2', stamp: undefined, storedIds: ['e1'] };
+    const lines = [
+      { key: 'n1 10.1.0.2', own: restart },
+      { key: 'n1 h2', heard: { statement: {}, version: 'v', isNewer: true } },
+    ].map((line) => `${JSON.stringify(line)}\n`);
+    expect(opened(written() + lines.join('')).saved.loaded).toMatchObject({
+      own: [{ id: 'e2', state: 'running', stamp: { grant: 'e1', version: 1 } }],
+      heard: [],
+    });
+  });
+
+  it.each([
+    ['stays while nothing has changed', share.endpoints, true],
+    ['stays after a stop', [{ ...endpoint, isKept: true as const }], true],
+    ['is deleted when it has an address that the host has lost (P1)', [], false],
+  ])('on a full disk %s', async (_, endpoints, stays) => {
+    const now = { ...share, endpoints };
+    const { saved, disk } = opened(written(), { isFull: true, now });
+    saved.pushed({ kind: 'snapshot', revision: 6, digest: '', share: now });
+    saved.follow(null);
+    await saved.synced;
+    expect(disk.text).toBe(stays ? written() : '');
   });
 
   it.each([
     ['half a line', '{"key":"n1 10.1.0.2","ow'],
     ['zeros, and lines after them', '\0\0\0\n{"key":"n1 10.1.0.2","own":null}\n'],
   ])('is used up to where a power cut has left %s', (_, end) => {
-    expect(opened(written() + end).saved.loaded?.own).toHaveLength(1);
+    expect(opened(written() + end).saved.loaded?.own).toMatchObject([
+      { container: { name: 'db' } },
+    ]);
   });
 
   it.each([

@@ -121,7 +121,7 @@ export class ShareIntake {
   }
 
   /** Returns false if the push doesn't fit. Then nothing has changed, and a snapshot is needed. */
-  take(push: Push): boolean {
+  take(push: Push, admits?: (share: Share) => boolean): boolean {
     const { fencing = this.#fencing } = push;
     if (fencing < this.#fencing) return false;
     this.#fencing = fencing;
@@ -133,6 +133,7 @@ export class ShareIntake {
     if (push.kind === 'snapshot') {
       const before = this.#kept.toShare();
       if (!push.knowsPolicies && this.#losesRules(before, push.share)) return false;
+      if (admits?.(push.share) === false) return false;
       this.#kept.replace(push.share);
       if (this.#kept.digest !== push.digest) {
         this.#kept.replace(before);

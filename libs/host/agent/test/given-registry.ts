@@ -5,8 +5,8 @@ import type { AgentFault, Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
 import { ManagerLink } from '../src/manager-link';
 import { HostEndpoints } from '../src/own/host-endpoints';
-import { OwnRecords } from '../src/own/own-records';
-import { OwnReports } from '../src/own/own-reports';
+import { OwnUses } from '../src/own/own-uses';
+import { UseReports } from '../src/own/use-reports';
 import { ShareIntake } from '../src/share-intake';
 
 export interface GivenRegistry {
@@ -26,8 +26,14 @@ export function withGivenRegistry(given: GivenRegistry): {
 } {
   const { time, share = () => ({ networks: [], endpoints: [] }), faults = () => [] } = given;
   const messenger = { request: given.request } as Messenger;
-  const common = { hostId: 'h1', messenger, time, logger: silentLogger };
-  const callbacks = { ask: nothing, save: nothing, onChange: nothing, onCorrection: nothing };
+  const common = { hostId: 'h1', bootId: 'boot', messenger, time, logger: silentLogger };
+  const callbacks = {
+    ask: nothing,
+    save: nothing,
+    onChange: nothing,
+    program: nothing,
+    onStep: nothing,
+  };
   const link = new ManagerLink({
     ...callbacks,
     time,
@@ -36,18 +42,20 @@ export function withGivenRegistry(given: GivenRegistry): {
   });
   link.update();
   const committed = new ShareIntake((each) => each);
-  const own = new OwnRecords({
+  const own = new OwnUses({
     ...common,
     ...callbacks,
     committed,
     saved: [],
-    isOverdue: () => false,
+    writer: 'test',
+    hasRebooted: false,
+    isOnItsWay: () => true,
   });
   const endpoints = new HostEndpoints({
     ...common,
     link,
     own,
-    reports: new OwnReports({ ...common, own, link, revision: () => 0, onOverdue: nothing }),
+    reports: new UseReports({ ...common, own, link, revision: () => 0, onOverdue: nothing }),
     programmer: {
       get share() {
         return share() as Share;
@@ -60,6 +68,7 @@ export function withGivenRegistry(given: GivenRegistry): {
     },
     exchange: { told: () => Promise.resolve() },
     isShareKnown: () => true,
+    isShareSaved: () => false,
     savedStartMs: () => 0,
     onDetach: nothing,
   });

@@ -10,6 +10,7 @@ import {
   declareNetworkContract,
   describeOwnContract,
   detachOwnContract,
+  reportUseContract,
   useNetworksContract,
 } from './own-endpoints';
 import type { HostRecord } from './state';
@@ -42,6 +43,8 @@ const additions: readonly (readonly Addition[])[] = [
     { field: 'keeps', to: [detachOwnContract], neededFor: 'restarts without a manager' },
     { field: 'resumes', to: [attachOwnContract], neededFor: 'restarts without a manager' },
   ],
+  // Version 4: release 0.4.0.
+  [{ field: 'use', to: [reportUseContract], neededFor: 'versioned uses' }],
 ];
 
 export const hostProtocolVersion = additions.length - 1;

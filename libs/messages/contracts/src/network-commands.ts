@@ -103,6 +103,17 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
     ...common,
   }),
   z.strictObject({
+    kind: z.literal('use'),
+    /** Replaces the attached or kept endpoint of the same host that has these addresses. */
+    record: endpointRecordSchema,
+    bootId: z.string(),
+    /** The container has stopped. */
+    isKept: z.boolean(),
+    /** The revision of the replaced endpoint. 0: there is none, and the host claims the addresses. */
+    ifRevision: revisionSchema,
+    ...common,
+  }),
+  z.strictObject({
     kind: z.literal('declareService'),
     record: serviceRecordSchema,
     /** Replaces the record that has this revision. 0: there is none. */

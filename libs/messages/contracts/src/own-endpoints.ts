@@ -2,7 +2,7 @@
 // container engine. The host's credential allows these requests only for the host itself.
 
 import * as z from 'zod';
-import { dockerNetworkLabel, listingsSchema, sharedOptionsShape } from '@skein/share';
+import { dockerNetworkLabel, listingsSchema, sharedOptionsShape, stampSchema } from '@skein/share';
 import { defineContract } from './contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';
 import { createNetworkContract } from './ipam';
@@ -13,6 +13,7 @@ import {
   endpointNameSchema,
   idSchema,
   labelsSchema,
+  macSchema,
   nameSchema,
   newEndpointNameSchema,
   newMacSchema,
@@ -145,6 +146,9 @@ export const attachOwnContract = defineContract({
   timeoutMs: 8_000,
 });
 
+/** Names that other endpoints of the network already have. */
+const taken = z.array(z.object({ name: endpointNameSchema, endpointId: idSchema }));
+
 export const describeOwnContract = defineContract({
   service,
   verb: 'describe-own',
@@ -161,8 +165,7 @@ export const describeOwnContract = defineContract({
   speaker,
   reply: z.object({
     endpoint: endpointViewSchema,
-    /** Names that other endpoints of the network already have. */
-    taken: z.array(z.object({ name: endpointNameSchema, endpointId: idSchema })),
+    taken,
     revision: revisionSchema,
   }),
   idempotent: true,
@@ -185,6 +188,35 @@ export const detachOwnContract = defineContract({
   reply: z.object({ wasAttached: z.boolean(), revision: revisionSchema }),
   idempotent: true,
   timeoutMs: 8_000,
+});
+
+export const maxEndedOfReport = 32;
+
+export const reportUseContract = defineContract({
+  service,
+  verb: 'report-use',
+  description:
+    'Tells what the requesting host uses one of its addresses for. The report is ignored unless its version is higher than the stored one.',
+  request: z.strictObject({
+    host: idSchema,
+    bootId: z.string().max(128),
+    network: referenceSchema,
+    addresses: z.array(cidrSchema).min(1).max(16),
+    use: stampSchema,
+    /** A container that is `starting` is refused where a new one would be, as on a drained host. */
+    state: z.enum(['starting', 'running', 'stopped', 'released']),
+    endpointId: idSchema,
+    mac: macSchema,
+    engine: engineSchema.optional(),
+    description: descriptionSchema,
+    /** Other endpoints of the host whose containers have ended, and had this MAC or these names. */
+    ended: z.array(idSchema).max(maxEndedOfReport).default([]),
+    /** If the host no longer holds the addresses, it asks to get them again. */
+    isClaim: z.literal(true).optional(),
+  }),
+  speaker,
+  reply: z.object({ taken }),
+  idempotent: true,
 });
 
 /** Absent: Docker. Each engine of a host has its own list of the networks that it uses. */

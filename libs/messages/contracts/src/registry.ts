@@ -79,7 +79,7 @@ export const endpointSpecSchema = z.strictObject({
 export type EndpointSpec = z.output<typeof endpointSpecSchema>;
 
 /** Without the listings, which may have secrets. */
-export const endpointViewSchema = endpointRecordSchema.omit({ listings: true }).extend({
+export const endpointViewSchema = endpointRecordSchema.omit({ listings: true, use: true }).extend({
   network: nameSchema,
   /** `suspended` while its host is down. */
   state: z.enum(['live', 'suspended']),

@@ -4,7 +4,7 @@
 
 import * as z from 'zod';
 import { serviceOptionsSchema, sharedOptionsShape, sharedPortSchema } from '@skein/share';
-import { listingsSchema } from '@skein/share';
+import { listingsSchema, stampSchema } from '@skein/share';
 import { encryptionStageSchema, policyRuleSchema, tunnelPeerSchema } from '@skein/share';
 import {
   addressSchema,
@@ -33,6 +33,8 @@ export const shareNetworkSchema = z.object({
   subnets: z.array(subnetRecordSchema),
   ...sharedOptionsShape,
   routes: z.array(z.object({ prefix: cidrSchema, gateway: addressSchema })).optional(),
+  /** For each prefix that is routed through an endpoint, that endpoint's name. */
+  routers: z.record(z.string(), z.string()).optional(),
   hasFloatingAddresses: z.literal(true).optional(),
   encryptionStage: encryptionStageSchema.optional(),
   timesDecrypted: z.int().optional(),
@@ -89,6 +91,7 @@ export const shareEndpointSchema = z.object({
   failsCheck: z.literal(true).optional(),
   /** Its container has stopped. The item says only that these addresses belong to this host. Only for agents with the feature `resume`. */
   isKept: z.literal(true).optional(),
+  use: stampSchema.optional(),
 });
 export type ShareEndpoint = z.output<typeof shareEndpointSchema>;
 
@@ -154,6 +157,10 @@ export const shareServiceSchema = z.object({
   ),
   /** Only with published ports: the hosts of its backends, stopped ones included. */
   backendHosts: z.array(idSchema).optional(),
+  /** The backends that could serve, and do not because others are preferred. */
+  standby: z.array(idSchema).optional(),
+  /** Only with published ports: by first address, the backends that have a stamp or are kept. */
+  grants: z.record(z.string(), z.object({ host: idSchema, use: stampSchema })).optional(),
   /** Only with ports of a label: its backends are those that this Compose project has in this service. */
   onlyOf: z.object({ project: z.string(), service: z.string() }).optional(),
 });

@@ -11,6 +11,7 @@ import {
   policyRuleSchema,
   publishedPortSchema,
   serviceOptionsSchema,
+  stampSchema,
   storedStageSchema,
 } from '@skein/share';
 import {
@@ -241,6 +242,8 @@ export const endpointRecordSchema = z.object({
   container: containerSchema.optional(),
   /** Only in a network with `discovery`. */
   listings: listingsSchema.optional(),
+  /** The version of the last use that its host has reported. Earlier releases drop it. */
+  use: stampSchema.optional(),
   labels: labelsSchema,
   created: causeSchema,
 });

@@ -43,9 +43,10 @@ export interface Planned {
     | {
         readonly endpointId: string;
         readonly description: EndpointDescription;
-        readonly isRunning?: true | undefined;
       }
     | undefined;
+  /** Its container has started without a manager, so a drain does not refuse it. */
+  readonly isRunning?: boolean | undefined;
 }
 
 /** The idempotency key of an attach and the revision of its record. The attach is committed only if the record has not changed. */
@@ -89,7 +90,7 @@ export function demandPossible(
     if (plan.isOwn) demandEnrolled(network, plan.host);
     const host = view.state.host(plan.host.id);
     if (host?.state !== 'up') throw hostNotUp(plan);
-    if (host.isDraining === true && plan.resumes?.isRunning !== true) throw hostDraining(plan);
+    if (host.isDraining === true && plan.isRunning !== true) throw hostDraining(plan);
     const [need] = unmetNeeds(network, host);
     if (need) throw featureMissing(network, need, [host], `endpoints.${plan.index}.host`);
     const endpoint = { host: host.id, allowedAddresses: plan.spec.allowedAddresses };

@@ -8,6 +8,7 @@ import {
   type describeOwnContract,
   type detachOwnContract,
   type EndpointRecord,
+  type NetworkCommand,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { contains, parseAddress, parseCidr } from '@skein/ip';
@@ -47,7 +48,10 @@ export interface Described {
 }
 
 const maxAttempts = 3;
-const outdatedCodes: ReadonlySet<string> = new Set(['precondition_failed', 'endpoint_name_taken']);
+export const outdatedCodes: ReadonlySet<string> = new Set([
+  'precondition_failed',
+  'endpoint_name_taken',
+]);
 
 export class OwnEndpoints {
   readonly #options: OwnEndpointsOptions;
@@ -88,7 +92,7 @@ export class OwnEndpoints {
       container,
       ranges,
       isOwn: true,
-      ...(resumes && { resumes, name: longNameOf(endpointId) }),
+      ...(resumes && { resumes, isRunning: resumes.isRunning, name: longNameOf(endpointId) }),
     };
     const repeats = new Repeats(context);
     try {
@@ -159,7 +163,11 @@ export class OwnEndpoints {
     });
   }
 
-  async detach(request: Detach, context: RequestContext) {
+  async detach(
+    request: Detach,
+    context: RequestContext,
+    conditions: NetworkCommand['conditions'] = [],
+  ) {
     const { view, send, release, time } = this.#options;
     const { endpointId, waitMs, network: reference } = request;
     const networkId = view.network(reference)?.id ?? reference;
@@ -172,7 +180,7 @@ export class OwnEndpoints {
     const cause = { request: context.requestId, at: time.wallMs() };
     const wanted = { endpointIds: [endpointId], isSilent: false, isFinal: true, ...keep };
     try {
-      const command = { kind: 'detach', ...wanted, cause } as const;
+      const command = { kind: 'detach', ...wanted, conditions, cause } as const;
       const { detached = [], revision } = await send(networkId, command, context);
       await view.reached(revision, waitOf(request, context));
       const detachment = view.detachments.get(endpointId);
@@ -227,7 +235,7 @@ function preferredOf(
 }
 
 /** Agents repeat a request that no replica answered. They do not know that only one replica is active. */
-function forAgent(thrown: unknown): unknown {
+export function forAgent(thrown: unknown): unknown {
   const { code, message } = SkeinError.from(thrown);
   return code === 'not_leader' ? new SkeinError('unavailable', message, { cause: thrown }) : thrown;
 }

@@ -34,12 +34,26 @@ export function resumesIn(
 export function keptRecord(endpoint: EndpointRecord): EndpointRecord {
   const { id, networkId, host, name, aliases, shared, addresses, mac, container } = endpoint;
   const service = isOneOff(endpoint) ? undefined : endpoint.service;
-  const { created } = endpoint;
+  const { created, use, allowedAddresses, isAllowedByLabel } = endpoint;
+  // The container has the same label when it starts again, perhaps without a manager.
+  const allowed = isAllowedByLabel && { allowedAddresses, isAllowedByLabel };
   const project = projectOf(endpoint);
   const labels: Record<string, string> =
     project === '' ? {} : { [`${composeLabelPrefix}project`]: project };
   const names = { name, aliases, service, shared };
-  return { id, networkId, host, ...names, addresses, mac, container, labels, created };
+  return {
+    id,
+    networkId,
+    host,
+    ...names,
+    addresses,
+    ...allowed,
+    mac,
+    container,
+    labels,
+    use,
+    created,
+  };
 }
 
 interface Releasing {
@@ -76,6 +90,12 @@ function obstacles(
   if (code === 'address_taken' || code === 'mac_taken') {
     const holder = state.kept(String(facts['holder']));
     return holder === undefined ? [] : [holder];
+  }
+  if (code === 'address_reserved') {
+    const isAllowed = ({ allowedAddresses = [] }: EndpointEntry): boolean =>
+      allowedAddresses.includes(String(facts['address']));
+    const isInUse = [...state.endpointsOf(networkId).values()].some(isAllowed);
+    return isInUse ? [] : [...state.keptOf(networkId).values()].filter(isAllowed);
   }
   if (code !== 'pool_exhausted') return [];
   const wishes = command.kind === 'attach' ? command.endpoints : [];

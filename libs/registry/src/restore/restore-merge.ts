@@ -279,6 +279,8 @@ export class RestoreMerge {
       // The host was removed or has rebooted since its report.
       if (host === undefined || host.bootId !== this.#reports.get(host.id)?.bootId) return [];
       hosts.set(host.id, host);
+      // The report lacks the labels. The host outbids a stamp of another writer with the whole use.
+      const use = record.use && { ...record.use, writer: 'restore' };
       return {
         endpointId: record.id,
         host: host.id,
@@ -286,7 +288,7 @@ export class RestoreMerge {
         mac,
         addresses: addresses.map((text) => text.slice(0, text.indexOf('/'))),
         families: [...new Set(addresses.map((text) => (text.includes(':') ? 'ipv6' : 'ipv4')))],
-        record: { ...record, labels: {}, created: this.#cause() },
+        record: { ...record, use, labels: {}, created: this.#cause() },
       };
     });
     if (endpoints.length === 0) return;

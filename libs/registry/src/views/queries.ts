@@ -144,7 +144,7 @@ export class Queries {
     };
   }
 
-  endpoint({ listings: _, ...endpoint }: EndpointEntry): EndpointView {
+  endpoint({ listings: _listings, use: _use, ...endpoint }: EndpointEntry): EndpointView {
     const { state } = this.#view;
     const isLive = state.host(endpoint.host)?.state === 'up';
     const network = state.network(endpoint.networkId);

@@ -71,6 +71,21 @@ export function allowedIn(network: Network, texts: readonly string[], field: str
   });
 }
 
+/** Returns the addresses in a container's label, if the label is valid and the network honors it. */
+export function allowedByLabel(
+  network: Network & { readonly allowsAddressLabels?: boolean | undefined },
+  labels: Readonly<Record<string, string>> = {},
+): string[] {
+  const label = labels[allowAddressLabel];
+  if (label === undefined || network.allowsAddressLabels !== true) return [];
+  try {
+    return allowedIn(network, [label], allowAddressLabel);
+  } catch {
+    // The registry shows the error with the endpoint.
+    return [];
+  }
+}
+
 export function routePrefixOf(text: string): string {
   return cidrText(parsePrefix(plainValue(text), 'routes'));
 }

@@ -13,11 +13,15 @@ export type BackendReason =
   | 'check_failing'
   | 'check_pending';
 
-export interface ServiceBackend<Endpoint extends EndpointFact = EndpointFact> {
+type Health = Pick<EndpointFact, 'host' | 'unready' | 'checks'>;
+
+export interface ServiceBackend<Endpoint extends Health = EndpointFact> {
   readonly endpoint: Endpoint;
   readonly state: BackendState;
   /** Why it does not serve, or only for lack of others. */
   readonly reason?: BackendReason;
+  /** It has no fault of its own, and would serve if the preferred backends did not. */
+  readonly isStandby?: true;
 }
 
 /** The services that an endpoint implies: its own, and each name that a user has given to it and to the name's holder. */
@@ -66,10 +70,10 @@ interface Described {
   readonly isBalanced: boolean;
 }
 
-export function backendStates<Endpoint extends EndpointFact>(
+export function backendStates<Endpoint extends Health>(
   { name, options, isBalanced }: Described,
   endpoints: readonly Endpoint[],
-  hostOf: (hostId: string) => HostFact | undefined,
+  hostOf: (hostId: string) => Pick<HostFact, 'state' | 'isTrafficDrained'> | undefined,
 ): ServiceBackend<Endpoint>[] {
   // Hosts check only the services in their share.
   const isChecked = isBalanced && options?.check !== undefined;
@@ -91,9 +95,11 @@ export function backendStates<Endpoint extends EndpointFact>(
       reasonOf(endpoint) ?? (oneStays && isDrained(endpoint) ? 'host_drained' : undefined);
     if (reason === undefined) return { endpoint, state: 'serving' };
     if (endpoint.unready === 'stopped') return { endpoint, state: 'gone', reason };
+    if (ownFaultOf(endpoint)) return { endpoint, state: 'draining', reason };
     // A host is also down if only its agent has ended, and its containers then run on (P4). Nothing watches them, so they are the last
     // choice. Each host finds out by itself whether they are gone (libs/host/agent/src/services/lost-hosts.ts).
-    const isLastChoice = isBalanced && !oneServes && !ownFaultOf(endpoint);
-    return { endpoint, state: isLastChoice ? 'serving' : 'draining', reason };
+    const isLastChoice = isBalanced && !oneServes;
+    if (isLastChoice) return { endpoint, state: 'serving', reason };
+    return { endpoint, state: 'draining', reason, isStandby: true };
   });
 }

@@ -6,6 +6,7 @@ import { hashService, zeroHash, type Hash } from '../digest';
 import type { EndpointFact, HostFact, PortsFact, ServiceFact, SharedService } from '../facts';
 import { serviceId } from '../facts';
 import { sharedBackend } from '../items';
+import { stampOf } from '../stamp';
 import type { SharedPort } from './published-port';
 import { optionsOfLabels } from './service-labels';
 import type { ServiceOptions } from './service-options';
@@ -98,7 +99,8 @@ export class ServiceState<
       ({ endpoint }) =>
         addresses.length > 0 || this.around.host(endpoint.host)?.features?.includes('ports'),
     );
-    const listed = withinLimit(usable).map(({ endpoint, state }) =>
+    const chosen = withinLimit(usable);
+    const listed = chosen.map(({ endpoint, state }) =>
       sharedBackend(endpoint, state, this.published && this.around.selectorsOf(endpoint)),
     );
     const item = { id, networkId, name, addresses, ...(options && { options }), backends: listed };
@@ -108,6 +110,13 @@ export class ServiceState<
     this.backendHosts = new Set([...listed, ...stopped].map(({ host }) => host));
     const hosts = this.published && { backendHosts: [...this.backendHosts].sort() };
     this.shared = this.isBalanced ? { ...item, ...hosts, ...(onlyOf && { onlyOf }) } : undefined;
+    const standby = chosen.flatMap(({ endpoint, isStandby }) => (isStandby ? endpoint.id : []));
+    if (this.shared && standby.length > 0) this.shared.standby = standby;
+    const granted = [
+      ...chosen.flatMap(({ endpoint }) => (endpoint.use ? endpoint : [])),
+      ...stopped,
+    ];
+    if (this.shared && this.published && granted.length > 0) this.shared.grants = grantsOf(granted);
     this.hash = this.shared === undefined ? zeroHash : hashService(this.shared);
     this.sources = new Set(backends.map(({ endpoint }) => endpoint.host));
   }
@@ -117,6 +126,15 @@ export class ServiceState<
     const ports = this.accepted.get(hostId);
     return this.shared && ports ? { ...this.shared, ports } : this.shared;
   }
+}
+
+/** A host that only publishes the service gets no endpoints, but must order their uses too. */
+function grantsOf(endpoints: readonly EndpointFact[]): SharedService['grants'] {
+  const grants = endpoints.slice(0, maxSharedBackends).map((endpoint) => {
+    const [address = ''] = endpoint.addresses;
+    return [address.replace(/\/.*/, ''), { host: endpoint.host, use: stampOf(endpoint) }] as const;
+  });
+  return Object.fromEntries(grants);
 }
 
 /** The record's options, over those of the labels. Among backends that differ, the newest decides, so that a redeploy changes them. */

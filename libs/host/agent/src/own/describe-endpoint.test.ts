@@ -1,12 +1,8 @@
 import { expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/contracts';
-import type { Messenger } from '@skein/messaging';
-import { describeEndpoint } from './describe-endpoint';
+import { sendWhatFits } from './describe-endpoint';
 
 const unnamed = {
-  host: 'h1',
-  network: 'web',
-  endpointId: 'e1',
   sandbox: { netns: '/run/netns/a' },
 };
 const named = { ...unnamed, name: 'api-1' };
@@ -14,16 +10,16 @@ const named = { ...unnamed, name: 'api-1' };
 it.each([
   ['service', named],
   ['name', unnamed],
-])('commits the rest if the %s gets no service address, and still fails', async (field, rest) => {
-  const committed: object[] = [];
-  const request = async (_: unknown, body: object) => {
-    if (field in body) throw new SkeinError('pool_exhausted', 'simulated');
-    committed.push(body);
-  };
-  const describing = describeEndpoint({ request } as unknown as Messenger, {
-    ...named,
-    service: 'api',
-  });
-  await expect(describing).rejects.toMatchObject({ code: 'pool_exhausted' });
-  expect(committed).toEqual([rest]);
-});
+])(
+  'commits the rest if the %s gets no service address, and returns the refusal',
+  async (field, rest) => {
+    const committed: object[] = [];
+    const request = async (body: object) => {
+      if (field in body) throw new SkeinError('pool_exhausted', 'simulated');
+      committed.push(body);
+    };
+    const { shortage } = await sendWhatFits({ ...named, service: 'api' }, request);
+    expect(shortage).toMatchObject({ code: 'pool_exhausted' });
+    expect(committed).toEqual([rest]);
+  },
+);

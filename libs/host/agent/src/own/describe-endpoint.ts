@@ -2,14 +2,14 @@
 
 import {
   asksForRetry,
-  describeOwnContract,
   errorCodes,
   SkeinError,
+  type describeOwnContract,
+  type EndpointDescription,
   type ReplyOf,
   type RequestOf,
   type ShareEndpoint,
 } from '@skein/contracts';
-import type { Messenger } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
 
 export type Description = RequestOf<typeof describeOwnContract>;
@@ -21,45 +21,32 @@ export function mayPass(error: SkeinError): boolean {
   return error.retryable || asksForRetry(error) || isFaultOfCluster;
 }
 
-export async function describeEndpoint(
-  messenger: Pick<Messenger, 'request'>,
-  description: Description,
-): Promise<ReplyOf<typeof describeOwnContract>> {
-  try {
-    return await messenger.request(describeOwnContract, description);
-  } catch (thrown) {
-    if (lacksServiceAddress(thrown))
-      await sendWithoutServices(description, (rest) =>
-        messenger.request(describeOwnContract, rest),
-      );
-    throw thrown;
+/**
+ * Sends a description. If the network has no address for a service, sends the rest, so that the
+ * container still gets its interface. `shortage` is the refusal then.
+ */
+export async function sendWhatFits<Reply>(
+  description: EndpointDescription,
+  send: (part: EndpointDescription) => Promise<Reply>,
+): Promise<{ readonly reply: Reply; readonly shortage: SkeinError | undefined }> {
+  const { name, service: _service, aliases: _aliases, ...unnamed } = description;
+  let shortage: SkeinError | undefined;
+  // A name that several containers share is a service too.
+  for (const part of [description, { ...unnamed, name }]) {
+    try {
+      return { reply: await send(part), shortage };
+    } catch (thrown) {
+      const error = SkeinError.from(thrown);
+      if (!['pool_exhausted', 'limit_reached'].includes(error.code)) throw thrown;
+      shortage ??= error;
+    }
   }
-}
-
-export function lacksServiceAddress(thrown: unknown): boolean {
-  return ['pool_exhausted', 'limit_reached'].includes(SkeinError.from(thrown).code);
-}
-
-type Names = Pick<Description, 'name' | 'aliases' | 'service'>;
-
-/** Sends the parts of a description that need no service address, so that the container gets its interface in a full network too. */
-export async function sendWithoutServices<Whole extends Names, Reply>(
-  description: Whole,
-  send: (rest: Omit<Whole, keyof Names>) => Promise<Reply>,
-): Promise<Reply> {
-  const { name, service: _service, aliases: _aliases, ...rest } = description;
-  try {
-    return await send({ ...rest, name });
-  } catch (thrown) {
-    if (!lacksServiceAddress(thrown)) throw thrown;
-    // A name that several containers share is a service too.
-    return send(rest);
-  }
+  return { reply: await send(unnamed), shortage };
 }
 
 /** Whether the endpoint in this host's share has these names, these listings and this readiness. */
 export function isCommitted(
-  { name, aliases = [], service, readiness, listings }: Description,
+  { name, aliases = [], service, readiness, listings }: EndpointDescription,
   endpoint: ShareEndpoint,
 ): boolean {
   if (listings !== undefined && canonicalJson(listings) !== canonicalJson(endpoint.listings))

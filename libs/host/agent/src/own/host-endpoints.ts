@@ -8,6 +8,7 @@ import {
   asksForRetry,
   attachOwnContract,
   describeOwnContract,
+  descriptionSchema,
   detachOwnContract,
   leavesOpen,
   SkeinError,
@@ -17,8 +18,11 @@ import {
   type ShareNetwork,
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import { atMost, elapsed } from '@skein/basics';
-import { bare } from '../current-share';
+import { elapsed } from '@skein/basics';
+import { canonicalJson } from '@skein/share';
+import { isRunning } from '@skein/uses';
+import * as z from 'zod';
+import { bare, keyOf } from '../current-share';
 import type { Programmer } from '../programmer';
 import {
   answerMs,
@@ -30,11 +34,24 @@ import {
   type ClusterSide,
   type TimeLimit,
 } from './cluster-access';
-import { describeEndpoint, mayPass, type Description, type TakenName } from './describe-endpoint';
-import type { Container, OwnEndpoint } from './own-endpoint';
-import { keyOf, type OwnRecords } from './own-records';
-import { overdueMs, type OwnReports } from './own-reports';
-import { chooseKept, formerAddresses, isOfOne, type Starting } from './resumption';
+import {
+  isCommitted,
+  mayPass,
+  sendWhatFits,
+  type Description,
+  type TakenName,
+} from './describe-endpoint';
+import { merged, type Container, type OwnEndpoint } from './own-endpoint';
+import type { OwnUses } from './own-uses';
+import {
+  chooseKept,
+  formerAddresses,
+  isGivenUp,
+  isGuessed,
+  isOfOne,
+  type Starting,
+} from './resumption';
+import { overdueMs, type UseReports } from './use-reports';
 
 export type AttachRequest = Omit<
   RequestOf<typeof attachOwnContract>,
@@ -53,8 +70,10 @@ export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly messenger: Pick<Messenger, 'request'>;
   readonly programmer: Pick<Programmer, 'share' | 'endpoint' | 'faults' | 'refresh'>;
   readonly isShareKnown: () => boolean;
-  readonly own: OwnRecords;
-  readonly reports: OwnReports;
+  /** Whether the host runs from its saved share, and the registry has sent none since. */
+  readonly isShareSaved: () => boolean;
+  readonly own: OwnUses;
+  readonly reports: UseReports;
   /** `told` resolves when the other hosts of the network have programmed what this host has told them, or after `waitMs`. */
   readonly exchange: { told(networkId: string, waitMs: number): Promise<void> };
   /** Called before an endpoint is detached. */
@@ -105,19 +124,19 @@ export class HostEndpoints {
   /** Whether this host has had a container of this name in the network, and may have it again. */
   hasRun(networkId: string, containers: readonly Container[]): boolean {
     return this.#options.own.records.some(
-      (own) => own.networkId === networkId && own.state !== 'released' && isOfOne(own, containers),
+      (own) => own.networkId === networkId && !isGivenUp(own) && isOfOne(own, containers),
     );
   }
 
   /** Whether the endpoint has kept addresses, which it got without knowing its container. */
   isGuessed(endpointId: string): boolean {
-    return this.#options.own.find(endpointId)?.isGuessed === true;
+    return this.#options.own.running(endpointId)?.isGuessed === true;
   }
 
   /** The containers that have had addresses in the network and have none now, the last to stop first. */
   idleContainers(networkId: string): Container[] {
     const idle = this.#options.own.records.filter(
-      (own) => own.networkId === networkId && (own.state !== 'running' || own.isGuessed),
+      (own) => own.networkId === networkId && (!isRunning(own) || isGuessed(own)),
     );
     return idle.flatMap(({ container }) => container ?? []).reverse();
   }
@@ -156,11 +175,11 @@ export class HostEndpoints {
     const { endpointId: id, engine, containers, isGuess, addresses, ranges, mac } = request;
     await this.cluster.demandConnected();
     await this.#shareKnown(limit);
-    const known = own.find(id);
-    if (known?.id === id && known.state === 'running') return known;
+    const known = own.running(id);
+    if (known !== undefined) return known;
     const networkId =
       this.network(request.network)?.id ?? (await this.#leftNetworkId(request, limit));
-    const starting: Starting = { networkId, engine, containers, addresses, ranges };
+    const starting: Starting = { networkId, engine, containers, addresses, ranges, mac };
     const choose = (): OwnEndpoint | undefined => chooseKept(starting, own.stopped, own.records);
     // A new container may have got its addresses by a guess, and gives them back when it is refused.
     if (!this.cluster.hasManager && isGuess === true && this.hasRun(networkId, containers ?? []))
@@ -169,8 +188,18 @@ export class HostEndpoints {
     if (kept === undefined) return this.#attachNew(request, await this.#preferred(starting), limit);
     const { name, aliases, labels, container, sandbox } = request;
     const description = engine ? undefined : { name, aliases, labels, container, sandbox };
-    reports.starting.set(id, undefined);
-    return own.resume(kept, { id, mac, description, isGuessed: isGuess });
+    const facts = { id, mac: mac ?? kept.mac, description, isGuessed: isGuess };
+    this.#demandFree(networkId, facts.mac);
+    return own.apply(kept, { kind: 'start', facts });
+  }
+
+  /** Refuses the MAC of a running container, as a manager would. */
+  #demandFree(networkId: string, mac: string): void {
+    const { hostId, own } = this.#options;
+    const others = this.cluster.hasManager ? [] : this.side.share().endpoints;
+    const all = [...own.records.filter(isRunning), ...others.filter(({ host }) => host !== hostId)];
+    const holder = all.find((endpoint) => endpoint.networkId === networkId && endpoint.mac === mac);
+    if (holder) throw new SkeinError('mac_taken', `${mac} is held by endpoint ${holder.id}`);
   }
 
   /** The share lacks a network whose last address this host has released. Its id is needed only to ask for former addresses. */
@@ -203,9 +232,11 @@ export class HostEndpoints {
     const { records } = own;
     const former = formerAddresses(starting, records);
     const wanted = starting.addresses ?? former ?? [];
-    const isWanted = ({ state, addresses }: OwnEndpoint): boolean =>
-      state === 'released' && addresses.some((text) => wanted.includes(bare(text)));
-    await Promise.all(records.filter(isWanted).map((each) => reports.sent(keyOf(each))));
+    const isWanted = (use: OwnEndpoint): boolean =>
+      isGivenUp(use) && use.addresses.some((text) => wanted.includes(bare(text)));
+    await Promise.all(
+      records.filter(isWanted).map((use) => reports.settled(use, registryTimeoutMs)),
+    );
     return former;
   }
 
@@ -244,18 +275,13 @@ export class HostEndpoints {
    * rejects, the endpoint stays attached.
    */
   async waitUntilPlugged(request: AttachRequest, limit: TimeLimit): Promise<void> {
-    const { own, reports, programmer } = this.#options;
+    const { own, programmer } = this.#options;
     const { endpointId: id, containers = [], isGuess, addresses } = request;
     const known = own.find(id);
-    const isResumed =
-      reports.starting.has(id) ||
-      (known && own.at(keyOf(known))?.stored.id !== id && own.aheadKeys.has(keyOf(known)));
-    if (isResumed === true) {
-      try {
-        await this.#reachHosts(id, limit, (whileUp) => this.#waitForHosts(request, whileUp));
-      } finally {
-        reports.starting.delete(id);
-      }
+    // The attach of a new container has an answer. Without one, the host has given the addresses.
+    if (known !== undefined && !this.#answers.has(id)) {
+      await this.#reachHosts(id, limit, (whileUp) => this.#waitForHosts(request, whileUp));
+      own.apply(this.#demandRunning(id), { kind: 'plugged' });
       const fault = programmer.faults.find(({ endpointId }) => endpointId === id);
       if (fault !== undefined) throw new SkeinError('program_failed', fault.message);
     } else await this.#waitForHosts(request, limit);
@@ -274,16 +300,10 @@ export class HostEndpoints {
     byRegistry: (limit: TimeLimit) => Promise<unknown>,
   ): Promise<void> {
     const { own, reports, programmer, exchange } = this.#options;
-    const known = own.find(id);
-    const isStored = (): boolean => known === undefined || !own.aheadKeys.has(keyOf(known));
-    const refusal = (): SkeinError | undefined => reports.starting.get(id);
-    const isOver = (): boolean => isStored() || refusal() !== undefined || !this.cluster.hasManager;
-    await reports.waiters.until(isOver, storeWaitMs);
-    const refused = refusal();
-    if (refused !== undefined) throw refused;
-    if (known === undefined || own.find(id)?.state !== 'running')
-      throw new SkeinError('unavailable', 'The store has taken the addresses from this host');
-    if (isStored() && this.cluster.hasManager) {
+    const known = this.#demandRunning(id);
+    await reports.settled(known, storeWaitMs);
+    this.#demandRunning(id);
+    if (!own.aheadKeys.has(keyOf(known)) && this.cluster.hasManager) {
       const whileUp = { remainingMs: () => (this.cluster.hasManager ? limit.remainingMs() : 0) };
       try {
         return void (await byRegistry(whileUp));
@@ -294,6 +314,17 @@ export class HostEndpoints {
     }
     await programmer.refresh();
     await exchange.told(known.networkId, peersWaitMs);
+  }
+
+  /** Throws the registry's reason if it has refused the start. */
+  #demandRunning(id: string): OwnEndpoint {
+    const { own, reports } = this.#options;
+    const known = own.running(id);
+    if (known !== undefined) return known;
+    const refusal = reports.answerFor(id)?.refusal;
+    throw (
+      refusal ?? new SkeinError('unavailable', 'The store has taken the addresses from this host')
+    );
   }
 
   async #waitForHosts(request: AttachRequest, limit: TimeLimit): Promise<void> {
@@ -363,16 +394,29 @@ export class HostEndpoints {
       await this.describe({ host, network: networkId, endpointId: id, readiness: 'stopping' });
       await this.untilKnown({ id, networkId }, limit);
     };
-    const running = own.records.filter((each) => each.state === 'running' && isStopping(each));
+    const running = own.records.filter((each) => isRunning(each) && isStopping(each));
     // A container may end meanwhile.
     await Promise.allSettled(running.map(tell));
   }
 
   /** Notes which container has the endpoint, so that it can get the addresses again. */
   name(endpointId: string, container: Container): void {
-    const known = this.#options.own.find(endpointId);
-    if (known?.id === endpointId && known.state === 'running')
-      this.#options.own.name(known, container);
+    const { own } = this.#options;
+    const known = own.running(endpointId);
+    if (known === undefined) return;
+    const isSame = known.container?.name === container.name;
+    const named = { ...(isSame && known.container), ...container };
+    if (!isGuessed(known) && canonicalJson(named) === canonicalJson(known.container)) return;
+    const other = own.records.find(
+      (use) =>
+        use.networkId === known.networkId &&
+        use.container?.name === container.name &&
+        (use.state === 'stopped' || isGuessed(use)),
+    );
+    // After a wrong guess, the two containers have exchanged their addresses.
+    if (isGuessed(known) && !isSame && other)
+      own.apply(other, { kind: 'note', facts: { container: known.container } });
+    own.apply(known, { kind: 'note', facts: { container: named, isGuessed: undefined } });
   }
 
   /**
@@ -381,24 +425,32 @@ export class HostEndpoints {
    */
   async describe(description: Description): Promise<TakenName[]> {
     const { own, reports, messenger } = this.#options;
-    const { host: _host, network: _network, endpointId, waitMs: _waitMs, ...said } = description;
+    const { host, network, endpointId, waitMs: _, ...given } = description;
+    // An invalid field would make every later report of the use invalid too.
+    const { data: said, error } = descriptionSchema.safeParse(given);
+    if (error) throw new SkeinError('invalid_request', z.prettifyError(error));
     if (this.isHostStopping && said.readiness === 'ready') said.readiness = 'stopping';
-    const known = own.find(endpointId);
     // The share of a slow host may still lack a new endpoint.
-    if (known === undefined) return (await describeEndpoint(messenger, description)).taken;
-    if (known.id !== endpointId || known.state !== 'running')
+    if (own.find(endpointId) === undefined) {
+      const { reply, shortage } = await sendWhatFits(said, (part) =>
+        messenger.request(describeOwnContract, { host, network, endpointId, ...part }),
+      );
+      if (shortage !== undefined) throw shortage;
+      return reply.taken;
+    }
+    let use = own.running(endpointId);
+    if (use === undefined)
       throw new SkeinError('endpoint_not_found', `Endpoint '${endpointId}' not found`);
-    const key = keyOf(known);
-    let outcome: TakenName[] | SkeinError = [];
-    const stopListening = reports.listen(key, (each) => (outcome = each));
-    own.describe(known, said);
-    await reports.waiters.until(
-      () => !own.aheadKeys.has(key) || !this.cluster.hasManager,
-      storeWaitMs,
-    );
-    stopListening();
-    if (outcome instanceof SkeinError) throw outcome;
-    return outcome;
+    const facts = { description: merged(use.description, said) };
+    const stored = own.aheadKeys.has(keyOf(use)) ? undefined : own.stored(keyOf(use));
+    // The store lacks a service for which it had no address, so that is tried again.
+    const isLacking = stored !== undefined && !isCommitted(facts.description, stored);
+    if (isLacking || canonicalJson(facts.description) !== canonicalJson(use.description))
+      use = own.apply(use, { kind: 'describe', facts });
+    await reports.settled(use, storeWaitMs);
+    const answer = reports.answerFor(endpointId);
+    if (answer?.refusal !== undefined && answer.use.stamp === use.stamp) throw answer.refusal;
+    return answer?.taken ?? [];
   }
 
   /**
@@ -409,7 +461,6 @@ export class HostEndpoints {
     const { hostId: host, own, reports, programmer, onDetach } = this.#options;
     const { endpointId: id, waitMs = 0 } = request;
     this.#answers.delete(id);
-    reports.starting.delete(id);
     await this.cluster.reached;
     // After a power cut, Docker detaches its former endpoints at once. Only the share tells that their addresses are kept (P12).
     await this.#shareKnown(limit ?? noLimit);
@@ -426,8 +477,11 @@ export class HostEndpoints {
     // Of the runtimes without an engine, only Podman can be asked whether a stopped container still exists.
     const isForgotten =
       !known.engine && known.container?.isListed !== true && this.cluster.hasManager;
-    if (known.state === 'running') own[isForgotten ? 'release' : 'stop'](known);
-    await this.#reported(known, waitMs);
+    const mayReturn = known.container !== undefined && !isForgotten;
+    await reports.settled(
+      own.apply(known, { kind: 'stop', mayReturn }),
+      Math.max(overdueMs, waitMs),
+    );
     if (waitMs > 0) await programmer.refresh();
   }
 
@@ -435,29 +489,17 @@ export class HostEndpoints {
   async releaseKept(endpointId: string): Promise<boolean> {
     const { own, reports } = this.#options;
     const known = own.find(endpointId);
-    const found = known && own.at(keyOf(known));
-    if (found === undefined || found.own.state === 'running' || !this.cluster.hasManager)
-      return false;
-    // A manager that has failed unnoticed must not cost a container that is created again its addresses (P12).
-    const works =
-      found.own.state === 'released' ||
-      (await reports.keep(found).then(
-        () => true,
-        () => false,
-      ));
-    const now = own.at(keyOf(found.own))?.own;
-    if (!works || now?.id !== found.own.id || now.state === 'running') return false;
-    if (now.state === 'stopped') own.release(now);
-    await this.#reported(now, registryTimeoutMs);
-    return !own.aheadKeys.has(keyOf(now));
-  }
-
-  async #reported(endpoint: OwnEndpoint, waitMs: number): Promise<void> {
-    const { own, reports, time } = this.#options;
-    const key = keyOf(endpoint);
-    const isOver = (): boolean => !own.aheadKeys.has(key) || !this.cluster.hasManager;
-    await reports.waiters.until(isOver, Math.max(overdueMs, waitMs));
-    if (waitMs > 0 && this.cluster.hasManager) await atMost(time, waitMs, reports.sent(key));
+    if (known === undefined || isRunning(known) || !this.cluster.hasManager) return false;
+    const key = keyOf(known);
+    if (known.state === 'stopped') {
+      // Invariant (P12): a manager that has failed unnoticed must not cost a container that is
+      // created again its addresses. So the store must first take a new version.
+      await reports.settled(own.apply(known, { kind: 'describe', facts: {} }), registryTimeoutMs);
+      const { id, state } = own.at(key)?.use ?? {};
+      if (id !== known.id || (state === 'stopped' && own.aheadKeys.has(key))) return false;
+    }
+    await reports.settled(own.apply(known, { kind: 'release' }), registryTimeoutMs);
+    return own.find(known.id) === undefined;
   }
 
   /** Tries once, and returns whether it has succeeded. Each plugin searches for endpoints without a container, and then tries again. */
@@ -480,6 +522,12 @@ export class HostEndpoints {
     const { containers: _containers, isGuess: _isGuess, ...request } = wish;
     const body = { host: this.#options.hostId, ...request };
     return this.cluster.ask(async ({ messenger }, timeoutMs) => {
+      // Invariant (P1): the store may have freed an address that the saved share lets the host use.
+      if (this.#options.isShareSaved() && this.side.share().endpoints.length > 0)
+        throw new SkeinError(
+          'unavailable',
+          "The managers have not sent this host its state yet: see 'skein doctor'",
+        );
       try {
         return await messenger.request(attachOwnContract, body, { timeoutMs });
       } catch (thrown) {

@@ -6,9 +6,9 @@ const kept = (name: string, last: number, more: object = {}): OwnEndpoint => ({
   id: name,
   networkId: 'n1',
   addresses: [`10.1.0.${last}/24`],
-  mac: '',
+  mac: `mac-${name}`,
   state: 'stopped',
-  storedIds: [name],
+  stamp: { grant: name, version: 1, writer: 'a' },
   container: { name, id: `id-${name}`, ...more },
 });
 const stopped = [kept('fixed', 2, { isFixed: true }), kept('web', 3), kept('db', 130)];
@@ -25,6 +25,7 @@ it.each<[string, Partial<Starting>, string | undefined]>([
     undefined,
   ],
   ['no fixed address for an unknown container', {}, 'web'],
+  ['a container by its fixed MAC', { mac: 'mac-db' }, 'db'],
   ['a fixed address if it is asked for', { addresses: ['10.1.0.2'] }, 'fixed'],
   ['only one within the range', { ranges: ['10.1.0.128/25'] }, 'db'],
 ])('chooses %s', (_, starting, id) => {

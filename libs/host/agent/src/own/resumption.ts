@@ -2,6 +2,7 @@
 // from what its runtime says about it afterwards. So a wrong guess does no harm, and is possible where the runtime does not name it.
 
 import { address, cidr, contains } from '@skein/ip';
+import { isRunning } from '@skein/uses';
 import { bare } from '../current-share';
 import type { Container, OwnEndpoint } from './own-endpoint';
 
@@ -11,6 +12,7 @@ export interface Starting {
   /** The container is one of these. Absent: it may be any. */
   readonly containers?: readonly Container[] | undefined;
   readonly addresses?: readonly string[] | undefined;
+  readonly mac?: string | undefined;
   readonly ranges?: readonly string[] | undefined;
 }
 
@@ -23,9 +25,12 @@ export function chooseKept(
   const { containers, addresses } = starting;
   const fitting = stopped.filter((own) => fits(own, starting));
   const forAnybody = fitting.find(({ container }) => addresses ?? container?.isFixed !== true);
-  if (containers === undefined) return forAnybody;
+  // An engine makes up a new MAC for each start, unless the container has a fixed one.
+  const byMac = fitting.find(({ mac }) => mac === starting.mac);
+  if (containers === undefined) return byMac ?? forAnybody;
+  if (byMac !== undefined && isOfOne(byMac, containers)) return byMac;
   const isGuessedAway = (own: OwnEndpoint): boolean =>
-    own.isGuessed === true && own.networkId === starting.networkId && isOfOne(own, containers);
+    isGuessed(own) && own.networkId === starting.networkId && isOfOne(own, containers);
   return (
     fitting.find(({ container }) => containers.some(({ id }) => id && id === container?.id)) ??
     fitting.find((own) => isOfOne(own, containers)) ??
@@ -41,8 +46,17 @@ export function formerAddresses(
   const { containers = [], addresses } = starting;
   if (addresses !== undefined || containers.length !== 1) return undefined;
   const isFormer = (own: OwnEndpoint): boolean =>
-    own.state === 'released' && own.container?.isFixed !== true && isOfOne(own, containers);
+    isGivenUp(own) && own.container?.isFixed !== true && isOfOne(own, containers);
   return all.findLast((own) => isFormer(own) && fits(own, starting))?.addresses.map(bare);
+}
+
+/** Whether a container runs with the addresses, and the host does not know yet which one. */
+export function isGuessed(own: OwnEndpoint): boolean {
+  return isRunning(own) && own.isGuessed === true;
+}
+
+export function isGivenUp({ state }: OwnEndpoint): boolean {
+  return state === 'released' || state === 'ended';
 }
 
 export function isOfOne({ container }: OwnEndpoint, containers: readonly Container[]): boolean {

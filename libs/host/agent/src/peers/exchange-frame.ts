@@ -4,7 +4,7 @@
 export interface Hello {
   readonly kind: 'hello' | 'reply';
   readonly mine: string;
-  /** `none`: the sender has no statement of the receiver. `unwanted`: it needs none. */
+  /** `none`: the sender has no statement of the receiver. */
   readonly yours: string;
   /** The sender has this many parts of version `begun`. */
   readonly begun: string;
@@ -21,13 +21,13 @@ export interface Part {
 }
 
 export const none = 'none';
-export const unwanted = 'unwanted';
 /** With its headers, a part fits into the smallest MTU of IPv6. */
 export const partLength = 1_100;
 /** About 4 MiB after compression. */
 export const maxParts = 4_096;
 
-const magic = 'SKS1';
+/** Release 0.3.0 has `SKS1`, whose statements have no versions. Each ignores the other. */
+const magic = 'SKS2';
 
 export function encodeFrame(frame: Hello | Part): Uint8Array {
   const fields =
@@ -40,13 +40,13 @@ export function encodeFrame(frame: Hello | Part): Uint8Array {
 /** Null if it is no such frame. */
 export function decodeFrame(bytes: Uint8Array): Hello | Part | null {
   const text = new TextDecoder().decode(bytes);
-  const hello = /^SKS1 (hello|reply) (\w{1,16}) (\w{1,16}) (\w{1,16}) (\d{1,4})$/.exec(text);
+  const hello = /^SKS2 (hello|reply) (\w{1,16}) (\w{1,16}) (\w{1,16}) (\d{1,4})$/.exec(text);
   if (hello !== null) {
     const [, kind, mine = '', yours = '', begun = '', held] = hello;
     return { kind: kind as Hello['kind'], mine, yours, begun, partsHeld: Number(held) };
   }
   const [, version, index, count, part = ''] =
-    /^SKS1 part (\w{1,16}) (\d{1,4}) (\d{1,4}) (.+)$/s.exec(text) ?? [];
+    /^SKS2 part (\w{1,16}) (\d{1,4}) (\d{1,4}) (.+)$/s.exec(text) ?? [];
   if (version === undefined || Number(index) >= Number(count) || Number(count) > maxParts)
     return null;
   return { kind: 'part', version, index: Number(index), count: Number(count), text: part };

@@ -9,18 +9,18 @@ import type { Logger } from '@skein/messaging';
 import { hashText, hashToHex } from '@skein/share';
 import { isFenced, type CurrentShare } from '../current-share';
 import type { ManagerLink } from '../manager-link';
-import { keyOf, type OwnRecords } from '../own/own-records';
+import type { OwnUses } from '../own/own-uses';
+import type { RevivedHosts } from '../services/revived-hosts';
 import {
   decodeFrame,
   encodeFrame,
   none,
   partLength,
-  unwanted,
   type Hello,
   type Part,
 } from './exchange-frame';
-import { pairKey, type HeardStatements } from './heard-statements';
-import { entriesOf, publishedEntries, statementSchema } from './statement';
+import type { HeardUses } from './heard-uses';
+import { entriesFor, statementSchema, type Objection, type Receiver } from './statement';
 
 /** Datagrams to the agents of other hosts, by the addresses of their probes. */
 export interface PeerLink {
@@ -38,9 +38,10 @@ export interface Sealing {
 export interface StatementExchangeOptions {
   readonly hostId: string;
   readonly current: CurrentShare;
-  readonly own: Pick<OwnRecords, 'all' | 'aheadKeys' | 'reportedAt'>;
+  readonly own: OwnUses;
   readonly isOverdue: (key: string) => boolean;
-  readonly heard: HeardStatements;
+  readonly heard: HeardUses;
+  readonly revived: Pick<RevivedHosts, 'answered' | 'revived'>;
   readonly link: Pick<ManagerLink, 'aloneSince'>;
   /** The registry keeps this host down because it is flapping. Its peers must not take it for up. */
   readonly isHeldBack: () => boolean;
@@ -53,12 +54,13 @@ export interface StatementExchangeOptions {
 }
 
 /** Another host in one network. */
-interface Peer {
-  readonly networkId: string;
+interface Peer extends Receiver {
   readonly host: string;
   readonly address: string;
-  /** It has no endpoints there, and only publishes ports. */
-  isEntry: boolean;
+  readonly grants: Map<string, string>;
+  /** The version of its last statement, and the digest of the share that this was compared with. */
+  heard?: { readonly version: string; readonly digest: string } | undefined;
+  objections: readonly Objection[];
   /** The version of this host's statement that it has programmed. */
   has?: string;
   askedAtMs: number;
@@ -89,7 +91,7 @@ export class StatementExchange {
   /** By network and address. Undefined: they must be found again. */
   #peers: Map<string, Peer> | undefined;
   #formerPeers: ReadonlyMap<string, Peer> = new Map();
-  /** This host's statements, by network and kind of peer. */
+  /** This host's statements, by network and kind of peer, or by peer if one of the two objects. */
   readonly #prepared = new Map<string, Prepared>();
   #askedAtMs = -Infinity;
   #cancelRounds: (() => void) | undefined;
@@ -143,7 +145,7 @@ export class StatementExchange {
   receive(networkId: string, address: string, bytes: Uint8Array): void {
     const frame = decodeFrame(bytes);
     const peer = frame && this.#allPeers().get(`${networkId} ${address}`);
-    if (!frame || !peer || this.#isStopped) return;
+    if (!frame || !peer || this.#isStopped || !this.#isProgrammed) return;
     if (frame.kind === 'part') this.#takePart(peer, frame);
     else this.#takeHello(peer, frame);
   }
@@ -154,41 +156,50 @@ export class StatementExchange {
   }
 
   #isNeeded(): boolean {
-    const { link, own, isOverdue, heard, time } = this.#options;
+    const { link, own, isOverdue, heard, revived, time } = this.#options;
     if (this.#isStopped) return false;
     if (link.aloneSince !== undefined || [...own.aheadKeys].some(isOverdue)) return true;
-    return heard.all.length > 0 || time.monotonicMs() - this.#askedAtMs < askedForMs;
+    if (heard.all.length > 0 || revived.revived().length > 0) return true;
+    return time.monotonicMs() - this.#askedAtMs < askedForMs;
   }
 
   /** In which networks this host greets all peers: it has no manager, or news that no manager has taken. */
   #speaksIn(): (networkId: string) => boolean {
     const { link, own, isOverdue } = this.#options;
     if (link.aloneSince !== undefined) return () => true;
-    const overdue = own.all.filter(({ stored }) => isOverdue(keyOf(stored)));
-    const networks = new Set(overdue.map(({ stored }) => stored.networkId));
+    const overdue = [...own.aheadKeys].filter(isOverdue);
+    const networks = new Set(overdue.map((key) => own.at(key)?.use.networkId));
     return (networkId) => networks.has(networkId);
   }
 
   #round(): void {
-    const { heard, program } = this.#options;
-    if (heard.expire()) void program();
+    const { heard, current } = this.#options;
+    const peers = [...this.#allPeers().values()];
+    // Another share may grant other addresses, so the statements are asked for again.
+    for (const peer of peers)
+      if (peer.heard?.digest !== current.committed.digest) peer.heard = undefined;
     if (!this.#isNeeded()) {
       this.#cancelRounds?.();
       this.#cancelRounds = undefined;
+      this.#peers = undefined;
+      this.#formerPeers = new Map();
       return;
     }
     const speaks = this.#speaksIn();
-    const used = new Set(heard.inUse().map(({ networkId, host }) => pairKey(networkId, host)));
-    const due = [...this.#allPeers().values()]
-      .filter(({ networkId, host }) => speaks(networkId) || used.has(pairKey(networkId, host)))
+    // The store is behind these hosts, so their next change may not come through it either.
+    const followed = new Set([
+      ...heard.all.map(({ host }) => host),
+      ...this.#options.revived.revived(),
+    ]);
+    const due = peers
+      .filter(({ networkId, host }) => speaks(networkId) || followed.has(host))
       .sort((one, other) => one.greetedAtMs - other.greetedAtMs);
     for (const peer of due.slice(0, peersPerRound)) this.#greet(peer, 'hello');
   }
 
   #greet(peer: Peer, kind: Hello['kind']): void {
-    const { heard, link, time } = this.#options;
-    const isWanted = kind === 'reply' || link.aloneSince !== undefined;
-    const yours = heard.versionOf(peer.networkId, peer.host) ?? (isWanted ? none : unwanted);
+    const { time } = this.#options;
+    const yours = peer.heard?.version ?? none;
     const { version: begun = none, parts = [] } = peer.begun ?? {};
     if (kind === 'hello') peer.greetedAtMs = time.monotonicMs();
     this.#send(peer, {
@@ -201,17 +212,14 @@ export class StatementExchange {
   }
 
   #takeHello(peer: Peer, { kind, mine, yours, begun, partsHeld }: Hello): void {
-    const { heard, program, time } = this.#options;
-    const { networkId, host } = peer;
-    if (heard.versionOf(networkId, host) === mine && heard.confirm(networkId, host)) void program();
-    if (yours !== unwanted) {
-      peer.has = yours;
-      const { version } = this.#statementFor(peer);
-      if (yours !== version) this.#sendParts(peer, begun === version ? partsHeld : 0);
-      this.#waiters.check();
-    }
+    const { revived, time } = this.#options;
+    if (peer.heard?.version === mine) revived.answered(peer.host);
+    peer.has = yours;
+    const { version } = this.#statementFor(peer);
+    if (yours !== version) this.#sendParts(peer, begun === version ? partsHeld : 0);
+    this.#waiters.check();
     if (kind !== 'hello') return;
-    if (yours !== unwanted) peer.askedAtMs = this.#askedAtMs = time.monotonicMs();
+    peer.askedAtMs = this.#askedAtMs = time.monotonicMs();
     this.#greet(peer, 'reply');
   }
 
@@ -226,9 +234,9 @@ export class StatementExchange {
   }
 
   #takePart(peer: Peer, { version, index, count, text }: Part): void {
-    const { heard, sealing, program, logger } = this.#options;
+    const { own, heard, revived, current, sealing, program, logger } = this.#options;
     const { networkId, host } = peer;
-    if (heard.versionOf(networkId, host) === version) return;
+    if (peer.heard?.version === version) return;
     if (index === 0) peer.begun = { version, parts: [] };
     if (peer.begun?.version !== version || peer.begun.parts.length !== index) return;
     const { parts } = peer.begun;
@@ -239,7 +247,13 @@ export class StatementExchange {
     const statement = statementSchema.safeParse(parsed(sealing.open(parts.join('')))).data;
     if (statement?.host !== host || statement.networkId !== networkId)
       return logger.debug({ host, networkId }, 'ignored a statement that cannot be read');
-    heard.put(statement, version);
+    peer.heard = { version, digest: current.committed.digest };
+    peer.objections = heard.hear(statement);
+    for (const { address, stamp } of statement.objections) {
+      peer.grants.set(address, stamp.grant);
+      own.objected(networkId, address, stamp);
+    }
+    revived.answered(host);
     void program().then(() => this.#greet(peer, 'reply'));
   }
 
@@ -253,24 +267,16 @@ export class StatementExchange {
     return peer.has === this.#statementFor(peer).version;
   }
 
-  #statementFor({ networkId, isEntry }: Peer): Prepared {
-    const known = this.#prepared.get(`${networkId} ${isEntry}`);
+  #statementFor(peer: Peer): Prepared {
+    const { networkId, isEntry, objections, grants } = peer;
+    const key = `${networkId} ${isEntry} ${objections.length + grants.size > 0 ? peer.host : ''}`;
+    const known = this.#prepared.get(key);
     if (known !== undefined) return known;
-    const { hostId: host, current, own: all } = this.#options;
-    const addresses = all.all
-      .filter(({ stored }) => stored.networkId === networkId)
-      .map(({ own, stored }) => ({
-        own,
-        stored,
-        endpoint: current.endpoint(own?.id ?? stored.id),
-        isAhead: all.aheadKeys.has(keyOf(stored)),
-        reportedAt: all.reportedAt(keyOf(stored)),
-      }));
-    const whole = entriesOf(addresses, current.share, networkId);
-    const entries = isEntry ? publishedEntries(whole, current.committed.share, networkId) : whole;
-    const text = JSON.stringify({ host, networkId, entries, ...(isEntry && { isPartial: true }) });
+    const { hostId: host, current, own } = this.#options;
+    const entries = entriesFor(peer, own, current.committed);
+    const text = JSON.stringify({ host, networkId, entries, objections, isPartial: isEntry });
     const prepared = { version: hashToHex(hashText(text)), text };
-    this.#prepared.set(`${networkId} ${isEntry}`, prepared);
+    this.#prepared.set(key, prepared);
     return prepared;
   }
 
@@ -284,7 +290,7 @@ export class StatementExchange {
       const { address } = probeOf(host);
       const key = `${networkId} ${address}`;
       if (host === hostId || peers.has(key) || isFenced(share, networkId)) return;
-      const never = { askedAtMs: -Infinity, greetedAtMs: -1 };
+      const never = { askedAtMs: -Infinity, greetedAtMs: -1, grants: new Map(), objections: [] };
       const peer = this.#formerPeers.get(key) ?? { networkId, host, address, isEntry, ...never };
       peers.set(key, Object.assign(peer, { isEntry }));
     };

@@ -1,116 +1,100 @@
-// A statement: what one host tells the other hosts of a network about its own addresses while the store cannot. Pure.
+// A statement: the uses that one host tells another host of a network while the store cannot. An
+// entry has facts and no conclusions. So the receiver's share decides which backends serve. Pure.
 
-import { shareEndpointSchema, type Share, type ShareEndpoint } from '@skein/contracts';
-import { floatingAddressesOf, type BackendState } from '@skein/share';
+import { checksSchema, shareEndpointSchema, type ShareEndpoint } from '@skein/contracts';
+import { stampSchema } from '@skein/share';
 import * as z from 'zod';
-import { bare, type BackendStates } from '../current-share';
-import type { OwnEndpoint } from '../own/own-endpoint';
+import { bare, keyOf } from '../current-share';
+import { correctionOf } from '../own/own-correction';
+import type { OwnUses } from '../own/own-uses';
+import type { ShareIntake } from '../share-intake';
 
-const entrySchema = z.object({
+export const entrySchema = z.object({
   /** The first address, without prefix length. */
   address: z.string(),
-  /** The ids that the store may have for it. Any other id in the receiver's share is newer than this entry, unless `reportedAt` says otherwise. */
-  storedIds: z.array(z.string()),
-  /** The sender's committed share says something else. */
-  isAhead: z.boolean(),
-  /** The store had the sender's last report at this revision. The entry is newer than any share from before it. */
-  reportedAt: z.int().optional(),
+  /** Absent: the store has this use, but its registry is too old to show that by a stamp. */
+  stamp: stampSchema.optional(),
   /** Absent: no container runs there. */
   endpoint: shareEndpointSchema.optional(),
-  backendOf: z.record(z.string(), z.enum(['serving', 'draining', 'gone'])).optional(),
+  /** The names of the services whose backend it is. */
+  services: z.array(z.string()).optional(),
+  checks: checksSchema.optional(),
 });
 export type Entry = z.output<typeof entrySchema>;
+
+/** A stamp that a host knows for another host's address, and that this other host must outbid. */
+const objectionSchema = z.object({
+  address: z.string().max(49),
+  // Half of the numbers are left for outbidding.
+  stamp: stampSchema.extend({
+    version: z
+      .int()
+      .min(0)
+      .max(2 ** 52),
+  }),
+});
+export type Objection = z.output<typeof objectionSchema>;
 
 export const statementSchema = z.object({
   host: z.string(),
   networkId: z.string(),
   entries: z.array(entrySchema),
-  /** The sender takes the receiver for a host that only publishes ports, and tells it only of their backends. */
-  isPartial: z.boolean().optional(),
+  objections: z.array(objectionSchema),
+  /** The sender takes the receiver for a host that only publishes ports. */
+  isPartial: z.boolean(),
 });
 export type Statement = z.output<typeof statementSchema>;
 
-/** One address of the sender. */
-export interface OwnAddress {
-  readonly own: OwnEndpoint | undefined;
-  readonly stored: ShareEndpoint;
-  /** As the sender has programmed it. */
-  readonly endpoint: ShareEndpoint | undefined;
-  readonly isAhead: boolean;
-  readonly reportedAt: number | undefined;
+export interface Receiver {
+  readonly networkId: string;
+  /** It has no endpoints in the network, and only publishes ports. */
+  readonly isEntry: boolean;
+  /** By address: the grants that it has named in objections. One of the two shares may be old. */
+  readonly grants: ReadonlyMap<string, string>;
 }
 
-/** By the id of each backend in this network. */
-export function backendStatesIn(
-  { services = [] }: Share,
-  networkId: string,
-): Map<string, BackendStates> {
-  const states = new Map<string, Record<string, BackendState>>();
-  for (const { name, backends } of services.filter((each) => each.networkId === networkId)) {
-    for (const { endpointId: id, state } of backends)
-      states.set(id, { ...states.get(id), [name]: state });
-  }
-  return states;
+/** Returns this host's entries. An ended use is told only to a host that has objected. */
+export function entriesFor(receiver: Receiver, own: OwnUses, committed: ShareIntake): Entry[] {
+  const { networkId, isEntry, grants } = receiver;
+  const entries = own.records.flatMap((use): Entry[] => {
+    const key = keyOf(use);
+    const address = bare(use.addresses[0] ?? '');
+    const stored = own.stored(key);
+    if (use.networkId !== networkId || (stored === undefined && !grants.has(address))) return [];
+    if (own.at(key)?.accepted !== undefined && !own.aheadKeys.has(key)) return [{ address }];
+    const stamp = { ...use.stamp, grant: grants.get(address) ?? use.stamp.grant };
+    const { endpoint, services, checks } = (stored && correctionOf(use, stored, committed)) ?? {};
+    return [{ address, stamp, endpoint: endpoint && forOthers(endpoint), services, checks }];
+  });
+  return isEntry ? publishedEntries(entries, receiver, committed) : entries;
 }
 
-/** For the hosts with endpoints in the network. */
-export function entriesOf(
-  addresses: readonly OwnAddress[],
-  current: Share,
-  networkId: string,
-): Entry[] {
-  const states = backendStatesIn(current, networkId);
-  return addresses.map(({ own, stored, endpoint, isAhead, reportedAt }) => ({
-    address: bare(stored.addresses[0] ?? ''),
-    storedIds: own?.storedIds ?? [stored.id],
-    isAhead,
-    reportedAt,
-    ...(endpoint && { endpoint: forOthers(endpoint), backendOf: states.get(endpoint.id) ?? {} }),
-  }));
-}
-
-/** Invariant (P5): a host that only publishes ports is told no more than the backends of published services. */
-export function publishedEntries(
+/** Invariant (P5): a host that only publishes ports is told only of their backends. */
+function publishedEntries(
   entries: readonly Entry[],
-  committed: Share,
-  networkId: string,
+  { networkId, grants }: Receiver,
+  { share }: ShareIntake,
 ): Entry[] {
-  const published = (committed.services ?? []).filter(
+  const published = (share.services ?? []).filter(
     (service) => service.networkId === networkId && service.backendHosts !== undefined,
   );
   const names = new Set(published.map(({ name }) => name));
-  const known = new Set(
-    published.flatMap(({ backends }) => backends.map((each) => each.endpointId)),
-  );
-  return entries.flatMap(({ endpoint, backendOf = {}, ...entry }): Entry[] => {
-    const states = Object.entries(backendOf).filter(([name]) => names.has(name));
-    if (endpoint === undefined || states.length === 0)
-      return entry.storedIds.some((id) => known.has(id)) ? [entry] : [];
-    return [{ ...entry, endpoint: backendItem(endpoint), backendOf: Object.fromEntries(states) }];
+  const backends = published.flatMap((service) => service.backends);
+  const known = new Set([...grants.keys(), ...backends.map(({ addresses }) => addresses[0])]);
+  return entries.flatMap(({ address, stamp, endpoint, services: all = [], checks }): Entry[] => {
+    const services = all.filter((name) => names.has(name));
+    if (endpoint === undefined || services.length === 0)
+      return known.has(address) ? [{ address, stamp }] : [];
+    const { id, host, mac, addresses, selectors, unready } = endpoint;
+    const backend = { id, networkId, host, mac, addresses, selectors, unready };
+    return [
+      { address, stamp, services, checks, endpoint: { ...backend, name: 'backend', aliases: [] } },
+    ];
   });
 }
 
-/** An endpoint with only the fields of a backend. */
-export function backendItem(
-  endpoint: Pick<ShareEndpoint, 'id' | 'networkId' | 'host' | 'mac' | 'addresses' | 'selectors'>,
-): ShareEndpoint {
-  const { id, networkId, host, mac, selectors } = endpoint;
-  const addresses = endpoint.addresses.map(bare);
-  return {
-    id,
-    networkId,
-    host,
-    name: 'backend',
-    aliases: [],
-    addresses,
-    mac,
-    ...(selectors && { selectors }),
-  };
-}
-
-function forOthers(endpoint: ShareEndpoint): ShareEndpoint {
+/** Returns the endpoint without the fields that only its own host gets. */
+export function forOthers(endpoint: ShareEndpoint): ShareEndpoint {
   const { sandbox: _, engine: __, defaultRoutes: ___, hostPorts: ____, ...shared } = endpoint;
-  const { allowedAddresses: _allowed, ...item } = shared;
-  const floating = floatingAddressesOf(endpoint);
-  return floating.length === 0 ? item : { ...item, allowedAddresses: [...floating] };
+  return shared;
 }

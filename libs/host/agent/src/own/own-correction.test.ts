@@ -3,7 +3,7 @@
 import { expect, it } from '@jest/globals';
 import type { Share, ShareEndpoint, ShareService } from '@skein/contracts';
 import type { ShareIntake } from '../share-intake';
-import { correctionOf } from './own-endpoint';
+import { correctionOf } from './own-correction';
 
 const stored: ShareEndpoint = {
   id: 'old',
@@ -38,7 +38,8 @@ const shareWith = (...services: ShareService[]): Share => ({
 function started(name: string, labels?: Record<string, string>) {
   const committed = { share: shareWith(service('app'), ofShop), endpoint: () => undefined };
   const description = { name, service: 'app', labels };
-  const own = { ...stored, id: 'new', state: 'running' as const, storedIds: ['old'], description };
+  const stamp = { grant: 'old', version: 1, writer: 'a' };
+  const own = { ...stored, id: 'new', state: 'running' as const, stamp, description };
   return correctionOf(own, stored, committed as unknown as ShareIntake);
 }
 
@@ -52,5 +53,5 @@ it.each([
   ['no other project', { 'com.docker.compose.project': 'blog' }, ['app']],
   ['no project while its labels are unknown', undefined, ['app']],
 ])('gets the published ports of %s (P13)', (_, labels, services) => {
-  expect(Object.keys(started('app-1', labels).backendOf ?? {})).toEqual(services);
+  expect(started('app-1', labels).services).toEqual(services);
 });

@@ -1,0 +1,97 @@
+// Derives the backends of a service and the routes of a network again, after uses have corrected
+// their endpoints. Pure.
+
+import type { ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
+import { backendStates, type EndpointFact, type HostFact, type SharedBackend } from '@skein/share';
+
+/** What one address of a host is used for now. */
+export interface Correction {
+  readonly networkId: string;
+  /** The id of the committed endpoint with that address. An entry host may know none. */
+  readonly replaces: string | undefined;
+  /** Absent: no container runs there. */
+  readonly endpoint?: ShareEndpoint | undefined;
+  /** The names of the services whose backend it is. */
+  readonly services?: string[] | undefined;
+  readonly checks?: EndpointFact['checks'];
+}
+
+export interface HostStates {
+  readonly down: ReadonlySet<string>;
+  /** They are down in the committed share, but answer. */
+  readonly revived: readonly string[];
+  readonly drained: readonly string[];
+}
+
+type Candidate = Omit<SharedBackend, 'state'> & Pick<EndpointFact, 'unready' | 'checks'>;
+
+export const bare = (address: string): string => address.replace(/\/.*/, '');
+
+/** Returns the service itself if nothing concerns it. Otherwise the registry's rules decide. */
+export function withCorrectedBackends(
+  service: ShareService,
+  corrections: readonly Correction[],
+  hosts: HostStates,
+): ShareService {
+  const replaced = new Set(corrections.map(({ replaces }) => replaces));
+  const others = service.backends.filter(({ endpointId }) => !replaced.has(endpointId));
+  const added = corrections.flatMap(({ endpoint, services = [], checks }): Candidate[] => {
+    if (endpoint === undefined || !services.includes(service.name)) return [];
+    const { id: endpointId, host, mac, addresses, unready } = endpoint;
+    const selectors = service.backendHosts && endpoint.selectors;
+    const backend = { endpointId, host, mac, addresses: addresses.map(bare) };
+    return [{ ...backend, unready, checks, ...(selectors && { selectors }) }];
+  });
+  const isRevived = others.some(({ host }) => hosts.revived.includes(host));
+  if (added.length === 0 && others.length === service.backends.length && !isRevived) return service;
+  const candidates = [...others.map((backend) => withHealth(backend, service, hosts)), ...added];
+  const hostOf = (id: string): Pick<HostFact, 'state' | 'isTrafficDrained'> => ({
+    state: hosts.down.has(id) && !hosts.revived.includes(id) ? 'down' : 'up',
+    isTrafficDrained: hosts.drained.includes(id) || undefined,
+  });
+  const backends = backendStates({ ...service, isBalanced: true }, candidates, hostOf)
+    .map(({ endpoint: { unready: _, checks: __, ...backend }, state }) => ({ ...backend, state }))
+    .sort((one, other) => (one.endpointId < other.endpointId ? -1 : 1));
+  return { ...service, backends };
+}
+
+/** Returns a committed backend with the facts that explain its state. */
+function withHealth(
+  { state, ...backend }: SharedBackend,
+  { name, standby = [] }: ShareService,
+  { down, drained }: HostStates,
+): Candidate {
+  if (state !== 'serving' && !standby.includes(backend.endpointId))
+    return { ...backend, unready: state === 'gone' ? 'stopped' : 'unhealthy' };
+  const isUnchecked =
+    state !== 'serving' && !down.has(backend.host) && !drained.includes(backend.host);
+  return isUnchecked ? backend : { ...backend, checks: { [name]: 'passing' } };
+}
+
+/** A route through an endpoint follows its name. Returns the network itself if none has moved. */
+export function withCorrectedRoutes(
+  network: ShareNetwork,
+  corrections: readonly Correction[],
+  committed: (id: string) => ShareEndpoint | undefined,
+): ShareNetwork {
+  const { routers, routes: before = [] } = network;
+  if (routers === undefined) return network;
+  const replaced = corrections.flatMap(({ replaces = '' }) => committed(replaces)?.addresses ?? []);
+  const gateways = new Map<string, string | undefined>(
+    before.map((route) => [route.prefix, route.gateway]),
+  );
+  for (const [prefix, router] of Object.entries(routers)) {
+    const gateway = gateways.get(prefix);
+    if (gateway !== undefined && !replaced.map(bare).includes(gateway)) continue;
+    const addresses = corrections.flatMap(({ endpoint }) => {
+      const { name, aliases = [] } = endpoint?.given ?? endpoint ?? {};
+      return [name, ...aliases].includes(router) ? (endpoint?.addresses ?? []) : [];
+    });
+    gateways.set(
+      prefix,
+      addresses.map(bare).find((text) => text.includes(':') === prefix.includes(':')),
+    );
+  }
+  const routes = [...gateways].flatMap(([prefix, gateway]) => (gateway ? { prefix, gateway } : []));
+  return JSON.stringify(routes) === JSON.stringify(before) ? network : { ...network, routes };
+}

@@ -1,0 +1,82 @@
+// Tries every order of events up to a depth, breadth first, so a violation has a shortest trace.
+
+import { createHash } from 'node:crypto';
+import { setbackBetween, violationIn } from './checks';
+import { both, type World } from './model';
+
+export interface Result {
+  readonly worldCount: number;
+  /** What is wrong, and then the events that lead there. Empty if all promises hold. */
+  readonly violation: readonly string[];
+}
+
+type Event = readonly [name: string, happen: (world: World) => unknown, isMessage?: true];
+
+/** Rollbacks and restores go back to `backup`. */
+export function search(first: World, backup: World, depth: number): Result {
+  const seen = new Set<string>();
+  const checked = new Set<string>();
+  let level = [{ world: first, trace: [] as string[] }];
+  for (let step = 1; step <= depth; step += 1) {
+    const next: typeof level = [];
+    for (const { world: before, trace } of level) {
+      for (const [name, happen, isMessage] of eventsIn(before, backup)) {
+        const world = before.copy();
+        happen(world);
+        const state = [world.store, ...world.hosts, world.excused].map(hashOf).join();
+        const violation =
+          (isMessage && setbackBetween(before, world)) ??
+          (checked.has(state) ? undefined : violationIn(world));
+        if (violation) return { worldCount: seen.size, violation: [violation, ...trace, name] };
+        checked.add(state);
+        const key = state + world.messages.map(hashOf).sort().join();
+        if (!seen.has(key) && step < depth) next.push({ world, trace: [...trace, name] });
+        seen.add(key);
+      }
+    }
+    level = next;
+  }
+  return { worldCount: seen.size, violation: [] };
+}
+
+function* eventsIn({ hosts, store, messages }: World, backup: World): Generator<Event> {
+  for (const host of both) {
+    const { containers, holdings, needsSnapshot, latePush, synced } = hosts[host];
+    for (const at of both) {
+      const place = `address ${at} on host ${host}`;
+      if (containers[at]) yield [`stop ${place}`, (world) => world.stop(host, at)];
+      else if (holdings[at]) yield [`start ${place}`, (world) => world.start(host, at)];
+      if (holdings[at])
+        yield [`release ${place}`, (world) => world.input(host, at, { kind: 'release' })];
+      if (!store[at] && !needsSnapshot)
+        yield [`attach ${place}`, (world) => world.attach(host, at)];
+      if (store[at]?.host === host && store[at].state === 'attached')
+        yield [`an operator detaches ${place}`, (world) => world.detach(at)];
+    }
+    yield [`push to host ${host}`, (world) => world.push(host)];
+    if (latePush) yield [`late push to host ${host}`, (world) => world.push(host, latePush)];
+    else yield [`delay a push to host ${host}`, (world) => world.delayPush(host)];
+    yield [`statement of host ${host}`, (world) => world.exchange(host)];
+    yield [`crash of agent ${host}`, (world) => world.crashAgent(host)];
+    yield [`power cut of host ${host}`, (world) => world.boot(host, synced)];
+    yield [`rollback of host ${host}`, (world) => world.boot(host, backup.disk(host))];
+  }
+  yield ['restore', (world) => world.restore(backup.store)];
+  for (const message of messages) {
+    const { use, claim } = message.sent;
+    const text = `${use.id} ${use.state}, version ${use.stamp.version}`;
+    yield [`${claim ? 'claim' : 'report'} ${text}`, (world) => world.report(message), true];
+    yield [`tell ${text}`, (world) => world.tell(message.from, message.address, use), true];
+    if (!claim) yield [`refuse ${text}`, (world) => world.answer(message, 'refused')];
+  }
+}
+
+const hashes = new WeakMap<object, string>();
+
+function hashOf(part: object): string {
+  const hash =
+    hashes.get(part) ??
+    createHash('sha1').update(JSON.stringify(part)).digest('base64').slice(0, 12);
+  hashes.set(part, hash);
+  return hash;
+}
