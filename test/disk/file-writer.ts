@@ -29,7 +29,8 @@ const unsaved = new UnsavedFiles(time, silentLogger);
 const retry = (): void => [...timers].forEach((action) => action());
 const fill = (): unknown => errorOf(() => fs.writeFileSync('filler', Buffer.alloc(2 ** 20)));
 const free = (): void => fs.rmSync('filler');
-const openState = (): DiskStateFile => new DiskStateFile(disk, unsaved, time);
+const openState = (): DiskStateFile =>
+  new DiskStateFile({ folder: disk, inMemory: `${disk}-run/${scenario}` }, unsaved, time);
 
 function errorOf(action: () => void): string | undefined {
   try {
@@ -102,6 +103,17 @@ const scenarios: Record<string, () => unknown> = {
     free();
     retry();
     return [whenFull, await statusOf(file)];
+  },
+
+  async restart() {
+    const file = await savedState();
+    fill();
+    file.write(() => 'new\n');
+    file.write(() => 'newest\n', 'change\n');
+    const whenFull = openState().readUnsaved();
+    free();
+    retry();
+    return { whenFull, afterwards: openState().readUnsaved() ?? null };
   },
 
   async discard() {

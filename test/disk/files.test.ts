@@ -60,6 +60,10 @@ describeWherePossible(whyNoMounts(), 'writing files', () => {
     ]);
   });
 
+  it('gives an agent that restarts on a full disk the changes that it could not save', () => {
+    expect(run('restart')).toEqual({ whenFull: 'new\nchange\n', afterwards: null });
+  });
+
   it('discards the saved state on a full disk only when asked, and writes it again', () => {
     expect(run('discard')).toEqual([
       { isSaved: false, text: 'old\n', faults: 1 },

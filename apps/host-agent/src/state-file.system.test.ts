@@ -12,7 +12,11 @@ let file: DiskStateFile;
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'skein-state-'));
-  file = new DiskStateFile(folder, { save: (_, write) => write() }, systemTime);
+  file = new DiskStateFile(
+    { folder, inMemory: join(folder, 'run') },
+    { save: (_, write) => write() },
+    systemTime,
+  );
 });
 afterEach(async () => {
   await file.close();

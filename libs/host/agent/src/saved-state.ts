@@ -17,6 +17,8 @@ import type { Push, ShareChanges } from './share-intake';
 export interface StateFile {
   /** Undefined if there is no file. */
   read(): string | undefined;
+  /** Returns a later text than `read`, if the disk was full during this boot. */
+  readUnsaved?(): string | undefined;
   /** Appends the line. Without one, or if the file has grown too long, replaces the file with `whole`. */
   write(whole: () => string, line?: string): void;
   /** Resolves to whether all that was written would survive a power cut. */
@@ -54,7 +56,7 @@ export class SavedState implements CorrectionSource {
   constructor(options: SavedStateOptions) {
     const { hostId, bootId, file } = options;
     this.#options = options;
-    const read = readState(file?.read() ?? '');
+    const read = readState(file?.readUnsaved?.() ?? file?.read() ?? '');
     if (read?.hostId !== hostId) return;
     const hasRebooted = read.bootId !== bootId;
     // A use that says no more than the share is not saved.

@@ -9,7 +9,7 @@
 // because its grant has ended. If anybody has another version of it, the host outbids that.
 
 import type { Stamp } from '@skein/share';
-import { isSameStamp, outranks } from './order';
+import { isSameStamp, outranks, stampUnder } from './order';
 
 /** The committed endpoint with the addresses. */
 export interface Grant {
@@ -139,10 +139,9 @@ function next<Facts extends Use>(
       if (use.state === 'starting') return write({ state: 'stopped' });
       return input.sent.claim === 'due' ? { ...holding, claim: 'refused' } : holding;
     case 'objected': {
-      // The host answers the objector under the objector's grant, so only the versions matter.
-      const known = { ...input.stamp, grant: use.stamp.grant };
-      if (outranks(use.stamp, known) || isSameStamp(use.stamp, input.stamp)) return holding;
-      return { ...holding, use: rewritten(use, known, writer) };
+      const told = stampUnder(input.stamp.grant, use.stamp);
+      if (outranks(told, input.stamp) || isSameStamp(told, input.stamp)) return holding;
+      return { ...holding, use: rewritten(use, stampUnder(use.stamp.grant, input.stamp), writer) };
     }
   }
 }

@@ -1,9 +1,19 @@
 // The order of stamps. Those of different grants have none.
 
-import type { Stamp } from '@skein/share';
+import { hashText, hashToHex, type Stamp } from '@skein/share';
 
 export function outranks(one: Stamp, other: Stamp): boolean {
   return one.grant === other.grant && one.version > other.version;
+}
+
+/**
+ * Returns the stamp for a host that knows the addresses under another grant to the same host. One
+ * of the two has missed a change. Each grant counts from 0, so the writer tells equal versions apart.
+ */
+export function stampUnder(grant: string | undefined, stamp: Stamp): Stamp {
+  if (grant === undefined || grant === stamp.grant) return stamp;
+  const writer = hashToHex(hashText(`${stamp.grant} ${stamp.writer}`));
+  return { grant, version: stamp.version, writer };
 }
 
 export function isSameStamp(one: Stamp, other: Stamp | undefined): boolean {

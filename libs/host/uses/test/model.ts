@@ -2,7 +2,16 @@
 // and effects. A world is never changed after its event, so worlds share what is the same.
 
 import { stampOf, type Stamp } from '@skein/share';
-import { isAhead, isRunning, judgeEntry, judgeReport, mayRevoke, outranks, step } from '../src';
+import {
+  isAhead,
+  isRunning,
+  judgeEntry,
+  judgeReport,
+  mayRevoke,
+  outranks,
+  stampUnder,
+  step,
+} from '../src';
 import type { Holding, Input, Use } from '../src';
 
 /** The number of a host or of an address. */
@@ -203,7 +212,7 @@ export class World {
       const { holdings, peerGrants } = this.hosts[from];
       const { use, grant } = holdings[address] ?? {};
       const named = peerGrants[address] ?? (grant && use?.stamp.grant);
-      const told = use && named ? { ...use, stamp: { ...use.stamp, grant: named } } : undefined;
+      const told = use && named ? { ...use, stamp: stampUnder(named, use.stamp) } : undefined;
       const stamp = this.tell(from, address, told);
       if (stamp === undefined) continue;
       this.#change(from, { peerGrants: put(peerGrants, address, stamp.grant) });

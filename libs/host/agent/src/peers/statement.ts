@@ -3,6 +3,7 @@
 
 import { checksSchema, shareEndpointSchema, type ShareEndpoint } from '@skein/contracts';
 import { stampSchema } from '@skein/share';
+import { stampUnder } from '@skein/uses';
 import * as z from 'zod';
 import { bare, keyOf } from '../current-share';
 import { correctionOf } from '../own/own-correction';
@@ -62,7 +63,7 @@ export function entriesFor(receiver: Receiver, own: OwnUses, committed: ShareInt
     const stored = own.stored(key);
     if (use.networkId !== networkId || (stored === undefined && !grants.has(address))) return [];
     if (own.at(key)?.accepted !== undefined && !own.aheadKeys.has(key)) return [{ address }];
-    const stamp = { ...use.stamp, grant: grants.get(address) ?? use.stamp.grant };
+    const stamp = stampUnder(grants.get(address), use.stamp);
     const { endpoint, services, checks } = (stored && correctionOf(use, stored, committed)) ?? {};
     return [{ address, stamp, endpoint: endpoint && forOthers(endpoint), services, checks }];
   });
