@@ -10,7 +10,7 @@ import type { Stack } from '../support/stack';
 
 const limitMs = 60_000;
 
-type Verb = 'attach-own' | 'detach-own';
+type Verb = 'attach-own' | 'report-use';
 
 /** Starts the calls of `count` containers. */
 export interface Calls<T> {

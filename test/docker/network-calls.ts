@@ -55,7 +55,7 @@ export async function killDuringCheckAndGc(docker: DockerStack): Promise<void> {
 
   const valid = { 'cni.dev/valid-attachments': [{ containerID: 'kept', ifname: 'eth0' }] };
   const gc = { count: 1, start: () => cni('GC', '', valid) };
-  expect(await interrupted.killBeforeCommit('detach-own', gc)).toEqual({ code: 0 });
+  expect(await interrupted.killBeforeCommit('report-use', gc)).toEqual({ code: 0 });
   const names = (await docker.endpoints('web')).map(({ name }) => name);
   expect(names.toSorted()).toEqual(['kept', 'peer']);
 

@@ -210,7 +210,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
   it('start and stop if the agent is killed before the commit', async () => {
     expect(await interrupted.killBeforeCommit('attach-own', starts('early'))).toEqual([]);
     await expectAttached('early');
-    expect(await interrupted.killBeforeCommit('detach-own', removals('early'))).toEqual([]);
+    expect(await interrupted.killBeforeCommit('report-use', removals('early'))).toEqual([]);
     await expectReleased();
   });
 

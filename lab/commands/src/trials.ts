@@ -57,7 +57,7 @@ const sabotageLists = {
   consensus: ['cluster', 'consensus', 'disk', 'keys', 'raft'],
   store: ['store', 'store-client'],
   addresses: ['ipam', 'leases', 'networks', 'system'],
-  hosts: ['discovery', 'docker', 'flows', 'outages', 'policies', 'sites', 'swim'],
+  hosts: ['discovery', 'docker', 'flows', 'outages', 'policies', 'sites', 'swim', 'uses'],
   kernel: ['enforcement', 'overlay', 'ports', 'services', 'tunnel'],
   access: ['authority', 'gateway', 'install', 'managers', 'protections'],
 };

@@ -26,8 +26,10 @@ export type SendCommand = (
 export function networkCommands(messenger: Pick<Messenger, 'request'>, time: Time): SendCommand {
   const batcher = new RequestBatcher(messenger, commandEachContract, time);
   return async (network, command, context) => {
+    // An ipam before release 0.4.0 refuses a whole message if one of its commands is a use.
+    const lane = command.kind === 'use' ? `${network} uses` : network;
     try {
-      return await batcher.request(network, {
+      return await batcher.request(lane, {
         body: { network, command },
         requestId: context?.requestId ?? command.cause.request,
         timeoutMs: Math.min(commandContract.timeoutMs, context?.deadline.remainingMs() ?? Infinity),

@@ -123,7 +123,7 @@ export function assembleAgent(ports: AgentPorts) {
     hasSandbox: ports.hasSandbox,
     storage: files.endpoints,
     share: () => current.share,
-    stopped: () => own.stopped.map((use) => stoppedItem(use, hostId)),
+    stopped: () => own.idle.map((use) => stoppedItem(use, hostId)),
     onRestored: () => {
       for (const follower of followers) follower.restored?.();
     },

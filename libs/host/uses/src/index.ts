@@ -17,5 +17,5 @@ export {
   type Input,
   type Use,
 } from './holding';
-export { outranks, stampUnder } from './order';
+export { isWritten, outranks, stampUnder } from './order';
 export { judgeEntry, judgeReport } from './readers';

@@ -16,6 +16,14 @@ export function stampUnder(grant: string | undefined, stamp: Stamp): Stamp {
   return { grant, version: stamp.version, writer };
 }
 
+/**
+ * Whether the host has written this version. Invariant (P6): version 0 is the store's, and may be on
+ * its way to the host. So the host must not answer an objection to it with an earlier use.
+ */
+export function isWritten({ version }: Stamp): boolean {
+  return version > 0;
+}
+
 export function isSameStamp(one: Stamp, other: Stamp | undefined): boolean {
   return one.grant === other?.grant && one.version === other.version && one.writer === other.writer;
 }

@@ -2,7 +2,7 @@
 // another host's statement. Both may arrive late, twice or in any order.
 
 import type { Stamp } from '@skein/share';
-import { isSameStamp, outranks } from './order';
+import { isSameStamp, isWritten, outranks } from './order';
 
 /**
  * Decides on a report. `stored` is undefined if the store does not grant the addresses to the
@@ -29,8 +29,6 @@ export function judgeEntry(
   known: { readonly stamp: Stamp; readonly isRunning: boolean },
 ): 'take' | 'ignore' | 'object' {
   if (told && (outranks(told, known.stamp) || isSameStamp(told, known.stamp))) return 'take';
-  // Invariant (P6): the store wrote version 0, and the sender may not have received it yet.
-  if (known.stamp.version === 0) return 'ignore';
   // Invariant (P4): a stop is an entry, never an omission.
-  return told !== undefined || known.isRunning ? 'object' : 'ignore';
+  return told !== undefined || (known.isRunning && isWritten(known.stamp)) ? 'object' : 'ignore';
 }

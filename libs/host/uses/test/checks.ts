@@ -33,9 +33,10 @@ function keepsNetwork(world: World): string | undefined {
 /** Without a manager, the other host learns what runs. Then each running container restarts. */
 function runsAlone(before: World): string | undefined {
   const world = before.copy();
+  world.messages = [];
   const isMisled = ([host, at]: readonly [Index, Index]): boolean => {
     const row = world.hosts[otherThan(host)].share[at];
-    // Nobody objects to version 0, so a host that has lost it is corrected only by a manager.
+    // No host outbids version 0 of a grant that it does not know. That needs a manager.
     const isOrdered =
       row?.stamp.version !== 0 || world.hosts[host].share[at]?.stamp.grant === row.stamp.grant;
     return (
@@ -45,7 +46,7 @@ function runsAlone(before: World): string | undefined {
     );
   };
   for (const host of both) sweep(world, host);
-  for (let round = 0; round < rounds.exchange; round += 1)
+  for (let round = 0; round < rounds.exchange && places.some(isMisled); round += 1)
     for (const host of both) world.exchange(host);
   if (places.some(isMisled)) return 'P12: a host does not follow the other without a manager';
   for (const [host, at] of places.filter(

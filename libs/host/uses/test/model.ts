@@ -5,6 +5,7 @@ import { stampOf, type Stamp } from '@skein/share';
 import {
   isAhead,
   isRunning,
+  isWritten,
   judgeEntry,
   judgeReport,
   mayRevoke,
@@ -215,9 +216,11 @@ export class World {
       const told = use && named ? { ...use, stamp: stampUnder(named, use.stamp) } : undefined;
       const stamp = this.tell(from, address, told);
       if (stamp === undefined) continue;
-      this.#change(from, { peerGrants: put(peerGrants, address, stamp.grant) });
+      this.#change(from, {
+        peerGrants: put(peerGrants, address, isWritten(stamp) ? stamp.grant : undefined),
+      });
       const lost: Use = { id: stamp.grant, state: 'ended', stamp: stampOf({ id: stamp.grant }) };
-      this.input(from, address, { kind: 'objected', stamp }, lost);
+      if (isWritten(stamp)) this.input(from, address, { kind: 'objected', stamp }, lost);
     }
   }
 
@@ -249,7 +252,7 @@ export class World {
   restore(backup: ByAddress<Row>): void {
     const reported = (host: Index, address: Index): Row | undefined => {
       const { use, grant } = this.hosts[host].holdings[address] ?? {};
-      if (!use || !grant || use.state === 'released') return undefined;
+      if (!use || !grant) return undefined;
       if (backup[address]?.id === use.id && backup[address].state !== 'detached')
         return backup[address];
       return { host, id: use.id, stamp: { ...use.stamp, writer: 'restore' }, state: 'attached' };

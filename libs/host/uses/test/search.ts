@@ -1,8 +1,7 @@
 // Tries every order of events up to a depth, breadth first, so a violation has a shortest trace.
 
-import { createHash } from 'node:crypto';
 import { setbackBetween, violationIn } from './checks';
-import { both, type World } from './model';
+import { both, type Host, type World } from './model';
 
 export interface Result {
   readonly worldCount: number;
@@ -23,13 +22,24 @@ export function search(first: World, backup: World, depth: number): Result {
       for (const [name, happen, isMessage] of eventsIn(before, backup)) {
         const world = before.copy();
         happen(world);
-        const state = [world.store, ...world.hosts, world.excused].map(hashOf).join();
+        const state = [
+          numberOf(world.store),
+          ...world.hosts.map(checkedPartOf),
+          ...world.excused,
+        ].join();
         const violation =
           (isMessage && setbackBetween(before, world)) ??
           (checked.has(state) ? undefined : violationIn(world));
         if (violation) return { worldCount: seen.size, violation: [violation, ...trace, name] };
         checked.add(state);
-        const key = state + world.messages.map(hashOf).sort().join();
+        const pending = world.hosts.map(({ synced, latePush }) => [
+          numberOf(synced),
+          latePush && numberOf(latePush),
+        ]);
+        const key = `${state} ${pending.join()} ${world.messages
+          .map(numberOf)
+          .sort((a, b) => a - b)
+          .join()}`;
         if (!seen.has(key) && step < depth) next.push({ world, trace: [...trace, name] });
         seen.add(key);
       }
@@ -71,12 +81,24 @@ function* eventsIn({ hosts, store, messages }: World, backup: World): Generator<
   }
 }
 
-const hashes = new WeakMap<object, string>();
-
-function hashOf(part: object): string {
-  const hash =
-    hashes.get(part) ??
-    createHash('sha1').update(JSON.stringify(part)).digest('base64').slice(0, 12);
-  hashes.set(part, hash);
-  return hash;
+/** Gives equal parts the same number, so that the key of a world is short. */
+function numbering<Part extends object>(textOf: (part: Part) => string): (part: Part) => number {
+  const byPart = new WeakMap<Part, number>();
+  const byText = new Map<string, number>();
+  return (part) => {
+    const known = byPart.get(part);
+    if (known !== undefined) return known;
+    const text = textOf(part);
+    const number = byText.get(text) ?? byText.size;
+    byText.set(text, number);
+    byPart.set(part, number);
+    return number;
+  };
 }
+
+const numberOf = numbering<object>(JSON.stringify);
+
+/** The checks cut no power and deliver no late push, so they see only this part of a host. */
+const checkedPartOf = numbering<Host>(({ synced: _, latePush: __, ...host }) =>
+  JSON.stringify(host),
+);

@@ -3,7 +3,15 @@
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import { isOfRuntime, stampOf, type Stamp } from '@skein/share';
-import { isAhead, isRunning, mayRevoke, step, type Holding, type Input } from '@skein/uses';
+import {
+  isAhead,
+  isRunning,
+  isWritten,
+  mayRevoke,
+  step,
+  type Holding,
+  type Input,
+} from '@skein/uses';
 import { isFenced, keyOf, type Correction, type CorrectionSource } from '../current-share';
 import type { ShareChanges, ShareIntake } from '../share-intake';
 import { correctionOf, lacksAddress } from './own-correction';
@@ -56,8 +64,13 @@ export class OwnUses implements CorrectionSource {
 
   /** The uses whose addresses a container may get again, the last to stop first. */
   get stopped(): OwnEndpoint[] {
-    const granted = [...this.#holdings.values()].filter(({ grant }) => grant !== undefined);
-    return granted.flatMap(({ use }) => (use.state === 'stopped' ? use : [])).reverse();
+    return this.idle.filter(({ state }) => state === 'stopped').reverse();
+  }
+
+  /** The stopped uses, and the released ones, which a power cut can make stopped again (P1). */
+  get idle(): OwnEndpoint[] {
+    const granted = [...this.#holdings.values()].filter(({ grant }) => grant?.isResumable);
+    return granted.flatMap(({ use }) => (isRunning(use) ? [] : use));
   }
 
   get aheadKeys(): ReadonlySet<string> {
@@ -172,5 +185,5 @@ export class OwnUses implements CorrectionSource {
 }
 
 function isWorthSaving({ stamp, container }: OwnEndpoint): boolean {
-  return stamp.version > 0 || container !== undefined;
+  return isWritten(stamp) || container !== undefined;
 }

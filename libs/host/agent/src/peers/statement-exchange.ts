@@ -7,6 +7,7 @@ import { every, Waiters, type Time } from '@skein/basics';
 import { probeOf } from '@skein/dataplane';
 import type { Logger } from '@skein/messaging';
 import { hashText, hashToHex } from '@skein/share';
+import { isWritten } from '@skein/uses';
 import { isFenced, type CurrentShare } from '../current-share';
 import type { ManagerLink } from '../manager-link';
 import type { OwnUses } from '../own/own-uses';
@@ -250,6 +251,8 @@ export class StatementExchange {
     peer.heard = { version, digest: current.committed.digest };
     peer.objections = heard.hear(statement);
     for (const { address, stamp } of statement.objections) {
+      peer.grants.delete(address);
+      if (!isWritten(stamp)) continue;
       peer.grants.set(address, stamp.grant);
       own.objected(networkId, address, stamp);
     }

@@ -1,0 +1,62 @@
+// The rules for events that the exhaustive search does not have: fenced networks, files that could
+// not be saved, refusals in time, and older registries.
+
+import { expect, it } from '@jest/globals';
+import type { Stamp } from '@skein/share';
+import { isAhead, step, type Grant, type Holding, type Input, type Use } from './holding';
+
+const stamp = (version: number, writer = 'now', grant = 'a'): Stamp => ({ grant, version, writer });
+const grant: Grant = { id: 'a', stamp: stamp(1), isKept: false, isResumable: true };
+const running: Holding<Use> = { grant, use: { id: 'a', state: 'running', stamp: stamp(1) } };
+const stop: Input<Use> = { kind: 'stop', mayReturn: true };
+const start: Input<Use> = { kind: 'start', facts: { id: 'b' } };
+
+function after(first: Holding<Use>, ...inputs: Input<Use>[]): Holding<Use> {
+  return inputs.reduce((holding, input) => step(holding, input, 'now').holding, first);
+}
+
+function granted(change: Partial<Grant>): Input<Use> {
+  const changed = { ...grant, ...change };
+  const shown: Use = { id: changed.id, stamp: changed.stamp, state: 'running' };
+  return { kind: 'granted', grant: changed, shown };
+}
+
+it.each<[string, Input<Use>, string[]]>([
+  ['a stop', stop, ['save', 'program', 'report']],
+  ['a note', { kind: 'note', facts: {} }, ['save']],
+  ['the same share again', granted({}), []],
+])('has the effects of %s', (_, input, effects) => {
+  expect(step(running, input, 'now').effects).toEqual(effects);
+});
+
+it('fails a refused start only while the runtime still waits (P14)', () => {
+  const sent = after(running, stop, start);
+  expect(after(sent, { kind: 'refused', sent }).use.state).toBe('stopped');
+  expect(after(sent, { kind: 'plugged' }, { kind: 'refused', sent }).use.state).toBe('running');
+});
+
+it('keeps no address in a fenced network, whether the fence or the stop comes first', () => {
+  const fence = granted({ isResumable: false });
+  expect(after(running, fence, stop).use.state).toBe('released');
+  expect(after(running, stop, fence).use.state).toBe('released');
+});
+
+it('takes the new endpoint that has got the address of a fenced one', () => {
+  const next = granted({ id: 'c', stamp: stamp(0, '', 'c'), isResumable: false });
+  expect(after(running, next).use.id).toBe('c');
+});
+
+it.each([
+  ['an earlier start of the agent, which may have failed to save it', 'before', 'c'],
+  ['this start, which knows what runs', 'now', 'a'],
+])('goes by a newer container in the store if the use is of %s', (_, writer, id) => {
+  const known = { use: { ...running.use, stamp: stamp(1, writer) } };
+  expect(after(known, granted({ id: 'c', stamp: stamp(4, 'before') })).use.id).toBe(id);
+});
+
+it('stops reporting to a registry without stamps when that has taken the last version', () => {
+  const describe: Input<Use> = { kind: 'describe', facts: {} };
+  const sent = after(running, describe);
+  expect(isAhead(after(sent, { kind: 'takenWithoutStamp', sent }))).toBe(false);
+  expect(isAhead(after(sent, describe, { kind: 'takenWithoutStamp', sent }))).toBe(true);
+});
