@@ -181,7 +181,7 @@ export function assembleAgent(ports: AgentPorts) {
       link.update();
       reports.waiters.check();
       for (const follower of followers) follower.taken?.(changes);
-      return endpoints.shareChanged();
+      return endpoints.attaches.shareChanged();
     },
     onShare: (changes, isPushed) => {
       ledger.follow(changes?.endpoints ?? null, isPushed);

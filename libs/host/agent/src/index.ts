@@ -10,7 +10,8 @@ export {
   type ClusterSide,
   type TimeLimit,
 } from './own/cluster-access';
-export { HostEndpoints, type AttachRequest, type CommittedEndpoint } from './own/host-endpoints';
+export { HostEndpoints } from './own/host-endpoints';
+export type { AttachRequest, CommittedEndpoint } from './own/registry-attaches';
 export type { Container as KnownContainer, OwnEndpoint } from './own/own-endpoint';
 export type { PeerLink, Sealing } from './peers/statement-exchange';
 export type { StateFile } from './saved-state';

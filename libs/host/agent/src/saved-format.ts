@@ -95,8 +95,7 @@ export function readState(text: string): WholeState | undefined {
 
 function toSaved(use: OwnEndpoint): SavedUse {
   const { id, state, stamp } = use;
-  if (state === 'ended')
-    return { ...use, state: 'released', storedIds: [], description: undefined };
+  if (state === 'ended') return { ...use, state: 'released', storedIds: [] };
   // A registry of release 0.3.0 has the addresses under the id of their grant.
   return { ...use, state: state === 'starting' ? 'running' : state, storedIds: [stamp.grant, id] };
 }

@@ -52,7 +52,7 @@ export type Input<Facts extends Use> =
   | { readonly kind: 'stop'; readonly mayReturn: boolean }
   // From the share. `shown` is the use as the committed endpoint shows it.
   | { readonly kind: 'granted'; readonly grant: Grant; readonly shown: Facts }
-  | { readonly kind: 'revoked' }
+  | { readonly kind: 'revoked'; readonly facts?: Partial<Facts> }
   // A whole share lacks the addresses, and the host has not taken that share yet.
   | { readonly kind: 'missing' }
   // From the registry, which answers the report of `sent`.
@@ -127,7 +127,7 @@ function next<Facts extends Use>(
     case 'granted':
       return { grant: input.grant, use: underGrant(use, input, writer) };
     case 'revoked':
-      return { use: use.state === 'ended' ? use : write({ state: 'ended' }).use };
+      return { use: use.state === 'ended' ? use : write({ ...input.facts, state: 'ended' }).use };
     case 'missing':
       return mayRevoke(holding) ? holding : { ...holding, claim: 'due' };
     case 'taken':

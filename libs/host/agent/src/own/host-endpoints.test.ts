@@ -6,7 +6,7 @@ import { SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { withGivenRegistry } from '../../test/given-registry';
 import { noLimit } from './cluster-access';
-import type { AttachRequest } from './host-endpoints';
+import type { AttachRequest } from './registry-attaches';
 
 /** Each pause ends at once. */
 const time: Time = { ...systemTime, after: (_, then) => systemTime.after(0, then) };

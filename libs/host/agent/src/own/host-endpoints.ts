@@ -1,18 +1,14 @@
-// Attaches and detaches this host's endpoints, for all container runtimes. A new container gets its addresses from the registry. One that the
-// host has run before gets them from the host, which then tells the registry, or the other hosts if no manager answers (P12).
+// Attaches and detaches this host's endpoints, for all container runtimes. A new container gets its
+// addresses from the registry. Every later call becomes an input for the use of these addresses. The
+// waits here only bound how long a runtime is kept waiting for the other hosts (P6, P12).
 //
-// An attach has two steps, so that a runtime can continue with the addresses while the hosts program the endpoint. The caller chooses the
-// endpoint's id, so every request can be repeated.
+// An attach has two steps, so that a runtime can go on while the hosts program the endpoint.
 
 import {
-  asksForRetry,
-  attachOwnContract,
   describeOwnContract,
   descriptionSchema,
   detachOwnContract,
-  leavesOpen,
   SkeinError,
-  type ReplyOf,
   type RequestOf,
   type ShareEndpoint,
   type ShareNetwork,
@@ -25,9 +21,7 @@ import * as z from 'zod';
 import { bare, keyOf } from '../current-share';
 import type { Programmer } from '../programmer';
 import {
-  answerMs,
   ClusterAccess,
-  newContainerRefused,
   noLimit,
   registryTimeoutMs,
   type ClusterAccessOptions,
@@ -43,6 +37,8 @@ import {
 } from './describe-endpoint';
 import { merged, type Container, type OwnEndpoint } from './own-endpoint';
 import type { OwnUses } from './own-uses';
+import { lastTryMs, RegistryAttaches } from './registry-attaches';
+import type { AttachRequest, CommittedEndpoint } from './registry-attaches';
 import {
   chooseKept,
   formerAddresses,
@@ -53,18 +49,7 @@ import {
 } from './resumption';
 import { overdueMs, type UseReports } from './use-reports';
 
-export type AttachRequest = Omit<
-  RequestOf<typeof attachOwnContract>,
-  'host' | 'resumes' | 'preferredAddresses'
-> & {
-  /** The container that starts is one of these. Absent: it may be any. */
-  readonly containers?: readonly Container[] | undefined;
-  /** The runtime has not named it, so `containers` is a guess. */
-  readonly isGuess?: boolean | undefined;
-};
 export type DetachRequest = Omit<RequestOf<typeof detachOwnContract>, 'host' | 'keeps'>;
-export type CommittedEndpoint = Pick<ShareEndpoint, 'id' | 'networkId' | 'addresses' | 'mac'>;
-type AttachReply = ReplyOf<typeof attachOwnContract>;
 
 export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly messenger: Pick<Messenger, 'request'>;
@@ -82,9 +67,6 @@ export interface HostEndpointsOptions extends ClusterAccessOptions {
 }
 
 const sharePollMs = 200;
-const busyPauseMs = 200;
-/** No request is started when less than this time is left. */
-const lastTryMs = 2 * (busyPauseMs + answerMs);
 const descriptionWaitMs = 3_000;
 /** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
 const storeWaitMs = 1_500;
@@ -94,13 +76,10 @@ const peersWaitMs = 300;
 export class HostEndpoints {
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
+  readonly attaches: RegistryAttaches;
   /** While the host shuts down, no report of a runtime puts a container back into its services. */
   isHostStopping = false;
   readonly #options: HostEndpointsOptions;
-  /** The registry's answers to attaches between their two steps, by the endpoint's id. Undefined if the answer was lost. */
-  readonly #answers = new Map<string, Promise<AttachReply | undefined>>();
-  /** Called when the share contains the endpoint of this id. */
-  readonly #awaited = new Map<string, (endpoint: ShareEndpoint) => void>();
 
   constructor(options: HostEndpointsOptions) {
     const { messenger, programmer, isShareKnown } = options;
@@ -114,6 +93,12 @@ export class HostEndpoints {
       describe: (description) => this.describe(description),
     };
     this.cluster = new ClusterAccess(this.side, options);
+    this.attaches = new RegistryAttaches({
+      ...options,
+      side: this.side,
+      cluster: this.cluster,
+      abandon: (endpointId, network) => void this.tryDetach(endpointId, network),
+    });
   }
 
   /** The endpoints that this host keeps for stopped containers, the last to stop first. */
@@ -139,18 +124,6 @@ export class HostEndpoints {
       (own) => own.networkId === networkId && (!isRunning(own) || isGuessed(own)),
     );
     return idle.flatMap(({ container }) => container ?? []).reverse();
-  }
-
-  /** To be called when the share has changed. Returns true if an attach has waited for that. */
-  shareChanged(): boolean {
-    let isAwaited = false;
-    for (const [id, resolve] of this.#awaited) {
-      const endpoint = this.side.committed(id);
-      if (endpoint === undefined) continue;
-      resolve(endpoint);
-      isAwaited = true;
-    }
-    return isAwaited;
   }
 
   /** Waits until this host has its share, which has all its endpoints. */
@@ -185,7 +158,8 @@ export class HostEndpoints {
     if (!this.cluster.hasManager && isGuess === true && this.hasRun(networkId, containers ?? []))
       await reports.waiters.until(() => choose() !== undefined, storeWaitMs);
     const kept = choose();
-    if (kept === undefined) return this.#attachNew(request, await this.#preferred(starting), limit);
+    if (kept === undefined)
+      return this.attaches.attach(request, await this.#preferred(starting), limit);
     const { name, aliases, labels, container, sandbox } = request;
     const description = engine ? undefined : { name, aliases, labels, container, sandbox };
     const facts = { id, mac: mac ?? kept.mac, description, isGuessed: isGuess };
@@ -240,36 +214,6 @@ export class HostEndpoints {
     return former;
   }
 
-  /** Resolves when the endpoint is committed, which this host's share usually shows before the registry answers. */
-  async #attachNew(
-    request: AttachRequest,
-    preferredAddresses: string[] | undefined,
-    limit: TimeLimit,
-  ): Promise<CommittedEndpoint> {
-    const { endpointId, network } = request;
-    let mayTakeEffect = false;
-    const wish = { ...request, ...(preferredAddresses && { preferredAddresses }) };
-    const answer = this.#askAttach(wish, limit, () => (mayTakeEffect = true));
-    const committed = new Promise<ShareEndpoint>((resolve) =>
-      this.#awaited.set(endpointId, resolve),
-    );
-    try {
-      const endpoint = await Promise.race([answer.then((reply) => reply.endpoint), committed]);
-      this.#answers.set(
-        endpointId,
-        answer.catch(() => undefined),
-      );
-      return endpoint;
-    } catch (thrown) {
-      // The runtime will not mention this endpoint again.
-      if (mayTakeEffect) void this.tryDetach(endpointId, network);
-      const isOutage = this.cluster.untilOutageMs === 0 && mayPass(SkeinError.from(thrown));
-      throw isOutage ? newContainerRefused() : thrown;
-    } finally {
-      this.#awaited.delete(endpointId);
-    }
-  }
-
   /**
    * The second step of an attach. Resolves when this host has the interface, and the other hosts have been waited for (P6). If it
    * rejects, the endpoint stays attached.
@@ -279,12 +223,12 @@ export class HostEndpoints {
     const { endpointId: id, containers = [], isGuess, addresses } = request;
     const known = own.find(id);
     // The attach of a new container has an answer. Without one, the host has given the addresses.
-    if (known !== undefined && !this.#answers.has(id)) {
-      await this.#reachHosts(id, limit, (whileUp) => this.#waitForHosts(request, whileUp));
+    if (known !== undefined && !this.attaches.has(id)) {
+      await this.#reachHosts(id, limit, (whileUp) => this.attaches.waitForHosts(request, whileUp));
       own.apply(this.#demandRunning(id), { kind: 'plugged' });
       const fault = programmer.faults.find(({ endpointId }) => endpointId === id);
       if (fault !== undefined) throw new SkeinError('program_failed', fault.message);
-    } else await this.#waitForHosts(request, limit);
+    } else await this.attaches.waitForHosts(request, limit);
     const [container] = containers;
     if (container !== undefined && isGuess !== true)
       this.name(id, { ...container, isFixed: addresses !== undefined });
@@ -325,30 +269,6 @@ export class HostEndpoints {
     throw (
       refusal ?? new SkeinError('unavailable', 'The store has taken the addresses from this host')
     );
-  }
-
-  async #waitForHosts(request: AttachRequest, limit: TimeLimit): Promise<void> {
-    const { hostId } = this.#options;
-    let reply = await this.#answers.get(request.endpointId);
-    this.#answers.delete(request.endpointId);
-    for (;;) {
-      // Repeating the attach of an existing endpoint only waits for its hosts.
-      const { behind, faults, hostFaults = [] } = reply ?? (await this.#askAttach(request, limit));
-      const [fault] = faults;
-      if (fault !== undefined) throw SkeinError.fromBody(fault);
-      if (!behind.includes(hostId)) return;
-      // A request of the registry to this host that has timed out is no fault of its kernel.
-      const own = hostFaults.find((each) => each.host === hostId && !asksForRetry(each));
-      if (own !== undefined) {
-        throw new SkeinError('unavailable', `This host cannot join the network: ${own.message}`);
-      }
-      // A busy host without faults only needs more time.
-      if (limit.remainingMs() < lastTryMs) {
-        throw new SkeinError('unavailable', 'This host has not created the interface in time');
-      }
-      await elapsed(this.#options.time, busyPauseMs);
-      reply = undefined;
-    }
   }
 
   /**
@@ -460,7 +380,7 @@ export class HostEndpoints {
   async detach(request: DetachRequest, limit?: TimeLimit): Promise<void> {
     const { hostId: host, own, reports, programmer, onDetach } = this.#options;
     const { endpointId: id, waitMs = 0 } = request;
-    this.#answers.delete(id);
+    this.attaches.forget(id);
     await this.cluster.reached;
     // After a power cut, Docker detaches its former endpoints at once. Only the share tells that their addresses are kept (P12).
     await this.#shareKnown(limit ?? noLimit);
@@ -512,28 +432,5 @@ export class HostEndpoints {
       this.#options.logger.warn(facts, 'failed to release an endpoint: it is released later');
       return false;
     }
-  }
-
-  #askAttach(
-    wish: AttachRequest & { readonly preferredAddresses?: string[] },
-    limit: TimeLimit,
-    onUnknownOutcome?: () => void,
-  ): Promise<AttachReply> {
-    const { containers: _containers, isGuess: _isGuess, ...request } = wish;
-    const body = { host: this.#options.hostId, ...request };
-    return this.cluster.ask(async ({ messenger }, timeoutMs) => {
-      // Invariant (P1): the store may have freed an address that the saved share lets the host use.
-      if (this.#options.isShareSaved() && this.side.share().endpoints.length > 0)
-        throw new SkeinError(
-          'unavailable',
-          "The managers have not sent this host its state yet: see 'skein doctor'",
-        );
-      try {
-        return await messenger.request(attachOwnContract, body, { timeoutMs });
-      } catch (thrown) {
-        if (leavesOpen(SkeinError.from(thrown))) onUnknownOutcome?.();
-        throw thrown;
-      }
-    }, limit);
   }
 }

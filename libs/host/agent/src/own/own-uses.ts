@@ -156,7 +156,8 @@ export class OwnUses implements CorrectionSource {
     }
     for (const key of revoked) {
       const use = this.at(key)?.use;
-      if (use !== undefined && isWorthSaving(use)) this.apply(use, { kind: 'revoked' });
+      if (use !== undefined && isWorthSaving(use))
+        this.apply(use, { kind: 'revoked', facts: { description: undefined } });
       else this.#holdings.delete(key);
     }
   }
