@@ -57,6 +57,12 @@ export class Runtimes implements Follower {
     this.#unconnected = endpoints;
   }
 
+  /** In place of `start`, for plugins that the caller has started on its own ports. */
+  use(plugins: readonly RuntimePlugin[], endpoints: HostEndpoints): void {
+    this.#plugins.push(...plugins);
+    this.#unconnected = endpoints;
+  }
+
   /** Later calls have no effect. */
   connect(): void {
     const side = this.#unconnected?.side;

@@ -11,13 +11,11 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { systemTime } from '@skein/machine';
-import { isNamespace } from '@skein/netlink';
 import { ignoredOptionsLabels, isNamedByCompose } from '@skein/share';
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
-import { routesField } from '../default-routes';
 import { portLabels } from '../services/published-ports';
+import type { DockerPorts } from './docker-ports';
 import {
   engineIdsOf,
   type Container,
@@ -28,7 +26,7 @@ import {
 import { endpointNames, localNames, type Hold, type PluginState } from './plugin-core';
 import { StopSignals } from './stop-signals';
 
-export interface ContainerReporterOptions {
+export interface ContainerReporterOptions extends Pick<DockerPorts, 'sandboxes' | 'time'> {
   readonly hostId: string;
   readonly api: EngineApi;
   readonly describe: ClusterSide['describe'];
@@ -67,7 +65,7 @@ export class ContainerReporter {
   /** The containers in the network namespace of another, with that one. Proxies get them at its address. */
   #guests = new Map<string, string>();
   readonly #due = new Set<string>();
-  readonly #timers = new Map<string, NodeJS.Timeout>();
+  readonly #timers = new Map<string, () => void>();
   #isStopped = false;
 
   constructor(options: ContainerReporterOptions) {
@@ -76,7 +74,7 @@ export class ContainerReporter {
 
   stop(): void {
     this.#isStopped = true;
-    for (const timer of this.#timers.values()) clearTimeout(timer);
+    for (const cancel of this.#timers.values()) cancel();
   }
 
   forgetSent(): void {
@@ -103,7 +101,7 @@ export class ContainerReporter {
     for (const known of [this.#sent, this.#warnings]) {
       for (const id of known.keys()) if (!pluginState.holds.has(id)) known.delete(id);
     }
-    this.#signals.forgetOld(systemTime.wallMs());
+    this.#signals.forgetOld(this.#options.time.wallMs());
     this.#paused = new Set(containers.filter(isPaused).map(({ Id }) => Id));
     this.#guests = new Map(
       containers.flatMap(({ Id, HostConfig: { networkOwner } }) =>
@@ -123,13 +121,13 @@ export class ContainerReporter {
       (each) => isRunning(each) && engineIdsOf(each).some((id) => this.#holdOf(id)),
     );
     for (const { Id } of attached)
-      this.#signals.note(Id, constants.signals.SIGTERM, systemTime.wallMs());
+      this.#signals.note(Id, constants.signals.SIGTERM, this.#options.time.wallMs());
     await Promise.all(attached.map(({ Id }) => this.#report(Id).catch(this.#options.onFault)));
   }
 
   #reportAfter(delayMs: number, containerId: string): void {
     if (this.#isStopped) return;
-    clearTimeout(this.#timers.get(containerId));
+    this.#timers.get(containerId)?.();
     const report = (): void => {
       this.#timers.delete(containerId);
       this.#report(containerId).catch((thrown: unknown) => {
@@ -137,7 +135,7 @@ export class ContainerReporter {
         if (asksForRetry(SkeinError.from(thrown))) this.#reportAfter(retryMs, containerId);
       });
     };
-    this.#timers.set(containerId, setTimeout(report, delayMs));
+    this.#timers.set(containerId, this.#options.time.after(delayMs, report));
   }
 
   #report(containerId: string): Promise<void> {
@@ -224,11 +222,11 @@ export class ContainerReporter {
   }
 
   async #describe(hold: Hold, container: Container, attachment: Attachment): Promise<void> {
-    const { hostId: host, describe, committed, share } = this.#options;
+    const { hostId: host, describe, committed, share, sandboxes } = this.#options;
     const { Id: id, Name: name, Config: config } = container;
     const aliases = [...(attachment.Aliases ?? []), ...(attachment.DNSNames ?? [])];
     const { names, refused } = endpointNames({ name, aliases, labels: config.Labels });
-    const netns = sandboxPath(container);
+    const netns = sandboxPath(container, sandboxes);
     const network = share()?.networks.find((each) => each.id === hold.network);
     const guests = network?.discovery === true ? await this.#readyGuestsOf(container) : [];
     const ignored = attachment.IPAMConfig?.LinkLocalIPs?.length ? ['--link-local-ip'] : [];
@@ -247,7 +245,7 @@ export class ContainerReporter {
       container: { runtime: 'docker', id },
       ...(netns === null ? {} : { sandbox: { netns } }),
       // With the names, so that a backend's first connections show their clients.
-      ...(await routesField(network, netns, hold.mac)),
+      ...(await sandboxes.routesField(network, netns, hold.mac)),
       readiness: this.#readinessOf(container, hold),
       ...listingsField(network, committed(hold.id), [container, ...guests], attachment.network),
     };
@@ -279,7 +277,7 @@ export class ContainerReporter {
 
   #readinessOf(container: Container, hold?: Hold): Readiness {
     const { Id: id, State: state, Config: config } = container;
-    const nowMs = systemTime.wallMs();
+    const nowMs = this.#options.time.wallMs();
     if (hold && this.#options.committed(hold.id)?.unready === 'stopping')
       this.#signals.resume(id, nowMs);
     return containerReadiness({
@@ -342,6 +340,9 @@ function withoutContainer(holds: readonly Hold[], containers: readonly Container
 }
 
 /** The network namespace: the engine's mount if it is visible here, else that of the container's process. Null if neither exists. */
-function sandboxPath({ State: { Pid: pid }, NetworkSettings: { SandboxKey: key } }: Container) {
+function sandboxPath(
+  { State: { Pid: pid }, NetworkSettings: { SandboxKey: key } }: Container,
+  { isNamespace }: DockerPorts['sandboxes'],
+): string | null {
   return [key, `/proc/${pid}/ns/net`].find(isNamespace) ?? null;
 }

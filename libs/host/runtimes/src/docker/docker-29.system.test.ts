@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { EngineApi } from './engine-api';
+import { EngineSocket } from './engine-socket';
 import { fixedAddressesOf } from './declared-objects';
 import {
   declarationFor,
@@ -33,7 +34,7 @@ beforeAll(async () => {
     response.end(`${JSON.stringify(answers[url.replace(/\?.*/, '')])}\n`),
   );
   await once(engine.listen(join(folder, 'engine.sock')), 'listening');
-  api = new EngineApi(join(folder, 'engine.sock'));
+  api = new EngineApi(new EngineSocket(join(folder, 'engine.sock')));
 });
 afterAll(async () => {
   await api.close();

@@ -11,6 +11,7 @@ import { attachOwnContract, detachOwnContract, SkeinError } from '@skein/contrac
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { DockerPlugin } from './docker-plugin';
+import { systemPorts } from './system-ports';
 import { EngineLink } from './engine-link';
 import { StartingContainers } from './starting-containers';
 
@@ -45,9 +46,14 @@ beforeEach(async () => {
   host = withGivenRegistry({ ...messenger, time, share: () => share });
   plugin = new DockerPlugin({
     hostId: 'h1',
-    stateDir: folder,
-    pluginSocket: join(folder, 'skein.sock'),
-    dockerSocket: join(folder, 'stopped-engine.sock'),
+    ...systemPorts(
+      {
+        stateDir: folder,
+        pluginSocket: join(folder, 'skein.sock'),
+        dockerSocket: join(folder, 'stopped-engine.sock'),
+      },
+      silentLogger,
+    ),
     endpoints: host.endpoints,
     logger: silentLogger,
   });

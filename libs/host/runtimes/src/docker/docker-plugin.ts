@@ -1,7 +1,6 @@
 // Docker's network plugin on one host: executes the decisions of the plugin core at the registry and saves the plugin's state. Its
 // socket is open before the agent has a share: calls that need only the plugin's state are answered, and the others wait.
 
-import { randomBytes } from 'node:crypto';
 import {
   newContainerRefused,
   type AttachRequest,
@@ -13,7 +12,6 @@ import {
 import { SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
-import { systemTime } from '@skein/machine';
 import type { Sandbox } from '@skein/resolver';
 import type { RuntimePlugin } from '../runtime-plugin';
 import {
@@ -25,21 +23,16 @@ import {
   type Declaration,
   type KnownNetwork,
 } from './plugin-core';
-import { PluginStateFile } from './plugin-state-file';
+import { callHandler } from './call-handler';
+import type { DockerPorts } from './docker-ports';
 import type { JoiningEndpoint } from './early-labels';
 import { EngineLink } from './engine-link';
 import { declareNetwork } from './declared-objects';
 import { Enrolment } from '../enrolment';
 import { FailedStarts } from './failed-starts';
-import { PluginServer } from './plugin-server';
 
-export interface DockerPluginOptions {
+export interface DockerPluginOptions extends DockerPorts {
   readonly hostId: string;
-  /** Socket for the engine's plugin calls. */
-  readonly pluginSocket: string;
-  /** Socket of the engine's API, which is not used if this is absent. */
-  readonly dockerSocket?: string | undefined;
-  readonly stateDir: string;
   readonly endpoints: HostEndpoints;
   /** Gets all containers on Skein's networks whenever they may have changed. The engine's call waits for it. */
   readonly onSandboxes?: (sandboxes: readonly Sandbox[]) => Promise<void>;
@@ -65,8 +58,8 @@ const maxRounds = 6;
 
 export class DockerPlugin implements RuntimePlugin {
   readonly #options: DockerPluginOptions;
-  readonly #server: PluginServer;
-  readonly #file: PluginStateFile;
+  readonly #server: ReturnType<DockerPorts['createServer']>;
+  readonly #file: DockerPorts['file'];
   readonly #plugin: PluginCore;
   readonly #reached: Promise<ReachedCluster>;
   #resolveReached: (cluster: ReachedCluster) => void = () => undefined;
@@ -81,28 +74,27 @@ export class DockerPlugin implements RuntimePlugin {
   readonly #attaching = new Map<string, Promise<unknown>>();
 
   constructor(options: DockerPluginOptions) {
-    const { logger, pluginSocket: socket, stateDir } = options;
+    const { logger, connectToEngine, endpoints, time } = options;
     this.#options = options;
-    this.#file = new PluginStateFile(stateDir);
+    this.#file = options.file;
     this.#plugin = new PluginCore(this.#file.read(logger));
-    const { dockerSocket, endpoints } = options;
     // Starts that have failed for lack of an agent need no manager.
     const isClusterUp = (): boolean =>
       endpoints.cluster.untilOutageMs > 0 ||
-      systemTime.monotonicMs() - this.#connectedAtMs < callLimitMs;
+      this.#options.time.monotonicMs() - this.#connectedAtMs < callLimitMs;
     this.#failedStarts =
-      dockerSocket === undefined
+      connectToEngine === undefined
         ? undefined
         : new FailedStarts({
-            socket: dockerSocket,
+            connectToEngine,
             isClusterUp,
             isDrained: () => endpoints.cluster.isDrained,
-            time: systemTime,
+            time,
             logger,
           });
     this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
-    this.#server = new PluginServer({
-      socket,
+    const handler = callHandler({
+      time,
       newLimit: () => {
         const untilReachedMs = this.#cluster === undefined ? endpoints.cluster.untilOutageMs : 0;
         return endpoints.cluster.limitWhileAnswered(callLimitMs + untilReachedMs, slowCallLimitMs);
@@ -110,6 +102,7 @@ export class DockerPlugin implements RuntimePlugin {
       answer: (call, deadline) => this.#answer(call, deadline),
       logger,
     });
+    this.#server = options.createServer(handler);
   }
 
   get enrolmentMark(): string {
@@ -135,7 +128,7 @@ export class DockerPlugin implements RuntimePlugin {
     await this.#detachPostponed();
     this.#resolveReached(this.#cluster);
     this.#cluster.engine?.start();
-    this.#connectedAtMs = systemTime.monotonicMs();
+    this.#connectedAtMs = this.#options.time.monotonicMs();
     this.#failedStarts?.start();
   }
 
@@ -183,11 +176,12 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   #linkTo({ describe, share, isShareKnown, committed }: ClusterSide, enrolment: Enrolment) {
-    const { hostId, logger, dockerSocket: socket } = this.#options;
-    if (socket === undefined) return undefined;
+    const { hostId, logger, connectToEngine, sandboxes, time } = this.#options;
+    if (connectToEngine === undefined) return undefined;
     return new EngineLink({
       hostId,
-      socket,
+      connectToEngine,
+      sandboxes,
       describe,
       logger,
       enrolment,
@@ -196,7 +190,7 @@ export class DockerPlugin implements RuntimePlugin {
       ask: (send, limit) => this.#options.endpoints.cluster.ask(send, limit),
       endpoints: this.#options.endpoints,
       share: () => (isShareKnown() ? share() : undefined),
-      time: systemTime,
+      time,
       isAttaching: (id) => this.#attaching.has(id),
       release: (id, network) => this.#detach(id, network),
       save: () => {
@@ -255,9 +249,9 @@ export class DockerPlugin implements RuntimePlugin {
     for (let round = 0; round < maxRounds; round += 1) {
       const action = this.#plugin.handle(call, {
         find: (reference) => this.#find(reference),
-        newId: newEndpointId(),
+        newId: this.#options.newEndpointId(),
         isAttaching: (id) => this.#attaching.has(id),
-        nowMs: systemTime.monotonicMs(),
+        nowMs: this.#options.time.monotonicMs(),
         isFresh,
       });
       const body = await this.#act(action, deadline);
@@ -420,9 +414,4 @@ export class DockerPlugin implements RuntimePlugin {
     const ask = endpoints.cluster.ask.bind(endpoints.cluster);
     await declareNetwork({ hostId, ask, enrolment }, network, deadline);
   }
-}
-
-/** Valid in keys and subjects. */
-function newEndpointId(): string {
-  return `d${randomBytes(10).toString('hex')}`;
 }

@@ -1,8 +1,7 @@
-// Client for the Docker engine's API over its socket, with schemas of the fields that Skein reads. Requests name no API version, so the
+// Client for the Docker engine's API, with schemas of the fields that Skein reads. Requests name no API version, so the
 // engine uses its newest one. The fields exist from Docker 20.10 to 29.
 
-import { SkeinError, swarmDriver } from '@skein/contracts';
-import { Pool, type Dispatcher } from 'undici';
+import { swarmDriver } from '@skein/contracts';
 import * as z from 'zod';
 import type { PublishedPort } from '../services/published-ports';
 import type { EngineNetwork, NetworkObject, SwarmObject } from './plugin-core';
@@ -222,22 +221,34 @@ const eventSchema = z.object({
 });
 export type EngineEvent = z.output<typeof eventSchema>;
 
-const callTimeoutMs = 10_000;
-/** The engine finishes a change although its caller has gone, and the steps after it would be missing. */
-const changeTimeoutMs = 300_000;
-const maxEventBytes = 1_048_576;
+export const callTimeoutMs = 10_000;
+
+export interface EngineRequest {
+  readonly method: 'GET' | 'POST' | 'DELETE';
+  readonly path: string;
+  readonly body?: object;
+  /** The answer is null if the object does not exist. */
+  readonly or404?: boolean;
+  readonly timeoutMs?: number;
+}
+
+/** The engine's socket, or a simulated engine. */
+export interface EngineConnection {
+  /** Returns the parsed body of the answer. */
+  request(request: EngineRequest): Promise<unknown>;
+  /** Returns the lines of an answer that goes on until the engine stops. */
+  lines(path: string, signal: AbortSignal): AsyncIterable<string>;
+  /** Leaves the answer unread until `signal` aborts. False if the object does not exist. */
+  hold(path: string, signal: AbortSignal): Promise<boolean>;
+  close(): Promise<void>;
+}
 
 export class EngineApi {
-  readonly #pool: Pool;
-
-  /** `connections`: null for as many as there are requests. */
-  constructor(socketPath: string, connections: number | null = 4) {
-    this.#pool = new Pool('http://docker', { socketPath, connections });
-  }
+  constructor(private readonly connection: EngineConnection) {}
 
   /** Rejects requests in progress. */
   close(): Promise<void> {
-    return this.#pool.destroy();
+    return this.connection.close();
   }
 
   async info(): Promise<EngineInfo> {
@@ -263,8 +274,9 @@ export class EngineApi {
     networkId: string,
     timeoutMs = callTimeoutMs,
   ): Promise<Map<string, string>> {
-    const signal = AbortSignal.timeout(timeoutMs);
-    const found = await this.#call('GET', `/networks/${encodeURIComponent(networkId)}`, { signal });
+    const found = await this.#call('GET', `/networks/${encodeURIComponent(networkId)}`, {
+      timeoutMs,
+    });
     const endpoints = Object.values(membersSchema.parse(found).Containers ?? {});
     return new Map(endpoints.map(({ EndpointID, Name }) => [EndpointID, Name]));
   }
@@ -280,8 +292,7 @@ export class EngineApi {
     by: Readonly<Record<string, readonly string[]>>,
     timeoutMs: number,
   ): Promise<ContainerSummary[]> {
-    const signal = AbortSignal.timeout(timeoutMs);
-    const found = await this.#call('GET', `/containers/json?all=1&${filters(by)}`, { signal });
+    const found = await this.#call('GET', `/containers/json?all=1&${filters(by)}`, { timeoutMs });
     return summariesSchema.parse(found);
   }
 
@@ -330,17 +341,8 @@ export class EngineApi {
   }
 
   /** Resolves when the engine has locked the container for a copy of its files. It stays locked until `signal` aborts. False if it does not exist. */
-  async lockContainer(id: string, signal: AbortSignal): Promise<boolean> {
-    const path = `/containers/${id}/archive?path=/`;
-    const { statusCode, body } = await this.#pool.request({
-      method: 'GET',
-      path,
-      signal,
-      bodyTimeout: 0,
-    });
-    body.on('error', () => undefined);
-    if (statusCode !== 200) await body.dump();
-    return statusCode !== 404;
+  lockContainer(id: string, signal: AbortSignal): Promise<boolean> {
+    return this.connection.hold(`/containers/${id}/archive?path=/`, signal);
   }
 
   /** False if it is not installed. */
@@ -360,67 +362,19 @@ export class EngineApi {
    */
   async *events(signal: AbortSignal): AsyncGenerator<EngineEvent> {
     const query = `since=1&${filters({ type: ['container', 'network', 'plugin'] })}`;
-    const { statusCode, body } = await this.#pool.request({
-      method: 'GET',
-      path: `/events?${query}`,
-      headersTimeout: 0,
-      bodyTimeout: 0,
-      signal,
-    });
-    if (statusCode !== 200) throw await failureOf('GET', '/events', statusCode, body);
-    let rest = '';
-    for await (const chunk of body) {
-      rest += String(chunk);
-      const lines = rest.split('\n');
-      rest = lines.pop() ?? '';
-      if (rest.length > maxEventBytes)
-        throw new SkeinError('internal', 'the engine sent an event that is too long');
-      for (const line of lines) {
-        const event = readEvent(line);
-        if (event !== null) yield event;
-      }
+    for await (const line of this.connection.lines(`/events?${query}`, signal)) {
+      const event = readEvent(line);
+      if (event !== null) yield event;
     }
   }
 
-  async #call(
-    method: Dispatcher.HttpMethod,
+  #call(
+    method: EngineRequest['method'],
     path: string,
-    {
-      body,
-      or404 = false,
-      signal,
-    }: { body?: object; or404?: boolean; signal?: AbortSignal | undefined } = {},
+    more: Omit<EngineRequest, 'method' | 'path'> = {},
   ): Promise<unknown> {
-    const answer = await this.#pool.request({
-      method,
-      path,
-      signal,
-      headersTimeout: method === 'GET' ? callTimeoutMs : changeTimeoutMs,
-      bodyTimeout: callTimeoutMs,
-      ...(body === undefined
-        ? {}
-        : { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }),
-    });
-    const { statusCode } = answer;
-    if (statusCode === 404 && or404) {
-      await answer.body.dump();
-      return null;
-    }
-    if (statusCode >= 300) throw await failureOf(method, path, statusCode, answer.body);
-    const text = await answer.body.text();
-    return text === '' ? null : JSON.parse(text);
+    return this.connection.request({ method, path, ...more });
   }
-}
-
-async function failureOf(
-  method: string,
-  path: string,
-  status: number,
-  body: { text(): Promise<string> },
-): Promise<SkeinError> {
-  const detail = (await body.text()).slice(0, 500);
-  const message = `the engine answered ${method} ${path} with ${status}: ${detail.trim()}`;
-  return new SkeinError('unavailable', message, { facts: { status } });
 }
 
 function filters(by: Readonly<Record<string, readonly string[]>>): string {

@@ -10,6 +10,7 @@ import type { Share, ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { EngineLink } from './engine-link';
+import { EngineSocket } from './engine-socket';
 import type { Enrolment } from '../enrolment';
 import { PluginState } from './plugin-core';
 
@@ -114,7 +115,8 @@ beforeEach(async () => {
   const find = (id: string) => (id === '' ? undefined : { id, internal: id === 'vault' });
   link = new EngineLink({
     hostId: 'h1',
-    socket,
+    connectToEngine: (connections) => new EngineSocket(socket, connections),
+    sandboxes: { isNamespace: () => false, routesField: async () => ({}) },
     pluginState,
     mustSave: () => undefined,
     logger: silentLogger,

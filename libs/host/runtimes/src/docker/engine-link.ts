@@ -5,6 +5,7 @@ import type { HostEndpoints, TimeLimit } from '@skein/agent';
 import { elapsed, every, Rounds } from '@skein/basics';
 import { SkeinError, swarmDriver, withRetry } from '@skein/contracts';
 import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
+import type { ConnectToEngine } from './docker-ports';
 import { joiningContainer, type JoiningEndpoint } from './early-labels';
 import {
   EngineApi,
@@ -30,7 +31,7 @@ export interface EngineLinkOptions
   extends
     Omit<EngineObjectsOptions, 'api' | 'onOutcome'>,
     Omit<ContainerReporterOptions, 'api' | 'onRunning' | 'onFault'> {
-  readonly socket: string;
+  readonly connectToEngine: ConnectToEngine;
   readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'releaseKept'>;
   readonly isAttaching: (endpointId: string) => boolean;
   readonly release: (id: string, network: string) => Promise<void>;
@@ -72,8 +73,8 @@ export class EngineLink {
   constructor(options: EngineLinkOptions) {
     this.#options = options;
     this.#comparisons = new Rounds(() => this.#tryCompare(), options);
-    this.#api = new EngineApi(options.socket);
-    this.#promptApi = new EngineApi(options.socket, null);
+    this.#api = new EngineApi(options.connectToEngine());
+    this.#promptApi = new EngineApi(options.connectToEngine(null));
     this.#removals = new Rounds(() => this.#releaseRemoved(), options);
     const isEngineUp = (): boolean => this.#isEngineUp;
     this.starting = new StartingContainers({ api: this.#promptApi, isEngineUp });
@@ -192,7 +193,7 @@ export class EngineLink {
         this.#fault('events', thrown);
       }
       this.#isEngineUp = false;
-      if (!signal.aborted) await new Promise((resolve) => setTimeout(resolve, reconnectMs));
+      if (!signal.aborted) await elapsed(this.#options.time, reconnectMs);
     }
   }
 

@@ -4,10 +4,11 @@
 import { errorCodes } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { elapsed, type Time } from '@skein/basics';
+import type { ConnectToEngine } from './docker-ports';
 import { EngineApi, type ContainerSummary, type LastStart } from './engine-api';
 
 export interface FailedStartsOptions {
-  readonly socket: string;
+  readonly connectToEngine: ConnectToEngine;
   readonly isClusterUp: () => boolean;
   readonly isDrained: () => boolean;
   readonly time: Time;
@@ -35,7 +36,7 @@ export class FailedStarts {
 
   constructor(options: FailedStartsOptions) {
     this.#options = options;
-    this.#api = new EngineApi(options.socket);
+    this.#api = new EngineApi(options.connectToEngine());
   }
 
   /** To be called when the cluster is reached. Starts may have failed before this agent ran. */

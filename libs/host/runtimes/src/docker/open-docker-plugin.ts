@@ -21,18 +21,17 @@ export async function openDockerPlugin(
 ): Promise<DockerPlugin | undefined> {
   if (engineSocket === undefined) return undefined;
   // Imported here, so that their packages are loaded only on hosts with an engine.
-  const [{ DockerPlugin }, { ProxyKeeper }] = await Promise.all([
+  const [{ DockerPlugin }, { ProxyKeeper }, { systemPorts }] = await Promise.all([
     import('./docker-plugin'),
     import('./proxy-keeper'),
+    import('./system-ports'),
   ]);
   // In another folder than `engineSocket`, because the engine treats every socket there as a plugin.
   const agentSocket = join(stateDir, 'plugin.sock');
   const proxy = new ProxyKeeper({ engineSocket, agentSocket, logger });
   const plugin = new DockerPlugin({
     hostId,
-    pluginSocket: agentSocket,
-    dockerSocket,
-    stateDir,
+    ...systemPorts({ pluginSocket: agentSocket, dockerSocket, stateDir }, logger),
     endpoints,
     logger,
     onSandboxes: (sandboxes) => names.serveSandboxes(sandboxes),

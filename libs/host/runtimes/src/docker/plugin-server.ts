@@ -2,18 +2,15 @@
 // status 200. The plugin core decides how calls are answered.
 
 import { rmSync } from 'node:fs';
-import type { TimeLimit } from '@skein/agent';
 import { listenAt } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import fastify, { type FastifyInstance } from 'fastify';
-import { errorBody, isMethod, readCall, type Call } from './plugin-core';
+import type { CallHandler } from './docker-ports';
+import { errorBody } from './plugin-core';
 
 export interface PluginServerOptions {
   readonly socket: string;
-  /** Time limit of a call that arrives now. */
-  readonly newLimit: () => TimeLimit;
-  /** Returns the body of the reply. Rejects with the error text for the engine. */
-  readonly answer: (call: Call, limit: TimeLimit) => Promise<object>;
+  readonly handler: CallHandler;
   readonly logger: Logger;
 }
 
@@ -37,7 +34,7 @@ export class PluginServer {
     this.#server.post<{ Params: { method: string } }>('/:method', async (request, reply) => {
       const { method } = request.params;
       const body = typeof request.body === 'string' ? request.body : '';
-      const answered = await this.#answer(method, body);
+      const answered = await options.handler(method, body);
       return reply
         .code(answered === null ? 404 : 200)
         .type('application/vnd.docker.plugins.v1.2+json')
@@ -57,39 +54,5 @@ export class PluginServer {
   async stop(): Promise<void> {
     await this.#server.close();
     rmSync(this.#options.socket, { force: true });
-  }
-
-  /** Null for an unknown method. Never rejects. */
-  async #answer(method: string, body: string): Promise<object | null> {
-    if (!isMethod(method)) return null;
-    const read = readCall(method, body);
-    if (!read.ok) return errorBody(method, `invalid_request: ${read.field}: ${read.message}`);
-    try {
-      return await this.#inTime(read.call);
-    } catch (thrown) {
-      const message = thrown instanceof Error ? thrown.message : String(thrown);
-      this.#options.logger.warn({ method, fault: message }, 'refused a call of the Docker engine');
-      return errorBody(method, message);
-    }
-  }
-
-  async #inTime(call: Call): Promise<object> {
-    const { newLimit, answer } = this.#options;
-    const [limit, startMs] = [newLimit(), performance.now()];
-    let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<never>((_, reject) => {
-      // The limit may have been extended meanwhile.
-      const check = (): void => {
-        const [leftMs, ms] = [limit.remainingMs(), Math.round(performance.now() - startMs)];
-        if (leftMs > 0) timer = setTimeout(check, leftMs);
-        else reject(new Error(`deadline_exceeded: no answer within ${ms} ms`));
-      };
-      check();
-    });
-    try {
-      return await Promise.race([answer(call, limit), late]);
-    } finally {
-      clearTimeout(timer);
-    }
   }
 }

@@ -1,0 +1,51 @@
+// Parses a call of the engine, limits its time, and puts errors into the engine's format.
+
+import type { TimeLimit } from '@skein/agent';
+import type { Time } from '@skein/basics';
+import type { Logger } from '@skein/messaging';
+import type { CallHandler } from './docker-ports';
+import { errorBody, isMethod, readCall, type Call } from './plugin-core';
+
+interface CallHandlerOptions {
+  /** Time limit of a call that arrives now. */
+  readonly newLimit: () => TimeLimit;
+  /** Returns the body of the reply. Rejects with the error text for the engine. */
+  readonly answer: (call: Call, limit: TimeLimit) => Promise<object>;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+export function callHandler(options: CallHandlerOptions): CallHandler {
+  return async (method, body) => {
+    if (!isMethod(method)) return null;
+    const read = readCall(method, body);
+    if (!read.ok) return errorBody(method, `invalid_request: ${read.field}: ${read.message}`);
+    try {
+      return await inTime(read.call, options);
+    } catch (thrown) {
+      const message = thrown instanceof Error ? thrown.message : String(thrown);
+      options.logger.warn({ method, fault: message }, 'refused a call of the Docker engine');
+      return errorBody(method, message);
+    }
+  };
+}
+
+async function inTime(call: Call, { newLimit, answer, time }: CallHandlerOptions): Promise<object> {
+  const limit = newLimit();
+  const startMs = time.monotonicMs();
+  let cancel: (() => void) | undefined;
+  const late = new Promise<never>((_, reject) => {
+    // The limit may have been extended meanwhile.
+    const check = (): void => {
+      const [leftMs, ms] = [limit.remainingMs(), Math.round(time.monotonicMs() - startMs)];
+      if (leftMs > 0) cancel = time.after(Math.ceil(leftMs), check);
+      else reject(new Error(`deadline_exceeded: no answer within ${ms} ms`));
+    };
+    check();
+  });
+  try {
+    return await Promise.race([answer(call, limit), late]);
+  } finally {
+    cancel?.();
+  }
+}
