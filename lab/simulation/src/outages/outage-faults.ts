@@ -5,31 +5,27 @@ import { elapsed } from '@skein/basics';
 import {
   createEndpointsContract,
   deleteEndpointContract,
+  drainHostContract,
   keys,
   removeHostContract,
   restoredMark,
   stateRoot,
   type KeyValue,
 } from '@skein/contracts';
-import type { Conversations } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
-import type { EventQueue } from '../event-queue';
 import { Faults, type FaultConditions } from '../faults';
-import { calmNetwork, type SimulatedNetwork } from '../network';
-import type { Place } from '../place';
-import type { Random } from '../random';
-import { bare, type CommittedHistory } from '../system/committed';
-import type { Host, PeerFrame } from '../system/host';
-import type { Service } from '../system/service';
-import { natsName, type SimulatedNats } from '../system/simulated-nats';
-import type { StoreCluster } from '../system/store-cluster';
-import type { Runtime } from './runtime';
+import { calmNetwork } from '../network';
+import { bare } from '../system/committed';
+import { natsName } from '../system/simulated-nats';
+import type { DockerCluster } from './docker-cluster';
+import type { DockerHost } from './docker/docker-host';
 
 export const outageFaultKinds = [
   'managersOff',
   'quorumLost',
   'hostCut',
   'agentCrash',
+  'agentAway',
+  'drain',
   'powerCut',
   'powerCutOfAll',
   'cleanReboot',
@@ -41,52 +37,33 @@ export const outageFaultKinds = [
 ] as const;
 export type OutageFaultKind = (typeof outageFaultKinds)[number];
 
-export interface OutageWorld {
-  readonly queue: EventQueue;
-  readonly random: Random;
-  readonly conditions: FaultConditions<OutageFaultKind>;
-  readonly nats: SimulatedNats;
-  readonly overlay: SimulatedNetwork<PeerFrame>;
-  readonly store: StoreCluster;
-  readonly services: readonly Service[];
-  readonly runtimes: ReadonlyMap<Host, Runtime>;
-  readonly committed: CommittedHistory;
-  readonly operator: {
-    readonly place: Place;
-    readonly messenger: Conversations;
-    readonly store: Store;
-  };
-  readonly trace: (line: string) => void;
-  /** The host cannot keep up with the others for this long. */
-  readonly disturbed: (host: Host, forMs: number) => void;
-  /** Called before its kernel loses everything. */
-  readonly turnedOff: (host: Host) => void;
-  /** Its saved state says something that the store has taken back. */
-  readonly misinformed: (host: Host) => void;
-}
-
 /** An outage lasts this many times as long as other faults, so that those happen within it. */
 const outageFactor = 8;
+/** systemd kills the units that have not stopped by then. */
+const shutdownLimitMs = 20_000;
 
 export class OutageFaults extends Faults<OutageFaultKind> {
   private backup: readonly KeyValue[] | undefined;
-  private readonly diskCopies = new Map<Host, string | undefined>();
+  private readonly diskCopies = new Map<DockerHost, () => void>();
   /** The operator's commands that are running. */
   commands = 0;
   private asked = 0;
 
-  constructor(private readonly world: OutageWorld) {
-    super(outageFaultKinds, world.queue, world.random, world.conditions);
+  constructor(
+    private readonly world: DockerCluster,
+    conditions: FaultConditions<OutageFaultKind>,
+  ) {
+    super(outageFaultKinds, world.simulation.queue, world.simulation.random.fork(), conditions);
   }
 
-  private get hosts(): Host[] {
-    return [...this.world.runtimes.keys()];
+  private get hosts(): DockerHost[] {
+    return [...this.world.hosts.values()];
   }
 
   protected override inject(kind: OutageFaultKind): void {
     const durationMs = this.drawDurationMs();
     const host = this.random.pick(this.hosts);
-    this.world.trace(`fault ${kind} of ${host.id} for ${Math.round(durationMs)} ms`);
+    this.world.simulation.record(`fault ${kind} of ${host.id} for ${Math.round(durationMs)} ms`);
     switch (kind) {
       case 'managersOff':
         return this.turnManagersOff(durationMs * outageFactor);
@@ -96,6 +73,10 @@ export class OutageFaults extends Faults<OutageFaultKind> {
         return this.cutFromManagers(host, durationMs * outageFactor);
       case 'agentCrash':
         return this.crashAgent(host, durationMs);
+      case 'agentAway':
+        return this.crashAgent(host, this.random.between(15_000, 80_000));
+      case 'drain':
+        return this.drain(host, durationMs * outageFactor);
       case 'powerCut':
         return this.cutPower(host, durationMs);
       case 'powerCutOfAll':
@@ -120,24 +101,30 @@ export class OutageFaults extends Faults<OutageFaultKind> {
     if (this.commands > 0) return;
     this.commands += 1;
     void run()
-      .catch((thrown: unknown) => this.world.trace(`the operator gives up: ${String(thrown)}`))
+      .catch((thrown: unknown) =>
+        this.world.simulation.record(`the operator gives up: ${String(thrown)}`),
+      )
       .then(() => (this.commands -= 1));
   }
 
   private turnManagersOff(durationMs: number): void {
-    const { nats, services } = this.world;
-    if (nats.isDown) return;
-    nats.goDown();
-    for (const service of services) service.crash();
-    this.crashManagers(3, durationMs);
-    this.afterwards(durationMs, () => this.turnManagersOn());
+    if (this.world.nats.isDown) return;
+    this.world.turnManagersOff();
+    this.afterwards(durationMs, () => this.world.turnManagersOn());
   }
 
-  private turnManagersOn(): void {
-    const { nats, services, store } = this.world;
-    const names = [...store.members, ...this.hosts].map(({ id }) => id);
-    if (nats.isDown) nats.comeUp([...names, ...services.map(({ name }) => name), 'gateway']);
-    for (const service of services) service.start();
+  private drain({ id: host }: DockerHost, durationMs: number): void {
+    const request = { host, isDraining: true, traffic: this.random.chance(0.7) };
+    this.command(() => this.world.operator.messenger.request(drainHostContract, request));
+    this.afterwards(durationMs, () => this.endDrains());
+  }
+
+  endDrains(): void {
+    const { committed, operator } = this.world;
+    const drained = this.hosts.filter(({ id }) => committed.state.host(id)?.isDraining);
+    const undrain = ({ id: host }: DockerHost): Promise<unknown> =>
+      operator.messenger.request(drainHostContract, { host, isDraining: false });
+    this.command(() => Promise.all(drained.map(undrain)));
   }
 
   private crashManagers(count: number, durationMs: number): void {
@@ -147,68 +134,61 @@ export class OutageFaults extends Faults<OutageFaultKind> {
     }
   }
 
-  private cutFromManagers({ id }: Host, durationMs: number): void {
+  private cutFromManagers({ id }: DockerHost, durationMs: number): void {
     const { network } = this.world.nats;
     const directions = [[id, natsName] as const, [natsName, id] as const];
     for (const [from, to] of directions) network.cut(from, to);
     this.afterwards(durationMs, () => directions.forEach(([from, to]) => network.heal(from, to)));
   }
 
-  private cutOverlay(host: Host, durationMs: number): void {
-    const { overlay, disturbed } = this.world;
+  private cutOverlay(host: DockerHost, durationMs: number): void {
+    const { overlay } = this.world;
     const other = this.random.pick(this.hosts);
-    disturbed(host, durationMs);
     overlay.cut(host.id, other.id);
     this.afterwards(durationMs, () => overlay.heal(host.id, other.id));
   }
 
-  private crashAgent(host: Host, durationMs: number): void {
+  private crashAgent(host: DockerHost, durationMs: number): void {
     if (!host.place.isUp) return;
     host.killAgent();
-    this.world.disturbed(host, durationMs);
     this.afterwards(durationMs, () => host.startAgent());
   }
 
-  private cutPower(host: Host, durationMs: number): void {
-    const { runtimes, turnedOff, disturbed } = this.world;
-    const runtime = runtimes.get(host) as Runtime;
+  private cutPower(host: DockerHost, durationMs: number): void {
     if (!host.isOn) return;
-    turnedOff(host);
-    host.powerOff();
-    // Docker remembers its endpoints, and detaches them after the boot.
-    runtime.endAll(this.random.chance(0.5));
-    runtime.isShuttingDown = false;
-    disturbed(host, durationMs + 500);
+    this.world.turnOff(host);
     this.afterwards(500 + durationMs, () => host.powerOn());
   }
 
-  /** The runtime stops the containers first, so their endpoints are kept by the store if a manager answers. */
-  private reboot(host: Host, durationMs: number): void {
-    const runtime = this.world.runtimes.get(host) as Runtime;
-    if (!host.isOn) return;
-    const { boots } = host;
-    runtime.isShuttingDown = true;
-    runtime.endAll(false);
-    this.world.disturbed(host, 2_000);
-    this.afterwards(2_000, () => void (host.boots === boots && this.cutPower(host, durationMs)));
+  /** A shutdown that has begun ends with a boot, even if the faults stop meanwhile. */
+  private reboot(host: DockerHost, durationMs: number): void {
+    if (host.engine.state !== 'up') return;
+    const { time } = host.engine.options.place;
+    const turnOff = (): void => {
+      this.cutPower(host, durationMs);
+      if (this.isOver) host.powerOn();
+    };
+    time.after(shutdownLimitMs, turnOff);
+    host.shutDown().then(() => time.after(500, turnOff), this.world.fail);
   }
 
-  /** The first time, it only copies the disk. */
-  private rollBack(host: Host, durationMs: number): void {
-    if (!this.diskCopies.has(host)) return void this.diskCopies.set(host, host.stateDisk.text);
+  /** The first time, it only copies the agent's folder. */
+  private rollBack(host: DockerHost, durationMs: number): void {
+    const putBack = this.diskCopies.get(host);
+    if (putBack === undefined) return void this.diskCopies.set(host, host.snapshot());
     this.cutPower(host, durationMs);
-    host.stateDisk.replace(this.diskCopies.get(host));
+    putBack();
     this.diskCopies.delete(host);
-    this.world.misinformed(host);
+    this.world.checkers.misinformed(host);
   }
 
   /** It boots again later, and knows nothing of that. */
-  private async remove(host: Host): Promise<void> {
-    const { operator, misinformed } = this.world;
+  private async remove(host: DockerHost): Promise<void> {
+    const { operator, checkers } = this.world;
     this.cutPower(host, 20_000);
     await elapsed(operator.place.time, 15_000);
     if (host.isOn) return;
-    misinformed(host);
+    checkers.misinformed(host);
     this.cutFromManagers(host, 20_000);
     await operator.messenger.request(removeHostContract, { host: host.id });
   }
@@ -227,7 +207,7 @@ export class OutageFaults extends Faults<OutageFaultKind> {
 
   /** The first time, it only takes the backup. Like `cluster restore`, it replaces the keys and marks the store, at a later revision. */
   private async restore(): Promise<void> {
-    const { store, services, operator, trace, nats } = this.world;
+    const { store, services, operator, simulation, nats } = this.world;
     const isState = ({ key, lease }: KeyValue): boolean =>
       lease === undefined && !key.startsWith(keys.actors);
     if (!store.hasLeader || nats.isDown) return;
@@ -259,7 +239,7 @@ export class OutageFaults extends Faults<OutageFaultKind> {
           ...restoredMark.failure,
         ],
       });
-      trace(`the backup is restored: ${succeeded}`);
+      simulation.record(`the backup is restored: ${succeeded}`);
     } finally {
       if (!nats.isDown) for (const service of services) service.start();
     }
@@ -268,14 +248,12 @@ export class OutageFaults extends Faults<OutageFaultKind> {
   /** Ends all faults and starts everything that is down. */
   stop(): void {
     this.isOver = true;
-    const { nats, overlay, store, runtimes } = this.world;
-    this.turnManagersOn();
+    const { nats, overlay } = this.world;
+    this.world.turnManagersOn();
     nats.network.mendAll();
     overlay.mendAll();
     nats.network.conditions = calmNetwork;
-    for (const manager of store.members) if (!manager.isUp) manager.start();
-    for (const [host, runtime] of runtimes) {
-      runtime.isShuttingDown = false;
+    for (const host of this.hosts) {
       host.powerOn();
       host.startAgent();
     }

@@ -10,7 +10,7 @@ import {
   type ProgramReply,
   type ProgramRequest,
 } from '@skein/agent';
-import { featureNeeds, SkeinError, type Opinion } from '@skein/contracts';
+import { featureNeeds, type Opinion } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { ServiceTransport } from '@skein/service-boot';
 import { createSwim, seededRandom, swimConfig } from '@skein/swim';
@@ -61,10 +61,6 @@ export interface HostObserver {
   pushed(host: Host, push: ProgramRequest): void;
   programmed(host: Host, push: ProgramRequest, reply: ProgramReply): void;
   repaired(host: Host, kind: string, count: number): void;
-  /** A request of an agent has failed. */
-  refused?(request: unknown, error: SkeinError): void;
-  /** The store was restored, and may lack what the host has said. */
-  restored?(host: Host): void;
   /** The registry asks for the addresses of a stopped container. */
   askedToRelease?(host: Host, endpointId: string): void;
 }
@@ -151,11 +147,7 @@ export class Host implements KernelPlace {
     const isConnected = (): boolean => nats.isConnected(this.id);
     const agent = assembleAgent(
       this.ports({
-        request: (contract, body, options) => {
-          const answer = messenger.request(contract, body, options);
-          answer.catch((thrown: unknown) => observer.refused?.(body, SkeinError.from(thrown)));
-          return answer;
-        },
+        request: (contract, body, options) => messenger.request(contract, body, options),
         get connected() {
           return isConnected();
         },
@@ -181,7 +173,7 @@ export class Host implements KernelPlace {
     agent.heartbeats.start();
   }
 
-  private ports(messenger: AgentPorts['messenger']): AgentPorts {
+  protected ports(messenger: AgentPorts['messenger']): AgentPorts {
     const { time } = this.place;
     const { hosts, overlay, observer } = this.world;
     const send = (networkId: string, address: string, bytes: Uint8Array): void => {
@@ -222,7 +214,6 @@ export class Host implements KernelPlace {
       followers: [
         {
           connect: (addresses = []) => this.join(addresses),
-          restored: () => observer.restored?.(this),
         },
       ],
       onRepair: ({ kind, count }) => observer.repaired(this, kind, count),

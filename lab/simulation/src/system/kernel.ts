@@ -48,6 +48,7 @@ const refusal = (message: string): Refusal => ({ code: 'program_failed', message
 export class SimulatedKernel {
   /** Paths of the sandboxes that exist. */
   readonly sandboxes = new Set<string>();
+  readonly sandboxesWithoutIpv6 = new Set<string>();
   /** What WireGuard tells about a peer. Only the owner of the kernel knows the other hosts, and may replace it. */
   statusOf = (_peer: Peer): PeerStatus => ({ hasSession: false, receivedBytes: 0, sentBytes: 0 });
   /** Changes that fail with "Permission denied". */
@@ -57,6 +58,8 @@ export class SimulatedKernel {
     [hostNetns, new Map()],
   ]);
   private readonly storedAtMs = new WeakMap<KernelObject, number>();
+  /** The results of `all` by kind and namespace, since checkers ask after every change. */
+  private readonly lists = new Map<Kind, Map<string, readonly KernelObject[]>>();
   /** Counts the changes of each namespace. */
   private readonly versions = new Map<string, number>();
 
@@ -79,8 +82,16 @@ export class SimulatedKernel {
     return [...(this.namespaces.get(netns)?.values() ?? [])];
   }
 
-  all<K extends Kind>(netns: string, kind: K): ObjectOf<K>[] {
-    return this.objectsIn(netns).filter((each): each is ObjectOf<K> => each.kind === kind);
+  all<K extends Kind>(netns: string, kind: K): readonly ObjectOf<K>[] {
+    const lists = this.lists.get(kind) ?? new Map<string, readonly KernelObject[]>();
+    if (!lists.has(netns)) {
+      lists.set(
+        netns,
+        this.objectsIn(netns).filter((object) => object.kind === kind),
+      );
+      this.lists.set(kind, lists);
+    }
+    return lists.get(netns) as readonly ObjectOf<K>[];
   }
 
   /** `name`: the object's key after its kind. */
@@ -160,6 +171,7 @@ export class SimulatedKernel {
   /** A reboot loses everything. */
   reboot(): void {
     this.namespaces.clear();
+    this.lists.clear();
     this.namespaces.set(hostNetns, new Map());
     this.sandboxes.clear();
     this.onChange(null);
@@ -179,12 +191,42 @@ export class SimulatedKernel {
     this.onChange(null);
   }
 
+  /** Moves an interface from the host's namespace, as an engine does. False if it is not there. */
+  moveIn(
+    name: string,
+    settings: Pick<ObjectOf<'interface'>, 'mac' | 'addresses'> & { sandbox: string },
+  ): boolean {
+    return this.move((peer) => peer.netns === hostNetns && peer.name === name, {
+      ...settings,
+      isUp: true,
+    });
+  }
+
+  moveOut(sandbox: string): void {
+    this.move((peer) => peer.netns === sandbox, { sandbox: null, addresses: [], isUp: false });
+  }
+
+  private move(
+    isMeant: (peer: { netns: string; name: string }) => boolean,
+    settings: Pick<ObjectOf<'interface'>, 'sandbox' | 'addresses' | 'isUp'>,
+  ): boolean {
+    for (const link of this.networks.flatMap((netns) => this.all(netns, 'link'))) {
+      if (link.type !== 'veth' || link.peer === undefined || !isMeant(link.peer)) continue;
+      const { netns, name: device, mtu, peer } = link;
+      this.store({ ...link, peer: { ...peer, netns: settings.sandbox ?? hostNetns } });
+      this.store({ kind: 'interface', netns, device, mtu, mac: peer.mac, routes: [], ...settings });
+      this.onChange(null);
+      return true;
+    }
+    return false;
+  }
+
   store(object: KernelObject): void {
     const { netns, kind } = object;
     if (kind === 'namespace' && !this.namespaces.has(netns)) this.namespaces.set(netns, new Map());
     this.namespaces.get(netns)?.set(keyOf(object), object);
     this.storedAtMs.set(object, this.clock.monotonicMs());
-    this.announce(netns);
+    this.announce(object);
   }
 
   /** With everything that needs it. */
@@ -192,9 +234,10 @@ export class SimulatedKernel {
     const { netns, kind } = object;
     const key = keyOf(object);
     if (this.namespaces.get(netns)?.delete(key) !== true) return;
-    this.announce(netns);
+    this.announce(object);
     if (kind === 'namespace') {
       this.namespaces.delete(netns);
+      this.lists.clear();
       const links = isTunnelNetns(netns)
         ? this.networks.flatMap((each) => this.all(each, 'link'))
         : [];
@@ -211,8 +254,23 @@ export class SimulatedKernel {
     );
   }
 
-  private announce(netns: string): void {
+  private announce({ netns, kind }: KernelObject): void {
+    this.lists.get(kind)?.delete(netns);
     this.versions.set(netns, (this.versions.get(netns) ?? 0) + 1);
+  }
+
+  private interfaceRefusal({
+    netns,
+    device,
+    sandbox,
+    addresses,
+  }: ObjectOf<'interface'>): Refusal | null {
+    const link = this.get(netns, 'link', device);
+    const isMoved = link?.type === 'veth' && link.peer?.isMovable && link.peer.netns !== sandbox;
+    if (isMoved) return { code: 'sandbox_not_found', message: `${sandbox} lacks the interface` };
+    const ipv6 = addresses.find((address) => address.includes(':'));
+    if (ipv6 === undefined || !this.sandboxesWithoutIpv6.has(sandbox ?? '')) return null;
+    return refusal(`IPv6 is disabled on this device (addr replace ${ipv6})`);
   }
 
   /** Returns null, or why the change is impossible. */
@@ -239,6 +297,13 @@ export class SimulatedKernel {
       this.store({ ...object, endpoint: (known as Peer | undefined)?.endpoint });
       return null;
     }
+    // The agent cannot reach an interface before its engine has named the sandbox.
+    if (object.kind === 'interface' && object.sandbox === null) return null;
+    const peer = known?.kind === 'link' && known.type === 'veth' ? known.peer : undefined;
+    if (peer?.isMovable && object.kind === 'link' && object.type === 'veth') {
+      this.store({ ...object, peer });
+      return null;
+    }
     const sandbox =
       object.kind === 'interface'
         ? object.sandbox
@@ -248,6 +313,8 @@ export class SimulatedKernel {
     if (sandbox?.startsWith('/') === true && !this.sandboxes.has(sandbox)) {
       return { code: 'sandbox_not_found', message: `${sandbox} is not a network namespace` };
     }
+    const unreachable = object.kind === 'interface' ? this.interfaceRefusal(object) : null;
+    if (unreachable !== null) return unreachable;
     // As in Linux, a row that refers to a nexthop group stays unchanged, although the kernel reports success.
     const isStuck = known?.kind === 'fdb' && known.tunnel?.destination.startsWith('nhid') === true;
     if (!isStuck) this.store(object);

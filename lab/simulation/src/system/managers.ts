@@ -1,4 +1,4 @@
-// The three managers: replicas of the cluster simulation, each with the store's service.
+// The managers: replicas of the cluster simulation, each with the store's service.
 
 import type { KeyValue } from '@skein/contracts';
 import type { Conversations } from '@skein/messaging';
@@ -18,6 +18,8 @@ export interface ManagersWorld {
   readonly random: Random;
   readonly nats: SimulatedNats;
   readonly conditions: ReplicaConditions;
+  /** Default: 3. */
+  readonly managerCount?: number;
   /** Maximum size of a watch message. */
   readonly watchCharacters: number;
   /** Called once for each revision, in order, when the first replica applies it. */
@@ -34,7 +36,7 @@ export class Managers implements StoreCluster {
   private seenRevision = 0;
 
   constructor(private readonly world: ManagersWorld) {
-    const ids = ['m1', 'm2', 'm3'];
+    const ids = ['m1', 'm2', 'm3'].slice(0, world.managerCount);
     const configuration = { incoming: ids, outgoing: [], learners: [] };
     const replicaWorld = this.replicaWorld();
     this.members = ids.map(

@@ -13,6 +13,7 @@ export type SystemRule =
   | 'P9'
   | 'P10'
   | 'P12'
+  | 'P14'
   | 'audit'
   | 'liveness';
 

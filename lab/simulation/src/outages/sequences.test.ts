@@ -1,0 +1,132 @@
+// Ordinary sequences on a cluster with one manager, in which containers once lost their network.
+
+import { beforeEach, expect, it, jest } from '@jest/globals';
+import { drainHostContract } from '@skein/contracts';
+import { lostBetween, pluggedOn } from '../system/reach';
+import { natsName } from '../system/simulated-nats';
+import type { Container } from './docker/container';
+import type { DockerHost } from './docker/docker-host';
+import { Scenario } from './scenario';
+
+jest.setTimeout(120_000);
+
+let cluster: Scenario;
+let worker: DockerHost;
+let db: Container;
+
+beforeEach(async () => {
+  cluster = await Scenario.start([26, 26]);
+  worker = cluster.host('h2');
+  await cluster.run(cluster.host('h1'), { name: 'client' });
+  db = await cluster.run(worker, { name: 'db' });
+  await cluster.wait(2_000);
+});
+
+/** Returns the worker's containers that the other host does not reach, with the reason. */
+function unreachable(): string[] {
+  return worker.engine.containers.flatMap(({ spec, run, error }) => {
+    const to = pluggedOn(worker).find(({ sandbox }) => sandbox === run?.sandbox);
+    const from = pluggedOn(cluster.host('h1')).find(({ netns }) => netns === to?.netns);
+    const lost = from && to ? lostBetween(cluster.hosts, from, to) : error || 'no interface';
+    return lost === null ? [] : `${spec.name}: ${lost}`;
+  });
+}
+
+async function expectReachableUntilManagerIsBack(): Promise<void> {
+  await cluster.wait();
+  expect(unreachable()).toEqual([]);
+  await cluster.endOutage();
+  expect(unreachable()).toEqual([]);
+}
+
+it('keeps containers with fixed MACs plugged in when their host boots before the manager', async () => {
+  for (const index of [1, 2, 3, 4, 5])
+    await cluster.run(worker, { name: `c${index}`, mac: `02:00:00:00:00:0${index}` });
+  await cluster.wait(2_000);
+  cluster.turnManagersOff();
+  cluster.turnOff(worker);
+  await cluster.boot(worker);
+  await expectReachableUntilManagerIsBack();
+});
+
+it('still reaches a restarted container when the manager returns and its agent is away', async () => {
+  cluster.turnManagersOff();
+  await cluster.finish(worker.engine.restart(db));
+  await cluster.wait();
+  worker.killAgent();
+  await cluster.wait(20_000);
+  cluster.turnManagersOn();
+  await cluster.wait(30_000);
+  expect(unreachable()).toEqual([]);
+});
+
+it('keeps containers plugged in whose host has booted from an older copy of its folder', async () => {
+  const web = await cluster.run(worker, { name: 'web', mac: '02:00:00:00:00:01' });
+  await cluster.wait(2_000);
+  const putBack = worker.snapshot();
+  for (const container of [db, db, web]) {
+    await cluster.finish(worker.engine.restart(container));
+    await cluster.wait(1_000);
+  }
+  cluster.turnManagersOff();
+  cluster.turnOff(worker);
+  putBack();
+  await cluster.boot(worker);
+  await expectReachableUntilManagerIsBack();
+});
+
+it('starts all 32 containers of a host that shuts down and boots without a manager', async () => {
+  await cluster.run(cluster.host('h1'), { name: 'second', networkId: 'n2' });
+  for (let index = 1; index < 32; index += 1)
+    await cluster.run(worker, { name: `c${index}`, networkId: index <= 6 ? 'n2' : 'n1' });
+  await cluster.wait(2_000);
+  await cluster.finish(worker.shutDown());
+  await cluster.wait(500);
+  cluster.turnOff(worker);
+  cluster.turnManagersOff();
+  await cluster.boot(worker);
+  await expectReachableUntilManagerIsBack();
+});
+
+// The longer the agent stays away, the more of the engine's calls are lost.
+it.each([5, 35, 50, 65, 90])(
+  'restarts containers that crash without a manager, %i s before their stopped agent returns',
+  async (seconds) => {
+    const web = await cluster.run(worker, { name: 'web', mac: '02:00:00:00:00:01' });
+    await cluster.wait(2_000);
+    cluster.turnManagersOff();
+    worker.killAgent();
+    await cluster.wait(40_000);
+    const restarts = Promise.all([db, web].map((container) => worker.engine.crash(container)));
+    await cluster.wait(seconds * 1_000);
+    worker.startAgent();
+    await cluster.finish(restarts);
+    await expectReachableUntilManagerIsBack();
+  },
+);
+
+it('drains the traffic of a host that cannot reach NATS and has restarted a backend', async () => {
+  cluster.nats.network.cut(worker.id, natsName);
+  cluster.nats.network.cut(natsName, worker.id);
+  await cluster.finish(worker.engine.restart(db));
+  await cluster.wait();
+  await cluster.ask(drainHostContract, { host: worker.id, isDraining: true, traffic: true });
+  await cluster.wait();
+  const { kernel } = cluster.host('h1');
+  const slots = kernel.networks
+    .flatMap((netns) => kernel.all(netns, 'element'))
+    .filter(({ set }) => set === 'sk-slots-ipv4');
+  expect(new Set(slots.map(({ value }) => value))).toEqual(new Set(['10.1.0.2']));
+});
+
+it('names a container that stays down, until it runs', async () => {
+  cluster.turnManagersOff();
+  await cluster.run(worker, { name: 'new' });
+  await cluster.wait();
+  expect(worker.runtimes.faults()).toMatchObject([
+    { code: 'start_failed', message: expect.stringMatching(/\bnew\b/) },
+  ]);
+  await cluster.endOutage();
+  await cluster.wait();
+  expect([...unreachable(), ...worker.runtimes.faults()]).toEqual([]);
+});
