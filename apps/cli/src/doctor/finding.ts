@@ -78,6 +78,7 @@ const warningCodes = [
   'firewall_closes_port',
   'host_access_overlaps',
   'host_draining',
+  'start_failed',
 ];
 
 export const stateOfFault = ({ code }: { readonly code: string }): Finding['state'] =>

@@ -16,6 +16,8 @@ export interface RuntimePlugin {
   withdraw?(): Promise<void>;
   /** The containers whose start was refused, and is tried again when the host is no longer drained. */
   readonly waiting?: readonly string[] | undefined;
+  /** The errors of the other containers that are down for lack of a network, by their names. */
+  readonly failed?: ReadonlyMap<string, string> | undefined;
   /** Called after a restore of the store, which may lack what the plugin has sent. */
   sendAgain?(): void;
   /** For a plugin that lists the networks that this host may attach to. The mark identifies its list, and is sent with heartbeats. */

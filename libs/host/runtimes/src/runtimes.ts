@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import type { Follower, HostEndpoints, ShareChanges, TimeLimit } from '@skein/agent';
-import { noNetwork, type AgentFault } from '@skein/contracts';
+import type { AgentFault } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { NameFeed } from '@skein/resolver';
@@ -14,6 +14,7 @@ import { openDockerPlugin } from './docker/open-docker-plugin';
 import { DefaultRoutes } from './default-routes';
 import { DisabledIpv6 } from './disabled-ipv6';
 import type { RuntimePlugin, RuntimeSettings } from './runtime-plugin';
+import { startFaults } from './start-faults';
 
 /** Starts to accept the runtime's calls. Undefined if the settings do not enable the plugin. */
 type OpenPlugin = (
@@ -34,9 +35,6 @@ const pluginTable: readonly OpenPlugin[] = [
     return new ServiceChecks({ hostId, namespaceOf, run: runCheck, logger, time: systemTime });
   },
 ];
-
-/** A fault is shown in one line. */
-const maxNamed = 10;
 
 export class Runtimes implements Follower {
   readonly #plugins: RuntimePlugin[] = [];
@@ -83,11 +81,7 @@ export class Runtimes implements Follower {
   }
 
   faults(): AgentFault[] {
-    const waiting = this.#plugins.flatMap((plugin) => plugin.waiting ?? []).sort();
-    if (waiting.length === 0) return [];
-    const more = waiting.length > maxNamed ? ` and ${waiting.length - maxNamed} more` : '';
-    const message = `These containers start when the drain ends: ${waiting.slice(0, maxNamed).join(', ')}${more}`;
-    return [{ vni: noNetwork, code: 'host_draining', message }];
+    return startFaults(this.#plugins);
   }
 
   restored(): void {

@@ -61,6 +61,14 @@ it('detaches an endpoint a minute after its network namespace is gone, and no ot
   expect(detached).toEqual(['cni-a-b-1']);
 });
 
+it('keeps an endpoint whose namespace exists, however old its fault is', async () => {
+  committed = [endpoint('cni-running', `/proc/${process.pid}/ns/net`)];
+  lost = ['cni-running'];
+  await sweepAt(2_000);
+  await sweepAt(600_000);
+  expect(detached).toEqual([]);
+});
+
 it('detaches the endpoint of an ended process before the kernel has removed its interface', async () => {
   committed = [
     endpoint('cni-ended', '/proc/99999999/ns/net'),

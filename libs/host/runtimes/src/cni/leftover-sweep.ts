@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import type { ClusterSide, HostEndpoints } from '@skein/agent';
 import type { Logger } from '@skein/messaging';
 import { every, type Time } from '@skein/basics';
+import { isNamespace } from '@skein/netlink';
 import { cniIdStart } from '@skein/share';
 
 export interface LeftoverSweepOptions {
@@ -62,6 +63,8 @@ export class LeftoverSweep {
     for (const { id, networkId, sandbox } of await endpoints.list(cniIdStart)) {
       const lostForMs = now - (this.#lostSince.get(id) ?? now);
       if (lostForMs < leftoverMs && !isOfEndedProcess(sandbox?.netns ?? '')) continue;
+      // The fault may be outdated (P14).
+      if (isNamespace(sandbox?.netns ?? '')) continue;
       logger.info({ endpoint: id }, 'detaching an endpoint whose container is gone');
       await endpoints.tryDetach(id, networkId);
     }

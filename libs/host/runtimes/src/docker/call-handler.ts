@@ -11,6 +11,7 @@ interface CallHandlerOptions {
   readonly newLimit: () => TimeLimit;
   /** Returns the body of the reply. Rejects with the error text for the engine. */
   readonly answer: (call: Call, limit: TimeLimit) => Promise<object>;
+  readonly onRefusal: () => void;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -19,12 +20,13 @@ export function callHandler(options: CallHandlerOptions): CallHandler {
   return async (method, body) => {
     if (!isMethod(method)) return null;
     const read = readCall(method, body);
-    if (!read.ok) return errorBody(method, `invalid_request: ${read.field}: ${read.message}`);
     try {
+      if (!read.ok) throw new Error(`invalid_request: ${read.field}: ${read.message}`);
       return await inTime(read.call, options);
     } catch (thrown) {
       const message = thrown instanceof Error ? thrown.message : String(thrown);
       options.logger.warn({ method, fault: message }, 'refused a call of the Docker engine');
+      options.onRefusal();
       return errorBody(method, message);
     }
   };

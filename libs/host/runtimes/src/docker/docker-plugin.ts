@@ -69,7 +69,6 @@ export class DockerPlugin implements RuntimePlugin {
   readonly #failedStarts: FailedStarts | undefined;
   /** Who has asked for the addresses of each endpoint that is not joined yet, as far as that is known. */
   readonly #askers = new Map<string, Pick<AttachRequest, 'containers' | 'isGuess' | 'addresses'>>();
-  #connectedAtMs = -Infinity;
   /** Attaches in progress, by the endpoint's id. */
   readonly #attaching = new Map<string, Promise<unknown>>();
 
@@ -78,16 +77,14 @@ export class DockerPlugin implements RuntimePlugin {
     this.#options = options;
     this.#file = options.file;
     this.#plugin = new PluginCore(this.#file.read(logger));
-    // Starts that have failed for lack of an agent need no manager.
-    const isClusterUp = (): boolean =>
-      endpoints.cluster.untilOutageMs > 0 ||
-      this.#options.time.monotonicMs() - this.#connectedAtMs < callLimitMs;
     this.#failedStarts =
       connectToEngine === undefined
         ? undefined
         : new FailedStarts({
             connectToEngine,
-            isClusterUp,
+            isClusterUp: () => endpoints.cluster.untilOutageMs > 0,
+            keepsAddressOf: (name) =>
+              endpoints.stopped.some(({ container }) => container?.name === name),
             isDrained: () => endpoints.cluster.isDrained,
             time,
             logger,
@@ -99,6 +96,7 @@ export class DockerPlugin implements RuntimePlugin {
         const untilReachedMs = this.#cluster === undefined ? endpoints.cluster.untilOutageMs : 0;
         return endpoints.cluster.limitWhileAnswered(callLimitMs + untilReachedMs, slowCallLimitMs);
       },
+      onRefusal: () => this.#failedStarts?.expect(),
       answer: (call, deadline) => this.#answer(call, deadline),
       logger,
     });
@@ -128,7 +126,6 @@ export class DockerPlugin implements RuntimePlugin {
     await this.#detachPostponed();
     this.#resolveReached(this.#cluster);
     this.#cluster.engine?.start();
-    this.#connectedAtMs = this.#options.time.monotonicMs();
     this.#failedStarts?.start();
   }
 
@@ -149,6 +146,10 @@ export class DockerPlugin implements RuntimePlugin {
 
   get waiting(): readonly string[] | undefined {
     return this.#failedStarts?.waiting;
+  }
+
+  get failed(): ReadonlyMap<string, string> | undefined {
+    return this.#failedStarts?.failed;
   }
 
   async withdraw(): Promise<void> {
@@ -192,6 +193,7 @@ export class DockerPlugin implements RuntimePlugin {
       share: () => (isShareKnown() ? share() : undefined),
       time,
       isAttaching: (id) => this.#attaching.has(id),
+      onContainers: () => this.#failedStarts?.refresh(),
       release: (id, network) => this.#detach(id, network),
       save: () => {
         void this.#tellSandboxes();
@@ -239,12 +241,13 @@ export class DockerPlugin implements RuntimePlugin {
       return body;
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);
-      this.#failedStarts?.expect(code);
       throw new Error(`${code}: ${message}`, { cause: thrown });
     }
   }
 
   async #execute(call: Call, deadline: TimeLimit): Promise<object> {
+    if (call.method === 'IpamDriver.RequestAddress')
+      await (await this.#demandCluster()).engine?.orphans.recover();
     let isFresh = false;
     for (let round = 0; round < maxRounds; round += 1) {
       const action = this.#plugin.handle(call, {
@@ -254,6 +257,11 @@ export class DockerPlugin implements RuntimePlugin {
         nowMs: this.#options.time.monotonicMs(),
         isFresh,
       });
+      if (action.kind === 'ask' && this.#cluster === undefined) {
+        // The saved share may have the network, and then the call needs no manager (P12).
+        await this.#demandCluster();
+        continue;
+      }
       const body = await this.#act(action, deadline);
       if (body !== null) return body;
       if (['ask', 'declare', 'declareFor'].includes(action.kind)) isFresh = true;

@@ -34,7 +34,6 @@ let labels: Record<string, string>;
 let released: string[];
 /** The containers for which the network `vault` lists its endpoint. Undefined: the engine fails to tell. */
 let members: string[] | undefined;
-let nowMs: number;
 let pluginState: PluginState;
 
 const mac = '02:00:00:00:00:01';
@@ -60,11 +59,14 @@ const container = () => ({
   },
 });
 
+let onInspection: (() => void) | undefined;
+
 beforeEach(async () => {
+  onInspection = undefined;
   folder = mkdtempSync(join(tmpdir(), 'skein-engine-'));
   [asked, released, state, labels] = [[], [], 'running', {}];
   [stored, inspected, events] = [undefined, {}, undefined];
-  [version, networks, members, nowMs] = ['28.5.2', ['vault'], [], 0];
+  [version, networks, members] = ['28.5.2', ['vault'], []];
   engine = createServer((request, response) => {
     const path = request.url?.split('?')[0];
     if (path === '/info') comparisons += 1;
@@ -92,6 +94,8 @@ beforeEach(async () => {
       '/containers/json': [{ ...container(), Names: ['/My_db'], State: state, Labels: labels }],
       '/containers/c1/json': container(),
     };
+    if (!Object.hasOwn(answers, path ?? '')) response.statusCode = 404;
+    if (path === '/containers/c1/json') onInspection?.();
     response.end(JSON.stringify(answers[path ?? '']));
   });
   const socket = join(folder, 'engine.sock');
@@ -128,7 +132,7 @@ beforeEach(async () => {
     committed: (id) => (id === 'own-vault' ? (stored as ShareEndpoint) : undefined),
     release: async (id) => void released.push(id),
     isAttaching: () => false,
-    time: { ...systemTime, monotonicMs: () => nowMs },
+    time: systemTime,
     save: () => undefined,
   });
 });
@@ -230,6 +234,7 @@ it('knows from the share that a container is stopping, after a restart of the ag
 });
 
 it('reports a container as stopped whose endpoint the engine has not released', async () => {
+  members = ['My_db'];
   [state, stored] = ['exited', { sandbox: { netns: '/run/docker/netns/1' } }];
   link.start();
   await compared();
@@ -241,20 +246,19 @@ it('restores an endpoint that a lost file had, but not one that the engine has j
   pluginState.bindings.set('vault', { network: 'vault', claims: false });
   link.start();
   await compared();
-  const { engineId, ...deleted } = pluginState.holds.get('own-vault')!;
-  expect(engineId).toBe('e-vault');
-  pluginState.put(deleted);
+  expect(pluginState.holds.get('own-vault')?.engineId).toBe('e-vault');
+  pluginState.holds.delete('own-vault');
   await compared();
-  expect(pluginState.holds.get('own-vault')).toEqual(deleted);
+  expect(pluginState.holds.has('own-vault')).toBe(false);
 });
 
 it('releases the endpoints of an ended task of Docker Swarm, but not those of a container that may start again', async () => {
-  [version, networks, state] = ['28.5.2', ['vault'], 'exited'];
-  link.start();
-  await compared();
+  [state, members] = ['exited', ['My_db']];
+  await link.orphans.run();
   expect(released).toEqual([]);
   labels = { 'com.docker.swarm.task.id': 't1' };
-  await compared();
+  link.start();
+  while (released.length === 0) await turn();
   expect(released).toContain('own-vault');
 });
 
@@ -265,9 +269,17 @@ it.each([
   ['releases an endpoint that neither a container nor its network has', [], ['own-vault']],
 ])('%s', async (_, listed, expected) => {
   [networks, state, members] = [[], 'created', listed];
-  link.start();
-  await compared();
-  nowMs += 600_000;
-  await compared();
-  expect([...new Set(released)]).toEqual(expected);
+  await link.orphans.run().catch(() => undefined);
+  expect(released).toEqual(expected);
+});
+
+it.each([
+  ['keeps an address whose start goes on while the engine holds its lock', true, []],
+  ['releases an address that no start has used', false, ['own-vault']],
+])('%s', async (_, goesOn, expected) => {
+  [networks, state] = [[], 'created'];
+  pluginState.put({ ...pluginState.holds.get('own-vault')!, isPlugged: false });
+  if (goesOn) onInspection = () => (members = ['My_db']);
+  await link.orphans.run();
+  expect(released).toEqual(expected);
 });

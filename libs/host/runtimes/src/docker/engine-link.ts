@@ -15,14 +15,8 @@ import {
   type EngineEvent,
 } from './engine-api';
 import { EngineObjects, objectDrivers, type EngineObjectsOptions } from './engine-objects';
-import {
-  driverName,
-  isLateBound,
-  namedNetwork,
-  OrphanWatch,
-  type EngineNetwork,
-  type Hold,
-} from './plugin-core';
+import { OrphanSearch, type OrphanSearchOptions } from './orphan-search';
+import { driverName, isLateBound, namedNetwork, type Hold } from './plugin-core';
 import { withoutFuture } from './removed-containers';
 import { StartingContainers } from './starting-containers';
 import { restoreSwarmPlugin } from './swarm-plugin';
@@ -30,11 +24,12 @@ import { restoreSwarmPlugin } from './swarm-plugin';
 export interface EngineLinkOptions
   extends
     Omit<EngineObjectsOptions, 'api' | 'onOutcome'>,
+    Omit<OrphanSearchOptions, 'api'>,
     Omit<ContainerReporterOptions, 'api' | 'onRunning' | 'onFault'> {
   readonly connectToEngine: ConnectToEngine;
   readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'releaseKept'>;
-  readonly isAttaching: (endpointId: string) => boolean;
-  readonly release: (id: string, network: string) => Promise<void>;
+  /** Called when a container has started or was removed. */
+  readonly onContainers?: () => void;
 }
 
 /** Interval of comparisons if the engine sends no events. */
@@ -43,11 +38,10 @@ const compareEveryMs = 10_000;
 const calmMs = 60_000;
 const reconnectMs = 1_000;
 const awaitPauses = { from: 50, to: 1_000 };
-/** Time until an endpoint that the engine does not have is released. The engine repeats an unanswered call for up to 15 s. */
-const orphanGraceMs = 30_000;
 
 export class EngineLink {
   readonly starting: StartingContainers;
+  readonly orphans: OrphanSearch;
   readonly objects: EngineObjects;
   readonly #options: EngineLinkOptions;
   readonly #api: EngineApi;
@@ -56,8 +50,9 @@ export class EngineLink {
   readonly #reporter: ContainerReporter;
   readonly #comparisons: Rounds;
   readonly #removals: Rounds;
+  /** These wait for the locks of containers, which must not delay the reports. */
+  readonly #searches: Rounds;
   readonly #stopped = new AbortController();
-  readonly #orphans = new OrphanWatch(orphanGraceMs);
   /** The last error of each task, to log it only once. */
   readonly #faults = new Map<string, string>();
   /** Checked once after each start of the agent or the engine. If the plugin is disabled later, an operator has done that. */
@@ -76,6 +71,8 @@ export class EngineLink {
     this.#api = new EngineApi(options.connectToEngine());
     this.#promptApi = new EngineApi(options.connectToEngine(null));
     this.#removals = new Rounds(() => this.#releaseRemoved(), options);
+    this.orphans = new OrphanSearch({ ...options, api: this.#promptApi });
+    this.#searches = new Rounds(() => this.#searchOrphans(), options);
     const isEngineUp = (): boolean => this.#isEngineUp;
     this.starting = new StartingContainers({ api: this.#promptApi, isEngineUp });
     this.objects = new EngineObjects({
@@ -104,7 +101,7 @@ export class EngineLink {
   }
 
   #compareIfDue(): void {
-    if (this.#faults.size > 0 || this.#orphans.hasSuspects) this.noteActivity();
+    if (this.#faults.size > 0) this.noteActivity();
     const nowMs = this.#options.time.monotonicMs();
     const isCalm = nowMs - this.#activeAtMs > calmMs && nowMs - this.#comparedAtMs < calmMs;
     if (!isCalm && !this.#comparisons.isRunning) this.compare();
@@ -114,6 +111,7 @@ export class EngineLink {
     this.#cancelInterval?.();
     const compared = this.#comparisons.stop();
     void this.#removals.stop();
+    void this.#searches.stop();
     this.#reporter.stop();
     this.#stopped.abort();
     await this.objects.stop();
@@ -201,6 +199,8 @@ export class EngineLink {
     const { Type: type, Action: action } = event;
     const attributes = event.Actor.Attributes;
     this.noteActivity();
+    if (type === 'container' && ['start', 'destroy'].includes(action))
+      this.#options.onContainers?.();
     if (this.objects.handle(event)) return;
     if (type === 'plugin') {
       if (attributes['name'] === swarmDriver) this.compare();
@@ -236,7 +236,8 @@ export class EngineLink {
     this.#adopt(containers);
     save();
     void this.objects.sync(engine);
-    await this.#release(containers, networks);
+    if (this.orphans.isDue(containers)) void this.#searches.run();
+    else this.#faults.delete('endpoints');
     await this.#reporter.reportAll(containers);
     void this.#removals.run();
   }
@@ -295,54 +296,10 @@ export class EngineLink {
     }
   }
 
-  async #release(
-    containers: readonly ContainerSummary[],
-    objects: readonly EngineNetwork[],
-  ): Promise<void> {
-    const { pluginState, share, hostId, isAttaching, release, save, time, logger } = this.#options;
-    const own = share();
-    if (own === undefined) return;
-    const committed = own.endpoints.filter((each) => each.host === hostId && each.engine);
-    const orphans = this.#orphans.find({
-      pluginState,
-      committed: new Map(committed.map((each) => [each.id, each.networkId])),
-      engineIds: await this.#withStarting(idsOf(containers), containers, objects),
-      endedIds: idsOf(containers.filter(isEndedTask)),
-      isAttaching,
-      nowMs: time.monotonicMs(),
-    });
-    for (const { id, network } of orphans.release) {
-      logger.warn({ endpoint: id, network }, 'releasing an endpoint without a container');
-      await release(id, network);
-    }
-    for (const id of orphans.forget) pluginState.holds.delete(id);
-    save();
-  }
-
-  /** The list of containers shows an endpoint only when its start has ended. Its network shows it at once. Null if the engine does not answer. */
-  async #withStarting(
-    listed: Set<string>,
-    containers: readonly ContainerSummary[],
-    objects: readonly EngineNetwork[],
-  ): Promise<Set<string> | null> {
-    const { holds, bindings } = this.#options.pluginState;
-    const unlisted = [...holds.values()].filter(
-      ({ engineId }) => engineId && !listed.has(engineId),
-    );
-    const mayHaveOne = ({ id, configOnly }: EngineNetwork): boolean =>
-      !configOnly &&
-      unlisted.some(({ network }) => network === (bindings.get(id)?.network ?? network));
-    // After an engine was killed, a network may keep an endpoint whose container is gone.
-    const names = new Set(containers.flatMap(({ Names }) => Names ?? []));
-    try {
-      for (const { id } of objects.filter(mayHaveOne))
-        for (const [engineId, name] of await this.#promptApi.containerNamesOn(id))
-          if (names.has(`/${name}`)) listed.add(engineId);
-      return listed;
-    } catch (thrown) {
-      this.#fault('endpoints', thrown);
-      return null;
-    }
+  async #searchOrphans(): Promise<void> {
+    this.noteActivity();
+    await this.orphans.run().catch((thrown: unknown) => this.#fault('endpoints', thrown));
+    void this.#removals.run();
   }
 
   #noteRunning({ NetworkSettings: settings }: Container): void {
@@ -368,12 +325,4 @@ export class EngineLink {
 
 function idsOf(containers: readonly ContainerSummary[]): Set<string> {
   return new Set(containers.flatMap(engineIdsOf));
-}
-
-/**
- * Swarm never starts the container of a task again. After an engine was killed, it still lists the endpoints of such containers, although it
- * has removed them without a call to the plugin.
- */
-function isEndedTask({ State: state, Labels: labels }: ContainerSummary): boolean {
-  return labels['com.docker.swarm.task.id'] !== undefined && ['exited', 'dead'].includes(state);
 }

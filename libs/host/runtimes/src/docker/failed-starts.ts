@@ -1,4 +1,4 @@
-// Starts containers with a restart policy that got no address because the cluster was away or the host was drained, and then those that
+// Starts containers with a restart policy that got no address because the agent or the cluster was away or the host was drained, and then those that
 // have waited for them. The engine tries such a start only once. It keeps the error with the container, so the agent needs no list of its own.
 
 import { errorCodes } from '@skein/contracts';
@@ -10,12 +10,16 @@ import { EngineApi, type ContainerSummary, type LastStart } from './engine-api';
 export interface FailedStartsOptions {
   readonly connectToEngine: ConnectToEngine;
   readonly isClusterUp: () => boolean;
+  /** Whether the host can start this container without a manager. */
+  readonly keepsAddressOf: (name: string) => boolean;
   readonly isDrained: () => boolean;
   readonly time: Time;
   readonly logger: Logger;
 }
 
 const checkEveryMs = 2_000;
+/** Without a manager, a start that has failed again is repeated only this often. */
+const repeatAloneMs = 15_000;
 /** The engine saves the error some time after the call has failed, which includes releasing the container's other addresses. */
 const savedWithinMs = 30_000;
 /** As many as the client has connections. */
@@ -26,6 +30,10 @@ const idleStates = ['created', 'exited'];
 export class FailedStarts {
   /** The names of the containers that the last check has left alone, since the host is drained. */
   waiting: readonly string[] = [];
+  /** The errors of the other containers that are down for lack of a network, by their names. */
+  failed: ReadonlyMap<string, string> = new Map();
+  /** When a start last failed, by the container's id. */
+  readonly #failedAtMs = new Map<string, number>();
   readonly #options: FailedStartsOptions;
   readonly #api: EngineApi;
   /** Containers that it has started. They stay here until a whole check has looked for those that depend on them. */
@@ -44,10 +52,16 @@ export class FailedStarts {
     if (this.#state === 'new') void this.#checkWhileDue();
   }
 
-  /** To be called when a call of the engine has failed with this code. */
-  expect(code: string): void {
-    if (!passingCodes.has(code)) return;
+  /** To be called when a call of the engine has failed. */
+  expect(): void {
     this.#dueUntil = this.#options.time.monotonicMs() + savedWithinMs;
+    if (this.#state === 'idle') void this.#checkWhileDue();
+  }
+
+  /** To be called when a container of `failed` may have been started or removed. */
+  refresh(): void {
+    if (this.failed.size === 0) return;
+    this.#dueUntil = Math.max(this.#dueUntil, this.#options.time.monotonicMs());
     if (this.#state === 'idle') void this.#checkWhileDue();
   }
 
@@ -57,12 +71,12 @@ export class FailedStarts {
   }
 
   async #checkWhileDue(): Promise<void> {
-    const { isClusterUp, time } = this.#options;
+    const { time } = this.#options;
     this.#state = 'checking';
     while (this.#state === 'checking') {
       const beganAt = time.monotonicMs();
       // An engine that does not answer may be starting.
-      const found = isClusterUp() ? await this.#startFailed().catch(() => undefined) : undefined;
+      const found = await this.#startFailed().catch(() => undefined);
       const isDone = found === 0 && this.#started.size === 0;
       if (isDone && beganAt > this.#dueUntil && this.#state === 'checking') this.#state = 'idle';
       else await elapsed(time, checkEveryMs);
@@ -73,7 +87,9 @@ export class FailedStarts {
   async #startFailed(): Promise<number> {
     const needed = [...this.#started];
     const all = await this.#api.containers();
-    const idle = all.filter(({ State }) => idleStates.includes(State));
+    // A restart that has failed before this agent ran may not have ended yet.
+    const idle = all.filter(({ State }) => idleStates.includes(State) || State === 'restarting');
+    const failed = new Map<string, string>();
     const waiting: string[] = [];
     let tried = 0;
     const lane = async (): Promise<void> => {
@@ -82,26 +98,44 @@ export class FailedStarts {
         const last = await this.#api.lastStart(container.Id);
         if (last === null) continue;
         const isDependent = needed.some((each) => awaitsContainer(container, last, each, all));
-        if (!isDependent && !awaitsCluster(last)) continue;
+        if (!isDependent && !awaitsCluster(last)) {
+          if (staysDown(last)) failed.set(last.name, last.error);
+          continue;
+        }
         tried += 1;
-        if (this.#options.isDrained()) waiting.push(last.name.replace(/^\//, ''));
-        else await this.#start(container, last.name);
+        if (this.#options.isDrained()) waiting.push(last.name);
+        else {
+          const mayStart = isDependent || this.#maySucceed(container, last);
+          if (!mayStart || !(await this.#start(container, last.name)))
+            failed.set(last.name, last.error);
+        }
       }
     };
     await Promise.all(Array.from({ length: startsAtOnce }, lane));
     this.waiting = waiting;
+    this.failed = failed;
+    if (tried === 0) this.#failedAtMs.clear();
     for (const each of needed) this.#started.delete(each);
     return tried;
   }
 
-  async #start(summary: ContainerSummary, container: string): Promise<void> {
-    const { logger } = this.#options;
+  #maySucceed({ Id }: ContainerSummary, { name }: LastStart): boolean {
+    const { isClusterUp, keepsAddressOf, time } = this.#options;
+    const sinceFailureMs = time.monotonicMs() - (this.#failedAtMs.get(Id) ?? -Infinity);
+    return isClusterUp() || (keepsAddressOf(name) && sinceFailureMs >= repeatAloneMs);
+  }
+
+  async #start(summary: ContainerSummary, container: string): Promise<boolean> {
+    const { logger, time } = this.#options;
     try {
       await this.#api.startContainer(summary.Id);
       this.#started.add(summary);
       logger.info({ container }, 'started a container that had waited for the cluster');
+      return true;
     } catch (thrown) {
       logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
+      this.#failedAtMs.set(summary.Id, time.monotonicMs());
+      return false;
     }
   }
 }
@@ -112,14 +146,20 @@ export const passingCodes: ReadonlySet<string> = new Set([
   ...['deadline_exceeded', 'unknown_outcome', 'host_not_up', 'host_draining'],
 ]);
 
-/** The engine's error contains the plugin's, which begins with its code. Otherwise the agent itself was away. */
+const agentWasAway = /plugin "skein" not found|\bskein\.sock\b|repeated a call with an empty body/;
+
+/** The engine's error contains the plugin's, which begins with its code. */
+const codeIn = (error: string): string => /\bremote: ([a-z_]+): /.exec(error)?.[1] ?? '';
+
 export function awaitsCluster(last: LastStart): boolean {
   if (!isMeantToRun(last)) return false;
   const { error } = last;
-  const code = /\bremote: ([a-z_]+): /.exec(error)?.[1];
-  return code === undefined
-    ? /plugin "skein" not found|\bskein\.sock\b/.test(error)
-    : passingCodes.has(code);
+  return agentWasAway.test(error) || passingCodes.has(codeIn(error));
+}
+
+/** A container that has run, and that Skein has refused for a reason that an operator must remove. */
+function staysDown(last: LastStart): boolean {
+  return isMeantToRun(last) && last.status === 'exited' && codeIn(last.error) in errorCodes;
 }
 
 /** Whether the container does not run only because `needed` did not. `all` are the engine's containers now. */

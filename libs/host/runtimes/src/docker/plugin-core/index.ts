@@ -34,6 +34,6 @@ export {
   replacementOf,
 } from './placeholders';
 export { planSwarmObjects, type SwarmEngine } from './swarm-objects';
-export { OrphanWatch, type Inventory, type Orphans } from './orphans';
+export { findOrphans, type Orphan } from './orphans';
 export { readOptions } from './network-options';
 export type { NetworkObject } from './object-body';

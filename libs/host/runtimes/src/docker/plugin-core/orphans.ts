@@ -1,66 +1,39 @@
-// Finds endpoints that no container uses: the answer to the engine's call was lost, or the engine or the agent has lost its state. The
-// engine must not have it, and no call may be working on it. A grace period covers the time between two calls. Pure, except that it remembers when each endpoint was first found.
+// Finds endpoints that no container uses: a call of the engine or its answer was lost, or the engine
+// or the agent has lost its state. Only the engine's lists decide that, never a timer (P14). Pure.
 
-import type { PluginState } from './plugin-state';
+import type { ShareEndpoint } from '@skein/contracts';
+import type { Hold } from './plugin-state';
 
 export interface Inventory {
-  readonly pluginState: PluginState;
-  /** Committed endpoints of this host's engine: the network of each, by the endpoint's id. */
-  readonly committed: ReadonlyMap<string, string>;
-  /** The engine's own ids of all its endpoints, with those of containers that are still starting; null if it does not answer. */
-  readonly engineIds: ReadonlySet<string> | null;
-  /** Those of containers that have ended and never start again. They have no grace period. */
-  readonly endedIds?: ReadonlySet<string>;
-  /** Whether the endpoint is being attached now. */
-  readonly isAttaching?: (id: string) => boolean;
-  readonly nowMs: number;
+  readonly holds: ReadonlyMap<string, Hold>;
+  /** The endpoints of this host's engine in the share. */
+  readonly committed: readonly Pick<ShareEndpoint, 'id' | 'networkId' | 'mac'>[];
+  /** The engine's own ids of its endpoints, with those of containers that are still starting. */
+  readonly engineIds: ReadonlySet<string>;
+  /** The MAC addresses of the running containers that have no hold. */
+  readonly unknownMacs: ReadonlySet<string>;
 }
 
-export interface Orphans {
-  /** To be released at the registry. */
-  readonly release: readonly { readonly id: string; readonly network: string }[];
-  /** To be removed from the plugin's state only, because the registry does not have them. */
-  readonly forget: readonly string[];
+export interface Orphan {
+  readonly id: string;
+  readonly network: string;
+  readonly hold?: Hold;
+  /** The engine has had the endpoint. Otherwise it may be between two calls of a start. */
+  readonly hasEnded: boolean;
 }
 
-export class OrphanWatch {
-  readonly #graceMs: number;
-  #seenAt = new Map<string, number>();
-
-  constructor(graceMs: number) {
-    this.#graceMs = graceMs;
-  }
-
-  /** Whether an endpoint may be released or forgotten when its time is over. */
-  get hasSuspects(): boolean {
-    return this.#seenAt.size > 0;
-  }
-
-  find({ pluginState, committed, engineIds, endedIds, isAttaching, nowMs }: Inventory): Orphans {
-    const suspects = new Map<string, { readonly network: string; readonly isCommitted: boolean }>();
-    const release: { id: string; network: string }[] = [];
-    for (const [id, network] of committed) {
-      if (!pluginState.holds.has(id)) suspects.set(id, { network, isCommitted: true });
-    }
-    for (const { id, network, engineId, isPlugged } of pluginState.holds.values()) {
-      if (isAttaching?.(id) === true) continue;
-      const isCommitted = committed.has(id);
-      const hasEnded = engineId !== undefined && endedIds?.has(engineId) === true;
-      const isUsed = engineId !== undefined && (engineIds === null || engineIds.has(engineId));
-      if (hasEnded && isCommitted) release.push({ id, network });
-      // Until it is plugged, the share of a slow host may still lack it.
-      else if (!isUsed || (!isCommitted && isPlugged)) suspects.set(id, { network, isCommitted });
-    }
-    const seenAt = new Map<string, number>();
-    const forget: string[] = [];
-    for (const [id, { network, isCommitted }] of suspects) {
-      const since = this.#seenAt.get(id) ?? nowMs;
-      seenAt.set(id, since);
-      if (nowMs - since < this.#graceMs) continue;
-      if (isCommitted) release.push({ id, network });
-      else forget.push(id);
-    }
-    this.#seenAt = seenAt;
-    return { release, forget };
-  }
+export function findOrphans({ holds, committed, engineIds, unknownMacs }: Inventory): Orphan[] {
+  const unheld = committed.filter(({ id, mac }) => !holds.has(id) && !unknownMacs.has(mac));
+  const unused = [...holds.values()].filter(
+    ({ engineId }) => engineId === undefined || !engineIds.has(engineId),
+  );
+  return [
+    ...unheld.map(({ id, networkId }) => ({ id, network: networkId, hasEnded: false })),
+    ...unused.map((hold) => ({
+      id: hold.id,
+      network: hold.network,
+      hold,
+      hasEnded: hold.isPlugged,
+    })),
+  ];
 }

@@ -1,9 +1,9 @@
 // Random calls in random order: each is answered, and no address is allocated twice. When the engine has deleted its endpoints, the
-// orphan watch releases everything that is left.
+// search for orphans releases everything that is left.
 
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { OrphanWatch } from './orphans';
+import { findOrphans } from './orphans';
 import { isMethod, readCall, requestSchemas, type Method } from './protocol';
 import { addressRequest, macOf, SimulatedRegistry } from '../../../test/simulated-registry';
 
@@ -119,23 +119,25 @@ describe('the plugin core', () => {
   });
 });
 
-/** Endpoints that are left when the engine has deleted its own and the grace period has passed. */
+/** Endpoints that are left when the engine has deleted its own and the orphans are released. */
 function leftAfterCleanup(registry: SimulatedRegistry): string[] {
   for (const id of ['e1', 'e2', 'e3']) {
     registry.call('NetworkDriver.DeleteEndpoint', { NetworkID: 'net1', EndpointID: id });
   }
-  const watch = new OrphanWatch(60_000);
-  for (const nowMs of [0, 60_000]) {
-    const committed = new Map(
-      [...registry.endpoints.values()].map((each) => [each.id, each.network]),
-    );
-    const { pluginState } = registry.plugin;
-    const { release, forget } = watch.find({ pluginState, committed, engineIds: new Set(), nowMs });
-    for (const { id } of release) {
-      registry.endpoints.delete(id);
-      registry.plugin.detached(id);
-    }
-    for (const id of forget) registry.plugin.detached(id);
+  const committed = [...registry.endpoints.values()].map(({ id, network }) => ({
+    id,
+    networkId: network,
+    mac: '',
+  }));
+  const { holds } = registry.plugin.pluginState;
+  for (const { id } of findOrphans({
+    holds,
+    committed,
+    engineIds: new Set(),
+    unknownMacs: new Set(),
+  })) {
+    registry.endpoints.delete(id);
+    registry.plugin.detached(id);
   }
   return [...registry.endpoints.keys(), ...registry.plugin.pluginState.holds.keys()];
 }

@@ -1,0 +1,172 @@
+// Asks the engine which endpoints it has, and releases the others. The engine locks a container
+// while it starts or connects it. So once it has answered an inspection of each container, all
+// starts that were under way have ended, however long they took.
+
+import { atMost, type Time } from '@skein/basics';
+import type { Share, ShareEndpoint } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import type { ContainerSummary, EngineApi } from './engine-api';
+import { objectDrivers } from './engine-objects';
+import { findOrphans, type Hold, type Orphan, type PluginState } from './plugin-core';
+
+export interface OrphanSearchOptions {
+  readonly hostId: string;
+  readonly api: EngineApi;
+  readonly pluginState: PluginState;
+  readonly share: () => Share | undefined;
+  readonly isAttaching: (endpointId: string) => boolean;
+  readonly release: (id: string, network: string) => Promise<void>;
+  readonly save: () => void;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+/** An engine answers no request while it starts its own containers. */
+const recoveryWaitMs = 1_000;
+
+export class OrphanSearch {
+  readonly #options: OrphanSearchOptions;
+  /** The holds of the agent's last run. */
+  readonly #inherited: readonly string[];
+  #recovered: Promise<void> | undefined;
+
+  constructor(options: OrphanSearchOptions) {
+    this.#options = options;
+    this.#inherited = [...options.pluginState.holds.keys()];
+  }
+
+  /** Whether a search may find something. The list may be outdated. */
+  isDue(containers: readonly ContainerSummary[]): boolean {
+    const { holds } = this.#options.pluginState;
+    return (
+      findOrphans({ holds, committed: this.#committed(), ...this.#usedBy(containers) }).length > 0
+    );
+  }
+
+  /** Rejects if the engine does not answer. */
+  async run(): Promise<void> {
+    const { api } = this.#options;
+    const suspects = await this.#releaseEnded();
+    if (suspects.length === 0) return;
+    // Docker 20.10 may never answer for a paused container.
+    for (const { Id, State } of await api.containers())
+      if (State !== 'paused') await api.container(Id);
+    const confirmed = new Set((await this.#find()).map(({ id }) => id));
+    await this.#release(suspects.filter(({ id }) => confirmed.has(id)));
+  }
+
+  /**
+   * To be awaited before a container gets an address. The calls for its stop may have been lost
+   * while the agent was away, and its former endpoint would then block its address and its MAC.
+   */
+  async recover(): Promise<void> {
+    if (this.#options.share() !== undefined) await (this.#recovered ??= this.#recover());
+  }
+
+  async #recover(): Promise<void> {
+    const { pluginState, time } = this.#options;
+    if (!this.#inherited.some((id) => pluginState.holds.has(id))) return;
+    let isAnswered = false;
+    // A failed search is repeated with the next comparison.
+    const search = this.#releaseEnded().then(
+      () => (isAnswered = true),
+      () => undefined,
+    );
+    await atMost(time, recoveryWaitMs, search);
+    if (isAnswered) return;
+    // After a boot, the share shows that they have ended. Forgetting a hold unplugs nothing.
+    const committed = new Set(this.#committed().map(({ id }) => id));
+    for (const id of this.#inherited) if (!committed.has(id)) pluginState.holds.delete(id);
+  }
+
+  /** Returns the other orphans. */
+  async #releaseEnded(): Promise<Orphan[]> {
+    const orphans = await this.#find();
+    await this.#release(orphans.filter(({ hasEnded }) => hasEnded));
+    return orphans.filter(({ hasEnded }) => !hasEnded);
+  }
+
+  async #find(): Promise<Orphan[]> {
+    const { api, pluginState, share } = this.#options;
+    if (share() === undefined) return [];
+    // These come first, so that the engine's lists are newer.
+    const holds = new Map(pluginState.holds);
+    const committed = this.#committed();
+    const containers = await api.containers();
+    const { engineIds, unknownMacs } = this.#usedBy(containers);
+    const unlisted = [...holds.values()].filter(
+      ({ engineId }) => engineId && !engineIds.has(engineId),
+    );
+    for (const engineId of await this.#startingIds(unlisted, containers)) engineIds.add(engineId);
+    return findOrphans({ holds, committed, engineIds, unknownMacs });
+  }
+
+  /** After an engine was killed, it still lists the former endpoints of stopped containers. */
+  #usedBy(
+    containers: readonly ContainerSummary[],
+  ): Record<'engineIds' | 'unknownMacs', Set<string>> {
+    const held = new Set(
+      [...this.#options.pluginState.holds.values()].map(({ engineId }) => engineId),
+    );
+    const attachments = containers
+      .filter(({ State }) => State === 'running' || State === 'paused')
+      .flatMap(({ NetworkSettings }) => NetworkSettings?.Networks ?? []);
+    const unknown = attachments.filter(({ EndpointID }) => !held.has(EndpointID));
+    return {
+      engineIds: new Set(attachments.map(({ EndpointID }) => EndpointID)),
+      unknownMacs: new Set(unknown.map(({ MacAddress }) => MacAddress)),
+    };
+  }
+
+  /** The list of containers shows an endpoint only after its start. Its network shows it at once. */
+  async #startingIds(
+    unlisted: readonly Hold[],
+    containers: readonly ContainerSummary[],
+  ): Promise<string[]> {
+    const { api, pluginState } = this.#options;
+    if (unlisted.length === 0) return [];
+    // After an engine was killed, a network may keep an endpoint whose container is gone.
+    const names = new Set(
+      containers.filter((container) => !isEndedTask(container)).flatMap(({ Names }) => Names ?? []),
+    );
+    const engineIds: string[] = [];
+    for (const { id, configOnly } of await api.networks(...objectDrivers)) {
+      const bound = pluginState.bindings.get(id)?.network;
+      if (configOnly || !unlisted.some(({ network }) => network === (bound ?? network))) continue;
+      for (const [engineId, name] of await api.containerNamesOn(id)) {
+        // The container may have been renamed since the list.
+        if (names.has(`/${name}`) || (await api.container(name))?.State.Running)
+          engineIds.push(engineId);
+      }
+    }
+    return engineIds;
+  }
+
+  async #release(orphans: readonly Orphan[]): Promise<void> {
+    const { pluginState, isAttaching, release, save, logger } = this.#options;
+    const committed = new Set(this.#committed().map(({ id }) => id));
+    const releases = orphans.map(async ({ id, network, hold, hasEnded }) => {
+      // A call of the engine has come since the search began.
+      const now = pluginState.holds.get(id);
+      const isReused = now?.engineId !== undefined && now.engineId !== hold?.engineId;
+      const isOutdated = hasEnded ? now === undefined || isReused : now !== hold;
+      if (isOutdated || isAttaching(id)) return;
+      pluginState.holds.delete(id);
+      if (!committed.has(id)) return;
+      logger.warn({ endpoint: id, network }, 'releasing an endpoint without a container');
+      await release(id, network);
+    });
+    await Promise.all(releases);
+    if (orphans.length > 0) save();
+  }
+
+  #committed(): ShareEndpoint[] {
+    const { share, hostId } = this.#options;
+    return (share()?.endpoints ?? []).filter(({ host, engine }) => host === hostId && engine);
+  }
+}
+
+/** Swarm never starts the container of a task again. */
+function isEndedTask({ State: state, Labels: labels }: ContainerSummary): boolean {
+  return labels['com.docker.swarm.task.id'] !== undefined && ['exited', 'dead'].includes(state);
+}
