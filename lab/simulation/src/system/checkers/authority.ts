@@ -1,9 +1,11 @@
-// P2: the committed state is the only authority. An agent must not program a row that was never committed, confirm a revision that its
-// kernel does not hold, or go back to an older revision without a restart.
+// P2: the store is the only authority for who holds an address, and the host that holds it is the
+// only authority for how it is used. An agent must not program a row that was never committed,
+// confirm a revision that its kernel does not hold, or go back to an older one without a restart.
 
 import type { ProgramReply } from '@skein/agent';
 import { keyOf, type Change } from '@skein/kernel';
 import { bridgeName } from '@skein/dataplane';
+import { isOfRuntime } from '@skein/share';
 import type { CommittedHistory } from '../committed';
 import type { Host } from '../host';
 import { netnsPrefix } from '../host';
@@ -20,6 +22,7 @@ export class Authority {
   constructor(
     private readonly violations: SystemViolations,
     private readonly committed: CommittedHistory,
+    private readonly hosts: ReadonlyMap<string, Host>,
   ) {}
 
   kernelChanged(host: Host, change: Change | null): void {
@@ -59,10 +62,20 @@ export class Authority {
     const absent = networks
       .map(({ vni }) => `${netnsPrefix}${vni}`)
       .find((netns) => !host.kernel.networks.includes(netns));
-    const missing =
-      absent ?? missingRow(host, { ...committed.share, networks }, committed.share.endpoints);
+    const used = committed.share.endpoints.filter(({ id }) => !this.hasEnded(id));
+    const missing = absent ?? missingRow(host, { ...committed.share, networks }, used);
     if (missing !== null)
       this.violations.report('P2', `${host.id} confirms ${revision} without ${missing}`);
+  }
+
+  /**
+   * A host may tell its peers before the store that a runtime's container has ended. An endpoint
+   * that was attached by a request ends only in the store.
+   */
+  private hasEnded(endpointId: string): boolean {
+    const entry = this.committed.endpoint(endpointId)?.entry;
+    if (entry?.sandbox === undefined || !isOfRuntime(entry)) return false;
+    return this.hosts.get(entry.host)?.kernel.sandboxes.has(entry.sandbox.netns) === false;
   }
 
   repaired(kind: string, count: number): void {

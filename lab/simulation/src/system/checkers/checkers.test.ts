@@ -69,7 +69,7 @@ describe('P1, one holder', () => {
 describe('P2, authority', () => {
   it('reports a row that was never committed', async () => {
     const { world } = await attachedPair();
-    const checker = new Authority(world.violations, world.committed);
+    const checker = new Authority(world.violations, world.committed, world.hosts);
     const row = {
       kind: 'neighbor',
       netns: 'skein-100',
@@ -90,7 +90,7 @@ describe('P2, authority', () => {
 
   it('reports a confirmed revision that the kernel does not hold', async () => {
     const { world, revision } = await attachedPair();
-    const checker = new Authority(world.violations, world.committed);
+    const checker = new Authority(world.violations, world.committed, world.hosts);
     const host = world.host('h1');
     const digest = world.committed.state.digestOf('h1');
     checker.acknowledged(host, { programmed: revision, digest }, false);
@@ -106,7 +106,7 @@ describe('P2, authority', () => {
   it('reports an agent that goes back to an older revision, and one with a wrong share', async () => {
     const { world, revision } = await attachedPair();
     const digest = world.committed.state.digestOf('h1');
-    const back = new Authority(world.violations, world.committed);
+    const back = new Authority(world.violations, world.committed, world.hosts);
     back.acknowledged(world.host('h1'), { programmed: revision, digest }, true);
     const earlier = world.committed.shareAt('h1', revision - 1)?.digest ?? '';
     back.acknowledged(world.host('h1'), { programmed: revision - 1, digest: earlier }, true);
@@ -117,7 +117,7 @@ describe('P2, authority', () => {
 
   it('lists differences between a kernel and the committed state', async () => {
     const { world } = await attachedPair();
-    const checker = new Authority(world.violations, world.committed);
+    const checker = new Authority(world.violations, world.committed, world.hosts);
     expect(checker.differences(world.host('h1'))).toEqual([]);
     world.attach('c', 'h2', '10.1.0.4');
     expect(checker.differences(world.host('h1'))).not.toEqual([]);

@@ -61,7 +61,7 @@ export class SystemCheckers {
       requestOf: (name) => workloads().byName(name)?.attachOptions,
     });
     this.serviceAddresses = new ServiceAddresses(violations, committed);
-    this.authority = new Authority(violations, committed);
+    this.authority = new Authority(violations, committed, hosts);
     this.keptWrites = new KeptWrites(violations, committed, (id) => {
       simulation.record(`${id} is reclaimed`);
       workloads().reclaimed(id);
