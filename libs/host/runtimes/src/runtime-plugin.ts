@@ -31,6 +31,7 @@ export interface RuntimePlugin {
 /** The agent's settings that plugins use. A plugin whose socket or folder is not given stays off. */
 export interface RuntimeSettings {
   readonly hostId: string;
+  readonly bootId: string;
   readonly netnsDir: string;
   readonly netnsPrefix: string;
   readonly resolvConf: string;

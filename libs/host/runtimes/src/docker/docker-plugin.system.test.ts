@@ -45,6 +45,7 @@ beforeEach(async () => {
   const time = { ...systemTime, monotonicMs: () => nowMs };
   host = withGivenRegistry({ ...messenger, time, share: () => share });
   plugin = new DockerPlugin({
+    bootId: 'b1',
     hostId: 'h1',
     ...systemPorts(
       {

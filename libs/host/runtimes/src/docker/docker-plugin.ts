@@ -33,6 +33,7 @@ import { FailedStarts } from './failed-starts';
 
 export interface DockerPluginOptions extends DockerPorts {
   readonly hostId: string;
+  readonly bootId: string;
   readonly endpoints: HostEndpoints;
   /** Gets all containers on Skein's networks whenever they may have changed. The engine's call waits for it. */
   readonly onSandboxes?: (sandboxes: readonly Sandbox[]) => Promise<void>;
@@ -77,6 +78,7 @@ export class DockerPlugin implements RuntimePlugin {
     this.#options = options;
     this.#file = options.file;
     this.#plugin = new PluginCore(this.#file.read(logger));
+    this.#plugin.pluginState.enterBoot(options.bootId);
     this.#failedStarts =
       connectToEngine === undefined
         ? undefined

@@ -14,7 +14,7 @@ const proxyLimitMs = 5_000;
 
 /** Undefined if this host has no Docker engine. */
 export async function openDockerPlugin(
-  { hostId, dockerSocket, pluginSocket: engineSocket, stateDir }: RuntimeSettings,
+  { hostId, bootId, dockerSocket, pluginSocket: engineSocket, stateDir }: RuntimeSettings,
   endpoints: HostEndpoints,
   logger: Logger,
   names: NameFeed,
@@ -31,6 +31,7 @@ export async function openDockerPlugin(
   const proxy = new ProxyKeeper({ engineSocket, agentSocket, logger });
   const plugin = new DockerPlugin({
     hostId,
+    bootId,
     ...systemPorts({ pluginSocket: agentSocket, dockerSocket, stateDir }, logger),
     endpoints,
     logger,

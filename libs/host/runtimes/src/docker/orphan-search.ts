@@ -22,17 +22,15 @@ export interface OrphanSearchOptions {
 }
 
 /** An engine answers no request while it starts its own containers. */
-const recoveryWaitMs = 1_000;
+const recoveryWaitMs = 2_000;
 
 export class OrphanSearch {
   readonly #options: OrphanSearchOptions;
-  /** The holds of the agent's last run. */
-  readonly #inherited: readonly string[];
   #recovered: Promise<void> | undefined;
 
   constructor(options: OrphanSearchOptions) {
     this.#options = options;
-    this.#inherited = [...options.pluginState.holds.keys()];
+    if (options.pluginState.holds.size === 0) this.#recovered = Promise.resolve();
   }
 
   /** Whether a search may find something. The list may be outdated. */
@@ -59,24 +57,14 @@ export class OrphanSearch {
    * To be awaited before a container gets an address. The calls for its stop may have been lost
    * while the agent was away, and its former endpoint would then block its address and its MAC.
    */
-  async recover(): Promise<void> {
-    if (this.#options.share() !== undefined) await (this.#recovered ??= this.#recover());
-  }
-
-  async #recover(): Promise<void> {
-    const { pluginState, time } = this.#options;
-    if (!this.#inherited.some((id) => pluginState.holds.has(id))) return;
-    let isAnswered = false;
+  recover(): Promise<void> {
     // A failed search is repeated with the next comparison.
-    const search = this.#releaseEnded().then(
-      () => (isAnswered = true),
-      () => undefined,
+    this.#recovered ??= atMost(
+      this.#options.time,
+      recoveryWaitMs,
+      this.#releaseEnded().catch(() => undefined),
     );
-    await atMost(time, recoveryWaitMs, search);
-    if (isAnswered) return;
-    // After a boot, the share shows that they have ended. Forgetting a hold unplugs nothing.
-    const committed = new Set(this.#committed().map(({ id }) => id));
-    for (const id of this.#inherited) if (!committed.has(id)) pluginState.holds.delete(id);
+    return this.#recovered;
   }
 
   /** Returns the other orphans. */
@@ -87,8 +75,7 @@ export class OrphanSearch {
   }
 
   async #find(): Promise<Orphan[]> {
-    const { api, pluginState, share } = this.#options;
-    if (share() === undefined) return [];
+    const { api, pluginState } = this.#options;
     // These come first, so that the engine's lists are newer.
     const holds = new Map(pluginState.holds);
     const committed = this.#committed();
@@ -143,7 +130,7 @@ export class OrphanSearch {
   }
 
   async #release(orphans: readonly Orphan[]): Promise<void> {
-    const { pluginState, isAttaching, release, save, logger } = this.#options;
+    const { pluginState, isAttaching, release, save, share, logger } = this.#options;
     const committed = new Set(this.#committed().map(({ id }) => id));
     const releases = orphans.map(async ({ id, network, hold, hasEnded }) => {
       // A call of the engine has come since the search began.
@@ -152,7 +139,7 @@ export class OrphanSearch {
       const isOutdated = hasEnded ? now === undefined || isReused : now !== hold;
       if (isOutdated || isAttaching(id)) return;
       pluginState.holds.delete(id);
-      if (!committed.has(id)) return;
+      if (share() !== undefined && !committed.has(id)) return;
       logger.warn({ endpoint: id, network }, 'releasing an endpoint without a container');
       await release(id, network);
     });

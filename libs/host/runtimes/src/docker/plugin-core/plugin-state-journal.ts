@@ -19,6 +19,7 @@ const unfinishedSchema = z.object({
 type Unfinished = z.output<typeof unfinishedSchema>;
 const wholeSchema = z.object({
   version: z.literal(1),
+  bootId: z.string().optional(),
   bindings: z.record(z.string(), bindingSchema),
   holds: z.array(holdSchema),
   unfinished: unfinishedSchema.optional(),
@@ -37,6 +38,7 @@ export function readPluginState(text: string): PluginState {
   const [first = '', ...rest] = text.split('\n');
   const whole = wholeSchema.parse(JSON.parse(first));
   const pluginState = new PluginState();
+  pluginState.bootId = whole.bootId;
   for (const [id, binding] of Object.entries(whole.bindings)) pluginState.bindings.set(id, binding);
   for (const hold of whole.holds) pluginState.put(hold);
   if (whole.unfinished !== undefined) restore(pluginState, whole.unfinished);
@@ -77,7 +79,8 @@ export class PluginStateJournal {
     const bindings = Object.fromEntries(pluginState.bindings);
     const holds = [...pluginState.holds.values()];
     const unfinished = unfinishedOf(pluginState);
-    return `${JSON.stringify({ version: 1, bindings, holds, unfinished })}\n`;
+    const { bootId } = pluginState;
+    return `${JSON.stringify({ version: 1, bootId, bindings, holds, unfinished })}\n`;
   }
 
   /** The changes since the last call of `whole` or `changes`; empty if there are none. */

@@ -73,6 +73,13 @@ export class PluginState {
   readonly replacements = new Map<string, Replacement>();
   /** By the endpoint's id at the registry. */
   readonly holds = new Map<string, Hold>();
+  bootId: string | undefined;
+
+  /** A boot ends all endpoints. The engine's calls do not say so for those that it has forgotten. */
+  enterBoot(bootId: string): void {
+    if (this.bootId !== undefined && this.bootId !== bootId) this.holds.clear();
+    this.bootId = bootId;
+  }
 
   put(hold: Hold): void {
     this.holds.set(hold.id, hold);
