@@ -78,6 +78,7 @@ export class DockerCluster {
     const { store } = this;
     const programs = new Programs({
       ...ignored,
+      maxPushBytes: 12_288,
       store,
       nats,
       conditions,

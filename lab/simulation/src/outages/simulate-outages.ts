@@ -19,7 +19,7 @@ import { OutageFaults, outageFaultKinds, type OutageFaultKind } from './outage-f
 import { Users } from './users';
 
 export interface OutageOptions extends TraceOptions {
-  /** Simulated time with faults. Default: 90 s. */
+  /** Simulated time with faults. Default: 60 s. */
   readonly faultMs?: number;
   /** Default: drawn. */
   readonly faultKinds?: readonly OutageFaultKind[];
@@ -38,7 +38,7 @@ export function simulateOutages(seed: number, options: OutageOptions = {}): Prom
 /** Containers are created with a manager first. */
 const warmUpMs = 8_000;
 /** The share of the seeds with a host of 30 containers, and of those with three managers. Both are slow. */
-const chances = { crowded: 0.15, threeManagers: 0.2 };
+const chances = { crowded: 0.12, threeManagers: 0.2 };
 
 class Outages implements World<OutageFaultKind, Details> {
   readonly faultMs: number;
@@ -63,10 +63,12 @@ class Outages implements World<OutageFaultKind, Details> {
     const cluster = new DockerCluster(simulation, { ...drawn, managerCount, engines });
     const { place, messenger } = cluster.operator;
     const { time } = place;
-    const owner = { time, messenger, said, onFailure: cluster.fail };
+    // Each change of a network makes all hosts plan anew, which costs more than anything else.
+    const meanThinkMs = isCrowded ? 12_000 : 4_000;
+    const owner = { meanThinkMs, time, messenger, said, onFailure: cluster.fail };
     this.cluster = cluster;
     this.network = cluster.nats.network;
-    this.faultMs = options.faultMs ?? 90_000;
+    this.faultMs = options.faultMs ?? 60_000;
     this.people = [
       new NetworkOwner({ ...owner, random: random.fork(), encrypts: random.chance(0.5) }),
       new PolicyOwner({
@@ -86,7 +88,7 @@ class Outages implements World<OutageFaultKind, Details> {
     ];
     this.faults = new OutageFaults(cluster, {
       faultKinds,
-      meanFaultGapMs: random.pick([4_000, 8_000]),
+      meanFaultGapMs: random.pick([3_000, 6_000]),
       meanFaultMs: 3_000,
     });
   }

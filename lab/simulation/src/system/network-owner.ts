@@ -22,11 +22,12 @@ export interface NetworkOwnerOptions {
   readonly random: Random;
   /** It also turns encryption on and off, and rotates keys. */
   readonly encrypts: boolean;
+  readonly meanThinkMs?: number;
   readonly said: (line: string) => void;
   readonly onFailure: (message: string) => void;
 }
 
-const meanThinkMs = 1_500;
+export const usualThinkMs = 1_500;
 const asking = { retryUnavailable: true };
 
 /** Few, so that services ask for the same ones. */
@@ -48,7 +49,7 @@ export class NetworkOwner {
   constructor(private readonly options: NetworkOwnerOptions) {}
 
   async work(): Promise<void> {
-    const { time, random } = this.options;
+    const { time, random, meanThinkMs = usualThinkMs } = this.options;
     for (;;) {
       await elapsed(time, random.duration(meanThinkMs));
       if (this.isStopped) return;

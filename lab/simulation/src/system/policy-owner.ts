@@ -4,7 +4,7 @@ import { elapsed } from '@skein/basics';
 import { changePolicyContract, SkeinError, updateNetworkContract } from '@skein/contracts';
 import { services, tiers } from './attach-options';
 import { ruledPorts, type Policies } from './checkers/policies';
-import type { NetworkOwnerOptions } from './network-owner';
+import { usualThinkMs, type NetworkOwnerOptions } from './network-owner';
 import { networks } from './networks';
 
 interface PolicyOwnerOptions extends Omit<NetworkOwnerOptions, 'encrypts'> {
@@ -13,7 +13,6 @@ interface PolicyOwnerOptions extends Omit<NetworkOwnerOptions, 'encrypts'> {
   readonly answersEarly: boolean;
 }
 
-const meanThinkMs = 1_500;
 const asking = { retryUnavailable: true };
 const selectors = ['any', ...services, ...tiers.map((tier) => `label:tier=${tier}`)];
 /** Few, so that rules replace each other. */
@@ -25,7 +24,7 @@ export class PolicyOwner {
   constructor(private readonly options: PolicyOwnerOptions) {}
 
   async work(): Promise<void> {
-    const { time, random } = this.options;
+    const { time, random, meanThinkMs = usualThinkMs } = this.options;
     for (;;) {
       await elapsed(time, random.duration(meanThinkMs));
       if (this.isStopped) return;

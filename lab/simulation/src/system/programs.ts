@@ -17,13 +17,15 @@ import { Service } from './service';
 import type { StoreCluster } from './store-cluster';
 
 /** Small, so that even shares with a few endpoints are sent in parts. */
-const maxPushBytes = 3_072;
+const smallPushBytes = 3_072;
 
 export interface ProgramsWorld {
   readonly store: StoreCluster;
   readonly nats: SimulatedNats;
   readonly random: Random;
   readonly conditions: SystemConditions;
+  /** A service with all its backends must fit. */
+  readonly maxPushBytes?: number;
   readonly planted: PlantedSystemFault | null;
   readonly committed: CommittedHistory;
   readonly onRun: () => void;
@@ -62,7 +64,10 @@ export class Programs {
       name: place.name,
       store: this.storeClient(place, messenger),
       messenger,
-      pushes: simulatedConversations(nats, { ...program, maxPayloadBytes: maxPushBytes }),
+      pushes: simulatedConversations(nats, {
+        ...program,
+        maxPayloadBytes: this.world.maxPushBytes ?? smallPushBytes,
+      }),
       time: place.time,
       random: random.fork(),
       ttlMs: conditions.registryTtlMs,

@@ -79,11 +79,11 @@ export class PeersFollow {
       if (container !== undefined) this.checkRunning(view, container);
       if (isDrained === undefined) continue;
       for (const [service, targets] of balanced) {
-        const serves =
-          container?.spec.service === service &&
-          container.isHealthy &&
-          container.isListening &&
-          !isDrained;
+        const canServe = container !== undefined && isBackend(container, service);
+        // A drained host goes on serving if no other does.
+        if (canServe && isDrained && targets.size > 0 && !this.hasUndrained(view, targets))
+          continue;
+        const serves = canServe && (!isDrained || targets.size === 0);
         this.counts.backends += 1;
         if (targets.has(bare(address)) !== serves)
           this.wrong(
@@ -93,6 +93,15 @@ export class PeersFollow {
           );
       }
     }
+  }
+
+  private hasUndrained({ viewer }: View, targets: ReadonlySet<string>): boolean {
+    const undrained = [...this.world.informed.values()].filter(
+      (host) => isReady(host) && this.pushed.isTrafficDrained(viewer, host) === false,
+    );
+    return undrained.some(({ engine }) =>
+      engine.containers.some(({ run }) => targets.has(bare(addressesOf(run)[0] ?? ''))),
+    );
   }
 
   private checkRunning(view: View, container: Container): void {
@@ -132,6 +141,13 @@ export class PeersFollow {
         );
     }
   }
+}
+
+/** A name that several containers share is a service too. */
+function isBackend({ spec, isHealthy, isListening }: Container, service: string): boolean {
+  const isChecked = service === spec.service && spec.labels?.['skein.service.check'] !== undefined;
+  const names = [spec.service, spec.name, ...(spec.aliases ?? [])];
+  return names.includes(service) && isHealthy && (isListening || !isChecked);
 }
 
 const holdersByShare = new WeakMap<Share, ReadonlyMap<string, string>>();

@@ -45,6 +45,7 @@ export class DockerHost extends Host {
     const docker = new DockerPlugin({
       ...common,
       endpoints,
+      bootId: this.bootId,
       createServer: (handler) => ({
         start: async () => engine.client.agentStarted(handler),
         stop: () => Promise.resolve(),

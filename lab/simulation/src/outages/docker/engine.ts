@@ -225,6 +225,6 @@ export class Engine {
 
   private newId(): string {
     this.ids += 1;
-    return `${this.options.place.name}-${this.ids}`;
+    return `${this.options.place.name}-${String(this.ids).padStart(3, '0')}`;
   }
 }

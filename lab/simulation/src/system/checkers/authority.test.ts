@@ -3,14 +3,13 @@ import { SmallWorld } from '../testing/small-world';
 import { Authority } from './authority';
 
 it.each([
-  ['accepts', "a runtime's container that has ended", 'cni-b', true],
-  ['reports', "a runtime's container that runs", 'cni-b', false],
-  ['reports', 'an ended container that was attached by a request', 'b', true],
-])('%s a missing row of %s', async (verdict, _, id, hasEnded) => {
+  ['accepts', 'a container that has ended', true],
+  ['reports', 'a container that runs', false],
+])('%s a missing row of %s', async (verdict, _, hasEnded) => {
   const world = new SmallWorld();
   world.attach('a', 'h1', '10.1.0.2');
   await world.program('h1');
-  const programmed = world.attach(id, 'h2', '10.1.0.3');
+  const programmed = world.attach('b', 'h2', '10.1.0.3');
   if (hasEnded) world.host('h2').kernel.reboot();
   const reply = { programmed, digest: world.committed.state.digestOf('h1') };
   new Authority(world.violations, world.committed, world.hosts).acknowledged(

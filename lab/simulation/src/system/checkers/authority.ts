@@ -5,7 +5,6 @@
 import type { ProgramReply } from '@skein/agent';
 import { keyOf, type Change } from '@skein/kernel';
 import { bridgeName } from '@skein/dataplane';
-import { isOfRuntime } from '@skein/share';
 import type { CommittedHistory } from '../committed';
 import type { Host } from '../host';
 import { netnsPrefix } from '../host';
@@ -68,13 +67,10 @@ export class Authority {
       this.violations.report('P2', `${host.id} confirms ${revision} without ${missing}`);
   }
 
-  /**
-   * A host may tell its peers before the store that a runtime's container has ended. An endpoint
-   * that was attached by a request ends only in the store.
-   */
+  /** A host may tell its peers before the store that a container has ended. */
   private hasEnded(endpointId: string): boolean {
     const entry = this.committed.endpoint(endpointId)?.entry;
-    if (entry?.sandbox === undefined || !isOfRuntime(entry)) return false;
+    if (entry?.sandbox === undefined) return false;
     return this.hosts.get(entry.host)?.kernel.sandboxes.has(entry.sandbox.netns) === false;
   }
 

@@ -1,0 +1,63 @@
+// The state of a cluster as lines that two runs can be compared by. Ids, MAC addresses and devices
+// are replaced. Addresses are not, since a container that starts alone keeps its own.
+
+import { keys, stateRoot } from '@skein/contracts';
+import { sourceName, vethName } from '@skein/dataplane';
+import { hostNetns, type KernelObject } from '@skein/kernel';
+import { canonicalJson } from '@skein/share';
+import type { DockerCluster } from './docker-cluster';
+
+/** These fields tell when and by which request a record was written. */
+const historyFields: ReadonlySet<string> = new Set(['use', 'created', 'updated', 'cause', 'since']);
+
+/** Returns the names and the kernel's objects of all hosts. */
+export function abilitiesOf(cluster: DockerCluster): string[] {
+  const lines = [...cluster.hosts.values()].flatMap(({ id, names, kernel }) => [
+    ...[...names.endpoints.values()].flatMap((endpoint) =>
+      fieldsOf(`${id} ${endpoint.id}`, endpoint),
+    ),
+    ...[hostNetns, ...kernel.networks]
+      .flatMap((netns) => kernel.objectsIn(netns))
+      .map(textOf)
+      .map((text) => `${id} ${text}`),
+  ]);
+  return withoutIds(cluster, [...lines, ...cluster.checkers.policies.differences()]);
+}
+
+/** Leaves out the locks of the services, and the marks that reject late requests of ended runs. */
+export function storeOf(cluster: DockerCluster): string[] {
+  const kvs = cluster.store
+    .read(stateRoot)
+    .kvs.filter(({ key }) => !key.startsWith(keys.actors) && !key.includes('/detachment/'));
+  const lines = kvs.flatMap(({ key, value }) =>
+    value.startsWith('{') ? fieldsOf(key, JSON.parse(value)) : `${key} ${value}`,
+  );
+  return withoutIds(cluster, lines);
+}
+
+function fieldsOf(subject: string, record: object): string[] {
+  return Object.entries(record)
+    .filter(([field, value]) => value !== undefined && !historyFields.has(field))
+    .map(([field, value]) => `${subject} ${field} ${canonicalJson(value)}`);
+}
+
+function textOf(object: KernelObject): string {
+  if (object.kind === 'interface') return `${object.device} has ${object.addresses}`;
+  if (object.kind !== 'element') return canonicalJson(object);
+  const { set, key, value } = object;
+  // The slot of a backend depends on the order of changes.
+  return `${set} ${set.startsWith('sk-slots') ? key.split(' ')[0] : key} ${value}`;
+}
+
+function withoutIds({ hosts, committed }: DockerCluster, lines: readonly string[]): string[] {
+  const names = new Map<string | undefined, string>();
+  const announced = [...hosts.values()].flatMap((host) =>
+    [...host.names.endpoints.values()].filter((endpoint) => endpoint.host === host.id),
+  );
+  for (const { id, mac, addresses } of [...committed.state.allKept(), ...announced])
+    for (const text of [id, `ep-${id}`, mac, vethName(id), sourceName(id)])
+      names.set(text, `<${addresses[0]}>`);
+  for (const { id, run, spec } of [...hosts.values()].flatMap(({ engine }) => engine.containers))
+    for (const text of [id, run?.id]) names.set(text, `<${spec.name}>`);
+  return lines.map((line) => line.replaceAll(/\w[\w:-]*/g, (word) => names.get(word) ?? word));
+}
