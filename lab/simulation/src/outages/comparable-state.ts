@@ -7,8 +7,16 @@ import { hostNetns, type KernelObject } from '@skein/kernel';
 import { canonicalJson } from '@skein/share';
 import type { DockerCluster } from './docker-cluster';
 
-/** These fields tell when and by which request a record was written. */
-const historyFields: ReadonlySet<string> = new Set(['use', 'created', 'updated', 'cause', 'since']);
+/** These fields tell when a record was written, by whom, and after which other id. */
+const historyFields: ReadonlySet<string> = new Set([
+  'use',
+  'created',
+  'updated',
+  'cause',
+  'since',
+  'fencing',
+  'previous',
+]);
 
 /** Returns the names and the kernel's objects of all hosts. */
 export function abilitiesOf(cluster: DockerCluster): string[] {

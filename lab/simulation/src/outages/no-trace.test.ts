@@ -12,15 +12,20 @@ import { Scenario } from './scenario';
 const seed = Number(process.env['SKEIN_SEED'] ?? 1);
 
 const checked = { 'skein.service.check': 'tcp:80' };
+const published = { 'skein.publish': '8080:80' };
 const specs: readonly (Partial<ContainerSpec> & { name: string })[] = [
   {
     name: 'web',
     aliases: ['www'],
     hostPort: 8_000,
-    labels: { tier: 'front', 'skein.publish': '8080:80' },
+    labels: { tier: 'front', ...published },
   },
   { name: 'pg', service: 'db', mac: '02:00:00:00:00:01', labels: { tier: 'back', ...checked } },
-  { name: 'router', address: '10.1.0.40', labels: { 'skein.allow-address': '10.1.0.5' } },
+  {
+    name: 'router',
+    address: '10.1.0.40',
+    labels: { 'skein.allow-address': '10.1.0.41,172.30.0.0/24' },
+  },
   { name: 'legacy', isIpv6Disabled: true },
 ];
 
@@ -48,7 +53,8 @@ async function startCluster(): Promise<Scenario> {
   const change = { policy: 'deny', discovery: true, allowsAddressLabels: true } as const;
   await cluster.ask(changePolicyContract, { network: 'n1', rules });
   await cluster.ask(updateNetworkContract, { network: 'n1', change });
-  await cluster.run(cluster.host('h1'), { name: 'client', aliases: ['www'] });
+  // Only a manager changes a service's ports and checks. These two keep the labels in force.
+  await cluster.run(cluster.host('h1'), { name: 'client', aliases: ['www'], labels: published });
   await cluster.run(cluster.host('h1'), { name: 'replica', service: 'db', labels: checked });
   for (const spec of specs) await cluster.run(cluster.host('h2'), spec);
   await cluster.wait();
