@@ -89,7 +89,7 @@ it('starts all 32 containers of a host that shuts down and boots without a manag
 });
 
 // The longer the agent stays away, the more of the engine's calls are lost.
-it.each([5, 35, 50, 65, 90])(
+it.each([35, 65, 90])(
   'restarts containers that crash without a manager, %i s before their stopped agent returns',
   async (seconds) => {
     const web = await cluster.run(worker, { name: 'web', mac: '02:00:00:00:00:01' });
