@@ -36,6 +36,7 @@ import type { KernelPlace } from './reach';
 
 /** A datagram between the agents of two hosts, inside a network. */
 export interface PeerFrame {
+  /** The address of the sender's probe. */
   readonly from: string;
   readonly networkId: string;
   readonly bytes: Uint8Array;
@@ -86,6 +87,7 @@ const noNames: Names = {
 export class Host implements KernelPlace {
   readonly id: string;
   readonly vtep: string;
+  readonly probeAddress: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly place: Place;
   readonly kernel: SimulatedKernel;
@@ -108,6 +110,7 @@ export class Host implements KernelPlace {
   ) {
     this.id = `h${index}`;
     this.vtep = `192.0.2.${index}`;
+    this.probeAddress = probeOf(this.id).address;
     this.labels = { zone: index % 2 === 0 ? 'even' : 'odd' };
     this.place = new Place(this.id, world.queue, world.random.fork(), world.onRun);
     const clock = {
@@ -177,8 +180,9 @@ export class Host implements KernelPlace {
     const { time } = this.place;
     const { hosts, overlay, observer } = this.world;
     const send = (networkId: string, address: string, bytes: Uint8Array): void => {
-      const to = [...hosts.keys()].find((id) => probeOf(id).address === address);
-      if (to !== undefined) overlay.send(this.id, to, { from: this.id, networkId, bytes });
+      const to = [...hosts.values()].find(({ probeAddress }) => probeAddress === address)?.id;
+      if (to !== undefined)
+        overlay.send(this.id, to, { from: this.probeAddress, networkId, bytes });
     };
     const endpoints = {
       read: () => this.ledger && new Map(this.ledger),
@@ -262,7 +266,7 @@ export class Host implements KernelPlace {
     const { agent } = this;
     const vni = agent?.current.share.networks.find(({ id }) => id === networkId)?.vni;
     if (agent === null || !this.kernel.networks.includes(`${netnsPrefix}${vni}`)) return;
-    this.place.whenAwake(() => agent.exchange.receive(networkId, probeOf(from).address, bytes));
+    this.place.whenAwake(() => agent.exchange.receive(networkId, from, bytes));
   }
 
   receiveGossip(packet: GossipPacket): void {
