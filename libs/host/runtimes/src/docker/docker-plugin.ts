@@ -95,8 +95,12 @@ export class DockerPlugin implements RuntimePlugin {
     const handler = callHandler({
       time,
       newLimit: () => {
-        const untilReachedMs = this.#cluster === undefined ? endpoints.cluster.untilOutageMs : 0;
-        return endpoints.cluster.limitWhileAnswered(callLimitMs + untilReachedMs, slowCallLimitMs);
+        // The first calls also wait for a share. The agent bounds that wait, and tells why it fails.
+        const isReady = this.#cluster !== undefined && endpoints.side.isShareKnown();
+        return endpoints.cluster.limitWhileAnswered(
+          isReady ? callLimitMs : slowCallLimitMs,
+          slowCallLimitMs,
+        );
       },
       onRefusal: () => this.#failedStarts?.expect(),
       answer: (call, deadline) => this.#answer(call, deadline),
@@ -259,14 +263,10 @@ export class DockerPlugin implements RuntimePlugin {
         nowMs: this.#options.time.monotonicMs(),
         isFresh,
       });
-      if (action.kind === 'ask' && this.#cluster === undefined) {
-        // The saved share may have the network, and then the call needs no manager (P12).
-        await this.#demandCluster();
-        continue;
-      }
+      if (action.kind === 'ask') isFresh = await this.#refreshNetworks(deadline);
       const body = await this.#act(action, deadline);
       if (body !== null) return body;
-      if (['ask', 'declare', 'declareFor'].includes(action.kind)) isFresh = true;
+      if (['declare', 'declareFor'].includes(action.kind)) isFresh = true;
     }
     throw new SkeinError(
       'unavailable',
@@ -310,7 +310,6 @@ export class DockerPlugin implements RuntimePlugin {
       case 'refuse':
         throw new SkeinError(action.code, action.message);
       case 'ask':
-        await this.#refreshNetworks(deadline);
         return null;
       case 'wait':
         await this.#attaching.get(action.id)?.catch(() => undefined);
@@ -338,9 +337,20 @@ export class DockerPlugin implements RuntimePlugin {
     }
   }
 
-  async #refreshNetworks(deadline: TimeLimit): Promise<void> {
+  /** Returns false if the first share has come instead. It may have the network too (P12). */
+  async #refreshNetworks(deadline: TimeLimit): Promise<boolean> {
+    const wasConnected = this.#cluster !== undefined;
     const { enrolment } = await this.#demandCluster();
-    await this.#options.endpoints.cluster.ask(() => enrolment.refresh(), deadline);
+    if (!wasConnected) return false;
+    const { cluster, side } = this.#options.endpoints;
+    const hadShare = side.isShareKnown();
+    try {
+      await cluster.ask(() => enrolment.refresh(), deadline);
+      return true;
+    } catch (thrown) {
+      if (hadShare || !side.isShareKnown()) throw thrown;
+      return false;
+    }
   }
 
   async #attach(order: AttachOrder, deadline: TimeLimit): Promise<Action> {
