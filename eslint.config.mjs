@@ -58,7 +58,7 @@ const types = {
   // Of the lab, only its commands, which the command line loads on demand.
   app: [...base, 'platform', 'domain', 'component', 'commands'],
   // The packager, and the lab: simulations, runs of real clusters, benchmarks, and the commands that start them.
-  simulation: [...base, 'platform', 'domain'],
+  simulation: [...base, 'platform', 'domain', 'component'],
   packaging: base,
   proof: [...base, 'platform', 'domain', 'simulation', 'packaging'],
   bench: [...base, 'platform', 'domain', 'simulation', 'packaging', 'proof'],
