@@ -25,6 +25,7 @@ it.each<[string, Partial<Starting>, string | undefined]>([
     undefined,
   ],
   ['no fixed address for an unknown container', {}, 'web'],
+  ['no fixed address for one of two', { containers: [{ name: 'fixed' }, { name: 'db' }] }, 'db'],
   ['a container by its fixed MAC', { mac: 'mac-db' }, 'db'],
   ['a fixed address if it is asked for', { addresses: ['10.1.0.2'] }, 'fixed'],
   ['only one within the range', { ranges: ['10.1.0.128/25'] }, 'db'],

@@ -23,8 +23,11 @@ export function chooseKept(
   all: readonly OwnEndpoint[],
 ): OwnEndpoint | undefined {
   const { containers, addresses } = starting;
-  const fitting = stopped.filter((own) => fits(own, starting));
-  const forAnybody = fitting.find(({ container }) => addresses ?? container?.isFixed !== true);
+  const mayBeGuessed = ({ container }: OwnEndpoint): boolean =>
+    addresses !== undefined || container?.isFixed !== true;
+  const isCertain = containers?.length === 1;
+  const fitting = stopped.filter((own) => fits(own, starting) && (isCertain || mayBeGuessed(own)));
+  const forAnybody = fitting.find(mayBeGuessed);
   // An engine makes up a new MAC for each start, unless the container has a fixed one.
   const byMac = fitting.find(({ mac }) => mac === starting.mac);
   if (containers === undefined) return byMac ?? forAnybody;
