@@ -27,6 +27,7 @@ const recoveryWaitMs = 2_000;
 export class OrphanSearch {
   readonly #options: OrphanSearchOptions;
   #recovered: Promise<void> | undefined;
+  readonly #askedAbout = new WeakSet<Hold>();
 
   constructor(options: OrphanSearchOptions) {
     this.#options = options;
@@ -58,6 +59,12 @@ export class OrphanSearch {
    * while the agent was away, and its former endpoint would then block its address and its MAC.
    */
   recover(): Promise<void> {
+    // A release without a deletion ends a stop that the engine's list did not show before.
+    for (const hold of this.#options.pluginState.holds.values()) {
+      if (!hold.isReleased || this.#askedAbout.has(hold)) continue;
+      this.#askedAbout.add(hold);
+      this.#recovered = undefined;
+    }
     // A failed search is repeated with the next comparison.
     this.#recovered ??= atMost(
       this.#options.time,
