@@ -1,5 +1,5 @@
-// An outage leaves no trace: the same commands, with and without a manager, give containers the same
-// abilities meanwhile, and the same store afterwards.
+// An outage leaves no trace: the same commands, with and without a manager, give containers the
+// same abilities meanwhile, and the same store afterwards.
 
 import { expect, it } from '@jest/globals';
 import { changePolicyContract, updateNetworkContract } from '@skein/contracts';

@@ -37,7 +37,10 @@ export function simulateOutages(seed: number, options: OutageOptions = {}): Prom
 
 /** Containers are created with a manager first. */
 const warmUpMs = 8_000;
-/** The share of the seeds with a host of 30 containers, and of those with three managers. Both are slow. */
+/**
+ * The share of the seeds with a host of 30 containers, and of those with three managers. Both are
+ * slow.
+ */
 const chances = { crowded: 0.12, threeManagers: 0.2 };
 
 class Outages implements World<OutageFaultKind, Details> {

@@ -71,7 +71,9 @@ export class KeepsRunning {
     );
   }
 
-  /** At a boot, Docker 26 may start a container that the host has not saved, at another's address. */
+  /**
+   * At a boot, Docker 26 may start a container that the host has not saved, at another's address.
+   */
   turnedOff(host: DockerHost): void {
     const { containers, options } = host.engine;
     const hasUnsaved = containers.some(

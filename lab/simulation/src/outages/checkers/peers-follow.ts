@@ -185,7 +185,9 @@ function knowEachOther({ viewer, host, networkId, shares }: View): boolean {
   return shares.every(hasBoth) && new Set(shares.map(transportOf)).size === 1;
 }
 
-/** Returns the targets in the viewer's kernel, for each service that both hosts have an address of. */
+/**
+ * Returns the targets in the viewer's kernel, for each service that both hosts have an address of.
+ */
 function balancedBy({ viewer, networkId, netns, shares }: View): Map<string, ReadonlySet<string>> {
   // After a change to `dns`, the services keep their unused addresses until a later commit.
   const servicesOf = ({ networks, services = [] }: Share): NonNullable<Share['services']> =>

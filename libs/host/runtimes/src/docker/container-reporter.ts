@@ -288,7 +288,10 @@ export class ContainerReporter {
     });
   }
 
-  /** An engine that was killed has not released the endpoints of its containers. They stay while its networks list them. */
+  /**
+   * An engine that was killed has not released the endpoints of its containers. They stay while its
+   * networks list them.
+   */
   async #reportStopped(containers: readonly ContainerSummary[]): Promise<void> {
     const { hostId: host, api, describe, pluginState, committed } = this.#options;
     const described = [...pluginState.holds.values()].filter(({ id }) => {

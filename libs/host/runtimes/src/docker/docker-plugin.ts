@@ -95,7 +95,8 @@ export class DockerPlugin implements RuntimePlugin {
     const handler = callHandler({
       time,
       newLimit: () => {
-        // The first calls also wait for a share. The agent bounds that wait, and tells why it fails.
+        // The first calls also wait for a share. The agent bounds that wait, and tells why it
+        // fails.
         const isReady = this.#cluster !== undefined && endpoints.side.isShareKnown();
         return endpoints.cluster.limitWhileAnswered(
           isReady ? callLimitMs : slowCallLimitMs,

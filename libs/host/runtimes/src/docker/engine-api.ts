@@ -1,5 +1,5 @@
-// Client for the Docker engine's API, with schemas of the fields that Skein reads. Requests name no API version, so the
-// engine uses its newest one. The fields exist from Docker 20.10 to 29.
+// Client for the Docker engine's API, with schemas of the fields that Skein reads. Requests name no
+// API version, so the engine uses its newest one. The fields exist from Docker 20.10 to 29.
 
 import { swarmDriver } from '@skein/contracts';
 import * as z from 'zod';

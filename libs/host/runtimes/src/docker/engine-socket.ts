@@ -4,7 +4,10 @@ import { SkeinError } from '@skein/contracts';
 import { Pool } from 'undici';
 import { callTimeoutMs, type EngineConnection, type EngineRequest } from './engine-api';
 
-/** The engine finishes a change although its caller has gone, and the steps after it would be missing. */
+/**
+ * The engine finishes a change although its caller has gone, and the steps after it would be
+ * missing.
+ */
 const changeTimeoutMs = 300_000;
 const maxEventBytes = 1_048_576;
 

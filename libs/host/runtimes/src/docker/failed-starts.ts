@@ -1,5 +1,6 @@
-// Starts containers with a restart policy that got no address because the agent or the cluster was away or the host was drained, and then those that
-// have waited for them. The engine tries such a start only once. It keeps the error with the container, so the agent needs no list of its own.
+// Starts containers with a restart policy that got no address because the agent or the cluster was
+// away or the host was drained, and then those that have waited for them. The engine tries such a
+// start only once. It keeps the error with the container, so the agent needs no list of its own.
 
 import { errorCodes } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
@@ -157,7 +158,9 @@ export function awaitsCluster(last: LastStart): boolean {
   return agentWasAway.test(error) || passingCodes.has(codeIn(error));
 }
 
-/** A container that has run, and that Skein has refused for a reason that an operator must remove. */
+/**
+ * A container that has run, and that Skein has refused for a reason that an operator must remove.
+ */
 function staysDown(last: LastStart): boolean {
   return isMeantToRun(last) && last.status === 'exited' && codeIn(last.error) in errorCodes;
 }

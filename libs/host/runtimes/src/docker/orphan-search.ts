@@ -112,7 +112,9 @@ export class OrphanSearch {
     };
   }
 
-  /** The list of containers shows an endpoint only after its start. Its network shows it at once. */
+  /**
+   * The list of containers shows an endpoint only after its start. Its network shows it at once.
+   */
   async #startingIds(
     unlisted: readonly Hold[],
     containers: readonly ContainerSummary[],

@@ -1,5 +1,6 @@
-// Finds endpoints that no container uses: a call of the engine or its answer was lost, or the engine
-// or the agent has lost its state. Only the engine's lists decide that, never a timer (P14). Pure.
+// Finds endpoints that no container uses: a call of the engine or its answer was lost, or the
+// engine or the agent has lost its state. Only the engine's lists decide that, never a timer (P14).
+// Pure.
 
 import type { ShareEndpoint } from '@skein/contracts';
 import type { Hold } from './plugin-state';

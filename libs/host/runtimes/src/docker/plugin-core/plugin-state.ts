@@ -75,7 +75,9 @@ export class PluginState {
   readonly holds = new Map<string, Hold>();
   bootId: string | undefined;
 
-  /** A boot ends all endpoints. The engine's calls do not say so for those that it has forgotten. */
+  /**
+   * A boot ends all endpoints. The engine's calls do not say so for those that it has forgotten.
+   */
   enterBoot(bootId: string): void {
     if (this.bootId !== undefined && this.bootId !== bootId) this.holds.clear();
     this.bootId = bootId;
