@@ -36,11 +36,14 @@ export function abilitiesOf(cluster: DockerCluster): string[] {
 export function storeOf(cluster: DockerCluster): string[] {
   const kvs = cluster.store
     .read(stateRoot)
-    .kvs.filter(({ key }) => !key.startsWith(keys.actors) && !key.includes('/detachment/'));
+    .kvs.filter(({ key }) => !key.startsWith(keys.actors) && !key.startsWith(keys.allDetachments));
+  const kept = [...cluster.committed.state.allKept()].flatMap(({ revision: _, ...record }) =>
+    fieldsOf(`kept ${record.id}`, record),
+  );
   const lines = kvs.flatMap(({ key, value }) =>
     value.startsWith('{') ? fieldsOf(key, JSON.parse(value)) : `${key} ${value}`,
   );
-  return withoutIds(cluster, lines);
+  return withoutIds(cluster, [...lines, ...kept]);
 }
 
 function fieldsOf(subject: string, record: object): string[] {

@@ -78,6 +78,9 @@ async function factsOfRun(hasManager: boolean): Promise<Set<string>> {
       ...abilitiesOf(cluster).map((fact) => `after ${due.map(([name]) => name)}: ${fact}`),
     );
   }
+  // The store must also end with the same record of a stopped container.
+  for (const command of [commands['restart']!, commands['stop']!])
+    await cluster.finish(command(engine, engine.containers[2]!)).then(() => cluster.wait());
   await cluster.endOutage();
   return new Set([...facts, ...abilitiesOf(cluster), ...storeOf(cluster)]);
 }

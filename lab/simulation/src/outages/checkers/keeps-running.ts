@@ -50,6 +50,10 @@ export class KeepsRunning {
     const before = this.owed.get(container);
     const addresses = addressesOf(container.run).join();
     if (isAmbiguous) this.mayHaveSwapped.add(host);
+    // Docker 26 does not say which of two containers asks. If a new one has got the addresses of the
+    // other, that one needs a manager instead. The manual states this limit.
+    if (before === undefined && isAmbiguous && host.agent?.endpoints.cluster.hasManager)
+      for (const [other, had] of this.owed) if (had === addresses) this.owed.delete(other);
     if (before === undefined) return;
     this.counts.resumed += 1;
     if (!hasHadPush) this.counts.fromSavedState += 1;
