@@ -5,6 +5,7 @@ import type { AgentFault, Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
 import { ManagerLink } from '../src/manager-link';
 import { HostEndpoints } from '../src/own/host-endpoints';
+import type { OwnEndpoint } from '../src/own/own-endpoint';
 import { OwnUses } from '../src/own/own-uses';
 import { UseReports } from '../src/own/use-reports';
 import { ShareIntake } from '../src/share-intake';
@@ -15,6 +16,8 @@ export interface GivenRegistry {
   readonly request: (contract: never, body: never) => Promise<unknown>;
   readonly share?: () => object;
   readonly faults?: () => readonly object[];
+  /** The host has these uses from its disk, and no share yet. */
+  readonly saved?: readonly OwnEndpoint[];
 }
 
 const nothing = (): undefined => undefined;
@@ -46,7 +49,7 @@ export function withGivenRegistry(given: GivenRegistry): {
     ...common,
     ...callbacks,
     committed,
-    saved: [],
+    saved: given.saved ?? [],
     writer: 'test',
     hasRebooted: false,
     isOnItsWay: () => true,
@@ -67,7 +70,7 @@ export function withGivenRegistry(given: GivenRegistry): {
       refresh: () => Promise.resolve(),
     },
     exchange: { told: () => Promise.resolve() },
-    isShareKnown: () => true,
+    isShareKnown: () => given.saved === undefined,
     isShareSaved: () => false,
     savedStartMs: () => 0,
     onDetach: nothing,

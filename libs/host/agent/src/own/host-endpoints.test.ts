@@ -48,6 +48,19 @@ it('waits while this host counts as down', async () => {
   await expect(plugged(down, { behind: [] })).resolves.toBeUndefined();
 });
 
+it('releases no saved address when a runtime detaches before the first share (P12)', async () => {
+  const sent: unknown[] = [];
+  const place = { id: 'e1', networkId: 'n1', addresses: ['10.1.0.2/24'], mac: '' };
+  const { endpoints } = withGivenRegistry({
+    time,
+    request: async (_, body) => sent.push(body),
+    saved: [{ ...place, state: 'stopped', stamp: { grant: 'e1', version: 2, writer: 'a' } }],
+  });
+  endpoints.cluster.connect();
+  for (const endpointId of ['e1', 'unknown']) await endpoints.detach({ endpointId, network: 'n1' });
+  expect(sent).toMatchObject([{ endpointId: 'unknown' }]);
+});
+
 it('extends the limit of a call only while the registry answers, and not without end', () => {
   let nowMs = 0;
   const clock = { ...time, monotonicMs: () => nowMs };
