@@ -45,6 +45,15 @@ make_host() {
   printf '[containers]\npids_limit = 0\n' >"$host/root/etc/containers/containers.conf.d/lab.conf"
 }
 
+# copy_host ORIGINAL COPY SYSTEM: copies the disk of a running host. The copy has its own network card.
+copy_host() {
+  local copy=$world/$2
+  mkdir -p "$copy"/{work,root} "$groups/$2" "$world.disk/$2"
+  # A file can vanish while it is copied.
+  for _ in 1 2 3; do cp -au "$world/$1"/{changes,docker,containers} "$copy" && break; done
+  mount -t overlay -o "lowerdir=$3,upperdir=$copy/changes,workdir=$copy/work" overlay "$copy/root"
+}
+
 # boot HOST SYSTEM ADDRESS [ROUTER [BRIDGE]]: SYSTEM is a folder of systems.sh. A host that has booted before keeps its disk.
 boot() {
   local host=$world/$1
@@ -84,7 +93,8 @@ boot() {
   local pid mac
   pid=$(cat "$host/pid")
   # A machine keeps its MAC address when it reboots. With another one, Skein would take it for a clone.
-  mac=02$(head -c 10 "$host/root/etc/machine-id" | sed 's/../:&/g')
+  [ -e "$host/card" ] || tr -d - </proc/sys/kernel/random/uuid >"$host/card"
+  mac=02$(head -c 10 "$host/card" | sed 's/../:&/g')
   ip link add "to-$1" type veth peer name eth0 address "$mac" netns "$pid"
   ip link set "to-$1" master "${5:-br0}" up
   nsenter -t "$pid" --net ip -batch - <<END

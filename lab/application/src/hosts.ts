@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { execute, succeeded, type Outcome } from './execute';
 
-/** The hosts of the application. One step adds h4. */
+/** The hosts of the application. Some steps add h4. */
 export const hostIds = ['h1', 'h2', 'h3'] as const;
 export type HostId = (typeof hostIds)[number] | 'h4';
 export const addressOf = (host: HostId): string => `192.0.2.${host.slice(1)}`;
@@ -95,6 +95,11 @@ export class Hosts {
       await this.#inWorld(this.#script, 'make_host', host, this.#options.system, internetAddress),
     );
     await this.outside(`cd "$world/$1/root"; ${script}`, host);
+  }
+
+  /** Gives a machine that has not booted yet a copy of a host's disk. */
+  async copyDisk(original: HostId, copy: HostId): Promise<void> {
+    succeeded(await this.#inWorld(this.#script, 'copy_host', original, copy, this.#options.system));
   }
 
   /** Resolves when systemd runs, not when its units do. */

@@ -13,6 +13,7 @@ import { warningsOf } from './host-setup';
 import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
 import { install, reachDockerPort } from './install';
+import { keepsNetwork } from './keeps-network/step';
 import { dump, laptop } from './laptop-steps';
 import { changeLayout } from './layout-step';
 import { loadBalancer } from './load-balancer-step';
@@ -42,6 +43,7 @@ import { withoutManagers } from './without-managers/step';
 /** Until `promote`, h1 is the only manager. The last one leaves no cluster. */
 const steps = [
   withoutManagers,
+  keepsNetwork,
   workerAddress,
   managerAddress,
   lostManagers,
@@ -93,7 +95,10 @@ const siteSteps = [
   slowLinks,
 ];
 export const stepNamesOf = ({ sites }: Pick<Variant, 'sites'>): string[] =>
-  (sites ? siteSteps : steps).map(({ name }) => name);
+  (sites ? siteSteps : steps).flatMap(({ name, rowNames = [] }) => [
+    name,
+    ...rowNames.map((row) => `${name}/${row}`),
+  ]);
 
 export interface ApplicationOptions extends RunOptions {
   readonly variant: Variant;
@@ -128,7 +133,8 @@ export async function runSteps(
   given: readonly Step[],
   options: ApplicationOptions,
 ): Promise<ApplicationReport> {
-  const { home, variant, only, signal, step: say, detail } = options;
+  const { home, variant, signal, step: say, detail } = options;
+  const only = options.only?.map((name) => name.replace(/\/.*/, ''));
   const hostSystem = await system('host', variant.distribution, options);
   const image = await system('image', 'debian-12', options);
   const hosts = new Hosts({ home, system: hostSystem, hasSites: variant.sites, signal });
@@ -164,7 +170,7 @@ export async function runSteps(
     const last = given.findLastIndex(({ name }) => only?.includes(name) ?? true);
     for (const step of given.slice(0, last + 1).filter(isWanted)) {
       say(step.title);
-      const report = await runStep(step, operator, detail);
+      const report = await runStep(step, operator, options);
       signal.throwIfAborted();
       for (const line of report.passed ? [] : await logsOf(operator)) detail(line);
       reports.push(report);
@@ -178,13 +184,14 @@ export async function runSteps(
 async function runStep(
   step: Step,
   operator: Operator,
-  detail: (text: string) => void,
+  { only, detail }: RunOptions,
 ): Promise<StepReport> {
   const { name, title, rate = rates.usual, prepare, run, tidy } = step;
   const { client } = operator;
   const seen: string[] = [];
   const problems: string[] = [];
   const findings: Findings = {
+    isChosen: (row) => only?.some((chosen) => [name, `${name}/${row}`].includes(chosen)) ?? true,
     saw: (line) => {
       seen.push(line);
       detail(line);

@@ -49,12 +49,16 @@ export interface Sources {
 export interface Findings {
   readonly saw: (line: string) => void;
   readonly failed: (problem: string) => void;
+  /** Whether `--only` leaves this row of the step in. */
+  readonly isChosen: (row: string) => boolean;
 }
 
 export interface Step {
   /** For `--only`. */
   readonly name: string;
   readonly title: string;
+  /** For `--only STEP/ROW`. */
+  readonly rowNames?: readonly string[];
   /** Default: every variant. */
   readonly isFor?: (variant: Variant) => boolean;
   /** The later steps build on it, so `--only` does not leave it out before one of them. */
