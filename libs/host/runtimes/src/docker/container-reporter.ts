@@ -1,6 +1,7 @@
 // Reports the engine's containers to the registry: their names, their sandboxes, and whether they can serve. An event only says which
 // container to inspect, and `EngineLink` regularly asks for all of them, so a missed event is corrected.
 
+import { statSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isCommitted, type ClusterSide, type Description, type HostEndpoints } from '@skein/agent';
 import {
@@ -89,7 +90,11 @@ export class ContainerReporter {
     }
     if (type !== 'container' || !changingActions.test(action)) return;
     if (action === 'die' && !this.#guests.has(actor.ID)) return;
-    if (action === 'kill') this.#signals.note(actor.ID, Number(signal), timeNano / 1e6);
+    const { time } = this.#options;
+    // The engine repeats its old events. Their age only bounds the wait for an ignored signal.
+    const ageMs = Math.max(0, time.wallMs() - timeNano / 1e6);
+    if (action === 'kill') this.#signals.note(actor.ID, Number(signal), time.monotonicMs() - ageMs);
+    if (action === 'start') this.#signals.started(actor.ID, time.monotonicMs());
     if (action === 'pause') this.#paused.add(actor.ID);
     if (action === 'unpause' || action === 'rename') this.#paused.delete(actor.ID);
     this.#reportAfter(action === 'pause' ? finishMs : 0, actor.ID);
@@ -101,7 +106,7 @@ export class ContainerReporter {
     for (const known of [this.#sent, this.#warnings]) {
       for (const id of known.keys()) if (!pluginState.holds.has(id)) known.delete(id);
     }
-    this.#signals.forgetOld(this.#options.time.wallMs());
+    this.#signals.forgetOld(this.#options.time.monotonicMs());
     this.#paused = new Set(containers.filter(isPaused).map(({ Id }) => Id));
     this.#guests = new Map(
       containers.flatMap(({ Id, HostConfig: { networkOwner } }) =>
@@ -121,7 +126,7 @@ export class ContainerReporter {
       (each) => isRunning(each) && engineIdsOf(each).some((id) => this.#holdOf(id)),
     );
     for (const { Id } of attached)
-      this.#signals.note(Id, constants.signals.SIGTERM, this.#options.time.wallMs());
+      this.#signals.note(Id, constants.signals.SIGTERM, this.#options.time.monotonicMs());
     await Promise.all(attached.map(({ Id }) => this.#report(Id).catch(this.#options.onFault)));
   }
 
@@ -272,12 +277,12 @@ export class ContainerReporter {
     return guests
       .filter((guest) => guest !== null)
       .filter((guest) => guest.State.Running && this.#readinessOf(guest) === 'ready')
-      .filter(({ State }) => Date.parse(State.StartedAt) >= Date.parse(owner.State.StartedAt));
+      .filter((guest) => sharesNamespace(guest, owner));
   }
 
   #readinessOf(container: Container, hold?: Hold): Readiness {
     const { Id: id, State: state, Config: config } = container;
-    const nowMs = this.#options.time.wallMs();
+    const nowMs = this.#options.time.monotonicMs();
     if (hold && this.#options.committed(hold.id)?.unready === 'stopping')
       this.#signals.resume(id, nowMs);
     return containerReadiness({
@@ -340,6 +345,16 @@ function isPaused({ State: state }: ContainerSummary): boolean {
 function withoutContainer(holds: readonly Hold[], containers: readonly ContainerSummary[]): Hold[] {
   const used = new Set(containers.filter(isRunning).flatMap(engineIdsOf));
   return holds.filter(({ engineId }) => engineId !== undefined && !used.has(engineId));
+}
+
+function sharesNamespace(guest: Container, owner: Container): boolean {
+  const inodeOf = ({ State }: Container): number => statSync(`/proc/${State.Pid}/ns/net`).ino;
+  try {
+    return inodeOf(guest) === inodeOf(owner);
+  } catch {
+    // An agent that cannot see the engine's processes has only the times of their starts.
+    return Date.parse(guest.State.StartedAt) >= Date.parse(owner.State.StartedAt);
+  }
 }
 
 /** The network namespace: the engine's mount if it is visible here, else that of the container's process. Null if neither exists. */

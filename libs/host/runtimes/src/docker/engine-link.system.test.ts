@@ -36,12 +36,13 @@ let released: string[];
 let members: string[] | undefined;
 let pluginState: PluginState;
 
+const startedAt = new Date(Date.now() - 3_600_000);
 const mac = '02:00:00:00:00:01';
 
 const container = () => ({
   Id: 'c1',
   Name: '/My_db',
-  State: { Running: true, Pid: 0, StartedAt: new Date(Date.now() - 3_600_000), ...inspected.State },
+  State: { Running: true, Pid: 0, StartedAt: startedAt, ...inspected.State },
   Config: { Labels: labels, ...inspected.Config },
   NetworkSettings: {
     Networks: Object.fromEntries(
@@ -202,9 +203,12 @@ it.each([
   const Actor = { ID: 'c1', Attributes: { signal: String(signal) } };
   const timeNano = (Date.now() - ageSeconds * 1_000) * 1e6;
   const before = comparisons;
-  // The second event starts a comparison, which shows that the first was read.
+  // The last event starts a comparison, which shows that the others were read.
   for (const event of [
-    { Type: 'container', Action: 'kill', Actor, timeNano },
+    ...[
+      { Type: 'container', Action: 'start', Actor, timeNano: startedAt.getTime() * 1e6 },
+      { Type: 'container', Action: 'kill', Actor, timeNano },
+    ].toSorted((one, other) => one.timeNano - other.timeNano),
     { Type: 'network', Action: 'create', Actor: { ID: 'n', Attributes: { type: 'skein' } } },
   ]) {
     events?.write(`${JSON.stringify(event)}\n`);

@@ -1,4 +1,6 @@
-// Which containers are stopping. The engine shows such a container as running, and only an event tells of its signal. Pure.
+// Which containers are stopping. The engine shows such a container as running, and only an event
+// tells of its signal. The order of events decides which run a signal belongs to, since the wall
+// clock can go back. All times here are monotonic. Pure.
 
 import { constants } from 'node:os';
 import type { Container } from './engine-api';
@@ -11,33 +13,49 @@ const { SIGTERM } = constants.signals;
 /** SIGRTMIN and SIGRTMAX, as the engine numbers them. */
 const realTime: Readonly<Record<string, number>> = { RTMIN: 34, RTMAX: 64 };
 
-export class StopSignals {
-  /** When each signal was last sent, by container. The times are those of the host's wall clock, like the engine's. */
-  readonly #sent = new Map<string, Map<number, number>>();
+/** The current run of a container. */
+interface Run {
+  readonly changedAtMs: number;
+  /** When each signal was last sent. */
+  readonly signals: Map<number, number>;
+  /** The engine's `StartedAt` after the last signal. It names the run, and is never ordered. */
+  name?: string;
+}
 
-  note(containerId: string, signal: number, atMs: number): void {
-    const sent = this.#sent.get(containerId) ?? new Map<number, number>();
-    this.#sent.set(containerId, sent.set(signal, atMs));
+export class StopSignals {
+  readonly #runs = new Map<string, Run>();
+
+  started(containerId: string, nowMs: number): void {
+    this.#runs.set(containerId, { changedAtMs: nowMs, signals: new Map() });
   }
 
-  /** For a container that an earlier run of the agent has reported as stopping. */
+  note(containerId: string, signal: number, atMs: number): void {
+    const signals = new Map(this.#runs.get(containerId)?.signals).set(signal, atMs);
+    this.#runs.set(containerId, { changedAtMs: atMs, signals });
+  }
+
+  /** For a container that an earlier agent has reported as stopping. Events take precedence. */
   resume(containerId: string, nowMs: number): void {
-    if (this.#sent.get(containerId)?.has(SIGTERM) !== true) this.note(containerId, SIGTERM, nowMs);
+    if (!this.#runs.has(containerId)) this.note(containerId, SIGTERM, nowMs);
   }
 
   forgetOld(nowMs: number): void {
-    for (const [id, sent] of this.#sent) {
-      if (nowMs - Math.max(...sent.values()) > keptMs) this.#sent.delete(id);
+    for (const [id, { changedAtMs }] of this.#runs) {
+      if (nowMs - changedAtMs > keptMs) this.#runs.delete(id);
     }
   }
 
   /** Other signals, such as SIGHUP, ask a program to reload or to report, and SIGKILL takes no time. */
   isStopping({ Id: id, State: state, Config: config }: Container, nowMs: number): boolean {
+    const run = this.#runs.get(id);
+    if (run === undefined) return false;
+    run.name ??= state.StartedAt;
+    // The event of a start can be lost, as when the engine restarts.
+    if (run.name !== state.StartedAt) run.signals.clear();
     const limitMs = Math.max(ignoredAfterMs, (config.StopTimeout ?? 0) * 1_000);
-    return [SIGTERM, signalNumber(config.StopSignal)].some((signal) => {
-      const atMs = this.#sent.get(id)?.get(signal);
-      return atMs !== undefined && atMs >= Date.parse(state.StartedAt) && nowMs - atMs < limitMs;
-    });
+    return [SIGTERM, signalNumber(config.StopSignal)].some(
+      (signal) => nowMs - (run.signals.get(signal) ?? -Infinity) < limitMs,
+    );
   }
 }
 
