@@ -36,26 +36,36 @@ class RollingCluster {
     );
   }
 
-  upgradeUnharmed(): Promise<void> {
+  /** `whileMixed` runs after the managers, after the first agent, and at the end. */
+  upgradeUnharmed(whileMixed?: () => Promise<void>): Promise<void> {
     const { cluster, runbook } = this;
     return this.unharmed('upgrade', async () => {
       await runbook.backup(join(cluster.dataDir, 'before-upgrade.skein-backup'));
       await runbook.authority();
       await runbook.services(thisBuild);
-      await runbook.agents(thisBuild);
+      await whileMixed?.();
+      await this.#replaceAgents(thisBuild, whileMixed);
       cluster.installation.use('cli', thisBuild);
       await runbook.doctor();
     });
   }
 
-  returnUnharmed(): Promise<void> {
+  returnUnharmed(whileMixed?: () => Promise<void>): Promise<void> {
     const { cluster, runbook, old } = this;
     cluster.installation.use('cli', old);
     return this.unharmed('return', async () => {
-      await runbook.agents(old);
+      await this.#replaceAgents(old, whileMixed);
       for (const name of ['gateway', 'registry', 'ipam'] as const) await runbook.service(name, old);
       await runbook.managers(old);
+      await whileMixed?.();
     });
+  }
+
+  async #replaceAgents(build: string, whileMixed?: () => Promise<void>): Promise<void> {
+    for (const hosts of [['h1'], ['h2', 'h3']]) {
+      await this.runbook.agents(build, hosts);
+      await whileMixed?.();
+    }
   }
 
   async unharmed(what: string, steps: () => Promise<void>): Promise<void> {
@@ -90,12 +100,12 @@ class RollingCluster {
 }
 
 /** Starts a cluster of this commit before the tests of the current group, and stops it after them. */
-export function clusterOf(commit: string): () => RollingCluster {
+export function clusterOf(commit: string, { engines = false } = {}): () => RollingCluster {
   let rolling: RollingCluster;
   beforeAll(async () => {
     const script = join(thisBuild, 'lab/application/previous-release.sh');
     const old = (await promisify(execFile)(script, ['build', commit])).stdout.trim();
-    const layout = createLayout({ managers: 3, hosts: 3, replicas: 2 });
+    const layout = createLayout({ managers: 3, hosts: 3, replicas: 2, engines });
     const cluster = await RunningBuild.start(old, { layout });
     const control = await ControlClient.connect(join(cluster.dataDir, 'control.sock'));
     rolling = new RollingCluster(old, cluster, control);

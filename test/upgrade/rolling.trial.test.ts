@@ -4,9 +4,12 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from '@jest/globals';
+import { beforeAll, describe, expect, it } from '@jest/globals';
 import { hostProtocolVersion } from '@skein/contracts';
+import { lackingForEngines } from '@skein/docker-engines';
 import { eventually } from '@skein/waiting';
+import { describeWherePossible } from '../support/where-possible';
+import { RestartedContainers } from './restarted-containers';
 import { clusterOf, thisBuild } from './rolling-cluster';
 
 describe.each([
@@ -93,6 +96,33 @@ describe.each([
     await runbook.service('registry', old);
     expect(await state()).toBe('true vxlan1');
   });
+});
+
+describeWherePossible(lackingForEngines(), 'a cluster of ad98e7bc whose containers restart', () => {
+  const rolling = clusterOf('ad98e7bc', { engines: true });
+  let containers: RestartedContainers;
+  const takeTurns = (): Promise<void> => containers.takeTurns();
+
+  beforeAll(async () => {
+    containers = new RestartedContainers(rolling().cluster);
+    await containers.prepare();
+  });
+
+  it('is upgraded without losing a ping or an address', () => rolling().upgradeUnharmed(takeTurns));
+
+  it('goes back without losing a ping or an address', () => rolling().returnUnharmed(takeTurns));
+
+  it('restarts containers with a new agent under its old managers', () =>
+    rolling().unharmed('an agent first', async () => {
+      await rolling().runbook.agents(thisBuild, ['h2']);
+      await takeTurns();
+    }));
+
+  it('has no address that is lost or held twice', () =>
+    eventually(async () => {
+      const { body } = await rolling().cluster.rest('POST', '/v1/addresses:audit', {});
+      expect(body.findings).toEqual([]);
+    }));
 });
 
 describe('a cluster of an early build of 0.1.0', () => {

@@ -74,10 +74,10 @@ export class Runbook {
     for (const name of ['ipam', 'registry', 'gateway'] as const) await this.service(name, build);
   }
 
-  async agents(build: string): Promise<void> {
+  async agents(build: string, hosts: readonly string[] = hostIds): Promise<void> {
     this.cluster.installation.use('host-agent', build);
     const hasResolver = existsSync(join(build, 'dist', 'resolver.js'));
-    for (const host of hostIds) {
+    for (const host of hosts) {
       await this.control.call('stop', { process: `agent-${host}` });
       const socket = resolverSocket(undefined, agentNetnsPrefix(host));
       if (!hasResolver) await this.control.call('run', { world: true, argv: ['rm', '-f', socket] });
