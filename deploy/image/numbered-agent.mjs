@@ -25,6 +25,8 @@ const defaults = {
   SKEIN_IDENTITY_DIR: `/var/lib/skein/${name}`,
   // A container that starts has a kernel state of its own: nothing of what was programmed before is there.
   SKEIN_BOOT_ID: randomUUID(),
+  // It may get another address and MAC address too, but Compose never runs one number twice.
+  SKEIN_MACHINE_ID: name,
 };
 for (const [variable, value] of Object.entries(defaults)) process.env[variable] ||= value;
 // A service starts by itself where it is the process's program.

@@ -49,6 +49,8 @@ export const hostAgentConfigSchema = z.object({
     .min(1)
     .max(64)
     .default(() => readOwnFile(bootIdFile).trim()),
+  /** Tells this machine from a copy of its disk. Default: derived from its hardware. */
+  machineId: z.string().min(1).max(64).optional(),
   /** Default: the MTU of the link with the tunnel endpoint. */
   underlayMtu: wholeNumber({ min: 576, max: 65_535 }).optional(),
   /** Sets the network card with the tunnel endpoint to take packets above 64 KiB, if it and the kernel can. */

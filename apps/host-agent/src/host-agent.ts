@@ -12,7 +12,7 @@ import {
   type Names,
   type Repair,
 } from '@skein/agent';
-import { forwardLimits, kernelRepairedEvent } from '@skein/contracts';
+import { forwardLimits, kernelRepairedEvent, programContract } from '@skein/contracts';
 import { DiscoveryFeed, DiscoveryProcess, makeDiscoveryFolder } from '@skein/discovery';
 import type { Logger, Messenger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
@@ -26,6 +26,7 @@ import { agentFiles, type AgentFiles } from './agent-files';
 import { AgentReport } from './agent-report';
 import { Forwards } from './forwards/forwards';
 import type { HostAgentConfig } from './host-agent.config';
+import { machineId } from './identity/machine-id';
 import { LateMessenger } from './late-messenger';
 import { serveStatus, serveWithdrawals } from './local-sockets';
 import { watchAddress } from './managers/address-watch';
@@ -50,7 +51,7 @@ export class HostAgent {
   readonly flows: FlowCollector;
   readonly report: AgentReport;
   readonly forwards: Forwards;
-  readonly #messenger = new LateMessenger();
+  readonly #messenger = new LateMessenger(() => this.#stopActingAsHost());
   readonly #files: AgentFiles;
   readonly #kernel: AnnouncingKernel;
   readonly #watch: NetlinkWatch;
@@ -194,6 +195,18 @@ export class HostAgent {
     await Promise.all([this.#gossip.stop(), this.#files.state?.close(), this.#kernel.close()]);
   }
 
+  /**
+   * Two agents with one key would share the registry's pushes, and take each other's tunnels. So
+   * this one only answers `status` and `doctor` until it restarts. The kernel stays as it is (P14).
+   */
+  #stopActingAsHost(): void {
+    void this.#messenger.current?.listService(programContract.service).stop();
+    this.#messenger.current = undefined;
+    this.agent.stop();
+    this.#prober.stop();
+    void this.#gossip.stop();
+  }
+
   #ports(): AgentPorts {
     const { config, logger, runtimes } = this;
     const { hostId, bootId, vtep, vxlanPort, netnsPrefix, reconcileMs, tunnelPort } = config;
@@ -227,6 +240,7 @@ export class HostAgent {
       tunnelMtu: () => tunnelMtuOf({ vtep, underlayMtu: underlay.mtu }),
       registration: () => ({
         name: config.hostName,
+        machine: config.machineId ?? machineId(vtep),
         gossip: this.#gossip.address,
         underlayMtu: underlay.mtu,
         features: underlay.features,

@@ -25,7 +25,7 @@ import { FenceReclaim } from './hosts/fence-reclaim';
 import { HeartbeatPace, type HeartbeatPaceOptions } from './hosts/heartbeat-pace';
 import { defaultHostLeaseMs } from './hosts/host-lease';
 import { HostSites } from './hosts/host-sites';
-import { HostRegistry, type Admit } from './hosts/host-registry';
+import { HostRegistry, type Admit, type HostRegistryOptions } from './hosts/host-registry';
 import { HostRemoval, type HostRemovalOptions } from './hosts/host-removal';
 import { HostRelease } from './hosts/host-release';
 import { LivenessLoop } from './hosts/liveness-loop';
@@ -71,7 +71,9 @@ export interface DomainParts {
   readonly program: Program;
   readonly time: Time;
   readonly ids: IdGenerator;
-  readonly managers?: HostRemovalOptions['managers'] & HeartbeatPaceOptions['managers'];
+  readonly managers?: HostRemovalOptions['managers'] &
+    HeartbeatPaceOptions['managers'] &
+    HostRegistryOptions['managers'];
   readonly admit?: Admit | undefined;
   readonly consensus?: DeclaredNetworksOptions['consensus'];
   readonly demandDeclares?: DeclaredNetworksOptions['demandDeclares'];
@@ -114,6 +116,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     fence,
     leaseMs,
     isActive,
+    managers,
     admit: parts.admit,
   });
   const fencing = new FenceReclaim({

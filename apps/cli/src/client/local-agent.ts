@@ -76,7 +76,8 @@ function errorIn(line: string): LoggedError[] {
     const cause = err?.message ?? reason ?? fault ?? remedy;
     if (cause === undefined) return [];
     const text = `${msg}: ${cause}${code === undefined ? '' : ` (${code})`}`;
-    const isRefused = level === 'error' ? code !== undefined : code === 'host_conflict';
+    const isRefused =
+      level === 'error' ? code !== undefined : code === 'host_conflict' || code === 'boot_replaced';
     const isPassing = passingCodes.includes(err?.code ?? code);
     return [{ text, isFinal: !isPassing && (level === 'fatal' || isRefused), isPassing }];
   } catch {

@@ -45,7 +45,7 @@ export function addressFault(
   const candidates = candidatesOf(own);
   const next = candidates.length === 1 ? candidates[0]?.address : 'ADDRESS';
   const command = `skein ${role === 'manager' ? 'init' : 'join'} --address ${next}`;
-  const text = `no interface that is up has the address ${address}; this machine has ${listed(candidates)}: restore it, or move the host`;
+  const text = `no interface that is up has the address ${address}; this machine has ${listed(candidates)}. If it is a copy of another machine, run 'skein leave --force'. Otherwise restore the address, or move the host`;
   return { text, command };
 }
 

@@ -3,6 +3,7 @@
 
 import { join } from 'node:path';
 import { demand, demandEqual, soon } from '../checks';
+import { joinCommandIn } from '../host-setup';
 import { addressOf } from '../hosts';
 import { createNetwork } from '../install';
 import { manager, returnMs, sideNetwork, type Scene } from '../without-managers/scene';
@@ -39,6 +40,10 @@ async function untilSavedState({ hosts }: Scene): Promise<void> {
     const { stdout } = await hosts.try('h2', 'skein status 2>&1');
     demand(stdout.includes('saved state'), `h2 does not run from its saved state: ${stdout}`);
   }, returnMs);
+}
+
+function untilDown({ operator }: Scene): Promise<void> {
+  return soon(async () => demand((await operator.hostStates()).includes('h2 down'), 'h2 is up'));
 }
 
 const fixedMacs: Row = {
@@ -158,7 +163,7 @@ const copiedDisk: Row = {
   name: 'copied-disk',
   title: "a copy of a worker's disk boots at another address, and tries `join --address`",
   run: async (scene) => {
-    const { hosts, operator } = scene;
+    const { hosts } = scene;
     const advice = 'skein leave --force';
     const demandRefusal = async (): Promise<void> => {
       const { code, stdout } = await hosts.try(
@@ -177,7 +182,7 @@ const copiedDisk: Row = {
         await startServers(scene, numbered('beside-copy', 3));
       });
       await hosts.on('h2', 'systemctl stop skein-agent');
-      await soon(async () => demand((await operator.hostStates()).includes('h2 down'), 'h2 is up'));
+      await untilDown(scene);
       await demandRefusal();
       await hosts.on('h4', advice);
       await hosts.on('h2', 'systemctl start skein-agent');
@@ -185,6 +190,29 @@ const copiedDisk: Row = {
     });
   },
   tidy: ({ hosts }) => hosts.destroy('h4'),
+};
+
+const movedDisk: Row = {
+  name: 'moved-disk',
+  title: 'a worker moves to another machine after a shutdown, and back after a power cut',
+  run: async (scene) => {
+    const { hosts, operator } = scene;
+    await hosts.shutDown('h2');
+    await hosts.copyDisk('h2', 'h4');
+    try {
+      await untilDown(scene);
+      await hosts.boot('h4');
+      await hosts.on('h4', `skein join --address ${addressOf('h4')}`);
+      await soon(() => scene.demandSite());
+    } finally {
+      await hosts.destroy('h4');
+    }
+    await untilDown(scene);
+    await hosts.bootAgain('h2');
+    await soon(() => hosts.on('h2', "skein doctor | grep 'skein host remove h2'"));
+    await operator.skein('host remove h2 --yes');
+    await hosts.on('h2', joinCommandIn(await operator.skein('host token create')));
+  },
 };
 
 const drain: Row = {
@@ -287,6 +315,7 @@ export const rows: readonly Row[] = [
   manyContainers,
   crashWithoutAgent,
   copiedDisk,
+  movedDisk,
   drain,
   clock,
   fullDisk,

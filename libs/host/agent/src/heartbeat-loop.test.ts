@@ -182,12 +182,27 @@ describe('heartbeat loop', () => {
     expect(requests[1]).toMatchObject({ bootId: 'boot-1', replaces: 'boot-0' });
   });
 
+  it('keeps its endpoints if another machine has taken its place', async () => {
+    answers = [new SkeinError('boot_replaced', 'replaced')];
+    await next();
+    expect(dismissed).toEqual([]);
+    expect(heartbeats.troubleCode).toBe('boot_replaced');
+  });
+
   it('keeps its endpoints while it only has to wait', async () => {
     answers = [new SkeinError('host_held_back', 'wait'), welcome];
     await next();
     expect(dismissed).toEqual([]);
     expect(await next()).toBe(200);
   });
+});
+
+it('registers again at a newer registry, which stores more about the host', async () => {
+  const reply = { revision: 1, peers: [], registerAgain: false };
+  answers = [3, 3, 4, 4, 4, 4].map((protocolVersion) => ({ ...reply, protocolVersion }));
+  for (let turn = 0; turn < 6; turn += 1) await next();
+  const once = ['register-host', 'heartbeat', 'heartbeat'];
+  expect(asked).toEqual([...once, ...once]);
 });
 
 it('registers at once when NATS is connected again, and only once', async () => {

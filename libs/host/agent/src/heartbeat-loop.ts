@@ -36,13 +36,11 @@ export interface HeartbeatLoopOptions {
   readonly onEnrolment?: (() => void) | undefined;
   /** After each heartbeat, also one that is left out. `areNew`: this host has not confirmed the current list of managers. */
   readonly onManagers?: ((areNew: boolean) => void) | undefined;
-  /** The registry refuses this boot of the host, so its endpoints must be withdrawn. Called at each such refusal. */
+  /** An operator has removed this host, so its endpoints must be withdrawn. Called at each such refusal. */
   readonly onDismissed?: ((refusal: SkeinError) => void) | undefined;
   /** The registry is too old for this agent, so the host must change nothing until it has registered again. */
   readonly onTooOld: (refusal: SkeinError) => void;
 }
-
-const dismissals: ReadonlySet<string> = new Set(['host_removed', 'boot_replaced']);
 
 export const heartbeatMs = 500;
 const registrationPauses = { from: 200, to: 3_000 };
@@ -69,6 +67,8 @@ export class HeartbeatLoop {
   #isDrained = false;
   /** The boot id that the registry has for this host instead of the current one. */
   #replaces: string | undefined;
+  /** The protocol version of the registry at which this host has registered. */
+  #registeredVersion = 0;
   /** The current rest. `news` is what the last heartbeat reported: any change of it ends the rest. */
   #rest: { readonly untilMs: number; readonly news: string } | undefined;
   /** The rest has ended while a heartbeat was on its way, so its answer starts no new one. */
@@ -192,7 +192,8 @@ export class HeartbeatLoop {
       this.#rest = undefined;
       this.#lastCode = refusal.code;
       this.#lastFailure = `${refusal.message} (${refusal.code})`;
-      if (dismissals.has(refusal.code)) {
+      // Invariant (P14): no other refusal comes from an operator's command.
+      if (refusal.code === 'host_removed') {
         this.#dismissed(refusal);
         return;
       }
@@ -232,6 +233,7 @@ export class HeartbeatLoop {
       timeoutMs: registrationTimeoutMs,
     });
     this.#isRegistered = true;
+    this.#registeredVersion = reply.protocolVersion ?? 0;
     this.#rest = undefined;
     this.#wasDismissed = false;
     logger.info({ revision: reply.revision, peers: reply.peers.length }, 'registered');
@@ -255,6 +257,8 @@ export class HeartbeatLoop {
     this.#isDrained = reply.isDraining === true;
     if (reply.isEnrolmentNew === true && !this.#isStopped) onEnrolment?.();
     if (!this.#isStopped) this.#options.onManagers?.(reply.areManagersNew === true);
+    // An older registry has not stored the fields that it did not know.
+    if ((reply.protocolVersion ?? 0) > this.#registeredVersion) this.renew();
     if (reply.registerAgain) this.#isRegistered = false;
     else if (reply.leaseMs !== undefined && !this.#isStopped) onLease?.(sentAt, reply.leaseMs);
   }

@@ -44,7 +44,10 @@ const additions: readonly (readonly Addition[])[] = [
     { field: 'resumes', to: [attachOwnContract], neededFor: 'restarts without a manager' },
   ],
   // Version 4: release 0.4.0.
-  [{ field: 'use', to: [reportUseContract], neededFor: 'versioned uses' }],
+  [
+    { field: 'use', to: [reportUseContract], neededFor: 'versioned uses' },
+    { field: 'machine', to: [registerHostContract] },
+  ],
 ];
 
 export const hostProtocolVersion = additions.length - 1;

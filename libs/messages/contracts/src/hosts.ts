@@ -101,6 +101,7 @@ export const registerHostContract = defineContract({
     gossip: z.string().max(64),
     underlayMtu: z.int().min(576).max(65_535),
     bootId: z.string().min(1).max(64),
+    machine: hostRecordSchema.shape.machine,
     /** The boot id that this one replaces, as named by an earlier refusal (`boot_unconfirmed`). */
     replaces: z.string().max(64).optional(),
     labels: labelsSchema.default({}),

@@ -83,8 +83,9 @@ export function refuseDeadBoot(
 ): void {
   if (before?.formerBoots?.includes(bootId) !== true) return;
   const message =
-    `Host ${id} has rebooted since this boot: restart the agent if this machine has rebooted, and give ` +
-    'each machine a host id of its own if two of them use this one';
+    `Another machine has taken the place of host ${id}. The containers here keep their ` +
+    "interfaces, but other hosts no longer reach them. Run 'skein leave --force' on the machine " +
+    'that is a copy. If this one is the original, then reboot it';
   throw new SkeinError('boot_replaced', message, { field: 'bootId', facts: { host: id, bootId } });
 }
 
@@ -100,6 +101,27 @@ export function refuseUnconfirmed(
   const message = `Host ${id} is registered with another boot: the agent must name the boot that it replaces`;
   const facts = { host: id, registered: known.bootId };
   throw new SkeinError('boot_unconfirmed', message, { field: 'replaces', facts });
+}
+
+/**
+ * Whether nothing shows that the registered boot has ended. A machine runs one boot at a time, and
+ * an address leads to one machine. So a new boot with either of them is a reboot.
+ */
+export function mayBeCopy(registration: Registration, known: HostRecord): boolean {
+  const { bootId, machine, vtep, publicAddress } = registration;
+  const isOtherMachine = known.machine !== undefined && known.machine !== machine;
+  const isElsewhere = known.vtep !== vtep || known.publicAddress !== publicAddress;
+  return known.bootId !== bootId && isOtherMachine && isElsewhere;
+}
+
+export function copyRefusal({ id, vtep, state }: HostRecord): SkeinError {
+  const reason = state === 'up' ? 'is up' : 'may still run containers';
+  const message =
+    `Host ${id} ${reason} on another machine, at ${vtep}. If this machine is a copy, run ` +
+    "'skein leave --force' here, and join with another --host-id. If it replaces the other " +
+    "machine, shut that down and repeat 'skein join'. If the other machine is lost, run " +
+    `'skein host remove ${id}' on a manager, and join with a new token`;
+  return new SkeinError('host_conflict', message, { field: 'machine', facts: { host: id, vtep } });
 }
 
 /** Throws if the host was removed while it was running and has not been readmitted. */

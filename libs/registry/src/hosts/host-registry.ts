@@ -33,7 +33,9 @@ import type { HeartbeatPace } from './heartbeat-pace';
 import { releaseFormerBoot } from './host-reboot';
 import {
   absent,
+  copyRefusal,
   isSameRecord,
+  mayBeCopy,
   putHost,
   recordOf,
   refuseDeadBoot,
@@ -63,6 +65,7 @@ export interface HostRegistryOptions {
   readonly isActive: () => boolean;
   /** Returns conditions for the registration of the host, or throws. Default: none. */
   readonly admit?: Admit | undefined;
+  readonly managers?: { has(hostId: string): Promise<boolean> } | undefined;
 }
 
 export interface Admission {
@@ -80,8 +83,8 @@ type Registered = ReplyOf<typeof registerHostContract>;
 type NewHost = Pick<Registration, 'id' | 'name' | 'vtep' | 'bootId'>;
 type Drain = ParsedRequestOf<typeof drainHostContract>;
 
-/** A boot without a heartbeat for this long (three intervals) has ended if another boot registers. */
-const bootEndedMs = 1_500;
+/** A heartbeat keeps other boots out for three intervals. Silence alone admits no other machine. */
+const bootAliveMs = 1_500;
 /** How many times a transaction is tried if the compared record is outdated. */
 const maxAttempts = 4;
 
@@ -104,6 +107,10 @@ export class HostRegistry {
     return withAttempts(maxAttempts, async () => {
       const known = view.state.host(registration.id);
       refuseDeadBoot(registration, known);
+      if (known !== undefined && mayBeCopy(registration, known)) {
+        await this.#refuseCopy(known);
+        if (view.state.host(known.id) !== known) return outdated('The host has changed: try again');
+      }
       refuseUnconfirmed(registration, known);
       this.#refuseWhileOtherBootRuns(registration);
       await releaseFormerBoot({ view, release, takeDown }, registration, context);
@@ -323,6 +330,17 @@ export class HostRegistry {
     return kv === undefined ? undefined : tombstoneOf(kv);
   }
 
+  /**
+   * Invariant (P14): another machine takes a worker's place only if that is down, and has reported
+   * the end of all its containers. `skein init` checks a manager itself, since the only manager
+   * could not be removed to make room for its successor.
+   */
+  async #refuseCopy(known: HostEntry): Promise<void> {
+    const { release, managers } = this.#options;
+    if (await managers?.has(known.id)) return;
+    if (known.state === 'up' || release.endpointsOf(known.id).length > 0) throw copyRefusal(known);
+  }
+
   #refuseFlapping(known: HostEntry | undefined): void {
     const retryInMs = known === undefined ? 0 : this.heldBackMs(known);
     if (known === undefined || retryInMs === 0) return;
@@ -342,9 +360,9 @@ export class HostRegistry {
     if (known?.state !== 'up' || known.bootId === bootId) return;
     pace.endRest(id);
     const silentForMs = time.monotonicMs() - (roster.silentFrom(id) ?? -Infinity);
-    if (silentForMs >= bootEndedMs) return;
+    if (silentForMs >= bootAliveMs) return;
     const message = `Host ${id} still sends heartbeats with another boot id: try again when they have stopped`;
-    const retryInMs = Math.ceil(bootEndedMs - silentForMs);
+    const retryInMs = Math.ceil(bootAliveMs - silentForMs);
     throw new SkeinError('unavailable', message, { facts: { host: id, retryInMs } });
   }
 

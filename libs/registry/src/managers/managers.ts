@@ -183,10 +183,14 @@ export class Managers {
 
   /** For a host that wants to leave the cluster. */
   async demandWorker(id: string): Promise<void> {
-    if (!(await this.list()).managers.some((each) => each.id === id)) return;
+    if (!(await this.has(id))) return;
     throw new SkeinError('host_in_use', `Host ${id} is a manager`, {
       facts: { hint: `First run: skein host demote ${id}` },
     });
+  }
+
+  async has(id: string): Promise<boolean> {
+    return (await this.list()).managers.some((manager) => manager.id === id);
   }
 
   /** Takes a host that is lost for good out of consensus and the list. Does nothing for a worker. */
