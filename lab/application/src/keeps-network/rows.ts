@@ -152,7 +152,8 @@ const crashWithoutAgent: Row = {
     await crash('early');
     await scene.sendRequests(40);
     await crash('late');
-    await scene.sendRequests(watchSeconds);
+    // Docker gives up each of its two calls that end an endpoint after 15 s.
+    await scene.sendRequests(35);
     await hosts.on('h2', 'systemctl start skein-agent');
     await untilServersAnswer(scene, servers);
     await returnManager(scene, servers);
