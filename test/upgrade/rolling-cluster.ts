@@ -70,6 +70,7 @@ class RollingCluster {
 
   async unharmed(what: string, steps: () => Promise<void>): Promise<void> {
     const { pings, lost, failed } = await this.during(what, steps);
+    expect(pings).not.toEqual([]);
     expect(pings.filter((pair) => pair.sent === 0 || pair.lost > 0)).toEqual([]);
     expect(lost).toEqual([]);
     expect(Object.keys(failed).filter((error) => !expectedErrors.test(error))).toEqual([]);

@@ -1,6 +1,7 @@
 // Tells a reboot or a move of a host from a copy of its disk.
 
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { keys } from '@skein/contracts';
 import { context, type World } from '../../test/world';
 import { addressOf, openWorldOfThree, silence } from '../../test/world-of-three';
 
@@ -46,6 +47,10 @@ it.each([
 });
 
 it('accepts another machine after the host has shut down with its containers', async () => {
+  const { id, networkId } = (await world.attach('store', 'h1', { name: 'db' })).endpoints[0]!;
+  const { key, value } = (await world.store.get(keys.endpoint(networkId, id)))!;
+  const stopping = JSON.stringify({ ...JSON.parse(value), unready: 'stopping' });
+  await world.store.txn({ success: [{ type: 'put', key, value: stopping }] });
   await silence(world, 'h1');
   expect((await world.host('h1', copy)).host).toMatchObject(copy);
 });

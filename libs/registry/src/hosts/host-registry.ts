@@ -338,7 +338,11 @@ export class HostRegistry {
   async #refuseCopy(known: HostEntry): Promise<void> {
     const { release, managers } = this.#options;
     if (await managers?.has(known.id)) return;
-    if (known.state === 'up' || release.endpointsOf(known.id).length > 0) throw copyRefusal(known);
+    // A host that shuts down reports all as stopping. Some end only after its agent.
+    const mayRun = release
+      .endpointsOf(known.id)
+      .some(({ unready }) => unready !== 'stopping' && unready !== 'stopped');
+    if (known.state === 'up' || mayRun) throw copyRefusal(known);
   }
 
   #refuseFlapping(known: HostEntry | undefined): void {
