@@ -26,6 +26,8 @@ const nothing = (): undefined => undefined;
 export function withGivenRegistry(given: GivenRegistry): {
   endpoints: HostEndpoints;
   link: ManagerLink;
+  own: OwnUses;
+  committed: ShareIntake;
 } {
   const { time, share = () => ({ networks: [], endpoints: [] }), faults = () => [] } = given;
   const messenger = { request: given.request } as Messenger;
@@ -75,5 +77,5 @@ export function withGivenRegistry(given: GivenRegistry): {
     savedStartMs: () => 0,
     onDetach: nothing,
   });
-  return { endpoints, link };
+  return { endpoints, link, own, committed };
 }

@@ -61,6 +61,22 @@ it('releases no saved address when a runtime detaches before the first share (P1
   expect(sent).toMatchObject([{ endpointId: 'unknown' }]);
 });
 
+it.each([
+  ['asks again for a MAC that the store has for its own ended container', true, 'fulfilled'],
+  ['fails if a running container has the MAC', false, 'rejected'],
+])('%s', async (_, hasEnded, status) => {
+  const place = { id: 'e1', networkId: 'n1', addresses: ['10.1.0.2/24'], mac: '02:00:00:00:00:01' };
+  const refusals = [new SkeinError('mac_taken', 'held by e1')];
+  const request = async () => (refusals.length > 0 ? Promise.reject(refusals.pop()) : {});
+  const { endpoints, own, committed } = withGivenRegistry({ time, request });
+  const stored = { ...place, host: 'h1', name: 'db', aliases: [], isKept: hasEnded || undefined };
+  committed.restore({ hosts: [], networks: [], endpoints: [stored] });
+  own.follow(null);
+  endpoints.cluster.connect();
+  const attach = endpoints.attach({ endpointId: 'e2', network: 'n1', mac: place.mac }, noLimit);
+  expect(await Promise.allSettled([attach])).toMatchObject([{ status }]);
+});
+
 it('extends the limit of a call only while the registry answers, and not without end', () => {
   let nowMs = 0;
   const clock = { ...time, monotonicMs: () => nowMs };

@@ -101,6 +101,12 @@ export class OwnUses implements CorrectionSource {
     return use?.id === id && isRunning(use) ? use : undefined;
   }
 
+  /** Whether the store has this MAC for a container of this host that has ended. */
+  isMacOfEnded(mac: string | undefined): boolean {
+    const stored = this.records.flatMap((use) => this.stored(keyOf(use)) ?? []);
+    return stored.some((endpoint) => endpoint.mac === mac && !this.running(endpoint.id));
+  }
+
   /** Gives an input to the addresses of `use`. Returns their use afterwards. */
   apply(use: OwnEndpoint, input: Input<OwnEndpoint>): OwnEndpoint {
     const { writer, save, program, onStep } = this.#options;

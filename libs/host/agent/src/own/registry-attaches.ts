@@ -8,6 +8,7 @@ import { answerMs, newContainerRefused } from './cluster-access';
 import type { ClusterAccess, ClusterSide, TimeLimit } from './cluster-access';
 import { mayPass } from './describe-endpoint';
 import type { Container } from './own-endpoint';
+import type { OwnUses } from './own-uses';
 
 export type AttachRequest = Omit<
   RequestOf<typeof attachOwnContract>,
@@ -25,6 +26,7 @@ interface RegistryAttachesOptions {
   readonly hostId: string;
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
+  readonly own: Pick<OwnUses, 'isMacOfEnded'>;
   readonly isShareSaved: () => boolean;
   /** Detaches an endpoint whose attach has failed with an unknown outcome. */
   readonly abandon: (endpointId: string, network: string) => void;
@@ -133,10 +135,15 @@ export class RegistryAttaches {
           'unavailable',
           "The managers have not sent this host its state yet: see 'skein doctor'",
         );
+      const isMacOfEnded = this.options.own.isMacOfEnded(request.mac);
       try {
         return await messenger.request(attachOwnContract, body, { timeoutMs });
       } catch (thrown) {
-        if (leavesOpen(SkeinError.from(thrown))) onUnknownOutcome?.();
+        const error = SkeinError.from(thrown);
+        if (leavesOpen(error)) onUnknownOutcome?.();
+        // Another container has got that endpoint's addresses. Its report will free the MAC.
+        if (isMacOfEnded && error.code === 'mac_taken')
+          throw new SkeinError('unavailable', error.message);
         throw thrown;
       }
     }, limit);
