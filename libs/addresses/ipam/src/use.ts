@@ -165,6 +165,11 @@ function writeEndpoint(
   const named = takeNames(view, { record, before: before?.names ?? [], field: '' }, context);
   if (named !== null) return named;
   endpoints.write(id, record);
-  const joined = joinServices(view, gainedNames(endpoints.get(id), before), context);
-  return joined.ok ? null : joined;
+  for (const name of new Set(gainedNames(endpoints.get(id), before))) {
+    const joined = joinServices(view, [name], context);
+    // In a full network, a container still shares its names, as it does without a manager.
+    if (!joined.ok && (name === record.service || joined.refusal.code !== 'pool_exhausted'))
+      return joined;
+  }
+  return null;
 }

@@ -130,6 +130,16 @@ it('holds the floating address of a label through a stop, until the release (P12
   expect(bare(await attach('h2', 'other', { addresses: [floating] }))).toEqual([floating]);
 });
 
+it('lets a container share its name in a network that has no address for the service', async () => {
+  const subnets = [{ cidr: '10.9.0.0/29', gateway: '10.9.0.1', reserved: {} }];
+  await world.network('n2', 'full', { services: 'vip', vni: 999, subnets });
+  await world.host('h3', { features: ['resume', 'services'] });
+  for (const id of ['a', 'b', 'c', 'd']) await attach('h3', id, { network: 'full' });
+  const last = await attach('h3', 'e', { network: 'full' });
+  await report(last, 'e', 1, { network: 'full', description: { name: 'a' } });
+  expect(world.view.state.endpoint('e')?.shared?.name).toBe('a');
+});
+
 describe('an address that the host has lost', () => {
   beforeEach(() => report(db, 'db', 1, { state: 'released' }));
 

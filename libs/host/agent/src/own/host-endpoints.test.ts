@@ -48,7 +48,7 @@ it('waits while this host counts as down', async () => {
   await expect(plugged(down, { behind: [] })).resolves.toBeUndefined();
 });
 
-it('releases no saved address when a runtime detaches before the first share (P12)', async () => {
+it('tells the registry nothing about a saved use before the first share (P12)', async () => {
   const sent: unknown[] = [];
   const place = { id: 'e1', networkId: 'n1', addresses: ['10.1.0.2/24'], mac: '' };
   const { endpoints } = withGivenRegistry({
@@ -58,6 +58,9 @@ it('releases no saved address when a runtime detaches before the first share (P1
   });
   endpoints.cluster.connect();
   for (const endpointId of ['e1', 'unknown']) await endpoints.detach({ endpointId, network: 'n1' });
+  const saved = { host: 'h1', endpointId: 'e1', network: 'n1' };
+  await expect(endpoints.waitUntilPlugged(saved, noLimit)).rejects.toThrow('has not got its state');
+  await expect(endpoints.describe(saved)).rejects.toThrow('has not got its state');
   expect(sent).toMatchObject([{ endpointId: 'unknown' }]);
 });
 

@@ -200,6 +200,14 @@ export class HostEndpoints {
     await programmer.refresh();
   }
 
+  /** A saved use must not be taken for a new endpoint, only because the first share is late. */
+  async #demandShareFor(endpointId: string, limit: TimeLimit): Promise<void> {
+    const { own, isShareKnown } = this.#options;
+    if (isShareKnown() || own.records.every(({ id }) => id !== endpointId)) return;
+    await this.#shareKnown(limit);
+    if (!isShareKnown()) throw new SkeinError('unavailable', 'This host has not got its state yet');
+  }
+
   /** Returns the container's former addresses. If it wants addresses that this host has just released, first waits until they are free. */
   async #preferred(starting: Starting): Promise<string[] | undefined> {
     const { own, reports } = this.#options;
@@ -221,6 +229,7 @@ export class HostEndpoints {
   async waitUntilPlugged(request: AttachRequest, limit: TimeLimit): Promise<void> {
     const { own, programmer } = this.#options;
     const { endpointId: id, containers = [], isGuess, addresses } = request;
+    await this.#demandShareFor(id, limit);
     const known = own.find(id);
     // The attach of a new container has an answer. Without one, the host has given the addresses.
     if (known !== undefined && !this.attaches.has(id)) {
@@ -350,6 +359,7 @@ export class HostEndpoints {
     const { data: said, error } = descriptionSchema.safeParse(given);
     if (error) throw new SkeinError('invalid_request', z.prettifyError(error));
     if (this.isHostStopping && said.readiness === 'ready') said.readiness = 'stopping';
+    await this.#demandShareFor(endpointId, noLimit);
     // The share of a slow host may still lack a new endpoint.
     if (own.find(endpointId) === undefined) {
       const { reply, shortage } = await sendWhatFits(said, (part) =>
