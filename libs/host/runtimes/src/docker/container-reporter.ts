@@ -188,9 +188,16 @@ export class ContainerReporter {
   /** Swarm never starts the container of a task again, so nothing is kept for it. */
   #name({ Id: id, Name: name, Config: config, NetworkSettings: settings }: Container): void {
     if (config.Labels['com.docker.swarm.task.id'] !== undefined) return;
-    for (const { EndpointID: engineId, IPAMConfig: asked } of settings.Networks) {
+    for (const {
+      EndpointID: engineId,
+      NetworkID: objectId,
+      IPAMConfig: asked,
+    } of settings.Networks) {
       const hold = this.#holdOf(engineId);
-      const isFixed = Boolean(asked?.IPv4Address || asked?.IPv6Address || hold?.isClaimed);
+      const hasOtherIpam = this.#options.pluginState.bindings.get(objectId)?.claims;
+      const isFixed = Boolean(
+        asked?.IPv4Address || asked?.IPv6Address || (hasOtherIpam ?? hold?.isClaimed),
+      );
       if (hold)
         this.#options.endpoints.name(hold.id, { name: name.replace(/^\//, ''), id, isFixed });
     }

@@ -277,6 +277,14 @@ it.each([
   expect(released).toEqual(expected);
 });
 
+it('leaves the release of an address to a stop that still holds the lock', async () => {
+  [networks, state] = [[], 'exited'];
+  pluginState.put({ ...pluginState.holds.get('own-vault')!, isPlugged: true });
+  onInspection = () => pluginState.holds.delete('own-vault');
+  await link.orphans.run();
+  expect(released).toEqual([]);
+});
+
 it.each([
   ['keeps an address whose start goes on while the engine holds its lock', true, []],
   ['releases an address that no start has used', false, ['own-vault']],

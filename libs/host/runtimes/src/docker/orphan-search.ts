@@ -45,7 +45,8 @@ export class OrphanSearch {
   /** Rejects if the engine does not answer. */
   async run(): Promise<void> {
     const { api } = this.#options;
-    const suspects = await this.#releaseEnded();
+    // A stop may be under way too. Its last call would release the next holder of the address.
+    const suspects = await this.#find();
     if (suspects.length === 0) return;
     // Docker 20.10 may never answer for a paused container.
     for (const { Id, State } of await api.containers())
@@ -74,11 +75,10 @@ export class OrphanSearch {
     return this.#recovered;
   }
 
-  /** Returns the other orphans. */
-  async #releaseEnded(): Promise<Orphan[]> {
+  /** Inspects no container, since the one that waits for its address is locked. */
+  async #releaseEnded(): Promise<void> {
     const orphans = await this.#find();
     await this.#release(orphans.filter(({ hasEnded }) => hasEnded));
-    return orphans.filter(({ hasEnded }) => !hasEnded);
   }
 
   async #find(): Promise<Orphan[]> {
