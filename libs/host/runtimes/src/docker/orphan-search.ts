@@ -148,6 +148,7 @@ export class OrphanSearch {
       const isOutdated = hasEnded ? now === undefined || isReused : now !== hold;
       if (isOutdated || isAttaching(id)) return;
       pluginState.holds.delete(id);
+      if (now !== undefined) pluginState.expectReleases(now);
       if (share() !== undefined && !committed.has(id)) return;
       logger.warn({ endpoint: id, network }, 'releasing an endpoint without a container');
       await release(id, network);

@@ -237,16 +237,19 @@ export function releaseAddress(
 ): Action {
   const network = pluginState.networkOfPool(poolId) ?? networkIdOf(poolId);
   const plain = bare(text);
-  const hold =
-    network === undefined || plain === undefined
-      ? undefined
-      : pluginState.byAddress(network, plain);
-  if (hold === undefined) return reply();
+  if (network === undefined || plain === undefined) return reply();
+  const isOfFormerHolder = pluginState.takeRelease(network, plain);
+  const hold = pluginState.byAddress(network, plain);
+  // The expected release may have been lost, so one for a deleted endpoint always counts.
+  const isDeleted = hold?.isPlugged === true && hold.engineId === undefined;
+  if (hold === undefined || (isOfFormerHolder && !isDeleted)) return reply();
   if (hold.engineId !== undefined) {
     // Of an endpoint that still exists: another call for the same MAC address was refused, or the calls are out of order.
     pluginState.put({ ...hold, isReleased: true });
     return reply();
   }
+  pluginState.expectReleases(hold);
+  pluginState.takeRelease(network, plain);
   return { kind: 'detach', id: hold.id, network: hold.network, body: {} };
 }
 

@@ -74,6 +74,18 @@ export class PluginState {
   /** By the endpoint's id at the registry. */
   readonly holds = new Map<string, Hold>();
   bootId: string | undefined;
+  /** `NETWORK ADDRESS` of detached endpoints, until the engine has released the address too. */
+  readonly #dueReleases = new Set<string>();
+
+  /** The engine's release names only an address, and another container may have that by then. */
+  expectReleases({ network, addresses }: Hold): void {
+    for (const text of addresses) this.#dueReleases.add(`${network} ${text.split('/')[0]}`);
+  }
+
+  /** Returns whether the release was expected for an endpoint that is already detached. */
+  takeRelease(network: string, address: string): boolean {
+    return this.#dueReleases.delete(`${network} ${address}`);
+  }
 
   /**
    * A boot ends all endpoints. The engine's calls do not say so for those that it has forgotten.
