@@ -136,6 +136,8 @@ export class OutageCheckers {
       this.current.clear();
       this.skipsStages ||= encryption !== this.encryption;
       for (const id of hosts.keys()) this.policies.harmed(id);
+      // A host that was no member when the backup was made is removed by the restore.
+      for (const host of hosts.values()) if (!committed.state.host(host.id)) this.misinformed(host);
     }
     this.encryption = encryption;
     this.pushed.took(revision);
