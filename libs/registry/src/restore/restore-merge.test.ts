@@ -106,6 +106,17 @@ async function end(host: string, name: string): Promise<void> {
 const detach = (endpoint: string): Promise<unknown> =>
   world.domain.detachments.delete({ network: 'web', endpoint, waitMs: 300 }, context());
 
+it('shares only the name of a container that another has too, and not its generated one', async () => {
+  await run('h1', 'db', 10);
+  await takeBackup();
+  await run('h2', 'twin', 11);
+  const twin = { host: 'h2', network: 'web', endpointId: 'cni-twin-h2', name: 'db' };
+  await world.domain.ownEndpoints.describe(twin, context());
+  await restore();
+  await merged();
+  expect(world.view.state.endpoint(twin.endpointId)?.shared).toEqual({ aliases: ['db'] });
+});
+
 it('keeps running containers, also with the address or name that the backup gives to an ended one', async () => {
   await run('h1', 'stays', 10);
   await run('h1', 'ends', 11);

@@ -317,10 +317,8 @@ type Kept = ShareEndpoint & Pick<EndpointRecord, 'shared'>;
 
 /** Shares all its names. `NameHandover` then gives it those that no other endpoint holds. */
 function sharing({ name, aliases, ...endpoint }: Kept): Kept {
-  return {
-    ...endpoint,
-    name: generatedName({ ...endpoint, name }),
-    aliases: [],
-    shared: { name, aliases },
-  };
+  const generated = generatedName({ ...endpoint, name });
+  // A name that the endpoint both holds and shares would become a service.
+  const shared = generated === name ? { aliases } : { name, aliases };
+  return { ...endpoint, name: generated, aliases: [], shared };
 }
