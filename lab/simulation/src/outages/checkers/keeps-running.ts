@@ -41,6 +41,16 @@ export class KeepsRunning {
     for (const container of engine.containers) this.owed.delete(container);
   }
 
+  /**
+   * Docker 26 does not say which of two containers asks. If a new one gets the addresses of the other
+   * while a manager answers, the other needs that manager instead. The manual states this limit.
+   */
+  guessed(host: DockerHost, container: Container): void {
+    if (this.owed.has(container) || host.agent?.endpoints.cluster.hasManager !== true) return;
+    const addresses = addressesOf(container.endpoint).join();
+    for (const [other, had] of this.owed) if (had === addresses) this.owed.delete(other);
+  }
+
   started(
     host: DockerHost,
     container: Container,
@@ -50,10 +60,7 @@ export class KeepsRunning {
     const before = this.owed.get(container);
     const addresses = addressesOf(container.run).join();
     if (isAmbiguous) this.mayHaveSwapped.add(host);
-    // Docker 26 does not say which of two containers asks. If a new one has got the addresses of the
-    // other, that one needs a manager instead. The manual states this limit.
-    if (before === undefined && isAmbiguous && host.agent?.endpoints.cluster.hasManager)
-      for (const [other, had] of this.owed) if (had === addresses) this.owed.delete(other);
+    if (isAmbiguous) this.guessed(host, container);
     if (before === undefined) return;
     this.counts.resumed += 1;
     if (!hasHadPush) this.counts.fromSavedState += 1;

@@ -91,6 +91,7 @@ export class OutageCheckers {
       },
       repaired: () => undefined,
       askedToRelease: () => keepsRunning.excuse(host()),
+      guessed: (container) => keepsRunning.guessed(host(), container),
       started: (container, isAmbiguous) => {
         const { spec, run } = container;
         record(`${id} ${spec.name} runs as ${run?.id} with ${addressesOf(run)} ${run?.mac}`);

@@ -20,6 +20,7 @@ interface EngineNetworksOptions {
   readonly random: Random;
   readonly namesContainers: boolean;
   readonly newId: () => string;
+  readonly onEndpoint: (container: Container) => void;
 }
 
 export class EngineNetworks {
@@ -122,6 +123,7 @@ export class EngineNetworks {
     const Interface = { Address, AddressIPv6, MacAddress: endpoint.mac };
     await client.call('NetworkDriver.CreateEndpoint', { ...idsOf(endpoint), Interface });
     container.endpoint = endpoint;
+    this.options.onEndpoint(container);
   }
 
   private async release({ addresses }: Endpoint): Promise<void> {

@@ -12,6 +12,8 @@ import { EngineError, PluginClient } from './plugin-client';
 export interface EngineObserver {
   /** `isAmbiguous`: the plugin had no way to tell which container was starting. */
   started(container: Container, isAmbiguous: boolean): void;
+  /** The container has got addresses, and the plugin had no way to tell that it was the one. */
+  guessed(container: Container): void;
   failed(container: Container): void;
   changed(container: Container, action: string): void;
 }
@@ -50,6 +52,9 @@ export class Engine {
       client: this.client,
       namesContainers: options.version >= 29,
       newId: () => this.newId(),
+      onEndpoint: (container) => {
+        if (this.isAmbiguous(container)) options.observer.guessed(container);
+      },
     });
   }
 
@@ -159,7 +164,7 @@ export class Engine {
   }
 
   private async begin(container: Container): Promise<void> {
-    const { place, random, observer, version } = this.options;
+    const { place, random, observer } = this.options;
     if (container.run !== undefined || this.state === 'stopping') return;
     try {
       const endpoint = await this.networks.connect(container);
@@ -175,9 +180,13 @@ export class Engine {
     container.isWanted = true;
     container.error = '';
     container.startedAtMs = place.time.wallMs();
-    const isOneOfMany = this.state === 'booting' || this.busy.get(container) === true;
-    observer.started(container, version < 29 && isOneOfMany);
+    observer.started(container, this.isAmbiguous(container));
     this.emit(container, 'start');
+  }
+
+  private isAmbiguous(container: Container): boolean {
+    const isOneOfMany = this.state === 'booting' || this.busy.get(container) === true;
+    return this.options.version < 29 && isOneOfMany;
   }
 
   private async terminate(container: Container): Promise<void> {
