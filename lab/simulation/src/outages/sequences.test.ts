@@ -130,3 +130,14 @@ it('names a container that stays down, until it runs', async () => {
   await cluster.wait();
   expect([...unreachable(), ...worker.runtimes.faults()]).toEqual([]);
 });
+
+it('keeps the address of a restarting container from a stopped one that the host has forgotten', async () => {
+  const { engine } = worker;
+  const forgotten = engine.create({ name: 'forgotten', networkId: 'n1', service: 'api' });
+  forgotten.listed = { state: 'exited' };
+  cluster.turnManagersOff();
+  await cluster.finish(engine.stop(db));
+  await cluster.wait(12_000);
+  await cluster.finish(Promise.all([engine.start(forgotten), engine.start(db)]));
+  expect([db.run !== undefined, forgotten.run]).toEqual([true, undefined]);
+});

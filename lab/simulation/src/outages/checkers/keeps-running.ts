@@ -42,11 +42,13 @@ export class KeepsRunning {
   }
 
   /**
-   * Docker 26 does not say which of two containers asks. If a new one gets the addresses of the other
-   * while a manager answers, the other needs that manager instead. The manual states this limit.
+   * Docker 26 does not say which of two containers asks. If a new one gets the addresses of the
+   * other, the other needs a manager instead. The manual states this limit. Without a manager, the
+   * plugin must undo such a guess, unless the engine answers no more.
    */
-  guessed(host: DockerHost, container: Container): void {
-    if (this.owed.has(container) || host.agent?.endpoints.cluster.hasManager !== true) return;
+  guessed({ agent, engine }: DockerHost, container: Container): void {
+    const mayStand = agent?.endpoints.cluster.hasManager === true || engine.state === 'stopping';
+    if (this.owed.has(container) || !mayStand) return;
     const addresses = addressesOf(container.endpoint).join();
     for (const [other, had] of this.owed) if (had === addresses) this.owed.delete(other);
   }

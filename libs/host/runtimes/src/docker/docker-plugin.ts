@@ -279,12 +279,16 @@ export class DockerPlugin implements RuntimePlugin {
   async #refuseUnknown(joining: JoiningEndpoint): Promise<void> {
     const { endpoints } = this.#options;
     const { id = '', network = '' } = this.#plugin.pluginState.byEngineId(joining.EndpointID) ?? {};
-    const { containers = [] } = this.#askers.get(id) ?? {};
+    const { containers } = this.#askers.get(id) ?? {};
     this.#askers.delete(id);
-    const areKnown = containers.every((container) => endpoints.hasRun(network, [container]));
-    if (!endpoints.isGuessed(id) || areKnown || endpoints.cluster.hasManager) return;
+    // Without candidates, the engine is booting, and would not answer.
+    if (!endpoints.isGuessed(id) || containers === undefined || endpoints.cluster.hasManager)
+      return;
     const name = await this.#cluster?.engine?.joiningName(joining).catch(() => undefined);
-    if (name !== undefined && !endpoints.hasRun(network, [{ name }])) throw newContainerRefused();
+    if (name === undefined) return;
+    // A candidate has its id too, by which the host knows a renamed container.
+    const container = containers.find((candidate) => candidate.name === name) ?? { name };
+    if (!endpoints.hasRun(network, [container])) throw newContainerRefused();
   }
 
   async #introduce(joining: JoiningEndpoint, deadline: TimeLimit): Promise<void> {
