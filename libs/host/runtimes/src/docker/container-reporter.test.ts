@@ -26,7 +26,11 @@ beforeEach(() => {
     api: { container },
     time: systemTime,
     sandboxes: { isNamespace: () => false, routesField: async () => ({}) },
-    pluginState: { byEngineId: () => ({ id: 'own', network: 'shop' }), put: jest.fn() },
+    pluginState: {
+      bindings: new Map(),
+      byEngineId: () => ({ id: 'own', network: 'shop' }),
+      put: jest.fn(),
+    },
     endpoints: { name: jest.fn() },
     describe: async ({ readiness }: { readiness: string }) => ((reported = readiness), []),
     committed: () => ({ aliases: [], unready: reported === 'ready' ? undefined : reported }),
