@@ -16,7 +16,7 @@ import type { SystemConditions } from '../system/options';
 import { Programs } from '../system/programs';
 import type { SystemRule } from '../system/rules';
 import type { Service } from '../system/service';
-import { SimulatedNats } from '../system/simulated-nats';
+import { natsName, SimulatedNats } from '../system/simulated-nats';
 import { simulatedConversations } from '../system/simulated-transport';
 import { OutageCheckers } from './checkers/outage-checkers';
 import { addressesOf } from './docker/container';
@@ -107,8 +107,9 @@ export class DockerCluster {
     );
     this.overlay = overlay;
     const isOverlayCut = (from: string, to: string): boolean => overlay.isCut(from, to);
+    const isCutOff = (host: string): boolean => nats.network.isCut(host, natsName);
     this.checkers = new OutageCheckers(
-      { violations, committed, hosts, nowMs, isOverlayCut },
+      { violations, committed, hosts, nowMs, isOverlayCut, isCutOff },
       (line) => simulation.record(line),
     );
     const kernelConditions = { readMs: 10, changeMs: 1.5, refusal: 0 };

@@ -11,5 +11,7 @@ export interface CheckedWorld {
   /** Lacks a host that was removed or whose folder was rolled back, until a manager has told it. */
   readonly informed: ReadonlyMap<string, DockerHost>;
   readonly isOverlayCut: (from: string, to: string) => boolean;
+  /** Its messages to NATS vanish, although its connection stays open. */
+  readonly isCutOff: (host: string) => boolean;
   readonly nowMs: () => number;
 }

@@ -16,6 +16,8 @@ import type { PushedShares } from './pushed-shares';
 
 /** A host waits 3 s for a failover before it turns to the others. The rest covers lost messages. */
 export const followsWithinMs = 6_000;
+/** A resting host notices a silent cut only when its next heartbeat has timed out. */
+const noticesCutWithinMs = 5_000;
 /** A kernel may be wrong for this long, while it is being changed. */
 const programmingMs = 1_000;
 
@@ -126,7 +128,8 @@ export class PeersFollow {
       container === undefined
         ? 'no container'
         : `${container.spec.name}, run ${container.run?.id},`;
-    this.deadlines.wrong('P12', followsWithinMs, `${viewer.id} ${text} (${who} on ${host.id})`);
+    const limitMs = followsWithinMs + (this.world.isCutOff(viewer.id) ? noticesCutWithinMs : 0);
+    this.deadlines.wrong('P12', limitMs, `${viewer.id} ${text} (${who} on ${host.id})`);
   }
 
   /** P1: whatever another host has said, an address leads only to the host that the store names. */
