@@ -89,12 +89,14 @@ it('starts all 32 containers of a host that shuts down and boots without a manag
 });
 
 // The longer the agent stays away, the more of the engine's calls are lost.
-it.each([35, 65, 90])(
+it.each([35, 65, 90, 180])(
   'restarts containers that crash without a manager, %i s before their stopped agent returns',
   async (seconds) => {
     const web = await cluster.run(worker, { name: 'web', mac: '02:00:00:00:00:01' });
     await cluster.wait(2_000);
     cluster.turnManagersOff();
+    // The next agent then knows of the outage from its start.
+    await cluster.wait(12_000);
     worker.killAgent();
     await cluster.wait(40_000);
     const restarts = Promise.all([db, web].map((container) => worker.engine.crash(container)));
