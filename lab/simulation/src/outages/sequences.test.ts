@@ -143,3 +143,18 @@ it('keeps the address of a restarting container from a stopped one that the host
   await cluster.finish(Promise.all([engine.start(forgotten), engine.start(db)]));
   expect([db.run !== undefined, forgotten.run]).toEqual([true, undefined]);
 });
+
+it('starts a container soon if the manager fails while it waits for another host', async () => {
+  const { queue } = cluster.simulation;
+  await cluster.finish(worker.engine.stop(db));
+  cluster.nats.network.cut(natsName, 'h1');
+  const starting = worker.engine.start(db);
+  await cluster.finish(Promise.resolve());
+  await cluster.wait(500);
+  expect(db.run).toBeUndefined();
+  const failedAtMs = queue.nowMs;
+  cluster.turnManagersOff();
+  await cluster.finish(starting);
+  expect(db.run).toBeDefined();
+  expect(queue.nowMs - failedAtMs).toBeLessThan(3_000);
+});

@@ -258,8 +258,12 @@ export class HostEndpoints {
     this.#demandRunning(id);
     if (!own.aheadKeys.has(keyOf(known)) && this.cluster.hasManager) {
       const whileUp = { remainingMs: () => (this.cluster.hasManager ? limit.remainingMs() : 0) };
+      // A request to a lost manager ends only with its timeout, which the runtime cannot spare.
+      const lost = reports.waiters.until(() => !this.cluster.hasManager, registryTimeoutMs);
+      const answered = byRegistry(whileUp).then(() => false);
       try {
-        return void (await byRegistry(whileUp));
+        const isLost = await Promise.race([answered, lost]);
+        if (!isLost) return void (await answered);
       } catch (thrown) {
         // A manager that is lost or too slow does not keep the container from starting.
         if (whileUp.remainingMs() >= lastTryMs || !mayPass(SkeinError.from(thrown))) throw thrown;
