@@ -9,8 +9,8 @@ import { type NetworkView } from './network-view';
 import { accept, refuse, type AddressRecord, type EndpointDraft, type Outcome } from './records';
 
 /**
- * Adds the endpoints to the groups of their floating addresses, in place of the endpoint `replaced`.
- * `fieldOf` names the field of an endpoint in errors.
+ * Adds the endpoints to the groups of their floating addresses, in place of the endpoint
+ * `replaced`. `fieldOf` names the field of an endpoint in errors.
  */
 export function joinFloating(
   view: NetworkView,

@@ -36,7 +36,10 @@ export interface HeartbeatLoopOptions {
   readonly onEnrolment?: (() => void) | undefined;
   /** After each heartbeat, also one that is left out. `areNew`: this host has not confirmed the current list of managers. */
   readonly onManagers?: ((areNew: boolean) => void) | undefined;
-  /** An operator has removed this host, so its endpoints must be withdrawn. Called at each such refusal. */
+  /**
+   * An operator has removed this host, so its endpoints must be withdrawn. Called at each such
+   * refusal.
+   */
   readonly onDismissed?: ((refusal: SkeinError) => void) | undefined;
   /** The registry is too old for this agent, so the host must change nothing until it has registered again. */
   readonly onTooOld: (refusal: SkeinError) => void;

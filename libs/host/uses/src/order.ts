@@ -8,7 +8,8 @@ export function outranks(one: Stamp, other: Stamp): boolean {
 
 /**
  * Returns the stamp for a host that knows the addresses under another grant to the same host. One
- * of the two has missed a change. Each grant counts from 0, so the writer tells equal versions apart.
+ * of the two has missed a change. Each grant counts from 0, so the writer tells equal versions
+ * apart.
  */
 export function stampUnder(grant: string | undefined, stamp: Stamp): Stamp {
   if (grant === undefined || grant === stamp.grant) return stamp;
@@ -17,8 +18,8 @@ export function stampUnder(grant: string | undefined, stamp: Stamp): Stamp {
 }
 
 /**
- * Whether the host has written this version. Invariant (P6): version 0 is the store's, and may be on
- * its way to the host. So the host must not answer an objection to it with an earlier use.
+ * Whether the host has written this version. Invariant (P6): version 0 is the store's, and may be
+ * on its way to the host. So the host must not answer an objection to it with an earlier use.
  */
 export function isWritten({ version }: Stamp): boolean {
   return version > 0;

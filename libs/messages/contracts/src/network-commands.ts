@@ -109,7 +109,9 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
     bootId: z.string(),
     /** The container has stopped. */
     isKept: z.boolean(),
-    /** The revision of the replaced endpoint. 0: there is none, and the host claims the addresses. */
+    /**
+     * The revision of the replaced endpoint. 0: there is none, and the host claims the addresses.
+     */
     ifRevision: revisionSchema,
     ...common,
   }),

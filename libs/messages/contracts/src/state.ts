@@ -118,7 +118,9 @@ export const hostRecordSchema = z.object({
   gossip: z.string(),
   underlayMtu: z.int(),
   bootId: z.string(),
-  /** Identifies its hardware, which a copy of its disk lacks. Absent: its agent does not tell it. */
+  /**
+   * Identifies its hardware, which a copy of its disk lacks. Absent: its agent does not tell it.
+   */
   machine: z.string().max(64).optional(),
   /** Increases by one with each boot id. */
   epoch: z.int(),

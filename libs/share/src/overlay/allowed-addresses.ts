@@ -71,7 +71,9 @@ export function allowedIn(network: Network, texts: readonly string[], field: str
   });
 }
 
-/** Returns the addresses in a container's label, if the label is valid and the network honors it. */
+/**
+ * Returns the addresses in a container's label, if the label is valid and the network honors it.
+ */
 export function allowedByLabel(
   network: Network & { readonly allowsAddressLabels?: boolean | undefined },
   labels: Readonly<Record<string, string>> = {},

@@ -1,6 +1,6 @@
 // Attaches and detaches this host's endpoints, for all container runtimes. A new container gets its
-// addresses from the registry. Every later call becomes an input for the use of these addresses. The
-// waits here only bound how long a runtime is kept waiting for the other hosts (P6, P12).
+// addresses from the registry. Every later call becomes an input for the use of these addresses.
+// The waits here only bound how long a runtime is kept waiting for the other hosts (P6, P12).
 //
 // An attach has two steps, so that a runtime can go on while the hosts program the endpoint.
 

@@ -38,7 +38,10 @@ const busyPauseMs = 200;
 export const lastTryMs = 2 * (busyPauseMs + answerMs);
 
 export class RegistryAttaches {
-  /** The registry's answers to attaches between their two steps, by the endpoint's id. Undefined if the answer was lost. */
+  /**
+   * The registry's answers to attaches between their two steps, by the endpoint's id. Undefined if
+   * the answer was lost.
+   */
   readonly #answers = new Map<string, Promise<AttachReply | undefined>>();
   /** Called when the share contains the endpoint of this id. */
   readonly #awaited = new Map<string, (endpoint: ShareEndpoint) => void>();
@@ -57,7 +60,10 @@ export class RegistryAttaches {
     return isAwaited;
   }
 
-  /** Resolves when the endpoint is committed, which this host's share usually shows before the registry answers. */
+  /**
+   * Resolves when the endpoint is committed, which this host's share usually shows before the
+   * registry answers.
+   */
   async attach(
     request: AttachRequest,
     preferredAddresses: string[] | undefined,

@@ -67,7 +67,9 @@ export class UseReports {
     });
   }
 
-  /** Whether the store will not have the use soon, so that the other hosts must be told directly. */
+  /**
+   * Whether the store will not have the use soon, so that the other hosts must be told directly.
+   */
   isOverdue(key: string): boolean {
     return !this.#options.link.isUp || this.#reporting.get(key)?.isOverdue === true;
   }

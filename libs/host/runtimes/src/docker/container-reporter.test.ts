@@ -1,4 +1,5 @@
-// The order of the engine's events decides whether a container is stopping, whatever the clock does.
+// The order of the engine's events decides whether a container is stopping, whatever the clock
+// does.
 
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import { systemTime } from '@skein/machine';
