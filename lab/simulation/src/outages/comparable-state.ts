@@ -18,6 +18,9 @@ const historyFields: ReadonlySet<string> = new Set([
   'previous',
 ]);
 
+/** The MAC addresses of the simulated engine start with 02:42. */
+const macInHex = /0242\w{8}|0042\w{2}fffe\w{6}/g;
+
 /** Returns the names and the kernel's objects of all hosts. */
 export function abilitiesOf(cluster: DockerCluster): string[] {
   const lines = [...cluster.hosts.values()].flatMap(({ id, names, kernel }) => [
@@ -65,10 +68,19 @@ function withoutIds({ hosts, committed }: DockerCluster, lines: readonly string[
   const announced = [...hosts.values()].flatMap((host) =>
     [...host.names.endpoints.values()].filter((endpoint) => endpoint.host === host.id),
   );
-  for (const { id, mac, addresses } of [...committed.state.allKept(), ...announced])
-    for (const text of [id, `ep-${id}`, mac, vethName(id), sourceName(id)])
+  for (const { id, mac, addresses } of [...committed.state.allKept(), ...announced]) {
+    const devices = [vethName(id), `sk-${vethName(id)}`, sourceName(id)];
+    for (const text of [id, `ep-${id}`, ...devices, ...spellingsOf(mac)])
       names.set(text, `<${addresses[0]}>`);
+  }
   for (const { id, run, spec } of [...hosts.values()].flatMap(({ engine }) => engine.containers))
     for (const text of [id, run?.id]) names.set(text, `<${spec.name}>`);
-  return lines.map((line) => line.replaceAll(/\w[\w:-]*/g, (word) => names.get(word) ?? word));
+  const nameOf = (text: string): string => names.get(text) ?? text;
+  return lines.map((line) => line.replaceAll(/\w[\w:-]*/g, nameOf).replaceAll(macInHex, nameOf));
+}
+
+/** A source filter spells a MAC address in hex, both plainly and inside a link-local address. */
+function spellingsOf(mac: string): string[] {
+  const hex = mac.replaceAll(':', '');
+  return [mac, hex, `00${hex.slice(2, 6)}fffe${hex.slice(6)}`];
 }
