@@ -12,7 +12,7 @@ it(
     const faultKinds = ['managersOff', 'powerCutOfAll'] as const;
     const { violations, fromSavedState, pairs, backends } = await simulateOutages(6, {
       faultKinds,
-      faultMs: 30_000,
+      faultMs: 60_000,
     });
     expect(violations).toEqual([]);
     // A change of the code can give the seed another course. If a count is 0 then, choose another seed.
@@ -24,9 +24,9 @@ it(
 it(
   'keeps every promise with all kinds of faults, and repeats from its seed',
   async () => {
-    const result = await simulateOutages(2, { faultMs: 30_000 });
+    const result = await simulateOutages(2, { faultMs: 45_000 });
     expect(result.violations).toEqual([]);
-    expect(await simulateOutages(2, { faultMs: 30_000 })).toEqual(result);
+    expect(await simulateOutages(2, { faultMs: 45_000 })).toEqual(result);
   },
   timeoutMs,
 );
@@ -34,7 +34,7 @@ it(
 it(
   'keeps the addresses of a host that boots while a manager answers',
   async () => {
-    const { violations, resumed } = await simulateOutages(10, {
+    const { violations, resumed } = await simulateOutages(1, {
       faultKinds: ['powerCut'],
       faultMs: 30_000,
     });

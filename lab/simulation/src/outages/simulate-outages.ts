@@ -71,7 +71,7 @@ class Outages implements World<OutageFaultKind, Details> {
     const owner = { meanThinkMs, time, messenger, said, onFailure: cluster.fail };
     this.cluster = cluster;
     this.network = cluster.nats.network;
-    this.faultMs = options.faultMs ?? 60_000;
+    this.faultMs = options.faultMs ?? 90_000;
     this.people = [
       new NetworkOwner({ ...owner, random: random.fork(), encrypts: random.chance(0.5) }),
       new PolicyOwner({
