@@ -45,7 +45,8 @@ make_host() {
   printf '[containers]\npids_limit = 0\n' >"$host/root/etc/containers/containers.conf.d/lab.conf"
 }
 
-# copy_host ORIGINAL COPY SYSTEM: copies the disk of a running host. The copy has its own network card.
+# copy_host ORIGINAL COPY SYSTEM: copies the disk of a running host. The copy has its own network
+# card.
 copy_host() {
   local copy=$world/$2
   mkdir -p "$copy"/{work,root} "$groups/$2" "$world.disk/$2"

@@ -1,9 +1,8 @@
 // What a host does with one of its addresses. `step` takes an input, and returns the next state and
 // its effects.
 //
-//             start             plugged            stop            release            revoked
-//   stopped ────────► starting ────────► running ───────► stopped ────────► released ────────►
-// ended
+//          start          plugged         stop          release          revoked
+// stopped ──────► starting ──────► running ────► stopped ──────► released ──────► ended
 //
 // Invariant (P1): a container starts only on addresses that the host's share grants to it.
 // Invariant (P14): a use stops running only by `stop`, which comes from the container's runtime, or

@@ -103,6 +103,7 @@ export class OwnUses implements CorrectionSource {
 
   /** Whether the store has this MAC for a container of this host that has ended. */
   isMacOfEnded(mac: string | undefined): boolean {
+    if (mac === undefined) return false;
     const stored = this.records.flatMap((use) => this.stored(keyOf(use)) ?? []);
     return stored.some((endpoint) => endpoint.mac === mac && !this.running(endpoint.id));
   }

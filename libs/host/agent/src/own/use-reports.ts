@@ -167,6 +167,7 @@ export class UseReports {
 
   /** Returns the ids of ended containers for which the store still has the use's MAC or name. */
   #ended(use: OwnEndpoint): string[] {
+    if (!isRunning(use)) return [];
     const { own } = this.#options;
     const names = [use.description?.name, ...(use.description?.aliases ?? [])];
     const ids = [...own.aheadKeys].flatMap((key) => {
@@ -176,6 +177,6 @@ export class UseReports {
       const hasName = [name, ...aliases].some((each) => names.includes(each));
       return (hasName || stored.mac === use.mac) && !own.running(stored.id) ? stored.id : [];
     });
-    return isRunning(use) ? ids.slice(0, maxEndedOfReport) : [];
+    return ids.slice(0, maxEndedOfReport);
   }
 }

@@ -174,7 +174,7 @@ export class StatementExchange {
   }
 
   #round(): void {
-    const { heard, current } = this.#options;
+    const { heard, revived, current } = this.#options;
     const peers = [...this.#allPeers().values()];
     // Another share may grant other addresses, so the statements are asked for again.
     for (const peer of peers)
@@ -188,10 +188,7 @@ export class StatementExchange {
     }
     const speaks = this.#speaksIn();
     // The store is behind these hosts, so their next change may not come through it either.
-    const followed = new Set([
-      ...heard.all.map(({ host }) => host),
-      ...this.#options.revived.revived(),
-    ]);
+    const followed = new Set([...heard.all.map(({ host }) => host), ...revived.revived()]);
     const due = peers
       .filter(({ networkId, host }) => speaks(networkId) || followed.has(host))
       .sort((one, other) => one.greetedAtMs - other.greetedAtMs);
