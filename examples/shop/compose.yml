@@ -11,6 +11,8 @@ services:
     image: shop
     command: python3 /shop/web.py
     init: true
+    # nginx resolves this name only once, so it needs a service address from the first replica on.
+    labels: { skein.service.address: 'true' }
     volumes: ['./:/shop:ro']
     restart: unless-stopped
     healthcheck:

@@ -17,6 +17,7 @@ import {
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import { Serve } from '@skein/service-boot';
+import { hasServiceAddresses } from '@skein/share';
 import { AuditCollector } from './audit-collector';
 import { UsageReport } from './usage-report';
 
@@ -57,7 +58,7 @@ export class IpamNetworksController {
   async addSubnet(request: ParsedRequestOf<typeof addSubnetContract>, context: RequestContext) {
     const added = await this.catalog.addSubnet(request, context);
     await this.router.renew(added.network.id);
-    if (added.network.services === 'vip')
+    if (hasServiceAddresses(added.network))
       await this.router.settleServices(added.network.id, context);
     return added;
   }

@@ -15,6 +15,7 @@ import { connectHistory, startHistoryThread } from './history/history-thread';
 import { HistoryTrimmer, type HistoryLimits } from './history/history-trimmer';
 import { HistoryWriter } from './history/history-writer';
 import type { Time } from '@skein/basics';
+import { containerNameOf } from '@skein/share';
 
 export interface ReplicaStateOptions {
   readonly store: Store;
@@ -68,7 +69,10 @@ export class ReplicaState {
       void replica?.reload();
     });
     const networkName = (id: string): string | undefined => view.state.network(id)?.name;
-    const endpointName = (id: string): string | undefined => view.state.endpoint(id)?.name;
+    const endpointName = (id: string): string | undefined => {
+      const endpoint = view.state.endpoint(id);
+      return endpoint && containerNameOf(endpoint);
+    };
     const names = { networkName, endpointName };
     const writer = new HistoryWriter({ store: history, logger, ...names });
     await writer.open();

@@ -39,7 +39,8 @@ import type { Fence, IdGenerator } from './ports';
 import { PortLabels } from './services/port-labels';
 import { PortRecords } from './services/port-records';
 import { PublishedPorts } from './services/published-ports';
-import { deferringServices } from './restore/deferring-services';
+import { withServiceFacts } from './services/service-facts';
+import { UnreadyServices } from './services/unready-services';
 import { RestoreMerge } from './restore/restore-merge';
 import { ServiceCatalog } from './services/service-catalog';
 import { defaultKeepMs, ServiceUpkeep } from './services/service-upkeep';
@@ -88,7 +89,7 @@ export type Domain = ReturnType<typeof domainOf>;
 export function domainOf(parts: DomainParts, fence: Fence) {
   const { config, messenger, logger, store, view, program, time, ids } = parts;
   const commands = new CommandFence({
-    send: deferringServices(parts.send, view),
+    send: withServiceFacts(parts.send, view),
     fence,
     store,
     time,
@@ -193,7 +194,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   });
   const { serviceKeepMs: keepMs = defaultKeepMs } = config;
   const flows = new FlowQuery({ view, messenger });
-  const services = new ServiceCatalog({ ports, store, view, time, send, keepMs });
+  const unready = new UnreadyServices(time);
+  const services = new ServiceCatalog({ ports, unready, store, view, time, send, keepMs });
   const policies = new PolicyService({ store, view, feeds, flows, time, fence, restore });
   return {
     view,
@@ -254,7 +256,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       time,
       logger,
     }),
-    serviceUpkeep: new ServiceUpkeep({ view, send, keepMs, time, logger }),
+    serviceUpkeep: new ServiceUpkeep({ view, unready, send, keepMs, time, logger }),
     explainer: new Explainer({ store, view, feeds, services, messenger }),
     liveness: new LivenessLoop({
       view,

@@ -94,6 +94,8 @@ export interface EndpointFact {
 export interface ServiceFact {
   readonly addresses?: string[] | undefined;
   readonly options?: ServiceOptions | undefined;
+  /** The service got its addresses under `services: 'auto'`, and keeps them with one backend. */
+  readonly keepsAddress?: true | undefined;
 }
 
 /** The committed ports of a service. */
@@ -140,6 +142,8 @@ export interface SharedNetwork extends HostOptions {
   routes?: SharedRoute[] | undefined;
   /** For each prefix that is routed through an endpoint, that endpoint's name. */
   routers?: Record<string, string> | undefined;
+  /** `services` is `vip` then, but only some services have addresses. */
+  hasAutoServices?: true | undefined;
   hasFloatingAddresses?: true | undefined;
   /** While encryption is turned on or off. `encrypted` is absent then. */
   encryptionStage?: EncryptionStage | undefined;
@@ -170,6 +174,8 @@ export interface SharedEndpoint {
   service?: string | undefined;
   /** In place of `service`, for a one-off container. */
   oneOffOf?: string | undefined;
+  /** The hostname that its user has chosen. */
+  hostname?: string | undefined;
   addresses: string[];
   mac: string;
   /** Other hosts get only the floating ones. */
@@ -223,6 +229,10 @@ export interface SharedService {
   backendHosts?: string[] | undefined;
   /** The backends that could serve, and do not because others are preferred. */
   standby?: string[] | undefined;
+  /** The name is an alias with its own check, which says who has a role such as `primary`. */
+  isRole?: true | undefined;
+  /** Only with the option `resetsOnFailure`: the backends whose open connections are reset. */
+  toReset?: string[] | undefined;
   /** Only with published ports: by first address, the backends that have a stamp or are kept. */
   grants?: Record<string, { host: string; use: Stamp }> | undefined;
   /** Only with ports of a label: its backends are those that this Compose project has in this service. */

@@ -10,8 +10,11 @@ export const hostOptionsSchema = z.object({
   multicast: z.boolean().default(false),
   /** `fence`: a host silences its endpoints when its lease expires. */
   onHostLoss: z.enum(['keep', 'fence']).default('keep'),
-  /** What the name of a service resolves to: its backends, or a virtual address. */
-  services: z.enum(['dns', 'vip']).optional(),
+  /**
+   * What the name of a service resolves to: its backends, or a virtual address. With `auto`, a name
+   * gets a virtual address once it has had several containers.
+   */
+  services: z.enum(['dns', 'vip', 'auto']).optional(),
   /** Containers reach the outside through their host. */
   outbound: z.boolean().optional(),
   /** Programs on the network's hosts reach its containers. */
@@ -81,4 +84,19 @@ export function withOptions<Whole extends object>(
 /** Whether hosts check the network's rules. */
 export function hasPolicy({ policy }: { readonly policy?: string | undefined }): boolean {
   return policy === 'audit' || policy === 'deny';
+}
+
+/** Whether services of the network can have addresses. */
+export function hasServiceAddresses({ services }: Pick<HostOptions, 'services'>): boolean {
+  return services === 'vip' || services === 'auto';
+}
+
+/**
+ * Returns the fields that stand for `services: 'auto'` in the store and in shares. Earlier releases
+ * would refuse a network with that value, and to a kernel it is the same as `vip`.
+ */
+export function autoServiceFields({
+  services,
+}: Pick<HostOptions, 'services'>): { services: 'vip'; hasAutoServices: true } | undefined {
+  return services === 'auto' ? { services: 'vip', hasAutoServices: true } : undefined;
 }

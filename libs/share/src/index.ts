@@ -1,7 +1,14 @@
 // A share is the part of the committed state that one host needs. This library derives shares, their changes, and
 // digests with which registry and agent check that they have the same.
 
-export { backendStates, serviceNamesOf, type ServiceBackend } from './services/backends';
+export {
+  allNamesOf,
+  backendStates,
+  backendsToReset,
+  isUnready,
+  serviceNamesOf,
+  type ServiceBackend,
+} from './services/backends';
 export * from './services/compose-labels';
 export { lackedForPorts, selects } from './services/entry-hosts';
 export * from './services/ignored-options';
@@ -22,10 +29,13 @@ export {
   sharedOptionsOf,
   sharedOptionsShape,
   withOptions,
+  autoServiceFields,
   hasPolicy,
+  hasServiceAddresses,
   type HostOptions,
 } from './host-options';
 export {
+  containerNameOf,
   mtuIn,
   networkMtu,
   overheadBytes,
@@ -49,6 +59,8 @@ export * from './policy/policy-verdict';
 export * from './services/port-text';
 export * from './services/published-port';
 export * from './uplink/reserved-range';
+export * from './services/address-rule';
+export * from './services/member-names';
 export * from './services/service-check';
 export * from './services/service-labels';
 export * from './services/service-options';

@@ -14,7 +14,7 @@ import type {
   UnreadyFact,
 } from './facts';
 import { withLabels } from './overlay/given-names';
-import { sharedOptionsOf } from './host-options';
+import { autoServiceFields, sharedOptionsOf } from './host-options';
 import { isOneOff } from './services/compose-labels';
 import {
   sharedEncryption,
@@ -22,6 +22,7 @@ import {
   usesTunnel,
   type Encryption,
 } from './tunnel/tunnel';
+import { hostnameOf } from './services/member-names';
 
 /** Bytes that VXLAN adds to an IP packet: inner Ethernet 14, VXLAN 8, UDP 8 and the outer IP header. */
 export const overheadBytes = { ipv4: 50, ipv6: 70 } as const;
@@ -79,6 +80,7 @@ export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork 
     internal,
     subnets,
     ...sharedOptionsOf({ ...network, encrypted: false }),
+    ...autoServiceFields(network),
     ...sharedEncryption(network),
     ...(network.isFencePending && { onHostLoss: 'fence' as const }),
   };
@@ -134,6 +136,8 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   const given: SharedEndpoint = { id, networkId, host, name, aliases, addresses, mac };
   if (service !== undefined) given[isOneOff(endpoint) ? 'oneOffOf' : 'service'] = service;
   const item = withLabels(given);
+  const hostname = hostnameOf(endpoint);
+  if (hostname !== undefined) item.hostname = hostname;
   if (endpoint.use !== undefined) item.use = endpoint.use;
   if (unready !== undefined) markUnready(item, unready);
   if (sandbox !== undefined && host === hostId) item.sandbox = sandbox;
@@ -179,6 +183,11 @@ export function shownNameOf({
   readonly shared?: { readonly name?: string | undefined } | undefined;
 }): string {
   return shared?.name === undefined ? name : `${shared.name}@${host}`;
+}
+
+/** Returns the name of its container, also if another endpoint holds that name. */
+export function containerNameOf({ name, shared }: Pick<EndpointFact, 'name' | 'shared'>): string {
+  return shared?.name ?? name;
 }
 
 /** The names that an endpoint shares with the endpoints that hold them. */

@@ -82,7 +82,7 @@ export function registerClusterCommands(program: SkeinCommand): void {
     );
   withNetworkOptions(group.command('defaults'))
     .description('show or set the options that new networks get')
-    .examples('skein cluster defaults', 'skein cluster defaults --services vip --outbound')
+    .examples('skein cluster defaults', 'skein cluster defaults --services auto --outbound')
     .runs(() => import('../network/network'), 'defaults');
   group
     .command('members')

@@ -35,7 +35,7 @@ import {
 } from './manager-checks';
 import { natsFindings } from './nats-checks';
 import { closedPortFindings, downFindings, faultFindings } from './peer-checks';
-import { containerFindings, removedOptionFindings } from './project-checks';
+import { containerFindings, removedOptionFindings, unreadyFindings } from './project-checks';
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from '../backup/recovery-key';
 import { limitMs } from './time-limits';
@@ -352,11 +352,19 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
   const findings: Finding[] = [];
   const hints: Finding[] = [];
   const known = await api.list('/v1/networks', 'networks');
-  for (const { id, name, hosts: taking } of known) {
+  const upIds = new Set(up.map(({ id }) => id));
+  for (const network of known) {
+    const { id, name, hosts: taking } = network;
     const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
       network: id,
     });
-    hints.push(...containerFindings(name, endpoints));
+    hints.push(...containerFindings(name, endpoints, upIds));
+    if (endpoints.some(({ unready, checks }) => unready ?? checks)) {
+      const services = await api.list('/v1/networks/{network}/services', 'services', {
+        network: id,
+      });
+      hints.push(...unreadyFindings(network, services));
+    }
     const newest = Math.max(0, ...endpoints.map((endpoint) => endpoint.revision));
     const behind = up.filter((host) => taking.includes(host.id) && host.programmed < newest);
     for (const host of behind) {

@@ -1,11 +1,13 @@
 // The checks of `skein doctor` for what a Compose file or a container asks for, and does not get.
 
-import { keys, type EndpointView, type NetworkView } from '@skein/contracts';
+import { keys, type EndpointView, type NetworkView, type ServiceView } from '@skein/contracts';
 import {
   composeWarnings,
   declaredOptionsSchema,
+  hostnameWarnings,
   ignoredOptionWarnings,
   removedOptionWarnings,
+  unreadyRemedy,
 } from '@skein/share';
 import type { Api } from '../client/api';
 import { finding, type Finding } from './finding';
@@ -13,11 +15,37 @@ import { finding, type Finding } from './finding';
 const warning = (network: string, detail: string) =>
   finding(`network ${network}`, 'warning', detail);
 
-export function containerFindings(network: string, endpoints: readonly EndpointView[]): Finding[] {
+/** Most databases pass their first health check within this time. */
+const longUnreadyMs = 120_000;
+
+export function containerFindings(
+  network: string,
+  endpoints: readonly EndpointView[],
+  upHosts: ReadonlySet<string>,
+): Finding[] {
+  const twice = hostnameWarnings(endpoints.filter(({ host }) => upHosts.has(host)));
   const ignored = endpoints.flatMap(({ name, shared, host, labels }) =>
     ignoredOptionWarnings(`${shared?.name ?? name} on ${host}`, labels),
   );
-  return [...composeWarnings(endpoints), ...ignored].map((detail) => warning(network, detail));
+  return [...composeWarnings(endpoints), ...twice, ...ignored].map((detail) =>
+    warning(network, detail),
+  );
+}
+
+export function unreadyFindings(
+  network: Pick<NetworkView, 'name' | 'services'>,
+  services: readonly ServiceView[],
+): Finding[] {
+  return services.flatMap((service) => {
+    const { name, unreadyForMs = 0, resolvesTo } = service;
+    if (unreadyForMs < longUnreadyMs) return [];
+    const state = `All running backends of service ${name} have been unready for ${Math.floor(unreadyForMs / 60_000)} minutes`;
+    const detail =
+      resolvesTo === undefined
+        ? `${state}, so clients cannot reach it by its name. ${unreadyRemedy(network, service)}`
+        : `${state}. Its name still resolves to its container: look at the container's health check and log`;
+    return warning(network.name, detail);
+  });
 }
 
 export async function removedOptionFindings(

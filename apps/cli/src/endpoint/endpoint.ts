@@ -3,7 +3,7 @@
 import type { EndpointSpec, EndpointView } from '@skein/contracts';
 import type { AttachedEndpoint } from '@skein/gateway-client';
 import { colors, fields, time } from '@skein/cli-output';
-import { faultsOfLabels, ignoredOptionWarnings, shownNameOf } from '@skein/share';
+import { allNamesOf, faultsOfLabels, ignoredOptionWarnings, shownNameOf } from '@skein/share';
 import { SkeinError } from '@skein/errors';
 import { programmedText, warn } from '../output/texts';
 import { demandConsent, type Session } from '../framework/session';
@@ -146,7 +146,7 @@ function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
     ['revision', endpoint.revision],
     ['programmed', endpoint.behind && programmedText(endpoint.behind)],
     ...[
-      ...faultsOfLabels(endpoint.labels),
+      ...faultsOfLabels(endpoint.labels, allNamesOf(endpoint)),
       ...ignoredOptionWarnings('its container', endpoint.labels),
     ].map((fault): [string, string] => ['fault', colors.red(fault)]),
     ...(endpoint.faults ?? []).map(({ message, code }): [string, string] => [

@@ -30,8 +30,8 @@ const networkOptions: Record<keyof HostOptions, NetworkOption> = {
   },
   services: {
     flag: 'services',
-    help: 'resolve the name of a service to its backends, or to a virtual address',
-    values: ['dns', 'vip'],
+    help: 'resolve the name of a service to its backends, to a virtual address, or to a virtual address once it has several backends',
+    values: ['dns', 'vip', 'auto'],
   },
   outbound: { flag: 'outbound', help: 'let containers reach the outside through their host' },
   hostAccess: { flag: 'host-access', help: 'let programs on its hosts reach its containers' },

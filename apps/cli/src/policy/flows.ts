@@ -106,11 +106,20 @@ export async function suggest({ api, out }: Session, network: string, query: { d
   const path = '/v1/networks/{network}/policy/suggestion';
   const suggestion = await api.get(path, { network, ...query });
   out.show(suggestion, ({ rules }) => policyFileText(rules).trimEnd());
-  const { rules, added, leftOut = [] } = suggestion;
+  const { rules, added, leftOut = [], unevenMembers = [] } = suggestion;
   out.note(`${counted(added.length, 'new rule')}, ${rules.length - added.length} kept`);
   for (const note of [...sinceNote(suggestion), ...coverageNotes(suggestion, network)])
     out.note(note);
-  for (const note of leftOutNotes(leftOut)) out.note(note);
+  for (const note of [...leftOutNotes(leftOut), ...unevenMembers.map(unevenNote)]) out.note(note);
+  if (added.length > 0)
+    out.note(
+      'These rules allow only what was seen. The audit of a cluster must include a failover.',
+    );
+}
+
+function unevenNote(names: readonly string[]): string {
+  const text = `${names.join(', ')} look alike but got different rules. If they can replace each other, write their rules for a label or an alias that they share.`;
+  return `${colors.yellow('warning:')} ${printableLine(text)}`;
 }
 
 function leftOutNotes(all: readonly LeftOutFlow[]): string[] {

@@ -17,6 +17,10 @@ function withServiceOptions(command: SkeinCommand): SkeinCommand {
       '--check <check|none>',
       'health check: tcp:PORT or http:PORT/PATH, optionally with ,interval=2s,timeout=1s,failures=3',
     )
+    .option('--reset-on-failure', 'reset the open connections of a backend whose check fails')
+    .option('--no-reset-on-failure', 'turn --reset-on-failure off')
+    .option('--address', 'with --services auto: give it a service address, even with one backend')
+    .option('--no-address', 'with --services auto: give it no service address')
     .option('--label <name=value>', 'set a label; can be repeated', label);
 }
 

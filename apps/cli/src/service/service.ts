@@ -14,6 +14,8 @@ interface ServiceFlags {
   readonly affinity?: 'client' | 'none';
   readonly preferLocal?: boolean;
   readonly check?: string;
+  readonly resetOnFailure?: boolean;
+  readonly address?: boolean;
   readonly label?: Record<string, string>;
   readonly removeLabel?: string[];
 }
@@ -97,25 +99,30 @@ export async function withdraw(
 }
 
 /** An option that is null is turned off. */
-function optionsOf({ affinity, preferLocal, check }: ServiceFlags) {
+function optionsOf({ affinity, preferLocal, check, resetOnFailure, address }: ServiceFlags) {
   const isUnchecked = check?.trim().toLowerCase() === 'none';
   return {
     affinity: affinity === 'none' ? null : affinity,
     prefersLocal: preferLocal,
+    resetsOnFailure: resetOnFailure,
+    hasAddress: address,
     check: isUnchecked ? null : check === undefined ? undefined : parseServiceCheck(check),
   };
 }
 
 function describe(service: ServiceView, out: Session['out']): string {
   const { addresses = [], options = {}, labels, declared, expiresAt } = service;
+  const owner = service.backends.find(({ endpointId }) => endpointId === service.resolvesTo);
   const facts = fields([
     ['service', service.name],
     ['network', service.network],
     ['addresses', addresses.join(', ') || undefined],
+    ['resolves to', owner && `${owner.sharedName ?? owner.name}, whatever its health`],
     ['ports', portsText(service.publishing)],
     ['affinity', options.affinity],
     ['prefer local', options.prefersLocal],
     ['check', options.check && formatServiceCheck(options.check)],
+    ['reset on failure', options.resetsOnFailure],
     ['labels', labelsText(labels)],
     ['live', service.live],
     ['suspended', service.suspended],

@@ -34,7 +34,7 @@ import {
   type StoreEvent,
 } from '@skein/contracts';
 import { changeOf } from '@skein/registry';
-import { canonicalJson, formatPort, ruleDifference, ruleText } from '@skein/share';
+import { canonicalJson, containerNameOf, formatPort, ruleDifference, ruleText } from '@skein/share';
 
 export interface Fact {
   readonly revision: number;
@@ -136,10 +136,20 @@ function endpointFact({ before, after }: Change<EndpointRecord>): FactContent | 
   const endpoint = after ?? before;
   if (endpoint === undefined) return null;
   const { id, networkId, name, host, addresses, allowedAddresses } = endpoint;
-  if (before && after && before.allowedAddresses?.join() === allowedAddresses?.join()) return null;
+  const told = (record: EndpointRecord): string =>
+    [containerNameOf(record), record.allowedAddresses].join();
+  if (before && after && told(before) === told(after)) return null;
   const written = before === undefined ? endpointAttachedEvent : endpointUpdatedEvent;
   const event = after === undefined ? endpointDetachedEvent : written;
-  const facts = { networkId, endpointId: id, name, host, addresses };
+  const sharedName = endpoint.shared?.name;
+  const facts = {
+    networkId,
+    endpointId: id,
+    name,
+    ...(sharedName && { sharedName }),
+    host,
+    addresses,
+  };
   return { event, subject: id, facts: allowedAddresses ? { ...facts, allowedAddresses } : facts };
 }
 

@@ -48,8 +48,11 @@ export class HistoryStore {
   /** Atomic. Writing a batch again changes nothing. Uses SQL, since `createMany` is eight times slower and can't skip duplicates. */
   async write(batches: readonly HistoryBatch[]): Promise<void> {
     const prisma = this.#prisma;
-    const json = (list: 'opened' | 'closed' | 'named'): string =>
+    const json = (list: 'opened' | 'closed'): string =>
       JSON.stringify(batches.flatMap<object>((batch) => batch[list]));
+    // Of several rows for one holding, SQLite may apply any. So only the last name is passed.
+    const named = batches.flatMap((batch) => batch.named);
+    const lastNamed = new Map(named.map((row) => [`${row.endpointId} ${row.sortable}`, row]));
     const isComplete = batches.some((batch) => batch.isComplete);
     await prisma.$transaction([
       prisma.$executeRaw`
@@ -62,7 +65,7 @@ export class HistoryStore {
         UPDATE Holding SET until = value ->> 'until', untilRevision = value ->> 'untilRevision' FROM jsonb_each(${json('closed')})
         WHERE networkId = value ->> 'networkId' AND sortable = value ->> 'sortable' AND sinceRevision = value ->> 'sinceRevision'`,
       prisma.$executeRaw`
-        UPDATE Holding SET endpointName = value ->> 'name' FROM jsonb_each(${json('named')})
+        UPDATE Holding SET endpointName = value ->> 'name' FROM jsonb_each(${JSON.stringify([...lastNamed.values()])})
         WHERE networkId = value ->> 'networkId' AND sortable = value ->> 'sortable' AND endpointId = value ->> 'endpointId'`,
       this.#insertEvents(batches.flatMap((batch) => batch.events)),
       prisma.$executeRaw`

@@ -3,6 +3,7 @@
 
 import {
   endpointAttachedEvent,
+  endpointUpdatedEvent,
   type EndpointRecord,
   type HistoryEvent,
   type KeyValue,
@@ -262,14 +263,17 @@ export class HistoryWriter {
   }
 }
 
-type Attached = Pick<EndpointRecord, 'networkId' | 'name' | 'addresses'>;
+type Attached = Pick<EndpointRecord, 'networkId' | 'name' | 'addresses'> & { sharedName?: string };
 
+/** Docker names a container only after its attach. */
 function namedBy({ event, subject: endpointId, body }: Fact): Named[] {
-  if (event !== endpointAttachedEvent) return [];
-  const { networkId, name, addresses } = body as unknown as Attached;
+  if (event !== endpointAttachedEvent && event !== endpointUpdatedEvent) return [];
+  const { networkId, name, sharedName, addresses } = body as unknown as Attached;
   return addresses.flatMap((text) => {
     const parsed = parseAddress(text.split('/', 1).join());
     if (!parsed.ok) return [];
-    return [{ networkId, sortable: sortableAddress(parsed.value), endpointId, name }];
+    return [
+      { networkId, sortable: sortableAddress(parsed.value), endpointId, name: sharedName ?? name },
+    ];
   });
 }

@@ -10,6 +10,7 @@ import {
 } from '@skein/contracts';
 import { checkRoomForServices } from '@skein/ipam';
 import type { CallOptions, Store } from '@skein/store-client';
+import { hasServiceAddresses } from '@skein/share';
 import { readNetworkContent } from './network-content';
 
 type ServicesCommand = Extract<NetworkCommand, { kind: 'settleServices' | 'restoreServices' }>;
@@ -23,7 +24,8 @@ export async function demandRoomForServices(
   network: NetworkRecord,
   { store, options, now }: { store: Store; options: CallOptions; now: number },
 ): Promise<void> {
-  if (addressesOfEachService(network) <= addressesOfEachService(before)) return;
+  const hasMoreServices = before.services === 'auto' && network.services === 'vip';
+  if (!hasMoreServices && addressesOfEachService(network) <= addressesOfEachService(before)) return;
   const { revision } = await store.range({ key: keys.network(network.id) }, options);
   const records = await readNetworkContent(store, { networkId: network.id, revision }, options);
   const room = checkRoomForServices({ ...records, network, networkRevision: revision }, now);
@@ -41,6 +43,8 @@ export async function sendInParts(
   while (next !== undefined) ({ next } = await send({ ...command, from: next }));
 }
 
-export function addressesOfEachService({ services, subnets }: NetworkRecord): number {
-  return services === 'vip' ? new Set(subnets.map(({ cidr }) => cidr.includes(':'))).size : 0;
+/** Returns the number of addresses of each service that needs any. */
+export function addressesOfEachService(network: NetworkRecord): number {
+  const families = new Set(network.subnets.map(({ cidr }) => cidr.includes(':')));
+  return hasServiceAddresses(network) ? families.size : 0;
 }

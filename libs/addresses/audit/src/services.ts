@@ -3,12 +3,12 @@
 
 import { keys, type NetworkRecord } from '@skein/contracts';
 import { address, sortableAddress } from '@skein/ip';
-import { serviceNamesOf } from '@skein/share';
+import { hasServiceAddresses, serviceNamesOf } from '@skein/share';
 import type { AuditedNetwork } from './audit-state';
 import { absent, evidenceOf, type Finding, type Repair, type Row } from './finding';
 
 export function serviceFindings(network: AuditedNetwork, owner: Row<NetworkRecord>): Finding[] {
-  const isVip = owner.record.services === 'vip';
+  const isVip = hasServiceAddresses(owner.record);
   return [...(isVip ? lacking(network, owner) : []), ...unused(network, owner)];
 }
 
@@ -19,6 +19,7 @@ function lacking(network: AuditedNetwork, owner: Row<NetworkRecord>): Finding[] 
   const findings: Finding[] = [];
   for (const name of new Set([...services.keys(), ...implied])) {
     const service = services.get(name);
+    if (owner.record.services === 'auto' && service?.record.keepsAddress !== true) continue;
     for (const family of families) {
       const text = service?.record.addresses?.find((each) => familyOf(each) === family);
       const row = text && network.addresses.get(sortableAddress(address(text)));
@@ -47,7 +48,7 @@ function lacking(network: AuditedNetwork, owner: Row<NetworkRecord>): Finding[] 
 
 function unused(network: AuditedNetwork, owner: Row<NetworkRecord>): Finding[] {
   const { networkId, addresses, services } = network;
-  const isVip = owner.record.services === 'vip';
+  const isVip = hasServiceAddresses(owner.record);
   return [...addresses.values()].flatMap((row): Finding[] => {
     const { state, service: name, address: subject } = row.record;
     if (state !== 'held' || name === undefined) return [];

@@ -1,7 +1,7 @@
 // Endpoints, names, services and detachments of a network in the memory of its active actor, with their revisions. Contains only the fields
 // that decisions need, since a network may have 50,000 endpoints.
 
-import { serviceNamesOf } from '@skein/share';
+import { labelsForAddressRule, serviceNamesOf, type NameBearer } from '@skein/share';
 import {
   namedRecordOf,
   type DetachmentRecord,
@@ -10,8 +10,7 @@ import {
   type ServiceRecord,
 } from './records';
 
-export interface KnownEndpoint {
-  readonly host: string;
+export interface KnownEndpoint extends NameBearer {
   /** The name first, then the aliases. */
   readonly names: readonly string[];
   /** Its service, and the names that it shares with their holders. */
@@ -41,15 +40,15 @@ export interface WrittenChange {
 export class EndpointIndex {
   readonly #tables = {
     endpoint: new Table<KnownEndpoint>((before, after) => {
-      this.#countMember(before, -1);
-      this.#countMember(after, 1);
+      if (before !== undefined) this.#removeMember(before);
+      if (after !== undefined) this.#addMember(after);
     }),
     /** The id of the endpoint that has the name. */
     name: new Table<string>(),
     service: new Table<ServiceRecord>(),
     detachment: new Table<KnownDetachment>(),
   };
-  readonly #members = new Map<string, number>();
+  readonly #members = new Map<string, Set<KnownEndpoint>>();
   /** Endpoints whose released addresses rest or were given to others early, with the command that detached each. */
   readonly #resting = new Map<string, string | undefined>();
   /** Endpoints by the command that detached them. Built when it is first needed. */
@@ -92,7 +91,14 @@ export class EndpointIndex {
 
   /** Number of endpoints that have this service, or share this name with its holder. */
   membersOf(service: string): number {
-    return this.#members.get(service) ?? 0;
+    return this.#members.get(service)?.size ?? 0;
+  }
+
+  /** Returns the members of a service and the endpoint that holds its name, each once. */
+  bearersOf(service: string): KnownEndpoint[] {
+    const members = [...(this.#members.get(service) ?? [])];
+    const holder = this.get(this.named(service) ?? '');
+    return holder === undefined || members.includes(holder) ? members : [...members, holder];
   }
 
   /** Its members, and the endpoint that holds its name. That endpoint's own name takes precedence over a service with other backends. */
@@ -202,11 +208,15 @@ export class EndpointIndex {
     }
   }
 
-  #countMember(endpoint: KnownEndpoint | undefined, by: 1 | -1): void {
-    for (const name of endpoint?.services ?? noNames) {
-      const count = this.membersOf(name) + by;
-      if (count === 0) this.#members.delete(name);
-      else this.#members.set(name, count);
+  #addMember(endpoint: KnownEndpoint): void {
+    for (const name of endpoint.services)
+      this.#members.set(name, (this.#members.get(name) ?? new Set<KnownEndpoint>()).add(endpoint));
+  }
+
+  #removeMember(endpoint: KnownEndpoint): void {
+    for (const name of endpoint.services) {
+      this.#members.get(name)?.delete(endpoint);
+      if (this.membersOf(name) === 0) this.#members.delete(name);
     }
   }
 
@@ -228,7 +238,8 @@ const noNames: readonly string[] = [];
 function knownEndpoint(record: EndpointDraft): KnownEndpoint {
   const joined = serviceNamesOf(record);
   const services = joined.length === 0 ? noNames : [...new Set(joined)];
-  return { host: record.host, names: namesOf(record), services };
+  const { host, unready, labels } = record;
+  return { host, unready, labels: labelsForAddressRule(labels), names: namesOf(record), services };
 }
 
 function knownDetachment({ state, cause, kept }: DetachmentRecord): KnownDetachment {

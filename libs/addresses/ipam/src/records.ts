@@ -1,7 +1,7 @@
 // Types of address management: stored records, commands and errors. They repeat types of the contracts, because a pure core has no
 // dependency on the schema library. The driver provides the keys.
 
-import { withGivenNames, withLabels, type EndpointFact } from '@skein/share';
+import { withGivenNames, withLabels, type EndpointFact, type ServiceFact } from '@skein/share';
 import type { Compare, KeyValue, Operation, Refusal as StoreRefusal } from '@skein/store';
 
 export type { Compare, KeyValue, Operation };
@@ -122,6 +122,8 @@ export interface Command {
   readonly conditions?: readonly Condition[] | undefined;
   /** The store was restored: services get no new addresses until the hosts have reported theirs. */
   readonly defersServices?: true | undefined;
+  /** With `services: 'auto'`: the hosts whose containers do not count towards a service address. */
+  readonly downHosts?: readonly string[] | undefined;
 }
 
 export interface SubnetRecord {
@@ -141,7 +143,7 @@ export interface NetworkRecord {
   readonly allowOverlap?: boolean | undefined;
   /** Default: the largest MTU that the hosts support. */
   readonly mtu?: number | undefined;
-  readonly services?: 'dns' | 'vip' | undefined;
+  readonly services?: 'dns' | 'vip' | 'auto' | undefined;
   readonly encrypted?: boolean | undefined;
   readonly policy?: 'allow' | 'audit' | 'deny' | undefined;
 }
@@ -191,11 +193,12 @@ export interface EndpointDraft {
   readonly service?: string | undefined;
   readonly shared?: EndpointFact['shared'];
   readonly labels?: EndpointFact['labels'];
+  readonly unready?: EndpointFact['unready'];
   readonly allowedAddresses?: readonly string[] | undefined;
   readonly [field: string]: unknown;
 }
 
-export interface ServiceRecord {
+export interface ServiceRecord extends Pick<ServiceFact, 'options' | 'keepsAddress'> {
   readonly networkId: string;
   readonly name: string;
   readonly addresses?: readonly string[] | undefined;

@@ -1,4 +1,4 @@
-// The records and addresses of services. In a network with `services: 'vip'`, each service has a record and an address of each family.
+// The records and addresses of services. A service that needs addresses has one of each family.
 // Invariant (P1): a service's record names only addresses that are held for it, and one transaction writes both.
 
 import {
@@ -9,7 +9,7 @@ import {
   type Address,
   type Family,
 } from '@skein/ip';
-import { canonicalJson, serviceLimits } from '@skein/share';
+import { canonicalJson, hasServiceAddresses, needsAddresses, serviceLimits } from '@skein/share';
 import { familyNames } from './allocate';
 import { type DetachContext } from './detach';
 import { type KnownEndpoint } from './endpoint-index';
@@ -22,6 +22,7 @@ import { exhaustion } from './usage';
 export interface ServiceContext extends DetachContext {
   /** After a restore, any free address may be in use, so a service gets none but those that its record names. */
   readonly defersServices: boolean;
+  readonly downHosts?: readonly string[] | undefined;
 }
 
 /** What a service could not get: an address of a family, or a record. */
@@ -39,7 +40,12 @@ export function settleService(
 ): Shortage | undefined {
   const { endpoints, network } = view;
   const stored = endpoints.service(name);
-  const isVip = network.services === 'vip';
+  const isVip = needsAddresses(network.services, {
+    name,
+    record: wanted ?? undefined,
+    bearers: () => endpoints.bearersOf(name),
+    isHostDown: (id) => context.downHosts?.includes(id) === true,
+  });
   const isImplied = wanted === undefined && isVip && endpoints.membersOf(name) > 0;
   const record = isImplied ? impliedService(view, name, context) : wanted;
   if (record == null || (record.isImplied === true && !isVip)) {
@@ -55,9 +61,10 @@ export function settleService(
   const held = found.flatMap((one) => one ?? []);
   releaseOthers(view, name, held.map(sortableAddress), context);
   // On the clock of the registry, which also decides when it expires.
-  const { addresses: _, idleSince = context.cause.at, ...rest } = record;
+  const { addresses: _, keepsAddress: __, idleSince = context.cause.at, ...rest } = record;
   const next: ServiceRecord = {
     ...rest,
+    ...(isVip && network.services === 'auto' && { keepsAddress: true }),
     ...(held.length === 0 ? {} : { addresses: held.map(formatAddress) }),
     ...(record.isImplied === true && endpoints.backendsOf(name) === 0 ? { idleSince } : {}),
   };
@@ -84,7 +91,7 @@ export function joinServices(
   names: Iterable<string>,
   context: ServiceContext,
 ): Outcome<null> {
-  if (view.network.services !== 'vip' || context.defersServices) return accept(null);
+  if (!hasServiceAddresses(view.network) || context.defersServices) return accept(null);
   const { endpoints } = view;
   for (const name of new Set(names)) {
     if (endpoints.membersOf(name) === 0 && endpoints.service(name) === undefined) continue;

@@ -1,6 +1,6 @@
 // Changes of many services, which may need several transactions: after a change of the network, when backends have left, and after a restore.
 
-import { serviceLimits } from '@skein/share';
+import { hasServiceAddresses, serviceLimits } from '@skein/share';
 import { NetworkView, type NetworkContent } from './network-view';
 import { accept, type Command, type Outcome, type ServiceRecord } from './records';
 import {
@@ -64,7 +64,11 @@ export function restoreServices(
   const addressesOf = new Map(services.map(({ name, addresses }) => [name, addresses]));
   const rest = whileRoom(view, addressesOf.keys(), { ...context, from }, (name) => {
     const known = view.endpoints.service(name) ?? impliedService(view, name, context);
-    const wanted: ServiceRecord = { ...known, addresses: addressesOf.get(name) };
+    const wanted: ServiceRecord = {
+      ...known,
+      addresses: addressesOf.get(name),
+      keepsAddress: true,
+    };
     settleService(view, name, { ...context, defersServices: true }, wanted);
   });
   return accept({ kind, ...rest });
@@ -72,7 +76,7 @@ export function restoreServices(
 
 /** Refuses a record of the network with which a service would pass a limit or lack an address. Changes nothing. */
 export function checkRoomForServices(content: NetworkContent, now: number): Outcome<null> {
-  if (content.network.services !== 'vip') return accept(null);
+  if (!hasServiceAddresses(content.network)) return accept(null);
   const view = new NetworkView(content);
   const names = view.serviceNames();
   const { servicesOfNetwork: limit } = serviceLimits;

@@ -33,7 +33,8 @@ export function declareService(
     const message = `Service '${name}' already exists on network ${view.network.name}`;
     return refuse('service_exists', message, { field: 'name', facts: factsOf(view, name) });
   }
-  const shortage = settleService(view, name, context, { ...record, addresses: known?.addresses });
+  const { addresses, keepsAddress } = known ?? {};
+  const shortage = settleService(view, name, context, { ...record, addresses, keepsAddress });
   // A service that lacked an address before can still be changed.
   if (shortage === undefined || known !== undefined) return accept({ kind: 'declareService' });
   return refuseShortage(view, name, shortage, context.now);

@@ -246,8 +246,17 @@ export class Turn {
     const { view } = this;
     const { cause } = command;
     const rest = { until: now + restMs, restedAt: monotonicMs + restMs };
-    const defersServices = command.defersServices === true;
-    const context = { cause, now, monotonicMs, fencing, dependencies, defersServices, ...rest };
+    const { defersServices = false, downHosts } = command;
+    const context = {
+      cause,
+      now,
+      monotonicMs,
+      fencing,
+      dependencies,
+      defersServices,
+      downHosts,
+      ...rest,
+    };
     const room = (): number => Math.min(turnLimit, this.limit) - this.size(dependencies.size + 1);
     switch (command.kind) {
       case 'attach':

@@ -2,7 +2,13 @@
 // their endpoints. Pure.
 
 import type { ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
-import { backendStates, type EndpointFact, type HostFact, type SharedBackend } from '@skein/share';
+import {
+  backendStates,
+  backendsToReset,
+  type EndpointFact,
+  type HostFact,
+  type SharedBackend,
+} from '@skein/share';
 
 /** What one address of a host is used for now. */
 export interface Correction {
@@ -49,20 +55,25 @@ export function withCorrectedBackends(
     state: hosts.down.has(id) && !hosts.revived.includes(id) ? 'down' : 'up',
     isTrafficDrained: hosts.drained.includes(id) || undefined,
   });
-  const backends = backendStates({ ...service, isBalanced: true }, candidates, hostOf)
+  const states = backendStates({ ...service, isBalanced: true }, candidates, hostOf);
+  const backends = states
     .map(({ endpoint: { unready: _, checks: __, ...backend }, state }) => ({ ...backend, state }))
     .sort((one, other) => (one.endpointId < other.endpointId ? -1 : 1));
-  return { ...service, backends };
+  if (service.toReset === undefined) return { ...service, backends };
+  const toReset = backendsToReset(service.name, states).map(({ endpointId }) => endpointId);
+  return { ...service, backends, toReset };
 }
 
 /** Returns a committed backend with the facts that explain its state. */
 function withHealth(
   { state, ...backend }: SharedBackend,
-  { name, standby = [] }: ShareService,
+  { name, standby = [], toReset = [] }: ShareService,
   { down, drained }: HostStates,
 ): Candidate {
-  if (state !== 'serving' && !standby.includes(backend.endpointId))
+  if (state !== 'serving' && !standby.includes(backend.endpointId)) {
+    if (toReset.includes(backend.endpointId)) return { ...backend, checks: { [name]: 'failing' } };
     return { ...backend, unready: state === 'gone' ? 'stopped' : 'unhealthy' };
+  }
   const isUnchecked =
     state !== 'serving' && !down.has(backend.host) && !drained.includes(backend.host);
   return isUnchecked ? backend : { ...backend, checks: { [name]: 'passing' } };

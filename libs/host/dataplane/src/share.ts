@@ -85,6 +85,8 @@ export interface OverlayService {
   readonly ports?: readonly OverlayPort[] | undefined;
   /** Sorted by the ids of their endpoints. */
   readonly backends: readonly OverlayBackend[];
+  /** The ids of the draining backends whose open connections are reset. */
+  readonly toReset?: readonly string[] | undefined;
   /** Only with published ports: the hosts of its backends, stopped ones included. */
   readonly backendHosts?: readonly string[] | undefined;
 }

@@ -8,9 +8,12 @@ export interface FlowRequest {
   readonly open?: readonly { readonly sandbox: string; readonly addresses: readonly string[] }[];
 }
 
+/** In the names of the sets that count connections by the service address that a client called. */
+export const calledFlows = 'called';
+
 export interface CountedFlow {
   readonly source: string;
-  /** After translation. */
+  /** After translation, except in the flows that are listed as called. */
   readonly destination: string;
   readonly protocol: number;
   readonly port?: number;
@@ -28,6 +31,8 @@ export interface FlowReading {
   /** Packets, by name of the counter. */
   readonly counters: Readonly<Record<string, number>>;
   readonly open: readonly CountedFlow[];
+  /** The open flows that were translated, each with the address that its client has called. */
+  readonly openAsCalled?: readonly CountedFlow[];
 }
 
 export interface FlowReader {

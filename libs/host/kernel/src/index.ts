@@ -10,4 +10,4 @@ export { keyOf, needsOf } from './keys';
 export type { Ownership } from './namespace-state';
 export * from './objects';
 export { KernelState } from './kernel-state';
-export type * from './flow-reading';
+export * from './flow-reading';

@@ -12,4 +12,4 @@ export {
 } from './resolver-address';
 export { resolverSocket, type ResolverStatus } from './resolver-status';
 export { lookUp, searchDomain, type View, type ViewAnswer } from './view';
-export { Zone, type LocalNames, type NamedService } from './zone';
+export { Zone, type LocalNames, type NamedEndpoint, type NamedService } from './zone';

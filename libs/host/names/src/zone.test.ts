@@ -140,9 +140,9 @@ describe('zone', () => {
       });
     });
 
-    it('the first backend finds itself, so that its health check can pass', () => {
+    it('the first backend finds itself and its peers, so that its health check can pass', () => {
       expect(mixed.answer({ name: 'db', type: 'A' }, { asker: 'db-1' })).toMatchObject({
-        records: [{ data: '10.1.0.4' }],
+        records: [{ data: '10.1.0.4' }, { data: '10.1.0.5' }],
       });
     });
   });
@@ -227,8 +227,8 @@ describe('a container', () => {
     answer.code === 'found' ? answer.records.map(({ data }) => Number(data.slice(7))) : answer.code;
 
   it.each([
-    ['k2', 'kafka', [2, 1]],
-    ['k2', 'kafka.web', [2, 1]],
+    ['k2', 'kafka', [2, 1, 3]],
+    ['k2', 'kafka.web', [2, 1, 3]],
     ['k2', 'pool', [2, 1]],
     ['k3', 'kafka', [3, 1, 2]],
     ['pay', 'pay_api', [4]],

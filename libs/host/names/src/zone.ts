@@ -1,7 +1,11 @@
-// The DNS names of one network, built from the network's part of the share. A name or alias that one endpoint has always
-// resolves to it. A service, and a name that several endpoints have, resolves to those that can serve, or to the
-// service's own addresses if it has any. A container that has such a name itself gets its own address first, and no
-// service address, so that it can listen on the name.
+// The DNS names of one network, built from the network's part of the share.
+//
+// - A name, hostname or alias that one endpoint has always resolves to it. With `--services auto`,
+//   so does a service without addresses that has one backend.
+// - Any other service, and a name that several endpoints have, resolves to the service's addresses,
+//   or else to the endpoints that can serve.
+// - Balancing is for clients. A container that has such a name itself gets its own address first,
+//   so that it can listen on the name, and then all its peers, so that they can form a cluster.
 
 import {
   cidr,
@@ -12,12 +16,13 @@ import {
   type Address,
   formatAddress,
 } from '@skein/ip';
-import { labelOf } from '@skein/share';
+import { isEnding, labelOf, soleOwnerOf } from '@skein/share';
 
 /** The fields of a network that matter for names. */
 export interface NamedNetwork {
   readonly name: string;
   readonly subnets: readonly { readonly cidr: string; readonly gateway: string }[];
+  readonly hasAutoServices?: true | undefined;
   readonly drainedHosts?: readonly string[] | undefined;
 }
 
@@ -29,6 +34,9 @@ interface Names {
 
 export interface NamedEndpoint extends Names {
   readonly host?: string;
+  /** Its names resolve only if no other endpoint has them. */
+  readonly isHostDown?: true | undefined;
+  readonly hostname?: string | undefined;
   /** The original names. Elsewhere, characters that DNS labels don't allow are replaced by dashes. */
   readonly given?: Names | undefined;
   /** Why it cannot serve. Absent: it can. */
@@ -45,6 +53,8 @@ export interface NamedService {
   readonly addresses: readonly string[];
   /** The addresses of the backends that get new connections. */
   readonly serving: readonly string[];
+  /** The name means whoever passes its check, also to the other containers that have it. */
+  readonly isRole?: true | undefined;
 }
 
 export type AnswerType = 'A' | 'AAAA' | 'PTR';
@@ -99,6 +109,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   readonly #services = new Map<string, Endpoint[]>();
   /** Endpoint `my_db` is also found as `my-db`, as in earlier versions. */
   readonly #dashed = new Map<string, Endpoint[]>();
+  readonly #ofDownHosts = new Map<string, Endpoint[]>();
   readonly #virtual = new Map<string, NamedService>();
   /** The names of `#virtual` that are no DNS labels, by their form with dashes. */
   readonly #virtualDashed = new Map<string, string>();
@@ -109,7 +120,6 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   /** The endpoints of this host, by their sandboxes. */
   readonly #sandboxes = new Map<string, Endpoint[]>();
 
-  /** `endpoints`: those of this network whose host is live. Others have no names. */
   constructor(
     network: NamedNetwork,
     endpoints: Iterable<Endpoint>,
@@ -205,6 +215,11 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   /** Each name with the index that it belongs to. */
   *#entriesOf(endpoint: Endpoint): Generator<[Map<string, Endpoint[]>, string]> {
     const { name, aliases, service } = endpoint.given ?? endpoint;
+    if (endpoint.isHostDown) {
+      for (const each of new Set([name, ...aliases, service ?? name]))
+        yield [this.#ofDownHosts, each];
+      return;
+    }
     if (endpoint.sandbox !== undefined) yield [this.#sandboxes, endpoint.sandbox.netns];
     yield [this.#names, name];
     for (const alias of aliases) yield [this.#names, alias];
@@ -217,13 +232,44 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   #resolveFor(asked: string, { asker, local }: Asking): Resolved | undefined {
     const name = this.#linked(asked, local) ?? asked;
-    const dashed = this.#isTaken(name) ? undefined : this.#dashed.get(name);
-    const own = (this.#sandboxes.get(asker ?? '') ?? []).filter(
-      (endpoint) => hasName(endpoint, name) || dashed?.includes(endpoint),
-    );
-    const found = this.#resolve(name, asker, own.length > 0);
-    if (found === undefined) return undefined;
-    return { ...found, own: own.flatMap(addressesOf), ...(own.length > 0 && { idle: undefined }) };
+    const ofClient = this.#sandboxes.get(asker ?? '') ?? [];
+    const found = this.#resolveForMember(name, ofClient) ?? this.#resolve(name);
+    if (found !== undefined) return { own: [], ...found };
+    // A host is also down if only its agent has ended, and its containers then run on (P4).
+    const last = this.#ofDownHosts.get(name);
+    return last && { own: [], others: last.flatMap(addressesOf), idle: 'unready' };
+  }
+
+  /** Undefined unless the client has the name itself. */
+  #resolveForMember(name: string, ofClient: readonly Endpoint[]): Resolved | undefined {
+    const isTasks = !this.#isTaken(name) && name.startsWith(tasksPrefix);
+    const service = isTasks ? name.slice(tasksPrefix.length) : name;
+    if (this.#virtual.get(service)?.isRole) return undefined;
+    const bearers = this.#bearersOf(service);
+    const own = ofClient.filter((endpoint) => bearers.includes(endpoint));
+    if (own.length === 0) return undefined;
+    const owner = this.#ownerOf(name);
+    const peers = owner === undefined ? bearers.filter((peer) => !isEnding(peer)) : [owner];
+    return { own: isTasks ? [] : own.flatMap(addressesOf), others: peers.flatMap(addressesOf) };
+  }
+
+  /** Returns all endpoints that have the name in any way. */
+  #bearersOf(name: string): readonly Endpoint[] {
+    const indexes = this.#isTaken(name) ? [this.#names, this.#services] : [this.#dashed];
+    return [...new Set(indexes.flatMap((index) => index.get(name) ?? []))];
+  }
+
+  /** Returns the one endpoint to which the name leads, whatever its health. */
+  #ownerOf(name: string): Endpoint | undefined {
+    const [named, second] = this.#names.get(name) ?? [];
+    if (named !== undefined && second === undefined && ownNameOf(named) === name) return named;
+    const isUnbalanced = this.#network.hasAutoServices && this.#virtualOf(name) === undefined;
+    return soleOwnerOf(name, this.#bearersOf(name), isUnbalanced === true);
+  }
+
+  #virtualOf(name: string): NamedService | undefined {
+    const isExact = this.#isTaken(name) || this.#virtual.has(name);
+    return this.#virtual.get(isExact ? name : (this.#virtualDashed.get(name) ?? name));
   }
 
   /** Compose also links the name of a service to one of its containers. That name still means the whole service. */
@@ -237,45 +283,35 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     return this.#names.has(name) || this.#services.has(name);
   }
 
-  #resolve(
-    name: string,
-    asker: string | undefined,
-    isOfClient: boolean,
-  ): Omit<Resolved, 'own'> | undefined {
-    const named = this.#names.get(name) ?? [];
-    const [only] = named.length === 1 ? named : [];
-    if (only !== undefined && ownNameOf(only) === name) return { others: addressesOf(only) };
-    const isTaken = this.#isTaken(name);
-    const service = this.#virtual.get(
-      isTaken || this.#virtual.has(name) ? name : (this.#virtualDashed.get(name) ?? name),
-    );
+  #resolve(name: string): Omit<Resolved, 'own'> | undefined {
+    const owner = this.#ownerOf(name);
+    if (owner !== undefined) return { others: addressesOf(owner) };
+    const service = this.#virtualOf(name);
     if (service !== undefined) {
-      const others = (isOfClient ? service.serving : service.addresses).map((text) =>
-        address(text),
-      );
+      const others = service.addresses.map((text) => address(text));
       if (service.serving.length > 0) return { others };
       return { others, idle: this.#isTaken(service.name) ? 'unready' : 'vacant' };
     }
-    const isTasks = !isTaken && name.startsWith(tasksPrefix);
+    const isTasks = !this.#isTaken(name) && name.startsWith(tasksPrefix);
     const tasks = isTasks ? this.#virtual.get(name.slice(tasksPrefix.length)) : undefined;
     const others =
-      tasks?.serving.map((text) => address(text)) ?? this.#named(name, asker)?.flatMap(addressesOf);
+      tasks?.serving.map((text) => address(text)) ?? this.#named(name)?.flatMap(addressesOf);
     return others && { others, idle: others.length === 0 ? 'unready' : undefined };
   }
 
-  #named(name: string, asker: string | undefined): readonly Endpoint[] | undefined {
+  #named(name: string): readonly Endpoint[] | undefined {
     const named = this.#names.get(name) ?? [];
     // An endpoint's name takes precedence over a service.
     const isOwnName = named.some((endpoint) => ownNameOf(endpoint) === name);
     const backends = isOwnName ? [] : (this.#services.get(name) ?? []);
     if (named.length === 1 && backends.length === 0) return named;
     if (named.length + backends.length > 0) {
-      return this.#undrained(serving([...new Set([...backends, ...named])], name, asker));
+      return this.#undrained(serving([...new Set([...backends, ...named])], name));
     }
     const others = name.startsWith(tasksPrefix)
       ? this.#services.get(name.slice(tasksPrefix.length))
       : this.#dashed.get(name);
-    return others && this.#undrained(serving(others, name, asker));
+    return others && this.#undrained(serving(others, name));
   }
 
   /** Those of drained hosts stay if they are the last ones. */
@@ -315,23 +351,14 @@ function remove<Endpoint>(names: Map<string, Endpoint[]>, name: string, endpoint
 
 const tasksPrefix = 'tasks.';
 
-/**
- * Those that can serve. If none can, a container is still found by its own name, and it finds itself: its health check may connect to the
- * name of its service.
- */
+/** Returns the endpoints that can serve. If none can, a container is still found by its own name. */
 function serving<Endpoint extends NamedEndpoint>(
   endpoints: readonly Endpoint[],
   name: string,
-  asker: string | undefined,
 ): readonly Endpoint[] {
   const ready = endpoints.filter(({ unready }) => unready === undefined);
   if (ready.length > 0) return ready;
-  return endpoints.filter(
-    (endpoint) =>
-      endpoint.name === name ||
-      ownNameOf(endpoint) === name ||
-      (asker !== undefined && endpoint.sandbox?.netns === asker),
-  );
+  return endpoints.filter((endpoint) => endpoint.name === name || ownNameOf(endpoint) === name);
 }
 
 function hasName(endpoint: NamedEndpoint, wanted: string): boolean {

@@ -23,7 +23,10 @@ export async function readFlows(open: Open, request: FlowRequest): Promise<FlowR
       const elements = await readCountedElements(socket, table, prefix);
       return { counters: Object.fromEntries(counters), elements: elements.map(flowOf) };
     });
-    return { ...counted, open: request.open ? await openFlows(open, namespace, request.open) : [] };
+    return {
+      ...counted,
+      ...(request.open ? await openFlows(open, namespace, request.open) : { open: [] }),
+    };
   } finally {
     namespace.close();
   }
@@ -50,20 +53,16 @@ async function openFlows(
   open: Open,
   namespace: OpenNamespace,
   sandboxes: NonNullable<FlowRequest['open']>,
-): Promise<CountedFlow[]> {
-  const flows = new Map<string, Omit<CountedFlow, 'count'> & { clientPorts: Set<number> }>();
-  const add = (protocol: number, client: SocketAddress, server: SocketAddress): undefined => {
-    const [source, destination, port] = [client.address, server.address, server.port];
-    const key = `${source} ${destination} ${protocol} ${port}`;
-    const flow = flows.get(key) ?? { source, destination, protocol, port, clientPorts: new Set() };
-    flows.set(key, flow);
-    flow.clientPorts.add(client.port);
-  };
+): Promise<Pick<FlowReading, 'open' | 'openAsCalled'>> {
+  const flows = new OpenFlows();
+  const asCalled = new OpenFlows();
   await namespace.withSocket(NETLINK.NETFILTER, (socket) =>
     socket.list(getConnections, (body) => {
       const found = parseConnection(body, () => true);
       if (found === undefined || found.isPickedUp) return undefined;
-      return add(protocolNumbers[found.protocol], found.client, found.target ?? found.destination);
+      const { protocol, client, target, destination } = found;
+      if (target !== undefined) asCalled.add(protocolNumbers[protocol], client, destination);
+      return flows.add(protocolNumbers[protocol], client, target ?? destination);
     }),
   );
   for (const { sandbox, addresses } of sandboxes) {
@@ -77,11 +76,34 @@ async function openFlows(
     for (const { state, local, remote } of sockets) {
       const isAccepted = state === TCP.ESTABLISHED && ports.has(local.port);
       if (isAccepted && addresses.includes(local.address) && !addresses.includes(remote.address))
-        add(protocolNumbers.tcp, remote, local);
+        flows.add(protocolNumbers.tcp, remote, local);
     }
   }
-  return [...flows.values()].map(({ clientPorts, ...flow }) => ({
-    ...flow,
-    count: clientPorts.size,
-  }));
+  return { open: flows.list(), openAsCalled: asCalled.list() };
+}
+
+/** Counts each connection once, however often it is added. */
+class OpenFlows {
+  readonly #flows = new Map<string, Omit<CountedFlow, 'count'> & { clientPorts: Set<number> }>();
+
+  add(protocol: number, client: SocketAddress, server: SocketAddress): undefined {
+    const [source, destination, port] = [client.address, server.address, server.port];
+    const key = `${source} ${destination} ${protocol} ${port}`;
+    const flow = this.#flows.get(key) ?? {
+      source,
+      destination,
+      protocol,
+      port,
+      clientPorts: new Set(),
+    };
+    this.#flows.set(key, flow);
+    flow.clientPorts.add(client.port);
+  }
+
+  list(): CountedFlow[] {
+    return [...this.#flows.values()].map(({ clientPorts, ...flow }) => ({
+      ...flow,
+      count: clientPorts.size,
+    }));
+  }
 }

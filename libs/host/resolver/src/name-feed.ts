@@ -5,9 +5,10 @@ import { join } from 'node:path';
 import type { Names, ServiceChange } from '@skein/agent';
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { resolverSocket, type NamedService } from '@skein/names';
+import { resolverSocket, type NamedEndpoint, type NamedService } from '@skein/names';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
+import { isEnding } from '@skein/share';
 import { ResolverLink } from './resolver-link';
 import type { ResolverChange, Sandbox } from './resolver-protocol';
 
@@ -116,8 +117,10 @@ export class NameFeed implements Names {
   }
 
   announceEndpoints(endpoints: readonly ShareEndpoint[]): void {
-    const live = endpoints.filter(({ host }) => this.#live.has(host));
-    for (const [entry, own] of this.#byNetwork(live)) this.#change(entry, own, []);
+    for (const [entry, own] of this.#byNetwork(endpoints)) {
+      const named = own.flatMap((endpoint) => withNames(endpoint, entry.network, this.#live) ?? []);
+      this.#change(entry, named, []);
+    }
   }
 
   changeServices(changes: readonly ServiceChange[]): void {
@@ -238,7 +241,7 @@ export class NameFeed implements Names {
     return `${this.#config.netnsPrefix}${vni}`;
   }
 
-  /** The networks by namespace, with their endpoints on live hosts by id, and their services with addresses by name. */
+  /** The networks by namespace, with their named endpoints by id, and their services with addresses by name. */
   #namesOf(share: Share) {
     const live = liveHosts(share, this.#config.hostId);
     const networks = new Map(
@@ -252,8 +255,9 @@ export class NameFeed implements Names {
       ]),
     );
     for (const endpoint of share.endpoints) {
-      if (!live.has(endpoint.host)) continue;
-      networks.get(endpoint.networkId)?.endpoints.set(endpoint.id, endpoint);
+      const names = networks.get(endpoint.networkId);
+      const named = names && withNames(endpoint, names.network, live);
+      if (named) names.endpoints.set(endpoint.id, named);
     }
     for (const service of share.services ?? []) {
       const names = networks.get(service.networkId);
@@ -261,6 +265,20 @@ export class NameFeed implements Names {
     }
     return new Map([...networks.values()].map((each) => [this.#netnsOf(each.network), each]));
   }
+}
+
+/**
+ * Returns the endpoint as the resolver gets it, if it has names. With `--services auto`, no service
+ * address keeps a single container reachable while its agent is away, so its names must stay.
+ */
+function withNames(
+  endpoint: ShareEndpoint,
+  { hasAutoServices, onHostLoss }: ShareNetwork,
+  live: ReadonlySet<string>,
+): (ShareEndpoint & Pick<NamedEndpoint, 'isHostDown'>) | undefined {
+  if (live.has(endpoint.host)) return endpoint;
+  const mayRun = onHostLoss !== 'fence' && !isEnding(endpoint);
+  return hasAutoServices && mayRun ? { ...endpoint, isHostDown: true } : undefined;
 }
 
 /** After a change to `dns`, a service has its addresses until a later commit, but they no longer lead to its backends. */
@@ -292,9 +310,9 @@ function wholeServices({ netns, services }: Entry): ResolverChange {
   };
 }
 
-function namedService({ name, addresses, backends }: ShareService): NamedService {
+function namedService({ name, addresses, backends, isRole }: ShareService): NamedService {
   const serving = backends.flatMap((each) => (each.state === 'serving' ? each.addresses : []));
-  return { name, addresses, serving };
+  return { name, addresses, serving, isRole };
 }
 
 /** The keys of `known` that `next` lacks. */

@@ -62,11 +62,13 @@ const endpointBody = z.object({
   networkId: idSchema,
   endpointId: idSchema,
   name: z.string(),
+  /** The name of its container, if another endpoint holds that name. */
+  sharedName: z.string().optional(),
   host: idSchema,
   addresses: z.array(z.string()),
   allowedAddresses: z.array(z.string()).optional(),
 });
-/** Its allowed addresses have changed. */
+/** The name of its container or its allowed addresses have changed. */
 export const endpointUpdatedEvent = defineEvent({
   noun: 'endpoint',
   verb: 'updated',

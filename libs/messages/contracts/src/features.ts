@@ -2,7 +2,7 @@
 // an option that it does not enforce. Therefore a network takes endpoints only on hosts that report the features of its options.
 
 import { SkeinError } from '@skein/errors';
-import { hasPolicy, usesTunnel, type HostOptions } from '@skein/share';
+import { hasPolicy, hasServiceAddresses, usesTunnel, type HostOptions } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
 type NetworkOptions = Pick<
@@ -48,9 +48,15 @@ export const featureNeeds = [
   },
   {
     feature: 'services',
-    option: '--services vip',
-    isNeededBy: ({ services }) => services === 'vip',
+    option: '--services vip or auto',
+    isNeededBy: hasServiceAddresses,
     remedy: 'upgrade the agent; the kernel needs the module br_netfilter, and NAT in nftables',
+  },
+  {
+    feature: 'auto-services',
+    option: '--services auto',
+    isNeededBy: ({ services }) => services === 'auto',
+    remedy: 'upgrade the agent',
   },
   {
     feature: 'outbound',

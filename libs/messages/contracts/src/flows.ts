@@ -29,6 +29,8 @@ export const agentFlowsContract = defineContract({
   reply: z.object({
     /** A flow that has passed is `allowed` here. */
     flows: z.array(flowSchema),
+    /** The flows of its containers to service addresses, with the service as their destination. */
+    called: z.array(flowSchema).optional(),
     /** Absent: the host does not collect in this network. */
     since: z.number().optional(),
     /** The network was collecting before this agent started. */

@@ -39,6 +39,8 @@ const common = {
   conditions: z.array(conditionSchema).max(maxConditions).optional(),
   /** The store was restored: services get no new addresses until the hosts have reported theirs. */
   defersServices: z.literal(true).optional(),
+  /** With `services: 'auto'`: the hosts whose containers do not count towards a service address. */
+  downHosts: z.array(idSchema).optional(),
 };
 const endpointDraftSchema = endpointRecordSchema.omit({ addresses: true, mac: true });
 const endpointIdsSchema = z.array(idSchema).min(1).max(maxBatch);

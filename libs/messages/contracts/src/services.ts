@@ -49,12 +49,16 @@ export const serviceViewSchema = z.object({
   network: nameSchema,
   networkId: idSchema,
   name: endpointNameSchema,
-  /** One for each family, in a network with `services: vip`. */
+  /** One for each family, if the network's option `services` gives it any. */
   addresses: z.array(addressSchema).optional(),
   /** Those in effect: its own, and those of its backends' labels. */
   options: serviceOptionsSchema.optional(),
   /** When it is deleted, unless it gets a backend or is declared. */
   expiresAt: timeSchema.optional(),
+  /** The backend to which its name resolves whatever its health, as on a bridge. */
+  resolvesTo: idSchema.optional(),
+  /** For how long the active registry has seen all of its running backends unready. */
+  unreadyForMs: z.int().optional(),
   /** Why it does not work as configured. */
   faults: z.array(z.string()).optional(),
   /** Who declared it, and when. Absent: it exists only because of its backends. */
@@ -71,11 +75,13 @@ export const serviceViewSchema = z.object({
 });
 export type ServiceView = z.output<typeof serviceViewSchema>;
 
-const { affinity, prefersLocal, check } = serviceOptionsSchema.shape;
+const { affinity, prefersLocal, check, resetsOnFailure, hasAddress } = serviceOptionsSchema.shape;
 const newOptionsSchema = z.strictObject({
   affinity,
   prefersLocal,
   check: check.unwrap().strict().optional(),
+  resetsOnFailure,
+  hasAddress,
 });
 
 /** Absent fields stay as they are, and null removes one. */
@@ -85,6 +91,8 @@ export const serviceChangeSchema = z.strictObject({
       affinity: affinity.nullable(),
       prefersLocal: prefersLocal.nullable(),
       check: newOptionsSchema.shape.check.nullable(),
+      resetsOnFailure: resetsOnFailure.nullable(),
+      hasAddress: hasAddress.nullable(),
     })
     .optional(),
   labels: z.record(labelsSchema.keyType, labelsSchema.valueType.nullable()).optional(),

@@ -35,6 +35,8 @@ export const shareNetworkSchema = z.object({
   routes: z.array(z.object({ prefix: cidrSchema, gateway: addressSchema })).optional(),
   /** For each prefix that is routed through an endpoint, that endpoint's name. */
   routers: z.record(z.string(), z.string()).optional(),
+  /** `services` is `vip` then, but only some services have addresses. */
+  hasAutoServices: z.literal(true).optional(),
   hasFloatingAddresses: z.literal(true).optional(),
   encryptionStage: encryptionStageSchema.optional(),
   timesDecrypted: z.int().optional(),
@@ -58,6 +60,8 @@ export const shareEndpointSchema = z.object({
   service: nameSchema.optional(),
   /** In place of `service`, for a container of `compose run`: its flows count for the service, but it is no backend. */
   oneOffOf: endpointNameSchema.optional(),
+  /** The hostname that its user has chosen. */
+  hostname: z.string().optional(),
   addresses: z.array(cidrSchema),
   mac: macSchema,
   allowedAddresses: z.array(cidrSchema).optional(),
@@ -159,6 +163,10 @@ export const shareServiceSchema = z.object({
   backendHosts: z.array(idSchema).optional(),
   /** The backends that could serve, and do not because others are preferred. */
   standby: z.array(idSchema).optional(),
+  /** The name is an alias with its own check, which says who has a role such as `primary`. */
+  isRole: z.literal(true).optional(),
+  /** Only with the option `resetsOnFailure`: the backends whose open connections are reset. */
+  toReset: z.array(idSchema).optional(),
   /** Only with published ports: by first address, the backends that have a stamp or are kept. */
   grants: z.record(z.string(), z.object({ host: idSchema, use: stampSchema })).optional(),
   /** Only with ports of a label: its backends are those that this Compose project has in this service. */

@@ -267,6 +267,8 @@ export const serviceRecordSchema = z.object({
   addresses: z.array(addressSchema).optional(),
   /** Nobody has declared it. The record exists only for its addresses. */
   isImplied: z.literal(true).optional(),
+  /** The service got its addresses under `services: 'auto'`, and keeps them with one backend. */
+  keepsAddress: z.literal(true).optional(),
   /** Since when an implied service has no backend. */
   idleSince: timeSchema.optional(),
   created: causeSchema,

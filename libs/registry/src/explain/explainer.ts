@@ -31,6 +31,7 @@ import {
   type Party,
 } from './policy-step';
 import {
+  adviceFor,
   balancerStep,
   maxTraced,
   portSteps,
@@ -146,7 +147,9 @@ export class Explainer {
         this.#trace(network, pair, context),
       ),
     ]);
-    const services = [sources.service, service].flatMap((each) => (each ? serviceStep(each) : []));
+    const services = [sources.service, service].flatMap((each) =>
+      each ? serviceStep(each, adviceFor(network, each)) : [],
+    );
     return [...services, ...steps.flat(), ...policy];
   }
 
@@ -247,6 +250,9 @@ export class Explainer {
     if (service === undefined) {
       return { endpoints: [await this.#endpoint(networkId, field, reference, context)] };
     }
+    const isByName = !prefersService && holder === undefined && asked.service === name;
+    const owner = isByName ? view.state.endpoint(service.resolvesTo ?? '') : undefined;
+    if (owner !== undefined) return { endpoints: [owner] };
     const endpoints = tracedBackends(service).flatMap(
       ({ endpointId }) => view.state.endpoint(endpointId) ?? [],
     );

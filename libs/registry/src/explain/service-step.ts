@@ -1,7 +1,8 @@
 // The steps of a path that concern a service: its backends, its published ports, and where a host's kernel sends its connections. Pure.
 
 import type { Backend, ServiceView } from '@skein/contracts';
-import { formatPort } from '@skein/share';
+import { formatPort, isUnready, memberRemedy, unreadyRemedy } from '@skein/share';
+import type { NetworkEntry } from '../state/entries';
 import { step, unknownStep, type HostEnd, type Step } from './step';
 
 /** Each costs a request to two agents, and half a page of output. */
@@ -15,7 +16,17 @@ export function tracedBackends({ backends }: ServiceView): Backend[] {
   return [...new Set([...oneOfEachHost, ...live])].slice(0, maxTraced);
 }
 
-export function serviceStep(service: ServiceView): Step {
+/** Returns sentences about how the service may keep the members of a cluster apart. */
+export function adviceFor(network: NetworkEntry, service: ServiceView): string[] {
+  const { name, live, backends, addresses = [], options, resolvesTo } = service;
+  if (resolvesTo !== undefined) return [];
+  if (live === 0) return backends.some(isUnready) ? [unreadyRemedy(network, service)] : [];
+  if (backends.length > 1 || addresses.length === 0 || options?.hasAddress === true) return [];
+  const cause = 'Its only backend connects from another address than the one that its name gives';
+  return [cause, memberRemedy(network, name)];
+}
+
+export function serviceStep(service: ServiceView, advice: readonly string[] = []): Step {
   const { name, live, suspended, backends, addresses = [] } = service;
   const traced = tracedBackends(service).map((backend) => backend.name);
   const leftOut = backends
@@ -28,6 +39,7 @@ export function serviceStep(service: ServiceView): Step {
     `Service ${name} ${leads} to ${live} of ${live + suspended} backends`,
     ...(traced.length === 0 ? [] : [`Traced: ${traced.join(', ')}`]),
     ...(suspended === 0 ? [] : [`Left out: ${leftOut.join(', ')}${more}`]),
+    ...advice,
   ].join('. ');
   return step('service', live > 0, detail, { service: name, live, suspended, traced });
 }

@@ -1,14 +1,15 @@
 // The networks that each host may know before it has endpoints on them (P5).
 
 import {
+  featuresOf,
   isChosen,
   partOfList,
   SkeinError,
   type EnrolledNetwork,
+  type enrolmentContract,
   type HostRecord,
   type NetworkRecord,
   type ReplyOf,
-  type enrolmentContract,
 } from '@skein/contracts';
 import type { Deadline } from '@skein/messaging';
 import { canonicalJson, hashText, hashToHex, sharedOptionsOf } from '@skein/share';
@@ -39,7 +40,7 @@ export class Enrolments {
     cursor?: string,
   ): Promise<ReplyOf<typeof enrolmentContract>> {
     const host = await this.#options.view.findHost(hostId, deadline);
-    const all = this.#networksOf(host).map(enrolledNetwork);
+    const all = this.#networksOf(host).map((network) => enrolledNetwork(network, host));
     const { items: networks, ...more } = partOfList(all, ({ id }) => id, { cursor });
     return { networks, mark: this.#markOf(host), ...more };
   }
@@ -52,7 +53,7 @@ export class Enrolments {
     const host = await this.#options.view.findHost(hostId, deadline);
     const network = await this.#options.view.findNetwork(reference, deadline);
     demandEnrolled(network, host);
-    return { networks: [enrolledNetwork(network)], mark: this.#markOf(host) };
+    return { networks: [enrolledNetwork(network, host)], mark: this.#markOf(host) };
   }
 
   /** Whether the host has an outdated list of networks. False for a host that does not send its mark. */
@@ -94,7 +95,11 @@ export function demandEnrolled(network: NetworkRecord, host: HostRecord): void {
   throw new SkeinError('host_not_enrolled', message, { field: 'network', facts });
 }
 
-function enrolledNetwork(network: NetworkRecord): EnrolledNetwork {
+function enrolledNetwork(network: NetworkRecord, host: HostRecord): EnrolledNetwork {
   const { id, name, subnets, internal, labels } = network;
-  return { id, name, subnets, internal, labels, ...sharedOptionsOf(network) };
+  const options = sharedOptionsOf(network);
+  // An older agent would refuse the whole list because of this value.
+  if (options.services === 'auto' && !featuresOf(host).includes('auto-services'))
+    options.services = 'vip';
+  return { id, name, subnets, internal, labels, ...options };
 }

@@ -16,6 +16,7 @@ import { composeLabelPrefix, isOneOff, projectOf } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import { withHolderNamed } from './named-holder';
 
 /** A host answers when the addresses are free, which takes two commits and a push. */
 const releaseTimeoutMs = 4_000;
@@ -71,10 +72,10 @@ export function releasingKept(send: SendCommand, options: Releasing): SendComman
       } catch (thrown) {
         const refusal = SkeinError.from(thrown);
         const inTheWay = obstacles(options.view, networkId, command, refusal);
-        if (inTheWay.length === 0) throw thrown;
+        if (inTheWay.length === 0) throw withHolderNamed(options.view, refusal) ?? thrown;
         const untried = inTheWay.filter(({ id }) => !asked.has(id));
         if (!(await releaseOne(untried, asked, options, context)))
-          throw stillKept(refusal, inTheWay);
+          throw stillKept(withHolderNamed(options.view, refusal) ?? refusal, inTheWay);
       }
     }
   };

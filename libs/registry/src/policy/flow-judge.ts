@@ -13,13 +13,16 @@ export class FlowJudge {
   /** Several containers may share a name. */
   readonly #byName = new Map<string, SelectedFacts[]>();
   readonly #byService = new Map<string, SelectedFacts[]>();
+  readonly #byAlias = new Map<string, SelectedFacts[]>();
   readonly #byFloatingAddress = new Map<string, SelectedFacts[]>();
   readonly #peers = new Map<string, readonly Peer[]>();
 
   constructor(rules: readonly PolicyRule[], endpoints: Iterable<JudgedEndpoint>) {
     this.#index = new RuleIndex(rules);
     for (const endpoint of endpoints) {
-      const { name, service, shared } = endpoint;
+      const { name, service, aliases, shared } = endpoint;
+      for (const alias of [...aliases, ...(shared?.aliases ?? [])])
+        append(this.#byAlias, alias, endpoint);
       append(this.#byName, name, endpoint);
       if (shared?.name !== undefined) append(this.#byName, shared.name, endpoint);
       if (service !== undefined) append(this.#byService, service, endpoint);
@@ -36,6 +39,13 @@ export class FlowJudge {
     const own = service === undefined ? { name: shared?.name ?? name } : { service };
     const others = [...aliases, ...(shared?.aliases ?? [])].map((alias) => ({ service: alias }));
     return [own, ...others].find((each) => holders.every((holder) => matches(each, holder)));
+  }
+
+  /** Whether a rule for the service selects the peer. */
+  isBackend(peer: FlowPeer, service: string): boolean {
+    const isInside = peer.kind === 'endpoint' || peer.kind === 'service';
+    if (!isInside || peer.floating !== undefined) return false;
+    return this.#factsOf(peer).every((facts) => matches({ service }, facts));
   }
 
   /** One of the rules, if every connection that the flow may stand for is allowed. */
@@ -91,7 +101,10 @@ export class FlowJudge {
 
   #factsOf({ kind, name, service }: FlowPeer): readonly SelectedFacts[] {
     if (kind === 'service')
-      return this.#byService.get(name) ?? [{ name, aliases: [], service: name }];
+      return (
+        this.#byService.get(name) ??
+        this.#byAlias.get(name) ?? [{ name, aliases: [], service: name }]
+      );
     const named = this.#byName.get(name)?.filter((each) => each.service === service) ?? [];
     if (named.length > 0) return named;
     const others = service === undefined ? undefined : this.#byService.get(service);

@@ -21,6 +21,8 @@ import type { FreshView } from '../state/fresh-view';
 import { FlowJudge } from './flow-judge';
 import { unroutedTest, withReason } from './left-out-flows';
 import { suggestedRules } from './suggested-rules';
+import { toCalledServices } from './called-services';
+import { unevenMembers } from './uneven-members';
 
 export interface FlowQueryOptions {
   readonly view: FreshView;
@@ -56,7 +58,7 @@ export class FlowQuery {
 
   async list(asked: ParsedRequestOf<typeof flowsContract>, context: RequestContext) {
     const network = await this.#options.view.findNetwork(asked.network, context.deadline);
-    const { flows, ...coverage } = await this.#gather(network, context);
+    const { flows, coverage } = await this.#gather(network, context);
     const judged = this.#judged(network, flows, this.#rulesOf(network), hasPolicy(network));
     const wanted = judged.filter(({ verdict }) => asked.denied !== true || verdict !== 'allowed');
     return listOf(asked.endpoints === true ? wanted : flowsByService(wanted), coverage);
@@ -64,7 +66,7 @@ export class FlowQuery {
 
   /** The flows that have passed, and that `deny` with these rules would refuse. */
   async refusedBy(network: NetworkEntry, rules: readonly PolicyRule[], context: RequestContext) {
-    const { flows, ...coverage } = await this.#gather(network, context);
+    const { flows, coverage } = await this.#gather(network, context);
     const judged = this.#judged(network, flows, rules, true);
     const refused = judged.filter(({ verdict }) => verdict === 'audited');
     return listOf(flowsByService(refused), coverage, maxBesideRules);
@@ -83,11 +85,15 @@ export class FlowQuery {
     }
     // An earlier registry may have met hosts that have left the network since.
     const everyHost = view.state.hosts().map(({ id }) => id);
-    const { flows, ...coverage } = await this.#gather(network, context, everyHost);
+    const { flows, called, coverage } = await this.#gather(network, context, everyHost);
     const wanted = flows.filter(({ verdict }) => asked.denied === true || verdict !== 'denied');
     const existing = this.#rulesOf(network);
     const endpoints = [...view.state.endpointsOf(network.id).values()];
-    const added = suggestedRules(wanted, existing, endpoints);
+    const published = [...view.state.servicesOf(network.id).values()].flatMap(
+      (service) => service.published ?? [],
+    );
+    const asCalled = toCalledServices(wanted, { called, published }, endpoints);
+    const added = suggestedRules(asCalled, existing, endpoints);
     const rules = [...existing, ...added].sort(byRuleName);
     const limit = policyLimits.rulesOfNetwork;
     if (rules.length > limit) {
@@ -103,6 +109,7 @@ export class FlowQuery {
       rules: rules.map(ruleText),
       added: added.map(({ name }) => name),
       leftOut: leftOut.map((flow) => withReason(flow, isUnrouted(flow))),
+      unevenMembers: unevenMembers(rules, endpoints),
       ...whole,
     };
   }
@@ -130,12 +137,13 @@ export class FlowQuery {
     network: NetworkEntry,
     { requestId }: RequestContext,
     others: readonly string[] = [],
-  ): Promise<FlowList> {
+  ): Promise<{ flows: Flow[]; called: Flow[]; coverage: FlowCoverage }> {
     const { view, messenger } = this.#options;
     const { id: networkId } = network;
     const collected = collectedFlows(network) ?? 'none';
     const silent: string[] = [];
-    if (collected === 'none') return { collected, flows: [], silent, restarted: [], missed: 0 };
+    if (collected === 'none')
+      return { flows: [], called: [], coverage: { collected, silent, restarted: [], missed: 0 } };
     const { state } = view;
     const present = new Set([
       ...state.participantsOf(networkId).keys(),
@@ -171,16 +179,21 @@ export class FlowQuery {
       const name = isAlone ? view.endpointNamed(networkId, peer.name)?.shared?.name : undefined;
       return name === undefined ? peer : { ...peer, name };
     };
-    return {
+    const withNames = (flow: Flow): Flow => ({
+      ...flow,
+      from: named(flow.from),
+      to: named(flow.to),
+    });
+    const coverage: FlowCoverage = {
       collected,
-      flows: answers.flatMap(({ flows }) =>
-        flows.map((flow) => ({ ...flow, from: named(flow.from), to: named(flow.to) })),
-      ),
       ...(answers.length > 0 && { since: Math.min(...answers.map(({ since }) => since)) }),
       silent: silent.sort(),
       restarted: answers.flatMap(({ name, isRestarted }) => (isRestarted ? name : [])).sort(),
       missed: answers.reduce((sum, { missed }) => sum + missed, 0),
     };
+    const flows = answers.flatMap((answer) => answer.flows).map(withNames);
+    const called = answers.flatMap((answer) => answer.called ?? []).map(withNames);
+    return { flows, called, coverage };
   }
 }
 

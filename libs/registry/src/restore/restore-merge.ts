@@ -18,6 +18,7 @@ import {
 import { Deadline, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
 import { readAll, type Store } from '@skein/store-client';
 import { atMost, elapsed, type Time } from '@skein/basics';
+import { hasServiceAddresses } from '@skein/share';
 import { isRefusal, waitOf } from '../endpoints/attachments';
 import { generatedName } from '../endpoints/described-record';
 import type { HostRemoval } from '../hosts/host-removal';
@@ -233,7 +234,7 @@ export class RestoreMerge {
 
   async #restoreServices(services: readonly PlannedService[]): Promise<void> {
     for (const [networkId, batch] of batchesOf(services, maxBatch)) {
-      if (this.#options.view.state.network(networkId)?.services !== 'vip') continue;
+      if (!hasServiceAddresses(this.#options.view.state.network(networkId) ?? {})) continue;
       const wanted = batch.map(({ name, addresses }) => ({ name, addresses }));
       const command = { kind: 'restoreServices', services: wanted, cause: this.#cause() } as const;
       await sendInParts(command, (part) => this.#options.send(networkId, part));

@@ -5,6 +5,7 @@ import { SkeinError } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import {
   append,
+  chosenAliasesOf,
   formatPort,
   isOneOff,
   parsePorts,
@@ -79,6 +80,7 @@ export class PortLabels {
     for (const endpoint of all) {
       const { networkId } = endpoint;
       const [service, project] = [this.#serviceOf(endpoint), projectOf(endpoint)];
+      if (service === undefined) continue;
       const key = `${networkId} ${service} ${project}`;
       const id = ids.get(key) ?? serviceId(networkId, this.#nameFor(networkId, service, project));
       ids.set(key, id);
@@ -124,11 +126,24 @@ export class PortLabels {
     if (hasPorts || view.hasPublishLabels || this.#rounds.isRunning) this.#rounds.wake();
   }
 
-  /** Its service, else a name that it has together with other containers, else its own name. */
-  #serviceOf(endpoint: EndpointEntry): string {
-    const services = this.#options.view.state.servicesOf(endpoint.networkId);
-    const shared = endpoint.aliases.filter((alias) => services.get(alias)?.members.size);
-    return endpoint.service ?? [...sharedNamesOf(endpoint), ...shared].sort()[0] ?? endpoint.name;
+  /**
+   * Returns the service that gets the container's ports. A port that moves resets its connections.
+   * So it stays where it is, and prefers an alias, which outlives a name with a version in it.
+   */
+  #serviceOf(endpoint: EndpointEntry): string | undefined {
+    const { networkId, service, name, aliases, engine, container } = endpoint;
+    if (service !== undefined) return service;
+    const services = this.#options.view.state.servicesOf(networkId);
+    const hasPorts = (each: string): boolean =>
+      services.get(each)?.published?.ports.some(({ fromLabel }) => fromLabel) === true;
+    const held = aliases.filter((alias) => services.get(alias)?.members.size);
+    const shared = [...sharedNamesOf(endpoint), ...held].sort();
+    const chosen = chosenAliasesOf(endpoint);
+    const settled = shared.find(hasPorts) ?? shared[0] ?? [...chosen, name].find(hasPorts);
+    // Docker tells the labels of a container before its start, and the aliases only afterwards.
+    const mayGetAliases =
+      engine !== undefined && container === undefined && endpoint.unready === 'starting';
+    return settled ?? (mayGetAliases ? undefined : (chosen[0] ?? name));
   }
 
   /** A project gets a name of its own when another has the same service. It keeps that, so that its connections are not cut twice. */
@@ -166,7 +181,7 @@ export class PortLabels {
       const isKept = isIdle && time.wallMs() - (idleSince ?? 0) < keepIdlePortsMs;
       return isKept ? [] : [{ networkId, name, ports: requested }];
     }
-    const [project, asked] = [projectOf(newest), this.#serviceOf(newest)];
+    const [project, asked] = [projectOf(newest), this.#serviceOf(newest) ?? name];
     const owner = { project, ...(asked !== name && { ofService: asked }) };
     const labeled = portsOfLabels(endpoints);
     // A mistake in the label of a new container must not close the ports of the service.

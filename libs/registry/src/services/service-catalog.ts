@@ -28,6 +28,7 @@ import type { PublishedPorts } from './published-ports';
 import type { KnownService, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { serviceView } from './service-view';
+import type { UnreadyServices } from './unready-services';
 
 export interface ServiceCatalogOptions {
   readonly store: Store;
@@ -35,6 +36,7 @@ export interface ServiceCatalogOptions {
   readonly time: Pick<Time, 'wallMs'>;
   readonly send: SendCommand;
   readonly ports: Pick<PublishedPorts, 'describe' | 'clear'>;
+  readonly unready: UnreadyServices;
   /** How long an implied service keeps its addresses without backends. */
   readonly keepMs: number;
 }
@@ -78,7 +80,9 @@ export class ServiceCatalog {
   ): Promise<ServiceView> {
     const network = await this.#options.view.findNetwork(reference, context.deadline);
     const created = { ...this.#cause(context), ...(command === undefined ? {} : { command }) };
-    return this.#write(network, { ...wanted, networkId: network.id, created }, context);
+    const asked = network.services === 'auto' && { hasAddress: true };
+    const options = { ...asked, ...wanted.options };
+    return this.#write(network, { ...wanted, options, networkId: network.id, created }, context);
   }
 
   /** An implied service becomes a declared one, so that its options do not expire. */
@@ -176,10 +180,11 @@ export class ServiceCatalog {
   }
 
   #view(network: NetworkEntry, service: KnownService): ServiceView {
-    const { time, keepMs, ports } = this.#options;
+    const { time, keepMs, ports, unready } = this.#options;
     const publishing = ports.describe(network, service.name);
     const view = serviceView(network, service, { nowMs: time.wallMs(), keepMs });
-    return { ...view, ...(publishing && { publishing }) };
+    const unreadyForMs = unready.durationMsOf(service);
+    return { ...view, ...(publishing && { publishing }), ...(unreadyForMs && { unreadyForMs }) };
   }
 
   #cause({ requestId }: RequestContext): ServiceRecord['created'] {

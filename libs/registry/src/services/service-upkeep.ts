@@ -8,10 +8,12 @@ import type { Logger } from '@skein/messaging';
 import { batchesOf, type SendCommand } from '../network-commands';
 import type { KnownService } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import type { UnreadyServices } from './unready-services';
 
 export interface ServiceUpkeepOptions {
   readonly view: FreshView;
   readonly send: SendCommand;
+  readonly unready: UnreadyServices;
   /** How long an implied service keeps its addresses without backends. */
   readonly keepMs: number;
   readonly time: Time;
@@ -54,12 +56,13 @@ export class ServiceUpkeep {
 
   /** Never rejects. */
   async settleDue(): Promise<void> {
-    const { view, keepMs, time } = this.#options;
+    const { view, unready, keepMs, time } = this.#options;
     if (view.isRestored) return;
     if (view.revision !== this.#settledRevision) {
       this.#settledRevision = view.revision;
       const services = view.state.services();
       this.#noteIdle(services);
+      unready.note(services);
       await this.#settle(services.filter((service) => this.#differs(service)));
     }
     const [nowMs, idleBefore] = [time.monotonicMs(), time.wallMs() - keepMs];
@@ -82,13 +85,15 @@ export class ServiceUpkeep {
     }
   }
 
-  #differs({ networkId, name, record, members }: KnownService): boolean {
+  #differs(service: KnownService): boolean {
+    const { networkId, name, record, members } = service;
     const { view } = this.#options;
     const network = view.state.network(networkId);
     if (network === undefined) return false;
-    const families = addressesOfEachService(network);
-    if (record === undefined) return families > 0 && members.size > 0;
+    const families = service.needsAddresses(network.services) ? addressesOfEachService(network) : 0;
+    if (record === undefined) return families > 0;
     if ((record.addresses?.length ?? 0) !== families) return true;
+    if (network.services === 'auto' && families > 0 && !record.keepsAddress) return true;
     if (record.isImplied !== true) return false;
     const isIdle = members.size === 0 && !view.endpointNamed(networkId, name);
     return families === 0 || isIdle !== (record.idleSince !== undefined);

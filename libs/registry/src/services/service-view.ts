@@ -3,10 +3,14 @@
 import { addressesOfEachService } from '@skein/address-service';
 import { maxListedBackends, type Backend, type ServiceView } from '@skein/contracts';
 import {
+  allNamesOf,
   composeWarnings,
   faultsOfLabels,
+  hostnameOf,
+  soleOwnerOf,
   usedAddressesOf,
   type ServiceBackend,
+  type ServiceOptions,
 } from '@skein/share';
 import type { EndpointEntry, KnownService, NetworkEntry } from '../state/entries';
 
@@ -24,12 +28,14 @@ export function serviceView(
   const live = all.filter((each) => each.state === 'live').length;
   const isImplied = record?.isImplied === true;
   const isIdle = isImplied && all.length === 0;
-  const faults = faultsOf(network, service, backends, options !== undefined);
+  const faults = faultsOf(network, service, backends, options);
+  const resolvesTo = ownerIdOf(network, service, backends);
   return {
     network: network.name,
     networkId: network.id,
     name,
     addresses: record?.addresses ?? [],
+    ...(resolvesTo && { resolvesTo }),
     ...(options && { options }),
     ...(record && !isImplied && { declared: record.created, labels: record.labels }),
     ...(isIdle && { expiresAt: (record.idleSince ?? nowMs) + keepMs }),
@@ -42,6 +48,18 @@ export function serviceView(
       record?.revision ?? 0,
     ),
   };
+}
+
+function ownerIdOf(
+  network: NetworkEntry,
+  { name, record }: KnownService,
+  backends: readonly ServiceBackend<EndpointEntry>[],
+): string | undefined {
+  const bearers = backends
+    .filter(({ reason }) => reason !== 'host_down')
+    .map(({ endpoint }) => ({ ...endpoint, hostname: hostnameOf(endpoint) }));
+  const isUnbalanced = network.services === 'auto' && record?.addresses === undefined;
+  return soleOwnerOf(name, bearers, isUnbalanced)?.id;
 }
 
 function backendOf(service: string, { endpoint, reason }: ServiceBackend<EndpointEntry>): Backend {
@@ -66,22 +84,31 @@ function backendOf(service: string, { endpoint, reason }: ServiceBackend<Endpoin
 
 function faultsOf(
   network: NetworkEntry,
-  { record, isBalanced }: KnownService,
+  service: KnownService,
   backends: readonly ServiceBackend<EndpointEntry>[],
-  hasOptions: boolean,
+  { hasAddress, ...options }: ServiceOptions = {},
 ): string[] {
+  const { record, isBalanced } = service;
+  const needsAddresses = service.needsAddresses(network.services);
+  const isAuto = network.services === 'auto';
   const faults = new Set<string>();
-  if ((record?.addresses?.length ?? 0) < addressesOfEachService(network)) {
+  if (needsAddresses && (record?.addresses?.length ?? 0) < addressesOfEachService(network)) {
     faults.add(
       "It is waiting for an address. If this lasts, look for free ones with 'skein network addresses'",
     );
-  } else if (hasOptions && !isBalanced) {
-    faults.add(
-      'Its options have no effect until it has a published port, or its network has --services vip',
-    );
+  } else if (Object.keys(options).length > 0 && !isBalanced) {
+    const other = isAuto
+      ? 'a service address, which the label skein.service.address=true gives it'
+      : 'its network has --services vip';
+    faults.add(`Its options have no effect until it has a published port, or ${other}`);
   }
+  if (!isAuto && hasAddress !== undefined && hasAddress !== needsAddresses)
+    faults.add('Its option address has no effect until its network has --services auto');
+  if (options.resetsOnFailure && options.check === undefined)
+    faults.add('Its option reset-on-failure has no effect until it has a check');
   for (const { endpoint } of backends) {
-    for (const fault of faultsOfLabels(endpoint.labels)) faults.add(fault.slice(0, 512));
+    for (const fault of faultsOfLabels(endpoint.labels, allNamesOf(endpoint)))
+      faults.add(fault.slice(0, 512));
   }
   for (const warning of composeWarnings(backends.map(({ endpoint }) => endpoint)))
     faults.add(warning);

@@ -4,6 +4,8 @@ import type { BackendState, EndpointFact, HostFact, UnreadyFact } from '../facts
 import { sharedNamesOf } from '../items';
 import { isNamedByCompose, isOneOff } from './compose-labels';
 import type { ServiceOptions } from './service-options';
+import { addressWishOf } from './address-rule';
+import { chosenAliasesOf } from './member-names';
 
 /** `check_pending`: its check has no result yet, and another backend passes. `host_drained`: a backend on another host serves. */
 export type BackendReason =
@@ -24,19 +26,27 @@ export interface ServiceBackend<Endpoint extends Health = EndpointFact> {
   readonly isStandby?: true;
 }
 
-/** The services that an endpoint implies: its own, and each name that a user has given to it and to the name's holder. */
+/**
+ * Returns the services that an endpoint implies: its own, each name that a user has given to it and
+ * to the name's holder, and each alias for which its labels ask for an address.
+ */
 export function serviceNamesOf(
-  endpoint: Pick<EndpointFact, 'service' | 'shared' | 'labels'>,
+  endpoint: Pick<EndpointFact, 'service' | 'shared' | 'labels'> & {
+    readonly aliases: readonly string[];
+  },
 ): string[] {
   const shared = sharedNamesOf(endpoint).filter((name) => !isNamedByCompose({ ...endpoint, name }));
-  return endpoint.service === undefined || isOneOff(endpoint)
-    ? shared
-    : [endpoint.service, ...shared];
+  if (isOneOff(endpoint)) return shared;
+  const { service, labels } = endpoint;
+  const asked = chosenAliasesOf(endpoint).filter((alias) => addressWishOf(labels, alias));
+  return [...(service === undefined ? [] : [service]), ...shared, ...asked];
 }
 
-/** Whether the endpoint has the name of the service in any way. */
-export function mayBeBackend(endpoint: EndpointFact, service: string): boolean {
-  return [endpoint.name, ...endpoint.aliases, ...serviceNamesOf(endpoint)].includes(service);
+/** Returns each name under which the endpoint may be a backend. */
+export function allNamesOf(
+  endpoint: Pick<EndpointFact, 'name' | 'aliases' | 'service' | 'shared' | 'labels'>,
+): string[] {
+  return [endpoint.name, ...endpoint.aliases, ...serviceNamesOf(endpoint)];
 }
 
 interface Candidates<Endpoint> {
@@ -68,10 +78,11 @@ interface Described {
   readonly name: string;
   readonly options?: ServiceOptions | undefined;
   readonly isBalanced: boolean;
+  readonly isRole?: boolean | undefined;
 }
 
 export function backendStates<Endpoint extends Health>(
-  { name, options, isBalanced }: Described,
+  { name, options, isBalanced, isRole }: Described,
   endpoints: readonly Endpoint[],
   hostOf: (hostId: string) => Pick<HostFact, 'state' | 'isTrafficDrained'> | undefined,
 ): ServiceBackend<Endpoint>[] {
@@ -79,8 +90,14 @@ export function backendStates<Endpoint extends Health>(
   const isChecked = isBalanced && options?.check !== undefined;
   const resultOf = ({ checks }: Endpoint) =>
     isChecked && Object.hasOwn(checks ?? {}, name) ? checks?.[name] : undefined;
+  const checkFaultOf = (endpoint: Endpoint): BackendReason | undefined => {
+    const result = resultOf(endpoint);
+    if (result === 'failing') return 'check_failing';
+    // A replica that has just started must not get the writes for a primary.
+    return isRole && isChecked && result === undefined ? 'check_pending' : undefined;
+  };
   const ownFaultOf = (endpoint: Endpoint): BackendReason | undefined =>
-    endpoint.unready ?? (resultOf(endpoint) === 'failing' ? 'check_failing' : undefined);
+    endpoint.unready ?? checkFaultOf(endpoint);
   const faultOf = (endpoint: Endpoint): BackendReason | undefined =>
     hostOf(endpoint.host)?.state === 'up' ? ownFaultOf(endpoint) : 'host_down';
   const onePasses = endpoints.some((each) => resultOf(each) === 'passing' && !faultOf(each));
@@ -102,4 +119,23 @@ export function backendStates<Endpoint extends Health>(
     if (isLastChoice) return { endpoint, state: 'serving', reason };
     return { endpoint, state: 'draining', reason, isStandby: true };
   });
+}
+
+/**
+ * Returns the backends whose open connections end with `resetsOnFailure`. Nobody checks a backend
+ * whose host is down, so it counts as failing once another one serves.
+ */
+export function backendsToReset<Endpoint extends Health>(
+  service: string,
+  backends: readonly ServiceBackend<Endpoint>[],
+): Endpoint[] {
+  return backends.flatMap(({ endpoint, state, reason }) => {
+    const isFailing = endpoint.checks?.[service] === 'failing' || reason === 'host_down';
+    return state === 'draining' && isFailing ? [endpoint] : [];
+  });
+}
+
+/** Whether the backend runs, and is left out only because a health check has not passed. */
+export function isUnready({ reason }: { readonly reason?: BackendReason | undefined }): boolean {
+  return reason === 'starting' || reason === 'unhealthy' || reason === 'check_failing';
 }

@@ -7,6 +7,7 @@ type Labeled = Pick<EndpointFact, 'labels'>;
 type Backend = Pick<EndpointFact, 'host' | 'service' | 'labels'>;
 
 export const composeLabelPrefix = 'com.docker.compose.';
+export const oneOffLabel = `${composeLabelPrefix}oneoff`;
 
 /** Undefined if it is absent or empty. */
 export function composeLabel({ labels }: Labeled, key: string): string | undefined {
@@ -28,7 +29,7 @@ export function projectServiceName(service: string, project: string): string {
 
 /** A container of `compose run`. Rules count it to its service, but it is no backend. */
 export function isOneOff(endpoint: Labeled): boolean {
-  return composeLabel(endpoint, 'oneoff') === 'True';
+  return endpoint.labels?.[oneOffLabel] === 'True';
 }
 
 /** Whether Compose has made the name up, as `shop-web-1`. Each host that runs the service has a container of that name. */

@@ -13,37 +13,70 @@ type Labels = Readonly<Record<string, string>>;
 const prefix = 'skein.';
 /** Says that a Compose service is meant to have other variables or paths on each host. */
 export const differsLabel = 'skein.differs-by-host';
+/** The agent notes the hostname in this label, if the user has chosen one. */
+export const hostnameLabel = 'skein.hostname';
 const booleans: ReadonlyMap<string, boolean> = new Map([
   ...['true', 'yes', 'on', '1', ''].map((word) => [word, true] as const),
   ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
 ]);
 
-/** Each throws if the value is wrong. Those without options are read elsewhere. */
-const readers: Readonly<Record<string, (value: string) => ServiceOptions>> = {
-  'skein.service.affinity': (value) =>
-    oneOf(value, ['client', 'none']) === 'client' ? { affinity: 'client' } : {},
-  'skein.service.prefer-local': (value) => ({
-    prefersLocal: parseSwitch(value) ?? fail('expected true or false'),
-  }),
-  'skein.service.check': (value) =>
-    wordOf(value) === 'none' ? {} : { check: parseServiceCheck(value) },
-  'skein.health': (value) => (oneOf(value, ['ignore']), {}),
-  [publishLabel]: (value) => (parsePorts(value), {}),
-  [allowAddressLabel]: (value) => (parseAllowedList([value]), {}),
-  [differsLabel]: (value) => (parseSwitch(value) ?? fail('expected true or false'), {}),
-};
-/** The agent sets these. */
-const ofAgent = ['skein.ports', ignoredOptionsLabel];
+type Reader = (value: string) => ServiceOptions;
 
-/** Undefined if the labels set no option. */
-export function optionsOfLabels(labels: Labels): ServiceOptions | undefined {
-  const { options } = read(labels);
-  return Object.keys(options).length === 0 ? undefined : options;
+/** The options by the last part of their labels. Each reader throws if the value is wrong. */
+const optionReaders = new Map<string, Reader>([
+  [
+    'affinity',
+    (value) => (oneOf(value, ['client', 'none']) === 'client' ? { affinity: 'client' } : {}),
+  ],
+  ['prefer-local', (value) => ({ prefersLocal: demandSwitch(value) })],
+  ['check', (value) => (wordOf(value) === 'none' ? {} : { check: parseServiceCheck(value) })],
+  ['reset-on-failure', (value) => ({ resetsOnFailure: demandSwitch(value) })],
+  ['address', (value) => ({ hasAddress: demandSwitch(value) })],
+]);
+/** `skein.service.OPTION` is for all services of a container, `skein.alias.NAME.OPTION` for one. */
+const optionLabel = /^skein\.(?:service|alias\.(?<alias>.+))\.(?<option>[^.]+)$/;
+
+/** The labels that are only checked here, and read elsewhere. */
+const otherLabels = new Map<string, (value: string) => unknown>([
+  ['skein.health', (value) => oneOf(value, ['ignore'])],
+  [publishLabel, parsePorts],
+  [allowAddressLabel, (value) => parseAllowedList([value])],
+  [differsLabel, demandSwitch],
+]);
+/** The agent sets these. */
+const ofAgent = ['skein.ports', ignoredOptionsLabel, hostnameLabel];
+
+export const isOptionLabel = (key: string): boolean => optionLabel.test(key);
+
+/**
+ * Returns the options that the labels set for one alias, or without `alias` those for all services
+ * of the container. Undefined: they set none.
+ */
+export function optionsOfLabels(labels: Labels = {}, alias?: string): ServiceOptions | undefined {
+  let options: ServiceOptions | undefined;
+  for (const key in labels) {
+    const parts = optionLabel.exec(key)?.groups;
+    if (parts === undefined || !isSameAlias(parts['alias'], alias)) continue;
+    const set = read(key, labels[key] as string);
+    if (typeof set === 'object' && Object.keys(set).length > 0) options = { ...options, ...set };
+  }
+  return options;
 }
 
-/** A sentence for each label `skein.*` that is unknown or has a wrong value. */
-export function faultsOfLabels(labels: Labels): string[] {
-  return read(labels).faults;
+/**
+ * Returns a sentence for each label `skein.*` that is unknown or has a wrong value. With the `names`
+ * of the container, also for each label of an alias that it lacks.
+ */
+export function faultsOfLabels(labels: Labels, names?: readonly string[]): string[] {
+  return Object.entries(labels).flatMap(([key, value]) => {
+    if (!key.startsWith(prefix) || ofAgent.includes(key)) return [];
+    const alias = optionLabel.exec(key)?.groups?.['alias'];
+    const isLacking = alias !== undefined && names?.every((name) => !isSameAlias(name, alias));
+    const fault = isLacking
+      ? `the container has no alias ${alias} in this network`
+      : read(key, value);
+    return typeof fault === 'string' ? `Label ${key} has no effect: ${fault}` : [];
+  });
 }
 
 /** Undefined if the text is neither on nor off. A switch without a value is on. */
@@ -51,22 +84,31 @@ export function parseSwitch(text: string): boolean | undefined {
   return booleans.get(wordOf(text));
 }
 
-function read(labels: Labels): { options: ServiceOptions; faults: string[] } {
-  const options: ServiceOptions = {};
-  const faults: string[] = [];
-  for (const [key, value] of Object.entries(labels)) {
-    if (!key.startsWith(prefix) || ofAgent.includes(key)) continue;
-    try {
-      Object.assign(options, (readers[key] ?? unknownLabel)(value));
-    } catch (thrown) {
-      faults.push(`Label ${key} has no effect: ${(thrown as Error).message}`);
-    }
+/** Returns the options that a label sets, or what is wrong with it. */
+function read(key: string, value: string): ServiceOptions | string {
+  const reader = optionReaders.get(optionLabel.exec(key)?.groups?.['option'] ?? '');
+  try {
+    if (reader !== undefined) return reader(value);
+    (otherLabels.get(key) ?? unknownLabel)(value);
+    return {};
+  } catch (thrown) {
+    return (thrown as Error).message;
   }
-  return { options, faults };
+}
+
+/** Agents replace each underscore in the key of a label with a dash. */
+function isSameAlias(one: string | undefined, other: string | undefined): boolean {
+  return one?.replaceAll('_', '-') === other?.replaceAll('_', '-');
 }
 
 function unknownLabel(): never {
-  return fail(`it is not one of ${Object.keys(readers).join(', ')}`);
+  const options = [...optionReaders.keys()].map((option) => `skein.service.${option}`);
+  const known = [...options, 'skein.alias.NAME.OPTION', ...otherLabels.keys()];
+  return fail(`it is not one of ${known.join(', ')}`);
+}
+
+function demandSwitch(value: string): boolean {
+  return parseSwitch(value) ?? fail('expected true or false');
 }
 
 function wordOf(value: string): string {

@@ -25,5 +25,9 @@ export const serviceOptionsSchema = z.object({
   /** Clients use the backends on their own host while one of them serves. */
   prefersLocal: z.boolean().optional(),
   check: serviceCheckSchema.optional(),
+  /** The open connections of a backend are reset when its check fails. */
+  resetsOnFailure: z.boolean().optional(),
+  /** With `services: 'auto'`: whether the service has addresses, however many backends it has. */
+  hasAddress: z.boolean().optional(),
 });
 export type ServiceOptions = z.output<typeof serviceOptionsSchema>;

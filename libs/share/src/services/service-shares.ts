@@ -2,7 +2,7 @@
 // A host that accepts a published port is an entry host of the network. Without endpoints there, it gets only the services that it
 // publishes and the hosts of their backends (P5).
 
-import { serviceNamesOf } from './backends';
+import { allNamesOf } from './backends';
 import { projectOf, projectServiceName } from './compose-labels';
 import { addHash, canonicalJson, hashPorts, subtractHash, zeroHash } from '../digest';
 import { acceptedPorts } from './entry-hosts';
@@ -45,7 +45,7 @@ export class ServiceShares {
   /** Notes every service of which it may be a backend. */
   endpointChanged(endpoint: EndpointFact): void {
     const { services } = this.#states.network(endpoint.networkId);
-    for (const name of [endpoint.name, ...endpoint.aliases, ...serviceNamesOf(endpoint)]) {
+    for (const name of allNamesOf(endpoint)) {
       this.changed(services.get(name));
       if (this.published.size > 0)
         this.changed(services.get(projectServiceName(name, projectOf(endpoint))));

@@ -1,15 +1,23 @@
 // One service in the committed state: its records, the endpoints that imply it, and what shares contain of it.
 
-import { backendEndpoints, backendStates, mayBeBackend, type ServiceBackend } from './backends';
+import {
+  allNamesOf,
+  backendEndpoints,
+  backendStates,
+  backendsToReset,
+  type ServiceBackend,
+} from './backends';
 import { projectOf } from './compose-labels';
 import { hashService, zeroHash, type Hash } from '../digest';
 import type { EndpointFact, HostFact, PortsFact, ServiceFact, SharedService } from '../facts';
 import { serviceId } from '../facts';
+import type { HostOptions } from '../host-options';
 import { sharedBackend } from '../items';
 import { stampOf } from '../stamp';
 import type { SharedPort } from './published-port';
 import { optionsOfLabels } from './service-labels';
 import type { ServiceOptions } from './service-options';
+import { needsAddresses } from './address-rule';
 
 /** Twice the limit of a service, for a redeploy. It keeps an item smaller than a message. */
 const maxSharedBackends = 2_000;
@@ -62,16 +70,36 @@ export class ServiceState<
     return this.record === undefined && this.published === undefined && this.members.size === 0;
   }
 
+  /** Whether the service should have addresses in a network with this option `services`. */
+  needsAddresses(mode: HostOptions['services']): boolean {
+    const { networkId, name, record, members, around } = this;
+    if (record === undefined && members.size === 0) return false;
+    const holder = around.holderOf(networkId, name);
+    return needsAddresses(mode, {
+      name,
+      record,
+      bearers: () => [...members.values(), ...(holder && !members.has(holder.id) ? [holder] : [])],
+      isHostDown: (id) => around.host(id)?.state !== 'up',
+    });
+  }
+
   /** The options in effect, and the backends, sorted by the ids of their endpoints. */
-  describe(): { options: ServiceOptions | undefined; backends: ServiceBackend<Endpoint>[] } {
+  describe(): {
+    options: ServiceOptions | undefined;
+    isRole: boolean;
+    backends: ServiceBackend<Endpoint>[];
+  } {
     const { name, isBalanced } = this;
     const { project, service: asked } = this.#onlyOf() ?? {};
     const all = this.endpointsOf(asked);
     const endpoints =
       project === undefined ? all : all.filter((each) => projectOf(each) === project);
-    const options = optionsOf(this.record, endpoints);
-    const service = { name, options, isBalanced };
-    return { options, backends: backendStates(service, endpoints, (id) => this.around.host(id)) };
+    const alias = asked ?? name;
+    const options = optionsOf(this.record, endpoints, alias);
+    const isRole = endpoints.some(({ labels }) => optionsOfLabels(labels, alias)?.check);
+    const service = { name, options, isBalanced, isRole };
+    const backends = backendStates(service, endpoints, (id) => this.around.host(id));
+    return { options, isRole, backends };
   }
 
   /** Invariant (P13): the port of a label leads only to containers of the project that has asked for it. */
@@ -91,7 +119,9 @@ export class ServiceState<
 
   /** Derives the item again. */
   refresh(): void {
-    const { options, backends = [] } = this.isBalanced ? this.describe() : {};
+    const { options: all = {}, isRole, backends = [] } = this.isBalanced ? this.describe() : {};
+    // An older agent would drop these two from the options, and then calculate another digest.
+    const { hasAddress: _, resetsOnFailure, ...options } = all;
     const { id, networkId, name } = this;
     const addresses = this.record?.addresses ?? [];
     // An older agent drops what a publishing host sends to its containers.
@@ -103,10 +133,16 @@ export class ServiceState<
     const listed = chosen.map(({ endpoint, state }) =>
       sharedBackend(endpoint, state, this.published && this.around.selectorsOf(endpoint)),
     );
-    const item = { id, networkId, name, addresses, ...(options && { options }), backends: listed };
+    const item: SharedService = { id, networkId, name, addresses, backends: listed };
+    if (Object.keys(options).length > 0) item.options = options;
+    if (isRole) item.isRole = true;
+    if (resetsOnFailure && options.check)
+      item.toReset = backendsToReset(name, chosen).map((each) => each.id);
     const kept = this.published ? [...this.around.keptOf(networkId).values()] : [];
     const onlyOf = this.#onlyOf();
-    const stopped = kept.filter((endpoint) => mayBeBackend(endpoint, onlyOf?.service ?? name));
+    const stopped = kept.filter((endpoint) =>
+      allNamesOf(endpoint).includes(onlyOf?.service ?? name),
+    );
     this.backendHosts = new Set([...listed, ...stopped].map(({ host }) => host));
     const hosts = this.published && { backendHosts: [...this.backendHosts].sort() };
     this.shared = this.isBalanced ? { ...item, ...hosts, ...(onlyOf && { onlyOf }) } : undefined;
@@ -141,10 +177,11 @@ function grantsOf(endpoints: readonly EndpointFact[]): SharedService['grants'] {
 function optionsOf(
   record: ServiceFact | undefined,
   endpoints: readonly EndpointFact[],
+  alias: string,
 ): ServiceOptions | undefined {
   const labeled = endpoints
     .toSorted((a, b) => (a.created?.at ?? 0) - (b.created?.at ?? 0))
-    .map(({ labels = {} }) => optionsOfLabels(labels));
+    .flatMap(({ labels }) => [optionsOfLabels(labels), optionsOfLabels(labels, alias)]);
   const options = Object.assign({}, ...labeled, record?.options) as ServiceOptions;
   return Object.keys(options).length === 0 ? undefined : options;
 }

@@ -3,7 +3,7 @@
 
 import { SkeinError } from '@skein/errors';
 import { cidr, overlaps } from '@skein/ip';
-import type { HostOptions } from '../host-options';
+import { hasServiceAddresses, type HostOptions } from '../host-options';
 
 const range = 'fd53:6b65:6970::/48';
 
@@ -13,7 +13,7 @@ interface Network {
 }
 
 export function needsReservedRange({ services, outbound, hostAccess }: HostOptions): boolean {
-  return services === 'vip' || outbound === true || hostAccess === true;
+  return hasServiceAddresses({ services }) || outbound === true || hostAccess === true;
 }
 
 /** Throws `invalid_request` if a subnet overlaps the range. */

@@ -10,11 +10,12 @@ import { Headings, Table } from '../../parts/table';
 
 export function ServiceDetails(props: { readonly service: ServiceView; readonly world: World }) {
   const { service, world } = props;
-  const { name, backends, options: { affinity, prefersLocal, check } = {} } = service;
+  const { name, backends, options: { affinity, prefersLocal, check, resetsOnFailure } = {} } = service;
   const options = [
     affinity && 'affinity by client address',
     prefersLocal && 'prefers backends on the same host',
     check && `health check ${formatServiceCheck(check)}`,
+    resetsOnFailure && 'resets connections when the check fails',
   ];
   return (
     <Card className="wide" title={`Backends of ${name}`} note={options.filter(Boolean).join(' · ')}>

@@ -2,6 +2,7 @@
 
 import type { Share, ShareEndpoint, ShareService } from '@skein/contracts';
 import {
+  addressWishOf,
   allowedByLabel,
   groupsOf,
   projectOf,
@@ -30,11 +31,15 @@ export function correctionOf(
 }
 
 /** Whether the service needs an address, and no manager has given it one yet. */
-export function lacksAddress(share: Share, networkId: string, name: string | undefined): boolean {
-  const { networks, services = [] } = share;
-  const isVip = networks.some(({ id, services: mode }) => id === networkId && mode === 'vip');
-  const isKnown = services.some((each) => each.networkId === networkId && each.name === name);
-  return isVip && name !== undefined && !isKnown;
+export function lacksAddress(
+  { networks, services = [] }: Share,
+  networkId: string,
+  { service: name, labels }: Pick<EndpointFact, 'service' | 'labels'> = {},
+): boolean {
+  const network = networks.find(({ id }) => id === networkId);
+  if (name === undefined || network?.services !== 'vip') return false;
+  if (network.hasAutoServices && addressWishOf(labels, name) !== true) return false;
+  return !services.some((each) => each.networkId === networkId && each.name === name);
 }
 
 /**
@@ -78,8 +83,10 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
   const matching = (): string[] => new SelectorIndex(groupsOf(rules)).keysOf(fact);
   const selectors = unlessEmpty(base && said.labels === undefined ? base.selectors : matching());
   // The name of a new service must not resolve to its backend, whose address a client might keep.
-  const service = lacksAddress(share, networkId, fact.service) ? undefined : fact.service;
-  return { ...sharedEndpoint({ ...fact, service }, host), ...(selectors && { selectors }) };
+  const service = lacksAddress(share, networkId, fact) ? undefined : fact.service;
+  const item = sharedEndpoint({ ...fact, service }, host);
+  const hostname = said.labels === undefined && base?.hostname;
+  return { ...item, ...(hostname && { hostname }), ...(selectors && { selectors }) };
 }
 
 function unlessEmpty<Item>(list: Item[] | undefined): Item[] | undefined {

@@ -176,8 +176,7 @@ export class OwnUses implements CorrectionSource {
       const stored = this.stored(key) as ShareEndpoint;
       // The first backend of a service gets its names together with the service's address.
       const waits = stored.id === use.id && !stored.isKept && isRunning(use) && isOnItsWay(key);
-      if (waits && lacksAddress(committed.share, use.networkId, use.description?.service))
-        return [];
+      if (waits && lacksAddress(committed.share, use.networkId, use.description)) return [];
       return correctionOf(use, stored, committed);
     });
   }

@@ -9,9 +9,9 @@ import {
   type Share,
   type ShareNetwork,
 } from '@skein/contracts';
-import type { FlowReader, FlowRequest } from '@skein/kernel';
+import { calledFlows, type FlowElement, type FlowReader, type FlowRequest } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
-import { collectedFlows } from '@skein/share';
+import { collectedFlows, fewerFlows, flowsByService } from '@skein/share';
 import { bareAddress, policyTable } from '@skein/dataplane';
 import { FlowPeers } from './flow-peers';
 import { FlowTable, keepMs } from './flow-table';
@@ -32,6 +32,11 @@ const listOpenEveryMs = 15_000;
 /** A host leaves a network with its last container, which may be the one whose flows somebody looks for. */
 const maxLeftNetworks = 16;
 
+/** These must fit into a message beside the other flows. */
+const maxCalledFlows = 250;
+
+const isCalled = ({ set }: FlowElement): boolean => set.includes(`-${calledFlows}-`);
+
 interface Collecting {
   network: ShareNetwork;
   since: number;
@@ -41,6 +46,8 @@ interface Collecting {
   reading: Promise<unknown>;
   readonly peers: FlowPeers;
   readonly table: FlowTable;
+  /** The flows of this host's containers, by the service that they have called. */
+  readonly called: FlowTable;
 }
 
 export class FlowCollector {
@@ -67,8 +74,8 @@ export class FlowCollector {
     if (changes === null) return this.#followAll();
     if (this.#networks.size === 0) return;
     for (const { before, after } of changes.services) {
-      if (before) this.#networks.get(before.networkId)?.peers.removeBackends(before);
-      if (after) this.#networks.get(after.networkId)?.peers.putBackends(after);
+      if (before) this.#networks.get(before.networkId)?.peers.removeService(before);
+      if (after) this.#networks.get(after.networkId)?.peers.putService(after);
     }
     for (const { before, after } of changes.endpoints) {
       if (before) this.#networks.get(before.networkId)?.peers.remove(before);
@@ -84,8 +91,11 @@ export class FlowCollector {
     const { table, since, isRestarted } = collecting;
     const now = this.#options.time.wallMs();
     const { flows, lost } = flowsInMessage(table.flows(now));
+    const toServices = collecting.called.flows(now).filter(({ to }) => to.kind === 'service');
+    const called = fewerFlows(flowsByService(toServices), maxCalledFlows).flows;
     return {
       flows,
+      ...(called.length > 0 && { called }),
       since: Math.max(since, now - keepMs),
       missed: table.missed + lost,
       ...(isRestarted && now - since < keepMs && { isRestarted }),
@@ -136,6 +146,7 @@ export class FlowCollector {
       reading: Promise.resolve(),
       peers,
       table: new FlowTable(peers),
+      called: new FlowTable({ holderOf: (text) => peers.calledAt(text) }),
     };
   }
 
@@ -169,7 +180,11 @@ export class FlowCollector {
       const found = await kernel.readFlows(
         isListDue ? { ...request, open: this.#sandboxesIn(network) } : request,
       );
-      collecting.table.take(found, time.wallMs());
+      const { elements, openAsCalled: open = [] } = found;
+      const called = elements.filter(isCalled);
+      const others = elements.filter((element) => !isCalled(element));
+      collecting.table.take({ ...found, elements: others }, time.wallMs());
+      collecting.called.take({ elements: called, counters: {}, open }, time.wallMs());
       done();
     });
     collecting.reading = reading.catch(() => (collecting.listedAt = undefined));

@@ -23,6 +23,8 @@ export class FlowPeers {
   readonly #gone = new Set<string>();
   /** By floating address, and then by id: all endpoints that may hold it. */
   readonly #floating = new Map<string, Map<string, ShareEndpoint>>();
+  /** The names of services by their addresses. */
+  readonly #services = new Map<string, string>();
   #kindOf = addressKindsIn({ subnets: [] });
   #readings = 0;
 
@@ -33,13 +35,15 @@ export class FlowPeers {
   replace({ id, subnets }: ShareNetwork, { endpoints, services = [] }: Share): void {
     this.#kindOf = addressKindsIn({ subnets });
     this.#floating.clear();
+    this.#services.clear();
     for (const text of this.#held.keys()) this.#release(text);
     for (const endpoint of endpoints) if (endpoint.networkId === id) this.put(endpoint);
-    for (const service of services) if (service.networkId === id) this.putBackends(service);
+    for (const service of services) if (service.networkId === id) this.putService(service);
   }
 
-  /** For a host that only publishes a port, and so knows no endpoints. */
-  putBackends({ name, backends }: ShareService): void {
+  /** Notes the backends too, since a host that only publishes a port knows no endpoints. */
+  putService({ name, addresses: own, backends }: ShareService): void {
+    for (const text of own) this.#services.set(text, name);
     for (const { endpointId, addresses } of backends) {
       for (const text of addresses) {
         if (!this.#isOther(text, endpointId) && !this.#isBackend(text)) continue;
@@ -48,7 +52,8 @@ export class FlowPeers {
     }
   }
 
-  removeBackends({ backends }: ShareService): void {
+  removeService({ addresses: own, backends }: ShareService): void {
+    for (const text of own) this.#services.delete(text);
     for (const text of backends.flatMap(({ addresses }) => addresses)) {
       if (this.#isBackend(text)) this.#release(text);
     }
@@ -92,6 +97,13 @@ export class FlowPeers {
     const found = this.#kindOf(text) ?? 'unknown';
     const kind = found === 'group' ? 'multicast' : found;
     return { peer: { kind, name: kind === 'host' ? kind : text }, isLocal: false };
+  }
+
+  /** Like `holderOf`, but knows service addresses. Only a client's own host sees those. */
+  calledAt(text: string): Holder {
+    const name = this.#services.get(text);
+    if (name === undefined) return this.holderOf(text);
+    return { peer: { kind: 'service', name }, isLocal: true };
   }
 
   #hold(text: string, endpoint: ShareEndpoint): void {

@@ -25,12 +25,12 @@ export class FlowTable {
   readonly refused = { denied: 0, audited: 0 };
   /** Connections for which the kernel had no room, and flows for which this table had none. */
   missed = 0;
-  readonly #peers: FlowPeers;
+  readonly #peers: Pick<FlowPeers, 'holderOf'>;
   #flows = new Map<string, Flow>();
   #elements = new Map<string, FlowElement>();
   #counters: FlowReading['counters'] = {};
 
-  constructor(peers: FlowPeers) {
+  constructor(peers: Pick<FlowPeers, 'holderOf'>) {
     this.#peers = peers;
   }
 

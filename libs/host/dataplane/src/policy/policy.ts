@@ -4,7 +4,13 @@
 // This file decides what to ask, and what happens then. policy-lookup.ts has the chains `sk-client` and `sk-server`, which accept a packet if a
 // rule allows its sender in that role. What the namespace sends or gets itself, such as names and health checks, is not forwarded.
 
-import { firstClientPort, markText, midwayMark, type KernelObject } from '@skein/kernel';
+import {
+  calledFlows,
+  firstClientPort,
+  markText,
+  midwayMark,
+  type KernelObject,
+} from '@skein/kernel';
 import { hasPolicy } from '@skein/share';
 import type { Feature, OverlayNetwork } from '../share';
 import { familyOfAddress, hasEntries, isWatched, nftNames, uplinkName } from '../uplink-plan';
@@ -20,13 +26,14 @@ const families = ['ipv4', 'ipv6'] as const;
 
 /** The agent reads these sets more often than their elements expire. */
 const flowLimits = { maxElements: 8_192, timeoutSeconds: 30 };
-type Verdict = 'allowed' | 'audited' | 'denied';
+type Verdict = 'allowed' | 'audited' | 'denied' | typeof calledFlows;
 
 export const policy: Feature = (part) => {
   if (part.type !== 'network' || !isWatched(part.network)) return [];
   const { netns, network } = part;
   const isDeny = network.policy === 'deny';
   const countsAllowed = network.policy === 'audit' || network.flows === true;
+  const countsCalled = countsAllowed && network.services === 'vip';
   const own = { netns, purpose: policyPurpose, table: policyTable };
   const check = isDeny
     ? [...impostors(network), ...denying]
@@ -35,6 +42,7 @@ export const policy: Feature = (part) => {
       : [noteMidway];
   const passed = [
     ...(countsAllowed ? [`${isFirstPacket} meta mark != ${audited} jump sk-count-allowed`] : []),
+    ...(countsCalled ? [`${isFirstPacket} ${isToService} jump sk-count-${calledFlows}`] : []),
     ...(hasPolicy(network) ? tidying : []),
   ];
   return [
@@ -45,6 +53,7 @@ export const policy: Feature = (part) => {
     }),
     ...(hasPolicy(network) ? policyChains(netns, asking) : []),
     ...(countsAllowed ? flowCounts(netns, 'allowed') : []),
+    ...(countsCalled ? flowCounts(netns, calledFlows) : []),
     ...(hasPolicy(network) ? flowCounts(netns, isDeny ? 'denied' : 'audited') : []),
     ...(isDeny ? guard(netns) : []),
     ...trackingSettings(netns),
@@ -58,6 +67,7 @@ export function policyChains(netns: string, chains: Record<string, string[]>): K
 
 const [midway, audited] = [markText(midwayMark), markText(marks.audited)];
 const isFirstPacket = 'ct status & confirmed == 0';
+const isToService = `ct status dnat iifname != "${uplinkName}"`;
 const noteMidway = `tcp flags & syn == 0 ct state new ct mark 0 ct mark set ${midway}`;
 const toClientPort = `th sport < ${firstClientPort} th dport >= ${firstClientPort}`;
 
@@ -163,10 +173,9 @@ function flowCounts(netns: string, verdict: Verdict): KernelObject[] {
   });
   const ofFamilies = families.map((family) => {
     const { header: ip, type } = nftNames[family];
-    const [name, key] = [
-      `sk-flows-${verdict}-${family}`,
-      `${ip} saddr . ${ip} daddr . meta l4proto`,
-    ];
+    const name = `sk-flows-${verdict}-${family}`;
+    const destination = verdict === calledFlows ? `ct original ${ip} daddr` : `${ip} daddr`;
+    const key = `${ip} saddr . ${destination} . meta l4proto`;
     const withPort = `update @${name}-ports { ${key} . th dport counter } return`;
     return {
       sets: [

@@ -21,14 +21,14 @@ export interface Slots {
 }
 
 export function slotsOf(
-  { backends, options }: OverlayService,
+  { backends, options, toReset }: OverlayService,
   family: Family,
   self: string,
 ): Slots {
   const [serving, draining, local]: [string[], string[], string[]] = [[], [], []];
-  for (const { addresses, state, host } of backends) {
+  for (const { endpointId, addresses, state, host } of backends) {
     const given = addresses.find((each) => familyOfAddress(each) === family);
-    if (given === undefined || state === 'gone') continue;
+    if (given === undefined || state === 'gone' || toReset?.includes(endpointId)) continue;
     const address = canonical(given);
     (state === 'serving' ? serving : draining).push(address);
     if (state === 'serving' && host === self) local.push(address);

@@ -16,6 +16,7 @@ const portsSchema = z.record(z.string(), z.unknown()).nullish();
 const inspectionSchema = z.object({
   Created: z.string(),
   Config: z.object({
+    Hostname: z.string().optional(),
     Image: z.string().default(''),
     Labels: z.record(z.string(), z.string()).nullish(),
     Env: z.array(z.string()).nullish(),
@@ -60,6 +61,10 @@ export class PodmanInspections {
       containers.push({ Id, Name: Names[0] ?? Id, Created, State: { Health: { Status } }, Config });
     }
     return { containers, engineName };
+  }
+
+  async hostnameOf({ Id }: Listed): Promise<string | undefined> {
+    return (await this.#inspect(Id)).Config.Hostname;
   }
 
   /** The id of the container whose network namespace this one uses. */

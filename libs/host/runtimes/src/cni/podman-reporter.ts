@@ -7,7 +7,7 @@ import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
-import { cniIdStart, ignoredOptionsLabels } from '@skein/share';
+import { cniIdStart, hostnameLabels, ignoredOptionsLabels } from '@skein/share';
 import { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
@@ -113,7 +113,10 @@ export class PodmanReporter implements RuntimePlugin {
         endpointId: endpoint.id,
         name: names.name,
         service: names.service,
-        labels: labelsOf(container, members, await this.#ignoredOptionsOf(container)),
+        labels: labelsOf(container, members, {
+          ...ignoredOptionsLabels(await this.#ignoredOptionsOf(container)),
+          ...hostnameLabels(await this.#hostnameOf(container)),
+        }),
         readiness: readinessOf(container, members),
         ...(await this.#listingsOf(endpoint, members, containers)),
       };
@@ -159,6 +162,14 @@ export class PodmanReporter implements RuntimePlugin {
       if (members.some(({ Id }) => Id === owner)) guests.push(each);
     }
     return guests;
+  }
+
+  /** By default, a pod has its name as its hostname. */
+  async #hostnameOf(container: Container): Promise<string | undefined> {
+    const hostname = await this.#inspections
+      .hostnameOf(container)
+      .catch((thrown: unknown) => this.#log(thrown));
+    return hostname === container.PodName ? undefined : hostname;
   }
 
   async #ignoredOptionsOf(container: Container): Promise<string[]> {
@@ -213,12 +224,12 @@ function withContainers(
 function labelsOf(
   { Ports: ports }: Container,
   members: readonly Container[],
-  ignored: readonly string[],
+  ofAgent: Readonly<Record<string, string>>,
 ) {
   const labels = Object.fromEntries(members.flatMap(({ Labels }) => Object.entries(Labels ?? {})));
   const own = {
     ...endpointNames({ name: '', labels }).names.labels,
-    ...ignoredOptionsLabels(ignored),
+    ...ofAgent,
   };
   if (Object.keys(own).length === 0) return undefined;
   return { ...own, ...portLabels((ports ?? []).flatMap(portsOf)) };

@@ -12,7 +12,7 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { ignoredOptionsLabels, isNamedByCompose } from '@skein/share';
+import { hostnameLabels, ignoredOptionsLabels, isNamedByCompose } from '@skein/share';
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
 import { portLabels } from '../services/published-ports';
@@ -251,6 +251,7 @@ export class ContainerReporter {
       name: names.name ?? `ep-${hold.id.slice(0, 8)}`,
       labels: {
         ...names.labels,
+        ...hostnameLabels(config.Hostname),
         ...portLabels(container.NetworkSettings.Ports),
         ...ignoredOptionsLabels(ignored),
       },

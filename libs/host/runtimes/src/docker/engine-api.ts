@@ -170,6 +170,7 @@ const containerSchema = z.object({
     Health: z.object({ Status: z.string() }).nullish(),
   }),
   Config: z.object({
+    Hostname: z.string().optional(),
     Image: z.string().default(''),
     Labels: textMap,
     Env: z.array(z.string()).nullish(),

@@ -1,0 +1,26 @@
+// The network's actor knows the holder of an address or a MAC only by its id. This file turns its
+// refusal into one that names the container, its host and the remedy.
+
+import { SkeinError } from '@skein/contracts';
+import { containerNameOf } from '@skein/share';
+import type { FreshView } from '../state/fresh-view';
+
+/** Undefined for other refusals, and for a holder that the view lacks. */
+export function withHolderNamed({ state }: FreshView, refusal: SkeinError): SkeinError | undefined {
+  const { code, facts, field } = refusal;
+  if (code !== 'address_taken' && code !== 'mac_taken') return undefined;
+  const attached = state.endpoint(String(facts['holder']));
+  const holder = attached ?? state.kept(String(facts['holder']));
+  if (holder === undefined) return undefined;
+  const name = containerNameOf(holder);
+  const host = state.host(holder.host);
+  const hostName = host?.name ?? holder.host;
+  const kind = holder.container === undefined ? 'endpoint' : 'container';
+  const held = `${String(facts['mac'] ?? facts['address'])} is held by ${kind} ${name} on host ${hostName}`;
+  const remedy =
+    host?.state === 'up'
+      ? `: ${kind === 'container' ? 'stop' : 'detach'} it, or choose another address`
+      : `, which is down: bring that host back, or run \`skein host remove ${hostName}\` if it is gone for good`;
+  const details = { facts: { ...facts, holderName: name }, ...(field && { field }) };
+  return new SkeinError(code, attached === undefined ? held : `${held}${remedy}`, details);
+}

@@ -1,0 +1,45 @@
+// Decides whether a service has addresses. The network's actor decides by this rule, and the
+// registry uses it to find the services that differ.
+
+import type { EndpointFact, ServiceFact } from '../facts';
+import type { HostOptions } from '../host-options';
+import { isOneOff, oneOffLabel } from './compose-labels';
+import { isEnding } from './member-names';
+import { isOptionLabel, optionsOfLabels } from './service-labels';
+
+/** The fields of an endpoint that the rule reads. */
+export type NameBearer = Pick<EndpointFact, 'host' | 'unready' | 'labels'>;
+
+export interface NameFacts {
+  readonly name: string;
+  readonly record: Pick<ServiceFact, 'options' | 'keepsAddress'> | undefined;
+  /** Returns the members of the service and the endpoint that holds its name, each once. */
+  readonly bearers: () => readonly NameBearer[];
+  readonly isHostDown: (hostId: string) => boolean;
+}
+
+export function needsAddresses(mode: HostOptions['services'], facts: NameFacts): boolean {
+  if (mode !== 'auto') return mode === 'vip';
+  const { name, record, isHostDown } = facts;
+  if (record?.options?.hasAddress !== undefined) return record.options.hasAddress;
+  const bearers = facts.bearers();
+  const wishes = bearers.map(({ labels }) => addressWishOf(labels, name));
+  if (wishes.includes(false)) return false;
+  if (wishes.includes(true) || record?.keepsAddress === true) return true;
+  // A container that is recreated or moved can leave its former endpoint behind for a while.
+  const isPresent = (bearer: NameBearer): boolean =>
+    !isEnding(bearer) && !isOneOff(bearer) && !isHostDown(bearer.host);
+  return bearers.filter(isPresent).length > 1;
+}
+
+/** Whether the labels ask for an address or refuse one. Options of an alias need an address. */
+export function addressWishOf(labels: NameBearer['labels'], name: string): boolean | undefined {
+  const ofAlias = optionsOfLabels(labels, name);
+  return ofAlias === undefined ? optionsOfLabels(labels)?.hasAddress : (ofAlias.hasAddress ?? true);
+}
+
+/** Returns only the labels that the rule reads, for those who keep many endpoints in memory. */
+export function labelsForAddressRule(labels: NameBearer['labels'] = {}): NameBearer['labels'] {
+  const read = Object.entries(labels).filter(([key]) => key === oneOffLabel || isOptionLabel(key));
+  return read.length === 0 ? undefined : Object.fromEntries(read);
+}

@@ -1,0 +1,107 @@
+// Tells the names that identify one container from those that a user has chosen for its role.
+
+import type { EndpointFact } from '../facts';
+import { append } from '../policy/policy-match';
+import { isOneOff } from './compose-labels';
+import { hostnameLabel, optionsOfLabels } from './service-labels';
+
+type Named = Pick<EndpointFact, 'service' | 'labels'>;
+
+/** Runtimes make the start of a container's id its alias, and by default its hostname. */
+const shortId = /^[0-9a-f]{12}$/;
+const maxHostnameLength = 253;
+
+/** Returns the label for the hostname that a runtime reports, unless the runtime has made it up. */
+export function hostnameLabels(hostname = ''): Record<string, string> {
+  const isChosen = hostname !== '' && !shortId.test(hostname);
+  return isChosen ? { [hostnameLabel]: hostname.toLowerCase().slice(0, maxHostnameLength) } : {};
+}
+
+/**
+ * Returns the hostname by which peers know the container. A container of `compose run` only copies
+ * that of its service. A label that asks for a service address wins over an equal hostname.
+ */
+export function hostnameOf(endpoint: Named): string | undefined {
+  const { labels, service } = endpoint;
+  const hostname = labels?.[hostnameLabel];
+  if (hostname === undefined || isOneOff(endpoint)) return undefined;
+  return hostname === service && optionsOfLabels(labels)?.hasAddress ? undefined : hostname;
+}
+
+/** Returns the aliases that the endpoint holds, without those that its runtime has added. */
+export function chosenAliasesOf({
+  aliases,
+  labels,
+}: Named & { readonly aliases: readonly string[] }): string[] {
+  return aliases.filter((alias) => !shortId.test(alias) && alias !== labels?.[hostnameLabel]);
+}
+
+/** Whether the container has been told to end, or has ended. */
+export function isEnding({ unready }: { readonly unready?: string | undefined }): boolean {
+  return unready === 'stopping' || unready === 'stopped';
+}
+
+interface Bearer {
+  readonly hostname?: string | undefined;
+  readonly unready?: string | undefined;
+}
+
+/**
+ * Returns the container to which a name leads whatever its health: the only one that has it as its
+ * hostname. If `--services auto` leaves the name unbalanced, also the only one that has it at all.
+ */
+export function soleOwnerOf<Endpoint extends Bearer>(
+  name: string,
+  bearers: readonly Endpoint[],
+  isUnbalanced: boolean,
+): Endpoint | undefined {
+  const byHostname = onlyOne(bearers.filter(({ hostname }) => hostname === name));
+  return byHostname ?? (isUnbalanced ? onlyOne(bearers) : undefined);
+}
+
+/** A container that is stopping gives way to its replacement. */
+function onlyOne<Endpoint extends Bearer>(all: readonly Endpoint[]): Endpoint | undefined {
+  const running = all.filter(({ unready }) => unready !== 'stopped');
+  const staying = running.length > 1 ? running.filter((endpoint) => !isEnding(endpoint)) : running;
+  return staying.length === 1 ? staying[0] : undefined;
+}
+
+/** Says how to make the name of a cluster's member resolve to its container. */
+export function memberRemedy(
+  network: { readonly name: string; readonly services?: string | undefined },
+  service: string,
+): string {
+  const command =
+    network.services === 'auto'
+      ? `skein service update ${network.name} ${service} --no-address`
+      : `skein network update ${network.name} --services auto`;
+  return `If it is a member of a cluster, give its container \`hostname: ${service}\`, or run \`${command}\``;
+}
+
+/** Says what to do about a service whose name leads nowhere, because all backends are unready. */
+export function unreadyRemedy(
+  network: Parameters<typeof memberRemedy>[0],
+  service: { readonly name: string; readonly backends: readonly { reason?: string | undefined }[] },
+): string {
+  const { name, backends } = service;
+  if (backends.some(({ reason }) => reason === 'check_failing'))
+    return `To see why its check fails, run \`skein service show ${network.name} ${name}\``;
+  if (backends.length === 1) return memberRemedy(network, name);
+  return 'If they become healthy only after others have reached them by this name, give them the label skein.health=ignore';
+}
+
+/** Returns a sentence for each hostname that runs on several hosts. */
+export function hostnameWarnings(
+  endpoints: readonly (Named & Pick<EndpointFact, 'host' | 'unready'>)[],
+): string[] {
+  const hostsByName = new Map<string, string[]>();
+  for (const endpoint of endpoints) {
+    const hostname = hostnameOf(endpoint);
+    if (hostname !== undefined && !isEnding(endpoint)) append(hostsByName, hostname, endpoint.host);
+  }
+  return [...hostsByName].flatMap(([hostname, hosts]) => {
+    const [first, second] = [...new Set(hosts)].sort();
+    if (second === undefined) return [];
+    return `The hostname ${hostname} runs on both ${first} and ${second}, so its peers may reach either container. If one has replaced the other, remove the old one. If they are replicas, give them no hostname`;
+  });
+}
