@@ -22,6 +22,7 @@ import { leaveOutGatewayBridge, openInternet } from './outside';
 import { keepAddressesOfDocker } from './restarts';
 import { chosenEngine } from './tested-engine';
 import { capture } from './wire';
+import { describeClusterMembers } from './cluster-members';
 
 const web = '10.80.0.0/24';
 
@@ -256,6 +257,7 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
   describeChangedProjects(() => docker, path);
 
   describeBridgeComparison(() => docker);
+  describeClusterMembers(() => docker);
 
   testDiscovery(() => docker, path);
 

@@ -89,7 +89,7 @@ export class Application {
     await Promise.all([
       this.compose('h1', 'up', '-d', '--no-recreate', '--scale', 'web=1', 'web'),
       this.docker('h2', 'rename', `${name}-My_db.1`, `${name}-renamed`),
-      // It listens on the name of its service, which has an address by now.
+      // It listens on the name of its service, which Skein has known before this start.
       this.docker('h2', 'restart', `${name}-kafka-1`),
       this.docker('h3', 'stop', `${name}-sick-1`),
     ]);
@@ -131,7 +131,11 @@ export class Application {
         command: ['sh', '-c', `exec ${listenOnKafka('80').replaceAll('$', '$$$$')} -f`],
       },
       client: { ...usual, external_links: [`${name}-kafka-1:broker`] },
-      sick: { ...aliased('pool'), healthcheck: { test: ['CMD', 'false'], interval: '1h' } },
+      sick: {
+        ...aliased('pool', 'ward'),
+        labels: { 'skein.alias.ward.address': 'true' },
+        healthcheck: { test: ['CMD', 'false'], interval: '1h' },
+      },
     };
     writeFileSync(this.#file, JSON.stringify({ services: all, networks: { default: network } }));
   }

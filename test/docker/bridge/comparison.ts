@@ -19,11 +19,11 @@ import { observe, type Observations } from './observe';
 
 /** By the first column of the table in the docs. Each matches lines of the form `QUESTION: ON THE BRIDGE | IN SKEIN`. */
 const differences: Readonly<Record<string, RegExp>> = {
-  'the name of a service or a shared alias':
-    /^\S+ asks kind of address of pay_api: real \| virtual$/,
+  'a name that has had several containers':
+    /^\S+ asks whether web gives the address that app-web-1 connects from: yes \| no$/,
   'a container that is not healthy':
-    /^\S+ asks (pool[^:]*: (.*) app-sick-1 (.*) \| \2 \3|sick[^:]*: app-sick-1 \| refused)$/,
-  'a service without running containers': /^\S+ asks sick[^:]*: nothing \| refused$/,
+    /^\S+ asks (pool[^:]*: (.*) app-sick-1 (.*) \| \2 \3|ward[^:]*: app-sick-1 \| refused)$/,
+  'a service address without running containers': /^\S+ asks ward[^:]*: nothing \| refused$/,
   'a container that has the same name as a service':
     /^app-(web|kafka)-1 asks client[^:]*: app-client-1 client \| client$/,
   'more than 16 aliases':
@@ -65,7 +65,7 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
       const { h3 } = engines;
       const common = { compose, folder };
       // The defaults of a cluster after `skein init`.
-      const network = { ...documented, driver_opts: { services: 'vip', outbound: 'true' } };
+      const network = { ...documented, driver_opts: { services: 'auto', outbound: 'true' } };
       onBridge = new Application({
         ...common,
         name: 'plain',
@@ -90,6 +90,7 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
         'app-client-1 asks broker (with the network)': 'app-kafka-1',
         'app-client-1 asks pay_api': 'app-Pay app-job-with-aliases',
         'app-client-1 asks address of app-web-1': 'app-web-1.app_default',
+        'app-client-1 asks whether kafka gives the address that app-kafka-1 connects from': 'yes',
         'app-kafka-1 asks to listen on its service': 'works',
         'app-web-1 asks to call its service': 'works',
       });
@@ -118,7 +119,7 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
       expect([...seen].sort()).toEqual(documentedDifferences().sort());
     });
 
-    it('doctor warns of a host that defines a service differently, and of no other', async () => {
+    it('doctor warns of a hostname on two hosts, and of a service that they define differently', async () => {
       const findings = async () =>
         (
           await examineAll(apiOf(stack().stack), { ...usualPlaces, settings: '/no/such/file' })
@@ -131,14 +132,17 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
         );
         expect([body.live, body.faults]).toEqual([2, undefined]);
       });
-      expect(await findings()).toEqual([]);
+      const twice = {
+        detail: expect.stringMatching(/^The hostname ledger runs on both h1 and h2/),
+      };
+      expect(await findings()).toMatchObject([twice]);
       inSkein.define({ OWNER: 'somebody else' });
       await inSkein.compose('h3', 'up', '-d', 'kafka');
       const detail = expect.stringMatching(
         /^Hosts h1 .* and h3 .* service kafka of the Compose project spread/,
       );
       await eventually(async () =>
-        expect(await findings()).toMatchObject([{ state: 'warning', detail }]),
+        expect(await findings()).toMatchObject([{ state: 'warning', detail }, twice]),
       );
     });
   });

@@ -3,6 +3,7 @@
 
 import type { DockerClient } from '@skein/docker-engines';
 import { listenOnKafka, type Application } from './application';
+import { askSourceEcho, installSourceEcho } from '../source-echo';
 
 /** Answers by their questions. */
 export type Observations = Readonly<Record<string, string>>;
@@ -33,15 +34,25 @@ interface Container extends Inspection {
 /** One on each host. The first two are backends of what they ask for. */
 const askers = ['app-web-1', 'app-kafka-1', 'app-client-1'];
 /** Asked besides those that Docker lists: former names, and one that never existed. */
-const moreNames = ['sick', 'app-sick-1', 'app-web-2', 'app-My_db.1', 'nobody'];
+const moreNames = ['sick', 'ward', 'app-sick-1', 'app-web-2', 'app-My_db.1', 'nobody'];
 const namesInOtherNetwork = ['extra', 'web', 'app-web-2'];
+/** Members of a cluster compare the address of such a name with that of its connections. */
+const namesByRole: Readonly<Record<string, readonly string[]>> = {
+  'app-kafka-1': ['kafka', 'ledger'],
+  'app-Pay': ['pay_api', 'Pay.Internal'],
+  'app-sick-1': ['sick'],
+  'app-web-1': ['web'],
+};
 /** Misses one of three backends once in 5,000 times, and the comparison is then repeated. */
 const connections = 24;
 
 export async function observe(app: Application): Promise<Observations> {
   const containers = await containersOf(app);
   const asking = containers.filter(({ role }) => askers.includes(role));
-  const answers = await Promise.all(asking.map((asker) => resolveAll(app, asker, containers)));
+  const sources = await sourcesOf(app, containers);
+  const answers = await Promise.all(
+    asking.map((asker) => resolveAll(app, asker, containers, sources)),
+  );
   const engine = asking.find(({ role }) => role === 'app-web-1')?.engine;
   const listed = await engine?.run('network', 'inspect', '-f', '{{len .Containers}}', app.network);
   return Object.fromEntries([
@@ -68,10 +79,28 @@ async function containersOf(app: Application): Promise<Container[]> {
   return (await Promise.all(ofEngines)).flat();
 }
 
+/** Returns by role the address from which `app-client-1` sees each container connect. */
+async function sourcesOf(
+  app: Application,
+  containers: readonly Container[],
+): Promise<Map<string, string>> {
+  const server = containers.find(({ role }) => role === 'app-client-1') as Container;
+  await server.engine.run('exec', server.Id, 'sh', '-c', installSourceEcho);
+  const address = server.NetworkSettings.Networks[app.network]?.IPAddress ?? '';
+  const sourceOf = async (client: Container): Promise<[string, string]> => {
+    const [seen = ''] = await forEach(client, askSourceEcho('$each'), [address]);
+    return [client.role, seen.trim()];
+  };
+  return new Map(
+    await Promise.all(containers.filter(({ role }) => role in namesByRole).map(sourceOf)),
+  );
+}
+
 async function resolveAll(
   app: Application,
   asker: Container,
   containers: readonly Container[],
+  sources: ReadonlyMap<string, string>,
 ): Promise<[string, string][]> {
   const questions = questionsOf(app, containers);
   const found = await forEach(asker, 'nslookup -type=a "$each"', [...questions.values()]);
@@ -93,7 +122,6 @@ async function resolveAll(
   );
   const pointers = await forEach(asker, 'nslookup "$each"', own);
   const keys = [...questions.keys()];
-  const ofService = addresses[keys.indexOf('pay_api')] ?? [];
   const facts = [
     ...keys.map((key, at) => [
       key,
@@ -103,10 +131,12 @@ async function resolveAll(
       `address of ${role}`,
       general(app, /name = (\S+)/.exec(pointers[at] ?? '')?.[1]?.toLowerCase() ?? 'nothing'),
     ]),
-    [
-      'kind of address of pay_api',
-      ofService.some((each) => virtual.includes(each)) ? 'virtual' : 'real',
-    ],
+    ...[...sources].flatMap(([role, source]) =>
+      (namesByRole[role] ?? []).map((name) => [
+        `whether ${name} gives the address that ${role} connects from`,
+        addresses[keys.indexOf(name)]?.includes(source) ? 'yes' : 'no',
+      ]),
+    ),
     ...(await useOwnService(asker)),
   ];
   return facts.map(([question, answer = '']) => [`${asker.role} asks ${question}`, answer]);

@@ -130,6 +130,25 @@ describe('history of addresses', () => {
     expect((await store.holdings({ sortable }))[0]?.endpointName).toBe('front');
   });
 
+  it('gives a holding the name that Docker tells after the attach, also a shared one', async () => {
+    const key = keys.endpoint('n1', 'e1');
+    const unnamed = endpointRecord('e1', 'n1', 'h1', { name: 'ep-d36fafd3' });
+    const attached = put(2, key, unnamed);
+    const described = (revision: number, fields: object) => {
+      const { events, ...rest } = put(revision, key, { ...unnamed, ...fields });
+      return {
+        ...rest,
+        events: events.map((event) => ({ ...event, previous: attached.events[0]!.kv })),
+      };
+    };
+    await write(put(1, addressKey, held('e1')), attached);
+    await write(
+      described(3, { name: 'tmp_db' }),
+      described(4, { shared: { name: 'db', aliases: [] } }),
+    );
+    expect((await store.holdings({ sortable }))[0]?.endpointName).toBe('db');
+  });
+
   it('keeps revisions above 32 bits', async () => {
     const first = 2 ** 40;
     await write(put(first, addressKey, held('e1')), put(first + 1, addressKey, held('e2')));

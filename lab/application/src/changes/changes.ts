@@ -35,6 +35,7 @@ const firstPort = 8_100;
 const updates = [
   '--services dns',
   '--services vip',
+  '--services auto',
   '--policy audit',
   '--policy allow',
   '--flows',

@@ -3,6 +3,8 @@ import fc from 'fast-check';
 import { parseRules, RuleIndex, ruleText } from '@skein/share';
 import type { Flow, FlowPeer, Peer, PolicyRule, SelectedFacts } from '@skein/share';
 import { suggestedRules } from './suggested-rules';
+import { toCalledServices } from './called-services';
+import { unevenMembers } from './uneven-members';
 
 fc.configureGlobal({ seed: 1 });
 
@@ -168,5 +170,42 @@ describe('suggested rules', () => {
         expect(suggestedRules(seen, all, endpoints)).toEqual([]);
       }),
     );
+  });
+});
+
+describe('for the members of a cluster', () => {
+  const members = [1, 2, 3].map((n) => endpoint(`pg${n}-1`, `pg${n}`, { aliases: ['primary'] }));
+  const all = [...endpoints, ...members];
+
+  it('names the alias that a client or a published port has used, and only that', () => {
+    const flows = ['web-1 pg2-1', 'web-1 db-1', 'backup pg2-1', '192.0.2.1 pg2-1'].map((ends) =>
+      flow(`${ends} 5432/tcp`),
+    );
+    const called = [
+      { ...flow('web-2 x 5432/tcp'), to: { kind: 'service', name: 'primary' } } as const,
+    ];
+    const published = [
+      { name: 'primary', ports: [{ protocol: 'tcp', port: 1, targetPort: 5432 } as const] },
+    ];
+    const rules = suggestedRules(toCalledServices(flows, { called, published }, all), [], all);
+    expect(
+      rules
+        .map(ruleText)
+        .map(({ from, to }) => `${from} ${to}`)
+        .sort(),
+    ).toEqual([
+      'name=backup service=pg2',
+      'outside service=primary',
+      'service=web service=db',
+      'service=web service=primary',
+    ]);
+  });
+
+  it.each([
+    [['pg1 pg2 5432', 'pg3 pg2 5432'], [['pg1', 'pg2', 'pg3']]],
+    [['primary primary 5432', 'web pg1 8008'], [['pg1', 'pg2', 'pg3']]],
+    [['primary primary 5432', 'web primary 5432'], []],
+  ])('the rules %j treat %j unevenly', (texts, groups) => {
+    expect(unevenMembers(rulesOf(...texts), all)).toEqual(groups);
   });
 });
