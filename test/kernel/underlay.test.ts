@@ -11,6 +11,7 @@ const usual = [
   'discovery',
   'rest',
   'resume',
+  'spares',
   ...featureNeeds
     .map(({ feature }) => feature)
     .filter((each) => each !== 'encryption' || kind !== 'none'),

@@ -55,6 +55,7 @@ import { hostBackends } from './views/host-backends';
 import { Queries } from './views/queries';
 import { ReachabilityMatrix } from './views/reachability-matrix';
 import { TrafficQuery } from './views/traffic-query';
+import { SpareStocks } from './spares/spare-stocks';
 
 export interface DomainParts {
   readonly config: {
@@ -96,6 +97,15 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     logger,
   });
   const send = releasingKept(commands.send, { view, messenger });
+  const spares = new SpareStocks({
+    view,
+    store,
+    send: commands.send,
+    messenger,
+    ids,
+    time,
+    logger,
+  });
   const roster = new Roster(time.monotonicMs());
   const feeds = new Feeds({ view, program, time, logger });
   const { hostLeaseMs: leaseMs = defaultHostLeaseMs } = config;
@@ -165,6 +175,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const attachments = new Attachments({ store, view, handshakes, send, time, ids, restore });
   const allowances = new Allowances({ view, attachments, send, time, restore });
   const declaredNetworks = new DeclaredNetworks({
+    onList: () => spares.wake(),
     view,
     store,
     messenger,
@@ -267,6 +278,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       holdDownMs: config.holdDownMs,
     }),
     addressRelease,
+    spares,
     commands,
     restore,
   };
@@ -281,6 +293,7 @@ export function startDomain(domain: Domain): () => void {
     domain.liveness,
     domain.fencing,
     domain.addressRelease,
+    domain.spares,
     domain.nameHandover,
     domain.allowances,
     domain.portLabels,

@@ -27,7 +27,7 @@ export function networkCommands(messenger: Pick<Messenger, 'request'>, time: Tim
   const batcher = new RequestBatcher(messenger, commandEachContract, time);
   return async (network, command, context) => {
     // An ipam before release 0.4.0 refuses a whole message if one of its commands is a use.
-    const lane = command.kind === 'use' ? `${network} uses` : network;
+    const lane = ['use', 'grantSpares'].includes(command.kind) ? `${network} uses` : network;
     try {
       return await batcher.request(lane, {
         body: { network, command },

@@ -62,6 +62,12 @@ export interface HostFact {
 
 export type UnreadyFact = 'starting' | 'unhealthy' | 'paused' | 'stopping' | 'stopped';
 
+/**
+ * Why a kept endpoint gives way before others. A `spare` waits for a new container. A `job` is a
+ * stopped container without a restart policy.
+ */
+export type KeptAs = 'spare' | 'job';
+
 /** A committed endpoint. */
 export interface EndpointFact {
   readonly id: string;
@@ -87,6 +93,7 @@ export interface EndpointFact {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly listings?: Listings | undefined;
   readonly use?: Stamp | undefined;
+  readonly keptAs?: KeptAs | undefined;
   readonly created?: { readonly at: number } | undefined;
 }
 
@@ -195,6 +202,8 @@ export interface SharedEndpoint {
   failsCheck?: true | undefined;
   /** Its container has stopped. The item says only that these addresses belong to this host. */
   isKept?: true | undefined;
+  /** Only with `isKept`: its host may give the addresses to any new container. */
+  isSpare?: true | undefined;
   use?: Stamp | undefined;
 }
 

@@ -1,9 +1,12 @@
 // The options of a network that hosts put into effect. Requests, the stored record, the cluster's defaults and the share all take them from
-// this one list. An option is off if it is absent, false, empty, or the first value of its enum.
+// this one list. An option is off if it is absent, false, empty, 0, or the first value of its enum.
 // Make a new one optional, since older records lack it, and give it a row in `featureNeeds`, since older agents drop it.
 
 import * as z from 'zod';
 import { variableNamesSchema } from './discovery/listing';
+
+/** Each host of a network gets all its spares in its share, so a stock must stay small. */
+export const maxSpares = 64;
 
 export const hostOptionsSchema = z.object({
   /** Broadcast and multicast reach endpoints on other hosts, not only those on the same host. */
@@ -31,6 +34,8 @@ export const hostOptionsSchema = z.object({
   discovery: z.boolean().optional(),
   /** The environment variables that those lists show, separated by commas. */
   discoveryEnv: variableNamesSchema.optional(),
+  /** How many addresses each host gets in advance for new containers. Older agents get none. */
+  spares: z.int().min(0).max(maxSpares).optional(),
 });
 
 type Shape = typeof hostOptionsSchema.shape;
@@ -46,6 +51,7 @@ export const sharedOptionsShape = Object.fromEntries(
 function offValueOf(name: keyof HostOptions): unknown {
   const schema = hostOptionsSchema.shape[name].unwrap();
   if (schema instanceof z.ZodString) return '';
+  if (schema instanceof z.ZodNumber) return 0;
   return schema instanceof z.ZodEnum ? schema.options[0] : false;
 }
 
@@ -99,4 +105,10 @@ export function autoServiceFields({
   services,
 }: Pick<HostOptions, 'services'>): { services: 'vip'; hasAutoServices: true } | undefined {
   return services === 'auto' ? { services: 'vip', hasAutoServices: true } : undefined;
+}
+
+/** Undefined unless the text is a valid number of spares. */
+export function parseSpares(text: string): number | undefined {
+  const count = /^\d+$/.test(text.trim()) ? Number(text) : Infinity;
+  return count <= maxSpares ? count : undefined;
 }

@@ -14,6 +14,7 @@ export { lackedForPorts, selects } from './services/entry-hosts';
 export * from './services/ignored-options';
 export * from './overlay/allowed-addresses';
 export * from './overlay/runtime-endpoints';
+export * from './overlay/spare-addresses';
 export * from './discovery/listing';
 export { parseVariableNames } from './discovery/variable-names';
 export * from './declared-options';
@@ -24,7 +25,9 @@ export type { ServiceState } from './services/service-state';
 export { labelOf, withGivenNames, withLabels } from './overlay/given-names';
 export {
   hostOptionsSchema,
+  maxSpares,
   optionsOff,
+  parseSpares,
   updateFlagOf,
   sharedOptionsOf,
   sharedOptionsShape,

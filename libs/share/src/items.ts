@@ -161,7 +161,8 @@ export function keptEndpoint(endpoint: EndpointFact): SharedEndpoint {
   const item = { id, networkId, host, name: 'kept', aliases: [], addresses, mac };
   const floating = floatingAddressesOf(endpoint);
   const allowed = floating.length > 0 && { allowedAddresses: [...floating] };
-  return { ...item, isKept: true, ...allowed, ...(use && { use }) };
+  const spare = endpoint.keptAs === 'spare' && { isSpare: true as const };
+  return { ...item, isKept: true, ...spare, ...allowed, ...(use && { use }) };
 }
 
 /** The addresses at which the endpoint can be reached. */

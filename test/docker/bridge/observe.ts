@@ -104,7 +104,7 @@ async function resolveAll(
 ): Promise<[string, string][]> {
   const questions = questionsOf(app, containers);
   const found = await forEach(asker, 'nslookup -type=a "$each"', [...questions.values()]);
-  const addresses = found.map((text) => text.match(/(?<=^Address: )[\d.]+$/gm) ?? []);
+  const addresses = found.map((text): string[] => text.match(/(?<=^Address: )[\d.]+$/gm) ?? []);
   const holders = new Map(
     containers.flatMap(({ role, NetworkSettings: { Networks } }) =>
       Object.values(Networks).map(({ IPAddress }): [string, string[]] => [IPAddress, [role]]),

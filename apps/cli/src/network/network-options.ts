@@ -1,6 +1,6 @@
 // The options of a network that hosts put into effect: their flags, and their lines in the output.
 
-import { parseVariableNames, type HostOptions } from '@skein/share';
+import { maxSpares, parseSpares, parseVariableNames, type HostOptions } from '@skein/share';
 import { InvalidArgumentError } from 'commander';
 import type { SkeinCommand } from '../framework/skein-command';
 
@@ -10,8 +10,13 @@ interface NetworkOption {
   readonly help: string;
   /** The first is the default. Absent: the option is on or off. */
   readonly values?: readonly [string, ...string[]];
-  /** For an option that takes a list of names. Returns undefined if the text is invalid. */
-  readonly parse?: (text: string) => string | undefined;
+  /** For an option that takes any other value. */
+  readonly argument?: {
+    readonly name: string;
+    readonly expected: string;
+    /** Returns undefined if the text is invalid. */
+    readonly parse: (text: string) => string | number | undefined;
+  };
   /** How it is shown when it is off, and when it is on. Default: no and yes. */
   readonly shown?: readonly [string, string];
 }
@@ -49,7 +54,16 @@ const networkOptions: Record<keyof HostOptions, NetworkOption> = {
   discoveryEnv: {
     flag: 'discovery-env',
     help: "environment variables that proxies may see, separated by commas; '' for none",
-    parse: parseVariableNames,
+    argument: {
+      name: 'names',
+      expected: 'names separated by commas, such as VIRTUAL_HOST',
+      parse: parseVariableNames,
+    },
+  },
+  spares: {
+    flag: 'spares',
+    help: 'addresses that each host gets in advance, to start new containers without a manager',
+    argument: { name: 'count', expected: `a number from 0 to ${maxSpares}`, parse: parseSpares },
   },
 };
 
@@ -68,14 +82,15 @@ export function mtuOrAuto(text: string): number | 'auto' {
   throw new InvalidArgumentError('Expected a number of bytes, or auto.');
 }
 
-function refuseNames(): never {
-  throw new InvalidArgumentError('Expected names separated by commas, such as VIRTUAL_HOST.');
+function refuse(expected: string): never {
+  throw new InvalidArgumentError(`Expected ${expected}.`);
 }
 
 export function withNetworkOptions(command: SkeinCommand): SkeinCommand {
-  for (const { flag, help, values, parse } of Object.values(networkOptions)) {
-    if (parse !== undefined) {
-      command.option(`--${flag} <names>`, help, (text) => parse(text) ?? refuseNames());
+  for (const { flag, help, values, argument } of Object.values(networkOptions)) {
+    if (argument !== undefined) {
+      const { name, expected, parse } = argument;
+      command.option(`--${flag} <${name}>`, help, (text) => parse(text) ?? refuse(expected));
     } else if (values === undefined) {
       command.option(`--${flag}`, help).option(`--no-${flag}`, `turn --${flag} off`);
     } else command.option(`--${flag} <${values.join('|')}>`, help, oneOf(values));
@@ -83,9 +98,9 @@ export function withNetworkOptions(command: SkeinCommand): SkeinCommand {
   return command;
 }
 
-export function optionLines(options: HostOptions): [string, string | boolean][] {
-  return Object.entries(networkOptions).map(([name, { flag, values, shown, parse }]) => {
-    const off = values?.[0] ?? (parse === undefined ? false : 'none');
+export function optionLines(options: HostOptions): [string, string | number | boolean][] {
+  return Object.entries(networkOptions).map(([name, { flag, values, shown, argument }]) => {
+    const off = values?.[0] ?? (argument === undefined ? false : 'none');
     const value = options[name as keyof HostOptions] || off;
     return [flag.replaceAll('-', ' '), shown?.[Number(value)] ?? value];
   });

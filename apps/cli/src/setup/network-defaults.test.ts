@@ -26,7 +26,9 @@ it.each([
   [{ encrypted: true }, true],
   [{ address: '172.32.0.1', encrypted: false }, false],
 ])('with %j, new networks are encrypted: %s', async (choice, encrypted) => {
-  expect((await run(choice)).patches).toEqual([{ services: 'auto', outbound: true, encrypted }]);
+  expect((await run(choice)).patches).toEqual([
+    { services: 'auto', outbound: true, spares: 4, encrypted },
+  ]);
 });
 
 it("keeps an operator's defaults, except for a given flag", async () => {

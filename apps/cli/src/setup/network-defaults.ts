@@ -30,7 +30,7 @@ export async function setDefaults(api: Api, steps: Steps, choice: Choice): Promi
   const { revision } = await api.get('/v1/cluster/defaults');
   if (revision > 0 && choice.encrypted === undefined) return;
   const { encrypted = choice.publicAddress !== undefined || isPublic(choice.address) } = choice;
-  const first = revision === 0 ? ({ services: 'auto', outbound: true } as const) : {};
+  const first = revision === 0 ? ({ services: 'auto', outbound: true, spares: 4 } as const) : {};
   await api.patch('/v1/cluster/defaults', { ...first, encrypted });
   if (!encrypted) return;
   const reason = choice.encrypted === undefined ? ', since this host has a public address' : '';

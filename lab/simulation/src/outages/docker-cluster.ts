@@ -207,7 +207,14 @@ export class DockerCluster {
       .shareOf(id)
       .endpoints.filter(({ isKept }) => !isKept)
       .map(textOf);
-    const kept = [...state.allKept()].filter(({ host }) => host === id);
+    const held = [...state.allKept()].filter(({ host }) => host === id);
+    const kept = held.filter(({ keptAs }) => keptAs !== 'spare');
+    const overstocked = state.networks().filter(({ id: network, spares = 0 }) => {
+      const stock = held.filter(
+        ({ networkId, keptAs }) => networkId === network && keptAs === 'spare',
+      );
+      return stock.length > spares;
+    });
     const down = engine.containers.filter(
       ({ isWanted, run, error }) => isWanted && !run && !/address_taken|pool_exhausted/.test(error),
     );
@@ -217,6 +224,7 @@ export class DockerCluster {
       ...without(shared, announced).map((text) => `${id} lacks ${text}`),
       ...without(announced, shared).map((text) => `${id} still has ${text}`),
       ...down.map(({ spec, error }) => `${spec.name} on ${id} is down: ${error}`),
+      ...overstocked.map(({ name }) => `${id} has too many spares in ${name}`),
       ...(kept.length > engine.containers.length - running.length
         ? [`${id} keeps ${kept.length} endpoints`]
         : []),

@@ -1,7 +1,7 @@
 // Simulates Docker hosts that go on without managers (P12, P14), with random commands of their
 // users, and long outages in which the other faults happen.
 
-import { addSubnetContract } from '@skein/contracts';
+import { addSubnetContract, changeNetworkContract } from '@skein/contracts';
 import {
   simulate,
   Simulation,
@@ -10,7 +10,7 @@ import {
   type World,
 } from '../simulation';
 import { NetworkOwner } from '../system/network-owner';
-import { smallNetwork } from '../system/networks';
+import { networks, smallNetwork } from '../system/networks';
 import { drawSystemConditions } from '../system/options';
 import { PolicyOwner } from '../system/policy-owner';
 import type { SystemRule } from '../system/rules';
@@ -19,8 +19,10 @@ import { OutageFaults, outageFaultKinds, type OutageFaultKind } from './outage-f
 import { Users } from './users';
 
 export interface OutageOptions extends TraceOptions {
-  /** Simulated time with faults. Default: 60 s. */
+  /** Simulated time with faults. Default: 90 s. */
   readonly faultMs?: number;
+  /** Whether the networks have spares. Default: for even seeds. */
+  readonly hasSpares?: boolean;
   /** Default: drawn. */
   readonly faultKinds?: readonly OutageFaultKind[];
 }
@@ -32,7 +34,7 @@ export type OutageResult = SimulationResult<OutageFaultKind, SystemRule> & Detai
 
 export function simulateOutages(seed: number, options: OutageOptions = {}): Promise<OutageResult> {
   const simulation = new Simulation<SystemRule>(seed, options);
-  return simulate(simulation, new Outages(simulation, options));
+  return simulate(simulation, new Outages(simulation, { hasSpares: seed % 2 === 0, ...options }));
 }
 
 /** Containers are created with a manager first. */
@@ -42,6 +44,7 @@ const warmUpMs = 8_000;
  * slow.
  */
 const chances = { crowded: 0.12, threeManagers: 0.2 };
+const changesOfNewCluster = [{ services: 'auto', spares: 3 }, { spares: 1 }] as const;
 
 class Outages implements World<OutageFaultKind, Details> {
   readonly faultMs: number;
@@ -52,7 +55,7 @@ class Outages implements World<OutageFaultKind, Details> {
 
   constructor(
     private readonly simulation: Simulation<SystemRule>,
-    options: OutageOptions,
+    private readonly options: OutageOptions,
   ) {
     const { random } = simulation;
     const said = (line: string): void => simulation.record(line);
@@ -69,11 +72,17 @@ class Outages implements World<OutageFaultKind, Details> {
     // Each change of a network makes all hosts plan anew, which costs more than anything else.
     const meanThinkMs = isCrowded ? 12_000 : 4_000;
     const owner = { meanThinkMs, time, messenger, said, onFailure: cluster.fail };
+    const moreChanges = options.hasSpares ? changesOfNewCluster : [];
     this.cluster = cluster;
     this.network = cluster.nats.network;
     this.faultMs = options.faultMs ?? 90_000;
     this.people = [
-      new NetworkOwner({ ...owner, random: random.fork(), encrypts: random.chance(0.5) }),
+      new NetworkOwner({
+        ...owner,
+        moreChanges,
+        random: random.fork(),
+        encrypts: random.chance(0.5),
+      }),
       new PolicyOwner({
         ...owner,
         random: random.fork(),
@@ -98,6 +107,13 @@ class Outages implements World<OutageFaultKind, Details> {
 
   async start(): Promise<void> {
     await this.cluster.start();
+    for (const { id: network } of this.options.hasSpares ? networks : []) {
+      const request = { network, change: { spares: 2 } };
+      // If the request is lost, the network gets its spares from a later change.
+      this.cluster.operator.messenger
+        .request(changeNetworkContract, request)
+        .catch(() => undefined);
+    }
     for (const person of this.people) person.work().catch(this.cluster.fail);
     await this.simulation.runFor(warmUpMs);
   }

@@ -25,6 +25,7 @@ export interface NetworkOwnerOptions {
   readonly meanThinkMs?: number;
   readonly said: (line: string) => void;
   readonly onFailure: (message: string) => void;
+  readonly moreChanges?: readonly NetworkChange[];
 }
 
 export const usualThinkMs = 1_500;
@@ -33,7 +34,7 @@ const asking = { retryUnavailable: true };
 /** Few, so that services ask for the same ones. */
 const ports = ['8080:80', '8081:80', '8080-8082:80-82', '8080:53/udp', '9090:90'];
 
-const changes: readonly NetworkChange[] = [
+const usualChanges: readonly NetworkChange[] = [
   { services: 'vip' },
   { services: 'vip', mtu: 1_380 },
   { services: 'dns' },
@@ -76,7 +77,10 @@ export class NetworkOwner {
     const service = random.pick(services);
     switch (random.pick(['update', 'publish', 'publish', 'unpublish'] as const)) {
       case 'update': {
-        const request = { network, change: random.pick(changes) };
+        const request = {
+          network,
+          change: random.pick([...usualChanges, ...(this.options.moreChanges ?? [])]),
+        };
         return this.note(request, messenger.request(updateNetworkContract, request, asking));
       }
       case 'publish': {

@@ -37,6 +37,7 @@ export interface AllocationRequest {
   readonly mac?: string | undefined;
   /** An attached or kept endpoint of the same host, whose addresses this one takes. */
   readonly replaces?: string | undefined;
+  readonly isSpare?: true | undefined;
 }
 
 export type FamilyName = 'ipv4' | 'ipv6';
@@ -110,7 +111,12 @@ function allocateOne(
   const given: Chosen[] = [];
   const take = (one: Chosen): void => {
     const { address } = one;
-    holdAddress(view, address, heldRecord(view, request, { address, context }));
+    const record = heldRecord(view, request, { address, context });
+    holdAddress(
+      view,
+      address,
+      request.isSpare ? { ...record, isKept: true, keptAs: 'spare' } : record,
+    );
     given.push(one);
   };
   for (const [at, address] of wanted.reply.entries()) {

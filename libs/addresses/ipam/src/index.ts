@@ -32,3 +32,4 @@ export { planExclusion, planInclusion } from './exclusions';
 export { type HostRoute, type NetworkDirectory } from './directory';
 export { beliefDigests, entriesOfBucket, type BeliefEntry } from './belief';
 export { put } from './records';
+export { poolSizeOf } from './spares';

@@ -173,6 +173,7 @@ export interface AddressRecord {
   readonly bootId?: string;
   /** Its container has stopped, and its host may use it again. */
   readonly isKept?: true;
+  readonly keptAs?: EndpointFact['keptAs'];
   readonly fencing?: number;
   readonly until?: number;
   /** The previous endpoint, if its address was reused before the rest was over. Needed to recognize repeated commands for that endpoint. */
@@ -193,6 +194,7 @@ export interface EndpointDraft {
   readonly service?: string | undefined;
   readonly shared?: EndpointFact['shared'];
   readonly labels?: EndpointFact['labels'];
+  readonly keptAs?: EndpointFact['keptAs'];
   readonly unready?: EndpointFact['unready'];
   readonly allowedAddresses?: readonly string[] | undefined;
   readonly [field: string]: unknown;

@@ -56,7 +56,7 @@ export function releaseAll(
     const command = detachment?.command ?? cause.command;
     const freed = command === undefined ? cause : { ...cause, command };
     for (const sortable of held) {
-      const { isKept: _, ...record } = view.entry(sortable)?.record as AddressRecord;
+      const { isKept: _, keptAs: __, ...record } = view.entry(sortable)?.record as AddressRecord;
       view.write(
         sortable,
         { ...record, state: 'resting', until, fencing, cause: freed },

@@ -46,9 +46,14 @@ export class SubnetPool {
     return usableCount(this.cidr);
   }
 
+  /** Number of addresses from which one is chosen. */
+  get dynamicCount(): bigint {
+    return this.dynamic.last - this.dynamic.first + 1n;
+  }
+
   /** Whether a dynamic address without a record exists. */
   get hasFree(): boolean {
-    return BigInt(this.occupied) < this.dynamic.last - this.dynamic.first + 1n;
+    return BigInt(this.occupied) < this.dynamicCount;
   }
 
   contains(address: Address): boolean {

@@ -44,6 +44,7 @@ import {
   type WithdrawServiceCommand,
 } from './services';
 import { use, type UseCommand } from './use';
+import { grantSpares, type GrantSparesCommand } from './spares';
 
 /** Allocates addresses for endpoints that will be attached later. */
 interface AllocateCommand extends Command {
@@ -57,6 +58,7 @@ export type NetworkCommand =
   | DetachCommand
   | UpdateCommand
   | UseCommand
+  | GrantSparesCommand
   | DeclareServiceCommand
   | WithdrawServiceCommand
   | SettleServicesCommand
@@ -70,7 +72,7 @@ export type CommandReply =
   | DetachReply
   | UpkeepReply
   | { readonly kind: 'release'; readonly released: number }
-  | { readonly kind: 'update' | 'use' | 'declareService' | 'withdrawService' }
+  | { readonly kind: 'update' | 'use' | 'grantSpares' | 'declareService' | 'withdrawService' }
   | { readonly kind: 'repair'; readonly hasShortage?: true };
 
 export interface TurnContext {
@@ -265,6 +267,8 @@ export class Turn {
         return detach(view, command, context);
       case 'update':
         return update(view, command, context);
+      case 'grantSpares':
+        return grantSpares(view, command, context);
       case 'use':
         return use(view, command, context);
       case 'declareService':

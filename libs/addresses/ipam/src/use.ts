@@ -104,7 +104,7 @@ function holderOfDerived(view: NetworkView, mac: string): string | undefined {
 
 function moveAddresses(
   view: NetworkView,
-  { record: { id, host }, bootId, isKept }: UseCommand,
+  { record: { id, host, keptAs }, bootId, isKept }: UseCommand,
   { former, addresses }: { readonly former: string; readonly addresses: readonly Address[] },
   context: ServiceContext,
 ): Refusal {
@@ -117,10 +117,11 @@ function moveAddresses(
       const free = staticAddress(view, each, { ...context, field: 'addresses' });
       if (!free.ok) return free;
       holdAddress(view, each, record);
-    } else if (id !== former || isKept !== (before?.isKept === true)) {
+    } else if (id !== former || isKept !== (before?.isKept === true) || keptAs !== before?.keptAs) {
       // With `previous`, a late attach of the former id is refused.
       const previous = id === former ? before?.previous : { endpointId: former };
-      view.write(sortable, { ...record, ...(previous && { previous }), ...(isKept && { isKept }) });
+      const kept = isKept && { isKept, ...(keptAs && { keptAs }) };
+      view.write(sortable, { ...record, ...(previous && { previous }), ...kept });
     }
   }
   return null;

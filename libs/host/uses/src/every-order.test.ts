@@ -48,3 +48,21 @@ it.each<[string, ((world: World) => unknown)[]]>([
   expect(violation).toEqual([]);
   expect(worldCount).toBeGreaterThan(5 ** depth);
 });
+
+function withSpare(): World {
+  const world = new World();
+  world.attach(1, 1);
+  world.grantSpare(0, 0);
+  return calm(world);
+}
+
+it.each<[string, ((world: World) => unknown)[]]>([
+  ['a spare', []],
+  ['a spare that has moved since the backup', [remove, (world) => world.grantSpare(1, 0)]],
+])(`keeps them with grants, removals and copies after %s`, (_, steps) => {
+  const world = withSpare();
+  for (const step of steps) step(world);
+  const { violation, worldCount } = search(world, withSpare(), depth, true);
+  expect(violation).toEqual([]);
+  expect(worldCount).toBeGreaterThan(5 ** depth);
+});

@@ -27,6 +27,8 @@ export interface Row {
   readonly id: string;
   readonly stamp: Stamp;
   readonly state: 'attached' | 'kept' | 'detached';
+  /** It is kept, and its host may start a container on it without having run one there. */
+  readonly isSpare?: true;
 }
 
 export interface Disk {
@@ -104,6 +106,31 @@ export class World {
     this.store = put(this.store, address, { host, id, stamp: stampOf({ id }), state: 'attached' });
     this.push(host);
     this.input(host, address, { kind: 'describe', facts: {} });
+  }
+
+  /** The store grants a free address in advance. The host learns of it with a later push. */
+  grantSpare(host: Index, address: Index): void {
+    this.#register(host);
+    const { runCount } = this.hosts[host];
+    const id = `${host}.${runCount}`;
+    this.#change(host, { runCount: runCount + 1 });
+    const row: Row = { host, id, stamp: stampOf({ id }), state: 'kept', isSpare: true };
+    this.store = put(this.store, address, row);
+  }
+
+  /** An operator removes a host that is off. It boots later, with addresses that it has lost. */
+  removeHost(host: Index): void {
+    this.boot(host, { ...this.hosts[host].synced });
+    this.#register(host);
+    this.store = this.store.map((row) => (row?.host === host ? undefined : row));
+  }
+
+  /** A copy of the host's disk starts a container, and tells the registry and the other host. */
+  startOnCopy(host: Index, address: Index): void {
+    const before = this.hosts[host].holdings[address] as Holding<Use>;
+    const { holding: sent } = step(before, { kind: 'start', facts: { id: 'copy' } }, 'copy');
+    this.report({ from: host, address, boot: -1, agentCount: -1, sent });
+    this.tell(host, address, sent.use);
   }
 
   start(host: Index, address: Index): void {
@@ -297,7 +324,8 @@ export class World {
       else {
         const { id, stamp, state } = row;
         const grant = { id, stamp, isKept: state === 'kept', isResumable: true };
-        const shown: Use = { id, stamp, state: grant.isKept ? 'released' : 'running' };
+        const idle = row.isSpare ? 'stopped' : 'released';
+        const shown: Use = { id, stamp, state: grant.isKept ? idle : 'running' };
         this.input(host, address, { kind: 'granted', grant, shown }, shown);
       }
     }

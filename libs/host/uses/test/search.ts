@@ -12,14 +12,15 @@ export interface Result {
 type Event = readonly [name: string, happen: (world: World) => unknown, isMessage?: true];
 
 /** Rollbacks and restores go back to `backup`. */
-export function search(first: World, backup: World, depth: number): Result {
+export function search(first: World, backup: World, depth: number, hasSpares = false): Result {
   const seen = new Set<string>();
   const checked = new Set<string>();
   let level = [{ world: first, trace: [] as string[] }];
   for (let step = 1; step <= depth; step += 1) {
     const next: typeof level = [];
     for (const { world: before, trace } of level) {
-      for (const [name, happen, isMessage] of eventsIn(before, backup)) {
+      const events = [...eventsIn(before, backup), ...(hasSpares ? spareEventsIn(before) : [])];
+      for (const [name, happen, isMessage] of events) {
         const world = before.copy();
         happen(world);
         const state = [
@@ -79,6 +80,14 @@ function* eventsIn({ hosts, store, messages }: World, backup: World): Generator<
     yield [`tell ${text}`, (world) => world.tell(message.from, message.address, use), true];
     if (!claim) yield [`refuse ${text}`, (world) => world.answer(message, 'refused')];
   }
+}
+
+function* spareEventsIn({ hosts, store }: World): Generator<Event> {
+  yield ['removal of host 0', (world) => world.removeHost(0)];
+  if (hosts[0].holdings[0]?.use.state === 'stopped')
+    yield ['a start on a copy of host 0', (world) => world.startOnCopy(0, 0)];
+  for (const host of store[0] ? [] : both)
+    yield [`spare for host ${host}`, (world) => world.grantSpare(host, 0)];
 }
 
 /** Gives equal parts the same number, so that the key of a world is short. */

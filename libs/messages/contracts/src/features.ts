@@ -101,7 +101,7 @@ export const featureNeeds = [
 /**
  * The features that this release knows. No option needs BIG TCP or the module of WireGuard: they only make a host faster. A host without
  * `discovery` can use such a network, but its containers are not listed. One with `rest` can pause its heartbeats. One with
- * `resume` starts its containers again without a manager.
+ * `resume` starts its containers again without a manager, and one with `spares` new ones too.
  */
 export type Feature =
   | (typeof featureNeeds)[number]['feature']
@@ -110,6 +110,7 @@ export type Feature =
   | 'discovery'
   | 'rest'
   | 'resume'
+  | 'spares'
   | 'wireguard-module';
 
 export function needOf(feature: (typeof featureNeeds)[number]['feature']): FeatureNeed {
@@ -136,6 +137,7 @@ export function needsOf(options: GivenOptions): ManagersNeed[] {
     ...featureNeeds.filter(({ isNeededBy }) => isNeededBy(network)),
     // An older registry would empty the lists of all proxies.
     ...(network.discovery === true ? [{ feature: 'discovery', option: '--discovery' }] : []),
+    ...(network.spares ? [{ feature: 'spares', option: '--spares' }] : []),
   ];
 }
 

@@ -1,6 +1,7 @@
 // Commands to the actor of a network, and the requests that `ipam` passes on to it.
 
 import * as z from 'zod';
+import { maxSpares } from '@skein/share';
 import { defineContract } from './contract';
 import { eachOf } from './each-contract';
 import { requestKeySchema } from './idempotency';
@@ -102,6 +103,13 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
     ifRevision: revisionSchema,
     /** Its host has programmed this record: only releases the floating addresses that the record lacks. */
     isProgrammed: z.literal(true).optional(),
+    ...common,
+  }),
+  z.strictObject({
+    kind: z.literal('grantSpares'),
+    /** The kept endpoints, which get their addresses and MACs. */
+    records: z.array(endpointRecordSchema.omit({ addresses: true, mac: true })).max(maxSpares),
+    bootId: z.string(),
     ...common,
   }),
   z.strictObject({

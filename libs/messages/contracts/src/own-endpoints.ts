@@ -28,6 +28,7 @@ import {
   defaultRoutesSchema,
   engineSchema,
   hostPortsSchema,
+  keptAsSchema,
   networkRecordSchema,
   sandboxSchema,
   subnetRecordSchema,
@@ -205,6 +206,8 @@ export const reportUseContract = defineContract({
     use: stampSchema,
     /** A container that is `starting` is refused where a new one would be, as on a drained host. */
     state: z.enum(['starting', 'running', 'stopped', 'released']),
+    /** Only if it has stopped. */
+    keptAs: keptAsSchema.optional(),
     endpointId: idSchema,
     mac: macSchema,
     engine: engineSchema.optional(),

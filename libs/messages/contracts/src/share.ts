@@ -95,6 +95,8 @@ export const shareEndpointSchema = z.object({
   failsCheck: z.literal(true).optional(),
   /** Its container has stopped. The item says only that these addresses belong to this host. Only for agents with the feature `resume`. */
   isKept: z.literal(true).optional(),
+  /** Only with `isKept`: its host may give the addresses to any new container. */
+  isSpare: z.literal(true).optional(),
   use: stampSchema.optional(),
 });
 export type ShareEndpoint = z.output<typeof shareEndpointSchema>;

@@ -207,6 +207,9 @@ export const checksSchema = z.record(endpointNameSchema, z.enum(['passing', 'fai
 /** Why each failing check has begun to fail, by service. */
 export const checkFaultsSchema = z.record(endpointNameSchema, z.string().max(128));
 
+/** A `spare` waits for a new container. A `job` is a stopped container without a restart policy. */
+export const keptAsSchema = z.enum(['spare', 'job']);
+
 export const endpointRecordSchema = z.object({
   id: idSchema,
   networkId: idSchema,
@@ -248,6 +251,8 @@ export const endpointRecordSchema = z.object({
   listings: listingsSchema.optional(),
   /** The version of the last use that its host has reported. Earlier releases drop it. */
   use: stampSchema.optional(),
+  /** Only while it is kept. Absent: its container is expected to start again. */
+  keptAs: keptAsSchema.optional(),
   labels: labelsSchema,
   created: causeSchema,
 });
@@ -316,6 +321,7 @@ export const addressRecordSchema = z.object({
   bootId: z.string().optional(),
   /** Its container has stopped, and its host may give it to that container again. Lists and counts treat it as free. */
   isKept: z.literal(true).optional(),
+  keptAs: keptAsSchema.optional(),
   /** Fencing token of the actor that wrote it. */
   fencing: revisionSchema.optional(),
   until: timeSchema.optional(),

@@ -115,8 +115,10 @@ export class ReportedUses {
     }
     // Invariant (P13): a claim gets only what the host could have asked for.
     if (state === 'starting' || verdict === 'claim') {
-      const plan = planned({ host: host.id }, host, endpointId, 0);
-      const resumes = stored && { endpointId: stored.id, description: {} };
+      const isNew = stored === undefined || stored.keptAs === 'spare';
+      const sandbox = stored?.keptAs === 'spare' ? report.description.sandbox : undefined;
+      const plan = planned({ host: host.id, sandbox }, host, endpointId, 0);
+      const resumes = isNew ? undefined : { endpointId: stored.id, description: {} };
       const facts = { resumes, isRunning: state === 'running', engine: report.engine };
       demandPossible(view, network, [{ ...plan, ...facts, isOwn: true }]);
     }
@@ -158,14 +160,15 @@ export class ReportedUses {
       created: this.#cause(context),
       revision: 0,
     };
-    const { revision: _, ...base } = stored?.id === id ? stored : blank;
+    const isSpare = report.keptAs === 'spare';
+    const { revision: _, keptAs: __, ...base } = stored?.id === id && !isSpare ? stored : blank;
     const holderOf = (name: string): string | undefined => {
       const holder = this.options.view.endpointNamed(network.id, name)?.id;
       return isRunning(report) && holder !== stored?.id ? holder : undefined;
     };
     const listings = network.discovery === true ? description.listings : null;
     const record = { ...base, use, ...(engine && { engine }) };
-    return describedRecord(record, { ...description, listings }, holderOf);
+    return describedRecord(record, isSpare ? {} : { ...description, listings }, holderOf);
   }
 
   /**
@@ -192,7 +195,7 @@ export class ReportedUses {
     const isKept = !isRunning(report);
     const command = {
       kind: 'use' as const,
-      record: isKept ? keptRecord(record) : record,
+      record: isKept ? { ...keptRecord(record), keptAs: report.keptAs } : record,
       bootId: host.bootId,
       isKept,
       ifRevision: stored?.revision ?? 0,

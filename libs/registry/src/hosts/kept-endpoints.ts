@@ -81,7 +81,7 @@ export function releasingKept(send: SendCommand, options: Releasing): SendComman
   };
 }
 
-/** The kept endpoints whose release would remove the reason for this refusal. Those that stopped first come first. */
+/** The kept endpoints whose release would remove the reason for this refusal. The least valuable come first. */
 function obstacles(
   { state }: FreshView,
   networkId: string,
@@ -106,8 +106,10 @@ function obstacles(
     ranges.some((range) => contains(range, address(text.replace(/\/.*/, ''))));
   return [...state.keptOf(networkId).values()]
     .filter(({ addresses }) => addresses.some(isInRange))
-    .sort((one, other) => one.revision - other.revision);
+    .sort((one, other) => valueOf(one) - valueOf(other) || one.revision - other.revision);
 }
+
+const valueOf = ({ keptAs }: EndpointEntry): number => ['spare', 'job', undefined].indexOf(keptAs);
 
 /**
  * Returns whether a host has released one of the candidates. Invariant (P1): a host that does not answer keeps its addresses, since it
@@ -123,16 +125,28 @@ async function releaseOne(
     const timeoutMs = Math.min(releaseTimeoutMs, context?.deadline.remainingMs() ?? Infinity);
     if (timeoutMs < 1 || view.state.host(host)?.state !== 'up') continue;
     asked.add(endpointId);
-    const reply = await messenger
-      .request(releaseKeptContract, { endpointId }, { instance: host, timeoutMs })
-      .catch(() => undefined);
-    if (reply?.isReleased === true) return true;
+    if (await askToRelease(messenger, { id: endpointId, host }, timeoutMs)) return true;
   }
   return false;
 }
 
+/** Returns whether the host has released the kept endpoint. Never rejects. */
+export async function askToRelease(
+  messenger: Releasing['messenger'],
+  { id: endpointId, host }: Pick<EndpointEntry, 'id' | 'host'>,
+  timeoutMs = releaseTimeoutMs,
+): Promise<boolean> {
+  const reply = await messenger
+    .request(releaseKeptContract, { endpointId }, { instance: host, timeoutMs })
+    .catch(() => undefined);
+  return reply?.isReleased === true;
+}
+
 function stillKept({ code, message, field, facts }: SkeinError, kept: readonly EndpointEntry[]) {
   const hosts = [...new Set(kept.map(({ host }) => host))].sort().join(', ');
-  const reason = `A stopped container keeps an address, and its host has not released it (${hosts}): start the agent there, or remove the host with 'skein host remove'`;
+  const holder = kept.every(({ keptAs }) => keptAs === 'spare')
+    ? 'A stock of spares'
+    : 'A stopped container';
+  const reason = `${holder} keeps an address, and its host has not released it (${hosts}): start the agent there, or remove the host with 'skein host remove'`;
   return new SkeinError(code, `${message}. ${reason}`, { facts, ...(field && { field }) });
 }

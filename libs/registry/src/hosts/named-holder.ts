@@ -16,7 +16,8 @@ export function withHolderNamed({ state }: FreshView, refusal: SkeinError): Skei
   const host = state.host(holder.host);
   const hostName = host?.name ?? holder.host;
   const kind = holder.container === undefined ? 'endpoint' : 'container';
-  const held = `${String(facts['mac'] ?? facts['address'])} is held by ${kind} ${name} on host ${hostName}`;
+  const by = holder.keptAs === 'spare' ? 'as a spare' : `by ${kind} ${name}`;
+  const held = `${String(facts['mac'] ?? facts['address'])} is held ${by} on host ${hostName}`;
   const remedy =
     host?.state === 'up'
       ? `: ${kind === 'container' ? 'stop' : 'detach'} it, or choose another address`

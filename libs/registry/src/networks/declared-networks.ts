@@ -38,6 +38,8 @@ export interface DeclaredNetworksOptions {
   readonly fence: Fence;
   readonly time: Time;
   readonly logger: Logger;
+  /** Called when an engine has replaced its list. */
+  readonly onList?: () => void;
   /** Throws if the host's engine may not create networks. Default: all may. */
   readonly demandDeclares?: ((host: string, context: RequestContext) => Promise<void>) | undefined;
 }
@@ -96,6 +98,7 @@ export class DeclaredNetworks {
     await this.#mutex.pass(() => this.#write(keys.usedNetworks(host, engine), networks, context));
     this.#settledRevision = undefined;
     await this.deleteUnused();
+    this.#options.onList?.();
     return {};
   }
 

@@ -71,7 +71,9 @@ export class Queries {
     const isStopped = page.stopped === true;
     const viewOf = (endpoint: EndpointEntry) =>
       this.endpoint(isStopped ? { ...endpoint, unready: 'stopped' } : endpoint);
-    const all = isStopped ? state.keptOf(networkId) : state.endpointsOf(networkId);
+    const all = isStopped
+      ? [...state.keptOf(networkId).values()].filter(({ keptAs }) => keptAs !== 'spare')
+      : state.endpointsOf(networkId);
     // Kept endpoints hold no names, so several may have the same.
     const keyOf = ({ name, id }: EndpointEntry): string => (isStopped ? `${name} ${id}` : name);
     const { items: endpoints, ...rest } = pageOf(all.values(), keyOf, page, viewOf);

@@ -45,6 +45,8 @@ export class ServiceShares {
   /** Notes every service of which it may be a backend. */
   endpointChanged(endpoint: EndpointFact): void {
     const { services } = this.#states.network(endpoint.networkId);
+    for (const service of endpoint.keptAs === 'spare' ? this.published : [])
+      if (service.networkId === endpoint.networkId) this.changed(service);
     for (const name of allNamesOf(endpoint)) {
       this.changed(services.get(name));
       if (this.published.size > 0)

@@ -48,7 +48,10 @@ export class ServiceState<
   hash: Hash = zeroHash;
   /** The hosts whose records the item depends on. */
   sources: ReadonlySet<string> = new Set();
-  /** The hosts of the item's backends. With published ports, also those of stopped ones, which may return without a manager (P12). */
+  /**
+   * The hosts of the item's backends. With published ports, also the hosts that can start a backend
+   * without a manager (P12): those with a stopped one, or with a spare.
+   */
   backendHosts: ReadonlySet<string> = new Set();
   /** The ports that each host accepts. Invariant: no list is empty. */
   readonly accepted = new Map<string, SharedPort[]>();
@@ -143,7 +146,8 @@ export class ServiceState<
     const stopped = kept.filter((endpoint) =>
       allNamesOf(endpoint).includes(onlyOf?.service ?? name),
     );
-    this.backendHosts = new Set([...listed, ...stopped].map(({ host }) => host));
+    const spares = kept.filter(({ keptAs }) => keptAs === 'spare');
+    this.backendHosts = new Set([...listed, ...stopped, ...spares].map(({ host }) => host));
     const hosts = this.published && { backendHosts: [...this.backendHosts].sort() };
     this.shared = this.isBalanced ? { ...item, ...hosts, ...(onlyOf && { onlyOf }) } : undefined;
     const standby = chosen.flatMap(({ endpoint, isStandby }) => (isStandby ? endpoint.id : []));

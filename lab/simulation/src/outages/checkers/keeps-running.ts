@@ -109,7 +109,7 @@ export class KeepsRunning {
       for (const container of engine.containers) {
         const { run, error } = container;
         if (error !== '' && engine.isIdle) this.checkDown(host, container, mayBeDrained(host));
-        if (run === undefined) continue;
+        if (run === undefined || container.spec.isJob) continue;
         const sinceMs = visibleBefore.get(run) ?? nowMs();
         this.visibleSinceMs.set(run, sinceMs);
         if (

@@ -90,7 +90,11 @@ export class OutageCheckers {
         if (revision >= this.restoredAt) this.current.set(id, host());
       },
       repaired: () => undefined,
-      askedToRelease: () => keepsRunning.excuse(host()),
+      askedToRelease: (_, endpointId) => {
+        // Only a request that needs the address may take it from a container with a restart policy.
+        const kept = this.world.committed.state.kept(endpointId);
+        if (kept?.keptAs === undefined) keepsRunning.excuse(host());
+      },
       guessed: (container) => keepsRunning.guessed(host(), container),
       started: (container, isAmbiguous) => {
         const { spec, run } = container;

@@ -12,6 +12,8 @@ export interface ContainerSpec {
   /** As with `--publish PORT:80`. */
   readonly hostPort?: number;
   readonly isIpv6Disabled?: boolean;
+  /** It has no restart policy. */
+  readonly isJob?: boolean;
 }
 
 /** The engine's endpoint for one run of a container. */
@@ -30,7 +32,7 @@ export interface Container {
   isHealthy: boolean;
   /** Whether it passes the check of its service. */
   isListening: boolean;
-  /** Each has the restart policy `unless-stopped`. This is false after `docker stop`. */
+  /** All but jobs have the restart policy `unless-stopped`. This is false after `docker stop`. */
   isWanted: boolean;
   /** Set while its process runs. */
   run: Endpoint | undefined;

@@ -73,7 +73,7 @@ function inspection(engine: Engine, container: Container): object {
       Health: { Status: isHealthy ? 'healthy' : 'unhealthy' },
     },
     Config: { Image: spec.service, Labels: labelsOf(container), ExposedPorts: { '80/tcp': {} } },
-    HostConfig: { RestartPolicy: { Name: 'unless-stopped' } },
+    HostConfig: { RestartPolicy: { Name: spec.isJob ? 'no' : 'unless-stopped' } },
     NetworkSettings: settingsOf(engine, container),
   };
 }

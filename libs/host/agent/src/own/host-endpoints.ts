@@ -1,5 +1,5 @@
-// Attaches and detaches this host's endpoints, for all container runtimes. A new container gets its
-// addresses from the registry. Every later call becomes an input for the use of these addresses.
+// Attaches and detaches this host's endpoints, for all container runtimes. A new container gets a
+// spare, or else addresses from the registry. Each call becomes an input for their use.
 // The waits here only bound how long a runtime is kept waiting for the other hosts (P6, P12).
 //
 // An attach has two steps, so that a runtime can go on while the hosts program the endpoint.
@@ -35,7 +35,7 @@ import {
   type Description,
   type TakenName,
 } from './describe-endpoint';
-import { merged, type Container, type OwnEndpoint } from './own-endpoint';
+import { keptAs, merged, type Container, type OwnEndpoint } from './own-endpoint';
 import type { OwnUses } from './own-uses';
 import { lastTryMs, RegistryAttaches } from './registry-attaches';
 import type { AttachRequest, CommittedEndpoint } from './registry-attaches';
@@ -48,6 +48,7 @@ import {
   type Starting,
 } from './resumption';
 import { overdueMs, type UseReports } from './use-reports';
+import { AddressStock, macForNew } from './address-stock';
 
 export type DetachRequest = Omit<RequestOf<typeof detachOwnContract>, 'host' | 'keeps'>;
 
@@ -77,6 +78,7 @@ export class HostEndpoints {
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
   readonly attaches: RegistryAttaches;
+  readonly #stock: AddressStock;
   /** While the host shuts down, no report of a runtime puts a container back into its services. */
   isHostStopping = false;
   readonly #options: HostEndpointsOptions;
@@ -93,6 +95,12 @@ export class HostEndpoints {
       describe: (description) => this.describe(description),
     };
     this.cluster = new ClusterAccess(this.side, options);
+    this.#stock = new AddressStock({
+      ...options,
+      cluster: this.cluster,
+      network: (id) => this.network(id),
+      isHostStopping: () => this.isHostStopping,
+    });
     this.attaches = new RegistryAttaches({
       ...options,
       side: this.side,
@@ -103,7 +111,7 @@ export class HostEndpoints {
 
   /** The endpoints that this host keeps for stopped containers, the last to stop first. */
   get stopped(): readonly OwnEndpoint[] {
-    return this.#options.own.stopped;
+    return this.#options.own.stopped.filter((use) => keptAs(use) !== 'spare');
   }
 
   /** Whether this host has had a container of this name in the network, and may have it again. */
@@ -113,9 +121,11 @@ export class HostEndpoints {
     );
   }
 
-  /** Whether the endpoint has kept addresses, which it got without knowing its container. */
-  isGuessed(endpointId: string): boolean {
-    return this.#options.own.running(endpointId)?.isGuessed === true;
+  /** Whether a guess may have given the endpoint the only addresses that another container can get. */
+  mayDisplace(endpointId: string): boolean {
+    const use = this.#options.own.running(endpointId);
+    if (use?.isGuessed !== true || use.container === undefined) return false;
+    return this.#stock.choose({ networkId: use.networkId }) === undefined;
   }
 
   /** The containers that have had addresses in the network and have none now, the last to stop first. */
@@ -153,18 +163,30 @@ export class HostEndpoints {
     const networkId =
       this.network(request.network)?.id ?? (await this.#leftNetworkId(request, limit));
     const starting: Starting = { networkId, engine, containers, addresses, ranges, mac };
-    const choose = (): OwnEndpoint | undefined => chooseKept(starting, own.stopped, own.records);
+    const findKept = (): OwnEndpoint | undefined => chooseKept(starting, own.stopped, own.records);
+    const findSpare = (): OwnEndpoint | undefined => {
+      // A container that is created again asks for its former addresses, which peers may remember.
+      const asksStore = this.cluster.hasManager && formerAddresses(starting, own.records);
+      return asksStore || request.families ? undefined : this.#stock.choose(starting);
+    };
     // A new container may have got its addresses by a guess, and gives them back when it is refused.
     if (!this.cluster.hasManager && isGuess === true && this.hasRun(networkId, containers ?? []))
-      await reports.waiters.until(() => choose() !== undefined, storeWaitMs);
-    const kept = choose();
-    if (kept === undefined)
+      await reports.waiters.until(() => (findKept() ?? findSpare()) !== undefined, storeWaitMs);
+    const kept = findKept();
+    const chosen = kept ?? findSpare();
+    if (chosen === undefined)
       return this.attaches.attach(request, await this.#preferred(starting), limit);
     const { name, aliases, labels, container, sandbox } = request;
-    const description = engine ? undefined : { name, aliases, labels, container, sandbox };
-    const facts = { id, mac: mac ?? kept.mac, description, isGuessed: isGuess };
+    const facts = {
+      id,
+      engine,
+      mac: mac ?? kept?.mac ?? macForNew(chosen),
+      container: kept?.container && { ...kept.container, isRemoved: undefined },
+      description: engine ? undefined : { name, aliases, labels, container, sandbox },
+      isGuessed: isGuess,
+    };
     this.#demandFree(networkId, facts.mac);
-    return own.apply(kept, { kind: 'start', facts });
+    return own.apply(chosen, { kind: 'start', facts });
   }
 
   /** Refuses the MAC of a running container, as a manager would. */
@@ -338,7 +360,7 @@ export class HostEndpoints {
     const known = own.running(endpointId);
     if (known === undefined) return;
     const isSame = known.container?.name === container.name;
-    const named = { ...(isSame && known.container), ...container };
+    const named = { ...(isSame ? known.container : { isJob: true }), ...container };
     if (!isGuessed(known) && canonicalJson(named) === canonicalJson(known.container)) return;
     const other = own.records.find(
       (use) =>
@@ -347,8 +369,11 @@ export class HostEndpoints {
         (use.state === 'stopped' || isGuessed(use)),
     );
     // After a wrong guess, the two containers have exchanged their addresses.
-    if (isGuessed(known) && !isSame && other)
-      own.apply(other, { kind: 'note', facts: { container: known.container } });
+    if (isGuessed(known) && !isSame && other) {
+      const facts = { container: known.container };
+      const kind = keptAs({ ...other, ...facts }) === keptAs(other) ? 'note' : 'describe';
+      own.apply(other, { kind, facts });
+    }
     own.apply(known, { kind: 'note', facts: { container: named, isGuessed: undefined } });
   }
 
@@ -412,28 +437,21 @@ export class HostEndpoints {
     const isForgotten =
       !known.engine && known.container?.isListed !== true && this.cluster.hasManager;
     const mayReturn = known.container !== undefined && !isForgotten;
-    await reports.settled(
-      own.apply(known, { kind: 'stop', mayReturn }),
-      Math.max(overdueMs, waitMs),
-    );
+    const becomesSpare = !mayReturn && isRunning(known) && this.#stock.takesBack(known);
+    const stopped = own.apply(known, { kind: 'stop', mayReturn: mayReturn || becomesSpare });
+    if (becomesSpare && known.container !== undefined) void this.giveBack(id);
+    await reports.settled(stopped, Math.max(overdueMs, waitMs));
     if (waitMs > 0) await programmer.refresh();
   }
 
-  /** Releases the addresses of a stopped container for good. Returns false if it has started again, or no manager answers. */
-  async releaseKept(endpointId: string): Promise<boolean> {
-    const { own, reports } = this.#options;
-    const known = own.find(endpointId);
-    if (known === undefined || isRunning(known) || !this.cluster.hasManager) return false;
-    const key = keyOf(known);
-    if (known.state === 'stopped') {
-      // Invariant (P12): a manager that has failed unnoticed must not cost a container that is
-      // created again its addresses. So the store must first take a new version.
-      await reports.settled(own.apply(known, { kind: 'describe', facts: {} }), registryTimeoutMs);
-      const { id, state } = own.at(key)?.use ?? {};
-      if (id !== known.id || (state === 'stopped' && own.aheadKeys.has(key))) return false;
-    }
-    await reports.settled(own.apply(known, { kind: 'release' }), registryTimeoutMs);
-    return own.find(known.id) === undefined;
+  /** To be called when a stopped container has been removed. */
+  giveBack(endpointId: string): Promise<void> {
+    return this.#stock.giveBack(endpointId);
+  }
+
+  /** For the registry, which needs kept addresses back. Returns whether they are free. */
+  releaseKept(endpointId: string): Promise<boolean> {
+    return this.#stock.release(endpointId);
   }
 
   /** Tries once, and returns whether it has succeeded. Each plugin searches for endpoints without a container, and then tries again. */

@@ -6,7 +6,7 @@ import {
   type EndpointDescription,
   type ShareEndpoint,
 } from '@skein/contracts';
-import { hashText, hashToHex, stampOf, stampSchema } from '@skein/share';
+import { hashText, hashToHex, stampOf, stampSchema, type KeptAs } from '@skein/share';
 import * as z from 'zod';
 
 const containerSchema = z.object({
@@ -16,6 +16,10 @@ const containerSchema = z.object({
   isFixed: z.boolean().optional(),
   /** Podman lists it, so the agent can tell when it has been removed. */
   isListed: z.boolean().optional(),
+  /** It has no restart policy, as far as the host knows. */
+  isJob: z.boolean().optional(),
+  /** Its addresses are a spare now. It still gets them if it is created again in time. */
+  isRemoved: z.boolean().optional(),
 });
 export type Container = z.output<typeof containerSchema>;
 
@@ -38,9 +42,16 @@ export type OwnEndpoint = z.output<typeof ownEndpointSchema>;
 
 /** Returns the use that a committed endpoint shows. No container asks for an unknown kept one. */
 export function shownUse(stored: ShareEndpoint): OwnEndpoint {
-  const { id, networkId, addresses, mac, engine, isKept } = stored;
-  const state = isKept ? 'released' : 'running';
+  const { id, networkId, addresses, mac, engine, isKept, isSpare } = stored;
+  const state = isSpare ? 'stopped' : isKept ? 'released' : 'running';
   return { id, state, stamp: stampOf(stored), networkId, addresses, mac, engine };
+}
+
+/** Returns why a stopped use gives way before others. Undefined: its container is expected back. */
+export function keptAs({ state, container }: OwnEndpoint): KeptAs | undefined {
+  if (state !== 'stopped') return undefined;
+  if (container === undefined || container.isRemoved === true) return 'spare';
+  return container.isJob === true && container.isFixed !== true ? 'job' : undefined;
 }
 
 /** A restored store must also learn of stopped containers, which may start at any time (P1). */

@@ -51,7 +51,8 @@ export class OwnUses implements CorrectionSource {
   constructor(options: OwnUsesOptions) {
     this.#options = options;
     for (const use of options.saved) {
-      const stop = { kind: 'stop', mayReturn: use.container !== undefined } as const;
+      // The addresses of a container that was never named become a spare.
+      const stop = { kind: 'stop', mayReturn: isOfRuntime(use) } as const;
       const holding = options.hasRebooted ? step({ use }, stop, options.writer).holding : { use };
       this.#holdings.set(keyOf(use), holding);
     }

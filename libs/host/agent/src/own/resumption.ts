@@ -4,7 +4,7 @@
 import { address, cidr, contains } from '@skein/ip';
 import { isRunning } from '@skein/uses';
 import { bare } from '../current-share';
-import type { Container, OwnEndpoint } from './own-endpoint';
+import { keptAs, type Container, type OwnEndpoint } from './own-endpoint';
 
 export interface Starting {
   readonly networkId: string;
@@ -27,7 +27,7 @@ export function chooseKept(
     addresses !== undefined || container?.isFixed !== true;
   const isCertain = containers?.length === 1;
   const fitting = stopped.filter((own) => fits(own, starting) && (isCertain || mayBeGuessed(own)));
-  const forAnybody = fitting.find(mayBeGuessed);
+  const forAnybody = fitting.find((own) => mayBeGuessed(own) && keptAs(own) !== 'spare');
   // An engine makes up a new MAC for each start, unless the container has a fixed one.
   const byMac = fitting.find(({ mac }) => mac === starting.mac);
   if (containers === undefined) return byMac ?? forAnybody;
@@ -68,7 +68,10 @@ export function isOfOne({ container }: OwnEndpoint, containers: readonly Contain
   );
 }
 
-function fits(own: OwnEndpoint, { networkId, engine, addresses = [], ranges = [] }: Starting) {
+export function fits(
+  own: OwnEndpoint,
+  { networkId, engine, addresses = [], ranges = [] }: Starting,
+) {
   if (own.networkId !== networkId || own.engine !== engine) return false;
   const held = own.addresses.map((text) => address(bare(text)));
   const has = (text: string): boolean => own.addresses.map(bare).includes(text);

@@ -16,7 +16,7 @@ import { keyOf } from '../current-share';
 import type { ManagerLink } from '../manager-link';
 import { mayPass, sendWhatFits, type TakenName } from './describe-endpoint';
 import { tellOlderRegistry } from './older-registry';
-import type { OwnEndpoint } from './own-endpoint';
+import { keptAs, type OwnEndpoint } from './own-endpoint';
 import type { OwnHolding, OwnUses } from './own-uses';
 
 export interface UseReportsOptions {
@@ -154,7 +154,15 @@ export class UseReports {
     const { hostId: host, bootId, messenger } = this.#options;
     const { id: endpointId, networkId: network, addresses, mac, engine, stamp, state } = sent.use;
     if (state === 'ended') return [];
-    const facts = { endpointId, state, mac, engine, description, ended: this.#ended(sent.use) };
+    const facts = {
+      endpointId,
+      state,
+      keptAs: keptAs(sent.use),
+      mac,
+      engine,
+      description,
+      ended: this.#ended(sent.use),
+    };
     const isClaim = sent.claim === 'due' || undefined;
     const report = { host, bootId, network, addresses, use: stamp, ...facts, isClaim };
     try {

@@ -45,7 +45,7 @@ export class LeftoverSweep {
     );
     this.#stoppedSince = new Map(ids.map((id) => [id, this.#stoppedSince.get(id) ?? nowMs]));
     for (const [id, sinceMs] of this.#stoppedSince)
-      if (nowMs - sinceMs >= unlistedMs) void endpoints.releaseKept(id);
+      if (nowMs - sinceMs >= unlistedMs) void endpoints.giveBack(id);
   }
 
   async #sweep(cluster: ClusterSide): Promise<void> {

@@ -24,7 +24,11 @@ const inspectionSchema = z.object({
     ExposedPorts: portsSchema,
   }),
   HostConfig: z
-    .object({ NetworkMode: z.string().default(''), Dns: z.array(z.string()).nullish() })
+    .object({
+      NetworkMode: z.string().default(''),
+      Dns: z.array(z.string()).nullish(),
+      RestartPolicy: z.object({ Name: z.string() }).nullish(),
+    })
     .nullish(),
   NetworkSettings: z.object({
     /** Published and exposed ones. */
@@ -63,8 +67,11 @@ export class PodmanInspections {
     return { containers, engineName };
   }
 
-  async hostnameOf({ Id }: Listed): Promise<string | undefined> {
-    return (await this.#inspect(Id)).Config.Hostname;
+  async settingsOf({
+    Id,
+  }: Listed): Promise<{ hostname: string | undefined; restartPolicy: string | undefined }> {
+    const { Config, HostConfig } = await this.#inspect(Id);
+    return { hostname: Config.Hostname, restartPolicy: HostConfig?.RestartPolicy?.Name };
   }
 
   /** The id of the container whose network namespace this one uses. */

@@ -41,7 +41,7 @@ async function reported(
     stopped: stopped.map(
       (name) => ({ id: name, container: { name, isListed: true } }) as OwnEndpoint,
     ),
-    releaseKept: async (id: string) => sent.push({ released: id }) > 0,
+    giveBack: async (id: string) => void sent.push({ released: id }),
   };
   const reporter = new PodmanReporter({
     hostId: 'h1',

@@ -18,11 +18,12 @@ import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { interfaceDigest, interfaceDigestIn } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
 import { PodmanInspections } from './podman-inspections';
+import { isJobPolicy } from '../restart-policy';
 
 export interface PodmanReporterOptions {
   readonly hostId: string;
   readonly socket: string;
-  readonly endpoints: Pick<HostEndpoints, 'list' | 'network' | 'name' | 'stopped' | 'releaseKept'>;
+  readonly endpoints: Pick<HostEndpoints, 'list' | 'network' | 'name' | 'stopped' | 'giveBack'>;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -101,10 +102,16 @@ export class PodmanReporter implements RuntimePlugin {
     this.#inspections.keepOnly(containers);
     const existing = new Set(containers.flatMap((each) => [each.Id, nameOf(each)]));
     for (const { id, container: { id: containerId = '', name = '' } = {} } of stopped)
-      if (!existing.has(containerId) && !existing.has(name)) void endpoints.releaseKept(id);
+      if (!existing.has(containerId) && !existing.has(name)) void endpoints.giveBack(id);
     for (const [endpoint, container] of withContainers(own, containers)) {
       const { Id: id, IsInfra: isInfra, Labels: labels } = container;
-      endpoints.name(endpoint.id, { name: nameOf(container), id, isListed: true });
+      const settings = await this.#inspections
+        .settingsOf(container)
+        .catch((thrown: unknown) => this.#log(thrown));
+      // The policy of a pod is that of its other containers, and its default hostname is its name.
+      const isJob = settings !== undefined && !isInfra && isJobPolicy(settings.restartPolicy);
+      const hostname = settings?.hostname === container.PodName ? undefined : settings?.hostname;
+      endpoints.name(endpoint.id, { name: nameOf(container), id, isListed: true, isJob });
       const { names } = endpointNames({ name: nameOf(container), labels: labels ?? {} });
       const members = isInfra ? containers.filter(({ Pod }) => Pod === container.Pod) : [container];
       const description = {
@@ -115,7 +122,7 @@ export class PodmanReporter implements RuntimePlugin {
         service: names.service,
         labels: labelsOf(container, members, {
           ...ignoredOptionsLabels(await this.#ignoredOptionsOf(container)),
-          ...hostnameLabels(await this.#hostnameOf(container)),
+          ...hostnameLabels(hostname),
         }),
         readiness: readinessOf(container, members),
         ...(await this.#listingsOf(endpoint, members, containers)),
@@ -162,14 +169,6 @@ export class PodmanReporter implements RuntimePlugin {
       if (members.some(({ Id }) => Id === owner)) guests.push(each);
     }
     return guests;
-  }
-
-  /** By default, a pod has its name as its hostname. */
-  async #hostnameOf(container: Container): Promise<string | undefined> {
-    const hostname = await this.#inspections
-      .hostnameOf(container)
-      .catch((thrown: unknown) => this.#log(thrown));
-    return hostname === container.PodName ? undefined : hostname;
   }
 
   async #ignoredOptionsOf(container: Container): Promise<string[]> {

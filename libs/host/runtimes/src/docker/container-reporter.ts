@@ -26,6 +26,7 @@ import {
 } from './engine-api';
 import { endpointNames, localNames, type Hold, type PluginState } from './plugin-core';
 import { StopSignals } from './stop-signals';
+import { isJobPolicy } from '../restart-policy';
 
 export interface ContainerReporterOptions extends Pick<DockerPorts, 'sandboxes' | 'time'> {
   readonly hostId: string;
@@ -186,7 +187,9 @@ export class ContainerReporter {
   }
 
   /** Swarm never starts the container of a task again, so nothing is kept for it. */
-  #name({ Id: id, Name: name, Config: config, NetworkSettings: settings }: Container): void {
+  #name(container: Container): void {
+    const { Id: id, Name: name, Config: config, NetworkSettings: settings } = container;
+    const isJob = isJobPolicy(container.HostConfig.restartPolicy);
     if (config.Labels['com.docker.swarm.task.id'] !== undefined) return;
     for (const {
       EndpointID: engineId,
@@ -199,7 +202,12 @@ export class ContainerReporter {
         asked?.IPv4Address || asked?.IPv6Address || (hasOtherIpam ?? hold?.isClaimed),
       );
       if (hold)
-        this.#options.endpoints.name(hold.id, { name: name.replace(/^\//, ''), id, isFixed });
+        this.#options.endpoints.name(hold.id, {
+          name: name.replace(/^\//, ''),
+          id,
+          isFixed,
+          isJob,
+        });
     }
   }
 

@@ -282,7 +282,7 @@ export class DockerPlugin implements RuntimePlugin {
     const { containers } = this.#askers.get(id) ?? {};
     this.#askers.delete(id);
     // Without candidates, the engine is booting, and would not answer.
-    if (!endpoints.isGuessed(id) || containers === undefined || endpoints.cluster.hasManager)
+    if (!endpoints.mayDisplace(id) || containers === undefined || endpoints.cluster.hasManager)
       return;
     const name = await this.#cluster?.engine?.joiningName(joining).catch(() => undefined);
     if (name === undefined) return;

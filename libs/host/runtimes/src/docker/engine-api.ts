@@ -122,9 +122,15 @@ const attachmentsSchema = z
 
 /** Names the container whose network namespace this one uses. Engines store its id, also if the user has given its name. */
 const hostConfigSchema = z
-  .object({ NetworkMode: z.string().default('') })
+  .object({
+    NetworkMode: z.string().default(''),
+    RestartPolicy: z.object({ Name: z.string() }).nullish(),
+  })
   .nullish()
-  .transform((given) => ({ networkOwner: /^container:(.+)/.exec(given?.NetworkMode ?? '')?.[1] }));
+  .transform((given) => ({
+    networkOwner: /^container:(.+)/.exec(given?.NetworkMode ?? '')?.[1],
+    ...(given?.RestartPolicy && { restartPolicy: given.RestartPolicy.Name }),
+  }));
 
 const containerSummarySchema = z.object({
   Id: z.string(),

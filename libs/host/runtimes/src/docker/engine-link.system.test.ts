@@ -126,7 +126,7 @@ beforeEach(async () => {
     mustSave: () => undefined,
     logger: silentLogger,
     ask: () => Promise.reject(new Error('unexpected')),
-    endpoints: { name: () => undefined, stopped: [], releaseKept: async () => true },
+    endpoints: { name: () => undefined, stopped: [], giveBack: async () => undefined },
     describe: async (body) => (asked.push(body), []),
     enrolment: { networks: null, find } as unknown as Enrolment,
     share: () => ({ endpoints: committed, networks: [] }) as unknown as Share,

@@ -27,7 +27,7 @@ export interface EngineLinkOptions
     Omit<OrphanSearchOptions, 'api'>,
     Omit<ContainerReporterOptions, 'api' | 'onRunning' | 'onFault'> {
   readonly connectToEngine: ConnectToEngine;
-  readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'releaseKept'>;
+  readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'giveBack'>;
   /** Called when a container has started or was removed. */
   readonly onContainers?: () => void;
 }
@@ -249,7 +249,7 @@ export class EngineLink {
     if (!stopped.some(({ engine }) => engine === 'docker')) return;
     try {
       const unneeded = withoutFuture(stopped, await this.#api.containers(), pluginState);
-      await Promise.all(unneeded.map(({ id }) => endpoints.releaseKept(id)));
+      await Promise.all(unneeded.map(({ id }) => endpoints.giveBack(id)));
     } catch (thrown) {
       this.#fault('removed containers', thrown);
     }

@@ -6,6 +6,8 @@ import { networkSpecSchema } from '@skein/contracts';
 import { parseAddress, parseCidr } from '@skein/ip';
 import {
   hostOptionsSchema,
+  maxSpares,
+  parseSpares,
   parseSwitch,
   parseVariableNames,
   sharedOptionsOf,
@@ -57,6 +59,7 @@ const readers: Readonly<Record<string, Reader>> = {
   label: { expected: 'NAME=VALUE', read: labelOf },
   ...Object.fromEntries(hostNames.map((name) => [name, hostReader(name)])),
   discoveryEnv: { expected: 'names of variables, separated by commas', read: parseVariableNames },
+  spares: { expected: `a number from 0 to ${maxSpares}`, read: parseSpares },
   // As in Swarm, it needs no value, and any value turns it on. But `false` turns it off.
   encrypted: { ...onOrOff, read: (text) => parseSwitch(text) ?? true },
 };
@@ -101,8 +104,13 @@ export function readOptions(
 }
 
 /** The flag of the first option that the network has otherwise. */
-export function differingOption(network: HostOptions, asked: HostOptions): string | undefined {
+export function differingOption(
+  network: HostOptions & { readonly hasAutoServices?: true | undefined },
+  asked: HostOptions,
+): string | undefined {
   const [has, wanted] = [sharedOptionsOf(network), sharedOptionsOf(asked)];
+  // A network of the share has that value in another form.
+  if (network.hasAutoServices) has.services = 'auto';
   const name = hostNames.find((each) => asked[each] !== undefined && has[each] !== wanted[each]);
   return name && flagOf(name);
 }
