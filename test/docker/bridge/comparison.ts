@@ -65,7 +65,10 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
       const { h3 } = engines;
       const common = { compose, folder };
       // The defaults of a cluster after `skein init`.
-      const network = { ...documented, driver_opts: { services: 'auto', outbound: 'true' } };
+      const network = {
+        ...documented,
+        driver_opts: { services: 'auto', outbound: 'true', spares: '4' },
+      };
       onBridge = new Application({
         ...common,
         name: 'plain',

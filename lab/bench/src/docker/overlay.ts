@@ -29,7 +29,8 @@ async function createNetwork(
   options: object,
 ): Promise<Overlay> {
   const cidr = `${prefix}.0/24`;
-  await stack.ask('POST', '/v1/networks', { name, subnets: [{ cidr }], ...options });
+  // The networks of a new cluster have these spares.
+  await stack.ask('POST', '/v1/networks', { name, subnets: [{ cidr }], spares: 4, ...options });
   await haveObjects(engines, name);
   return { name: 'skein', network: name, prefix, crossesHosts: true };
 }

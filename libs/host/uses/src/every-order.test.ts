@@ -62,7 +62,8 @@ it.each<[string, ((world: World) => unknown)[]]>([
 ])(`keeps them with grants, removals and copies after %s`, (_, steps) => {
   const world = withSpare();
   for (const step of steps) step(world);
-  const { violation, worldCount } = search(world, withSpare(), depth, true);
+  // Each step has more events here, so the search takes one step less.
+  const { violation, worldCount } = search(world, withSpare(), depth - 1, true);
   expect(violation).toEqual([]);
   expect(worldCount).toBeGreaterThan(5 ** depth);
 });

@@ -27,7 +27,7 @@ export interface Row {
   readonly id: string;
   readonly stamp: Stamp;
   readonly state: 'attached' | 'kept' | 'detached';
-  /** It is kept, and its host may start a container on it without having run one there. */
+  /** No container has run there yet. A restore attaches such an address too, without names. */
   readonly isSpare?: true;
 }
 
@@ -282,7 +282,9 @@ export class World {
       if (!use || !grant) return undefined;
       if (backup[address]?.id === use.id && backup[address].state !== 'detached')
         return backup[address];
-      return { host, id: use.id, stamp: { ...use.stamp, writer: 'restore' }, state: 'attached' };
+      const stamp = { ...use.stamp, writer: 'restore' };
+      const unused = !isRunning(use) && !isWritten(stamp) && { isSpare: true as const };
+      return { host, id: use.id, stamp, state: 'attached', ...unused };
     };
     const first = this.hosts[0].isOutdated ? 1 : 0;
     for (const host of both) this.#register(host);
@@ -296,7 +298,8 @@ export class World {
     const holding = holdings[address];
     const newer = holding && isAhead(holding) ? holding.use : heard[address];
     if (newer !== undefined) return isRunning(newer) ? newer.id : undefined;
-    return share[address]?.state === 'attached' ? share[address].id : undefined;
+    const row = share[address];
+    return row?.state === 'attached' && !row.isSpare ? row.id : undefined;
   }
 
   #load(host: Index, { share, uses, heard }: Disk): void {

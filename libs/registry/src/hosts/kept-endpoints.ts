@@ -20,6 +20,8 @@ import { withHolderNamed } from './named-holder';
 
 /** A host answers when the addresses are free, which takes two commits and a push. */
 const releaseTimeoutMs = 4_000;
+/** For how many revisions a command waits until released addresses are free. */
+const maxWaits = 100;
 
 /** Whether this host may start containers of this network again without a manager. */
 export function resumesIn(
@@ -71,6 +73,8 @@ export function releasingKept(send: SendCommand, options: Releasing): SendComman
         return await send(networkId, command, context);
       } catch (thrown) {
         const refusal = SkeinError.from(thrown);
+        const isFull = refusal.code === 'pool_exhausted';
+        if (isFull && (await freeSpares({ networkId, command, asked }, options))) continue;
         const inTheWay = obstacles(options.view, networkId, command, refusal);
         if (inTheWay.length === 0) throw withHolderNamed(options.view, refusal) ?? thrown;
         const untried = inTheWay.filter(({ id }) => !asked.has(id));
@@ -81,13 +85,51 @@ export function releasingKept(send: SendCommand, options: Releasing): SendComman
   };
 }
 
-/** The kept endpoints whose release would remove the reason for this refusal. The least valuable come first. */
+interface Shortage {
+  readonly networkId: string;
+  readonly command: NetworkCommand;
+  /** The endpoints that have been asked for or waited for already. */
+  readonly asked: Set<string>;
+}
+
+/**
+ * Frees a spare for each endpoint of the command, all at once, before the stocks are refilled. Also
+ * waits for the addresses that are on their way back. Returns false if there is nothing to free.
+ */
+async function freeSpares(
+  { networkId, command, asked }: Shortage,
+  { view, messenger }: Releasing,
+): Promise<boolean> {
+  const { state } = view;
+  if (!state.network(networkId)?.spares) return false;
+  const isWorthAsking = (id: string, host = ''): boolean =>
+    !asked.has(id) && state.host(host)?.state === 'up';
+  const spares = keptInRange(view, networkId, command)
+    .filter(({ id, host, keptAs }) => keptAs === 'spare' && isWorthAsking(id, host))
+    .slice(0, command.kind === 'attach' ? command.endpoints.length : 1);
+  const leaving = [...view.detachments.values()].filter(
+    (detachment) =>
+      detachment.networkId === networkId &&
+      !detachment.kept &&
+      isWorthAsking(detachment.endpointId, detachment.host),
+  );
+  const ids = [...spares.map(({ id }) => id), ...leaving.map(({ endpointId }) => endpointId)];
+  for (const id of ids) asked.add(id);
+  await Promise.all(spares.map((spare) => askToRelease(messenger, spare)));
+  const isLeaving = (id: string): boolean => view.detachments.has(id) && !state.kept(id);
+  for (let waits = 0; waits < maxWaits && ids.some(isLeaving); waits += 1)
+    await view.reached(view.revision + 1, releaseTimeoutMs / maxWaits);
+  return ids.length > 0;
+}
+
+/** The kept endpoints whose release would remove the reason for this refusal. */
 function obstacles(
-  { state }: FreshView,
+  view: FreshView,
   networkId: string,
   command: NetworkCommand,
   { code, facts }: SkeinError,
 ): EndpointEntry[] {
+  const { state } = view;
   if (code === 'address_taken' || code === 'mac_taken') {
     const holder = state.kept(String(facts['holder']));
     return holder === undefined ? [] : [holder];
@@ -98,7 +140,15 @@ function obstacles(
     const isInUse = [...state.endpointsOf(networkId).values()].some(isAllowed);
     return isInUse ? [] : [...state.keptOf(networkId).values()].filter(isAllowed);
   }
-  if (code !== 'pool_exhausted') return [];
+  return code === 'pool_exhausted' ? keptInRange(view, networkId, command) : [];
+}
+
+/** Returns the kept endpoints whose addresses the command could get, the least valuable first. */
+function keptInRange(
+  { state }: FreshView,
+  networkId: string,
+  command: NetworkCommand,
+): EndpointEntry[] {
   const wishes = command.kind === 'attach' ? command.endpoints : [];
   const ranges = wishes.flatMap((wish) => wish.ranges ?? []).map((text) => cidr(text));
   const isInRange = (text: string): boolean =>
