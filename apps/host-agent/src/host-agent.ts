@@ -99,7 +99,7 @@ export class HostAgent {
       endpoint: (id) => this.agent.current.endpoint(id),
       socketIn: (vni, address) =>
         tcpSocketIn(kernel.pathOf(`${netnsPrefix}${vni}`), address, {
-          readableHighWaterMark: forwardLimits.chunkBytes,
+          readableHighWaterMark: forwardLimits.requestBytes,
         }),
       flush: async () => this.#messenger.current?.flush(),
     });

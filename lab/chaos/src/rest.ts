@@ -1,5 +1,7 @@
 // Sends requests of the run's clients to the gateway. A request without an answer returns status 0; it throws only if the run was aborted.
 
+import { withTimeout } from '@skein/gateway-client';
+
 export interface Answer {
   readonly status: number;
   /** The error code of the answer; `timeout` if there was none; empty on success. */
@@ -31,20 +33,22 @@ export class Rest {
 
   async ask({ method, path, body, key, timeoutMs = 8_000 }: Asked): Promise<Answer> {
     try {
-      const response = await fetch(`${this.url}${path}`, {
-        method,
-        headers: {
-          authorization: `Bearer ${this.token}`,
-          ...(body === undefined ? {} : { 'content-type': 'application/json' }),
-          ...(key === undefined ? {} : { 'idempotency-key': key }),
-        },
-        ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-        signal: AbortSignal.any([this.signal, AbortSignal.timeout(timeoutMs)]),
+      return await withTimeout(timeoutMs, this.signal, async (signal) => {
+        const response = await fetch(`${this.url}${path}`, {
+          method,
+          headers: {
+            authorization: `Bearer ${this.token}`,
+            ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+            ...(key === undefined ? {} : { 'idempotency-key': key }),
+          },
+          ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+          signal,
+        });
+        const text = await response.text();
+        const parsed = text === '' ? null : (JSON.parse(text) as { code?: string });
+        const code = response.ok ? '' : (parsed?.code ?? `http_${response.status}`);
+        return { status: response.status, code, body: parsed };
       });
-      const text = await response.text();
-      const parsed = text === '' ? null : (JSON.parse(text) as { code?: string });
-      const code = response.ok ? '' : (parsed?.code ?? `http_${response.status}`);
-      return { status: response.status, code, body: parsed };
     } catch {
       this.signal.throwIfAborted();
       return { status: 0, code: 'timeout', body: null };

@@ -66,7 +66,7 @@ const operationSchema = z.object({
   requestBody: z
     .object({
       content: z.object({
-        'application/json': z.object({ schema: z.record(z.string(), z.unknown()) }),
+        'application/json': z.object({ schema: z.record(z.string(), z.unknown()) }).optional(),
       }),
     })
     .optional(),
@@ -96,7 +96,7 @@ export function readDocument(text: string): GatewayDocument {
   };
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, each]): Operation => {
-      const body = each.requestBody?.content['application/json'].schema;
+      const body = each.requestBody?.content['application/json']?.schema;
       return {
         id: each.operationId,
         method: method.toUpperCase(),

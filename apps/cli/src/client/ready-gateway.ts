@@ -1,11 +1,14 @@
 // Chooses among the gateways of a cluster, so that a command works while a manager is down.
 
-import type { SendHttp } from '@skein/gateway-client';
+import { outageStatuses, type SendHttp } from '@skein/gateway-client';
 
 /** How long to wait for a gateway's `/readyz`. This is far more than the latency of any network. */
 const probeMs = 3_000;
 
-/** Redirects requests for the first URL to the gateway that reports ready first. Chooses again after a request gets no answer. */
+/**
+ * Redirects requests for the first URL to the gateway that reports ready first. Chooses again after
+ * a request gets no answer, or the status of an outage.
+ */
 export function sendToReady(urls: readonly [string, ...string[]], send: SendHttp): SendHttp {
   const [first] = urls;
   if (urls.length === 1) return send;
@@ -13,7 +16,9 @@ export function sendToReady(urls: readonly [string, ...string[]], send: SendHttp
   return async (url, request) => {
     const gateway = await (chosen ??= choose(urls, send).then((found) => found ?? first));
     try {
-      return await send(gateway + url.slice(first.length), request);
+      const reply = await send(gateway + url.slice(first.length), request);
+      if (outageStatuses.includes(reply.status)) chosen = undefined;
+      return reply;
     } catch (thrown) {
       chosen = undefined;
       throw thrown;

@@ -2,12 +2,14 @@
 
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { forwardLimits } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { stdout } from '@skein/machine';
+import { cutOff, stdout } from '@skein/machine';
 import { pause } from '../framework/interrupt';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
-import { carry, cutOff, patiently } from './tunnel';
+import { patiently } from './remote-connection';
+import { carry } from './tunnel';
 
 export interface PortPair {
   /** 0: any free port. */
@@ -90,7 +92,8 @@ async function listen(
 ): Promise<number> {
   let port = wanted;
   for (const host of ['127.0.0.1', '::1']) {
-    const server = createServer({ allowHalfOpen: true, noDelay: true }, accept);
+    const highWaterMark = forwardLimits.requestBytes;
+    const server = createServer({ allowHalfOpen: true, noDelay: true, highWaterMark }, accept);
     try {
       await once(server.listen({ host, port }), 'listening');
     } catch (cause) {

@@ -1,119 +1,97 @@
-// Carries one TCP connection of this machine to its forwarded connection on a host. Each request is repeated until a gateway answers, so
-// the connection outlives a restart of the gateway.
+// Carries one TCP connection of this machine to its forwarded connection on a host.
 
+import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
-import {
-  asksForRetry,
-  forwardLimits,
-  type ForwardChunk,
-  type OpenedForward,
-} from '@skein/contracts';
-import { SkeinError, withRetry } from '@skein/errors';
+import { SendWindow, Waiters } from '@skein/basics';
+import { forwardLimits, type OpenedForward } from '@skein/contracts';
+import { onOrderlyEnd, systemTime } from '@skein/machine';
 import type { Api } from '../client/api';
+import { keepAliveMs, RemoteConnection } from './remote-connection';
 
-const { chunkBytes, readsAtOnce, idleMs } = forwardLimits;
-/** A client that reads nothing sends no request either, so empty chunks keep its connection open. */
-const keepAliveMs = idleMs / 6;
-/** Retrying for longer would be useless, because the host closes an idle connection. */
-const retryForMs = idleMs - keepAliveMs;
-const pauses = { from: 100, to: 1_000 };
-
-export function patiently<Reply>(send: () => Promise<Reply>, signal: AbortSignal): Promise<Reply> {
-  const endMs = performance.now() + retryForMs;
-  // A truncated answer causes an error that is not a `SkeinError`. It is converted so that the request is repeated.
-  const attempt = (): Promise<Reply> =>
-    send().catch((cause: unknown) => {
-      if (cause instanceof SkeinError) throw cause;
-      throw new SkeinError('unavailable', 'The gateway has not finished its answer', { cause });
-    });
-  return withRetry(attempt, {
-    mayRepeat: (error) => !signal.aborted && asksForRetry(error),
-    pause: (ms) => delay(ms),
-    pauses,
-    remainingMs: () => endMs - performance.now(),
-  });
-}
+const { chunkBytes, requestBytes, readsAtOnce, writesAhead } = forwardLimits;
+const writesAtOnce = (writesAhead * chunkBytes) / requestBytes;
 
 /** Resolves when both directions have ended, or the local client has gone. Rejects if the other end fails. */
 export async function carry(api: Api, local: Socket, opened: OpenedForward): Promise<void> {
-  const values = { host: opened.host, forward: opened.id };
   const over = new AbortController();
   const { signal } = over;
-
-  const read = async (chunk: number): Promise<ForwardChunk> => {
-    const send = () =>
-      api.send('/v1/hosts/{host}/forwards/{forward}:read', { chunk }, values, signal);
-    for (;;) {
-      const answer = await patiently(send, signal);
-      if (answer.data !== undefined || answer.isEnd === true) return answer;
-    }
-  };
-  const receiveAll = async (): Promise<void> => {
-    const reads: Promise<ForwardChunk>[] = [];
-    for (let next = 0; ;) {
-      while (reads.length < readsAtOnce) {
-        reads.push(read(next++));
-        // The error of this read is thrown later, when the read is awaited.
-        reads.at(-1)?.catch(() => undefined);
-      }
-      const { data } = (await reads.shift()) ?? {};
-      if (data === undefined) return void local.end();
-      // The next chunk is asked for only when the local client has taken this one.
-      await new Promise((resolve) => local.write(Buffer.from(data, 'base64'), resolve));
-    }
-  };
-
-  let nextWrite = 0;
-  const write = async (content: ForwardChunk): Promise<void> => {
-    const body = { chunk: nextWrite++, ...content };
-    const send = () => api.send('/v1/hosts/{host}/forwards/{forward}:write', body, values, signal);
-    while (!(await patiently(send, signal)).isWritten);
-  };
-  const sendAll = async (): Promise<void> => {
-    let isEndSent = false;
-    while (!signal.aborted) {
-      const data = local.read(Math.min(local.readableLength, chunkBytes)) as Buffer | null;
-      if (data !== null) await write({ data: data.toString('base64') });
-      else if (local.readableEnded && !isEndSent) {
-        await write({ isEnd: true });
-        isEndSent = true;
-      } else if (local.destroyed) return;
-      else if (!(await changesWithin(local, keepAliveMs))) await write({});
-    }
-  };
-
+  setMaxListeners(0, signal);
+  const remote = new RemoteConnection(api, opened, signal);
   // After an orderly end of both directions, the last chunks may still be on their way.
   local.once('close', () => (local.readableEnded && local.writableFinished) || over.abort());
   try {
-    await Promise.all([receiveAll(), sendAll()]);
+    // The client may have gone while the connection was opened.
+    if (!local.destroyed) await Promise.all([download(remote, local), upload(local, remote)]);
   } catch (thrown) {
     if (!signal.aborted) throw thrown;
   } finally {
     over.abort();
-    // The host also closes it by itself, after a while.
-    await api.delete('/v1/hosts/{host}/forwards/{forward}', values).catch(() => undefined);
+    await remote.close();
   }
 }
 
-/** Resets the connection, because an orderly end would make a part of a dump look like the whole. */
-export function cutOff(socket: Socket): void {
-  // After `end`, the client has got all data. Node cannot reset a socket that is shutting down, and would then never exit.
-  if (socket.writableEnded) socket.destroy();
-  else if (!socket.destroyed) socket.resetAndDestroy();
+async function download(remote: RemoteConnection, local: Socket): Promise<void> {
+  const reads: Promise<readonly Uint8Array[] | undefined>[] = [];
+  for (let next = 0; ;) {
+    while (reads.length < readsAtOnce) {
+      reads.push(remote.read(next++));
+      // The error of this read is thrown later, when the read is awaited.
+      reads.at(-1)?.catch(() => undefined);
+    }
+    const parts = await reads.shift();
+    if (parts === undefined) return void local.end();
+    // The next chunk is asked for only when the local client has taken this one.
+    await new Promise((resolve) => {
+      local.cork();
+      for (const part of parts) local.write(part);
+      local.write('', resolve);
+      local.uncork();
+    });
+  }
 }
 
-/** False if the socket has neither got data nor ended within this time. */
-function changesWithin(socket: Socket, limitMs: number): Promise<boolean> {
-  const events = ['readable', 'end', 'close'];
-  return new Promise((resolve) => {
-    const settle = (hasChanged: boolean): void => {
-      clearTimeout(timer);
-      for (const event of events) socket.off(event, changed);
-      resolve(hasChanged);
-    };
-    const changed = (): void => settle(true);
-    const timer = setTimeout(settle, limitMs, false);
-    for (const event of events) socket.on(event, changed);
+/** Goes on until the socket is closed, since it also keeps the remote connection open. */
+async function upload(local: Socket, remote: RemoteConnection): Promise<void> {
+  const window = new SendWindow(systemTime, chunkBytes);
+  const waiters = new Waiters(systemTime);
+  const failures: unknown[] = [];
+  let writes = 0;
+  let isEndDue = false;
+  const check = (): void => waiters.check();
+  // Node reads 64 KiB at a time. All that it reads in one turn should go into one request.
+  local.on('readable', () => setImmediate(check)).on('close', check);
+  onOrderlyEnd(local, () => {
+    isEndDue = true;
+    check();
   });
+  const send = (bytes: Buffer): void => {
+    const arrived = window.take(bytes.length);
+    writes += 1;
+    void remote
+      .write(bytes)
+      .then(arrived, (thrown: unknown) => failures.push(thrown))
+      .finally(() => {
+        writes -= 1;
+        check();
+      });
+  };
+  /** Sends as much as the window allows. Returns whether nothing more will be sent. */
+  const pump = (): boolean => {
+    while (writes < writesAtOnce && failures.length === 0) {
+      // With 0 bytes, this lets the socket notice its end.
+      const size = window.roomFor(Math.min(local.readableLength, requestBytes));
+      const bytes = local.read(size) as Buffer | null;
+      if (bytes === null) break;
+      send(bytes);
+    }
+    return failures.length > 0 || local.destroyed;
+  };
+  const keepOpenUntil = async (isDone: () => boolean): Promise<void> => {
+    while (!(await waiters.until(isDone, keepAliveMs))) if (writes === 0) send(Buffer.alloc(0));
+    if (failures.length > 0) throw failures[0];
+  };
+
+  await keepOpenUntil(() => pump() || isEndDue);
+  if (isEndDue) await remote.end();
+  await keepOpenUntil(pump);
 }

@@ -3,12 +3,15 @@
 import { Controller, Inject } from '@nestjs/common';
 import {
   closeForwardContract,
+  forwardBytesSchema,
   forwardLimits,
   getHostContract,
   idSchema,
   openForwardContract,
+  readForwardBytesContract,
   readForwardContract,
   SkeinError,
+  writeForwardBytesContract,
   writeForwardContract,
   type Contract,
   type ReplyOf,
@@ -16,15 +19,24 @@ import {
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
 import * as z from 'zod';
-import type { Body, Params, RouteContext } from '../routes/route';
+import { bytesType, type Body, type Params, type Query, type RouteContext } from '../routes/route';
 import { Route, Tag } from '../routes/route.decorator';
 import { networkParams, type InNetwork } from '../routes/shapes';
 import { TokenCache } from '../access/token-cache';
 
-const { chunkBytes, readsAtOnce, waitMs, idleMs } = forwardLimits;
+const { chunkBytes, requestBytes, readsAtOnce, writesAhead, waitMs, idleMs } = forwardLimits;
 const openBody = openForwardContract.request.pick({ target: true, port: true, dryRun: true });
 const readBody = readForwardContract.request.pick({ chunk: true });
 const writeBody = writeForwardContract.request.pick({ chunk: true, data: true, isEnd: true });
+const bytes = forwardBytesSchema.meta({
+  override: { type: 'string', contentMediaType: bytesType },
+});
+const writeQuery = z.strictObject({
+  chunk: z
+    .string()
+    .regex(/^\d{1,15}$/)
+    .meta({ description: 'The number of the first chunk.', example: '0' }),
+});
 const forwardParams = z.strictObject({
   host: idSchema.meta({ description: 'The `host` of the connection.', example: 'h1' }),
   forward: idSchema.meta({ description: 'The `id` of the connection.', example: 'k3x9d0qa' }),
@@ -95,8 +107,52 @@ export class ForwardsController {
     return this.#askAgent(writeForwardContract, params, body, context);
   }
 
+  @Route('POST', '/v1/hosts/{host}/forwards/{forward}:read-bytes', {
+    summary: 'Waits for a chunk of what the container has sent, and returns it as bytes.',
+    description: `Like \`:read\`, but faster: a chunk has up to ${requestBytes / 1_024} KiB, and is not encoded. Use it if the connection has \`takesBytes\`.`,
+    ...ofConnection,
+    isUnlogged: true,
+    body: readBody,
+    bodyExample: { chunk: 0 },
+    returns: 'The bytes. If there are none, the answer is JSON: ask again unless it has `isEnd`.',
+    mediaType: bytesType,
+    reply: bytes,
+    example: '+PONG',
+    asJson: { schema: readForwardContract.reply.pick({ isEnd: true }), example: { isEnd: true } },
+  })
+  async readForwardBytes(
+    { params, body }: OfForward & Body<typeof readBody>,
+    context: RouteContext,
+  ) {
+    const chunk = await this.#askAgent(readForwardBytesContract, params, body, context);
+    return chunk.bytes ?? chunk;
+  }
+
+  @Route('POST', '/v1/hosts/{host}/forwards/{forward}:write-bytes', {
+    summary: 'Sends chunks to the container as bytes.',
+    description: `Like \`:write\`, but faster: the body is up to ${requestBytes / 1_024} KiB of \`${bytesType}\`. Each ${chunkBytes / 1_024} KiB of it count as a chunk, and so does the rest. A client may send ${writesAhead} chunks before the first one is written. Use it if the connection has \`takesBytes\`.`,
+    ...ofConnection,
+    isUnlogged: true,
+    query: writeQuery,
+    body: bytes,
+    takesBytes: true,
+    returns:
+      'Whether the container has taken the chunks. If not, repeat the request once all earlier chunks are written.',
+    reply: writeForwardBytesContract.reply,
+    example: { isWritten: true },
+  })
+  writeForwardBytes(
+    { params, query, body }: OfForward & Query<typeof writeQuery> & Body<typeof bytes>,
+    context: RouteContext,
+  ) {
+    const chunks = { chunk: Number(query.chunk), bytes: body };
+    return this.#askAgent(writeForwardBytesContract, params, chunks, context);
+  }
+
   @Route('DELETE', '/v1/hosts/{host}/forwards/{forward}', {
     summary: 'Closes a forwarded connection.',
+    description:
+      'Closes a forwarded connection. Unless `isEnd` was written, the container gets a reset.',
     role: 'operator',
     params: forwardParams,
     returns: 'Nothing, also if it was closed already.',

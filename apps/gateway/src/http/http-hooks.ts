@@ -5,12 +5,13 @@ import { Inject, Injectable } from '@nestjs/common';
 import { Messenger, parseBody } from '@skein/messaging';
 import { CONFIG, LOGGER, METER, type ServiceLogger } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { errorCodes, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import type { GatewayConfig } from '../gateway.config';
 import { parseJson } from './json';
 import { demandSize, limitConcurrency, limitRates } from './limits';
 import { measureRequests } from './metrics';
 import { RolesGuard } from '../access/roles.guard';
+import { bytesType } from '../routes/route';
 import { traceRequests } from './traces';
 import { demandHost, demandUtf8Query } from './unreadable';
 
@@ -37,7 +38,8 @@ export class HttpHooks {
       done();
     });
     await limitRates(fastify, this.config.requestsPerSecond);
-    acceptJsonOnly(fastify);
+    acceptJson(fastify);
+    acceptBytes(fastify);
     fastify.addHook('preHandler', (request, _reply, done) => {
       refuseEmptyParams(request);
       done();
@@ -64,7 +66,7 @@ export class HttpHooks {
   }
 }
 
-function acceptJsonOnly(fastify: FastifyInstance): void {
+function acceptJson(fastify: FastifyInstance): void {
   const parseForUnknownPath = fastify.getDefaultJsonParser('error', 'error');
   fastify.removeAllContentTypeParsers();
   fastify.addContentTypeParser<Buffer>(
@@ -80,6 +82,19 @@ function acceptJsonOnly(fastify: FastifyInstance): void {
       }
     },
   );
+}
+
+function acceptBytes(fastify: FastifyInstance): void {
+  fastify.addContentTypeParser<Buffer>(bytesType, { parseAs: 'buffer' }, (request, bytes, done) => {
+    try {
+      if (!request.is404 && request.routeOptions.config.route?.takesBytes !== true)
+        throw new errorCodes.FST_ERR_CTP_INVALID_MEDIA_TYPE();
+      demandSize(request.caller, bytes.length);
+      done(null, bytes);
+    } catch (thrown) {
+      done(thrown as Error);
+    }
+  });
 }
 
 /** Nest would answer `/v1/networks/` with 404. The schema's error names the parameter that is missing. */

@@ -4,7 +4,7 @@ import { errorCodes, type ErrorCode } from '@skein/contracts';
 import * as z from 'zod';
 import type { oas31, ZodOpenApiOperationObject, ZodOpenApiResponsesObject } from 'zod-openapi';
 import { problemSchema, problemType } from '../errors/problem';
-import { takesKey, type TaggedRoute } from './route';
+import { bytesType, takesKey, type TaggedRoute } from './route';
 
 /** Errors that any route can return. */
 const alwaysPossible: readonly ErrorCode[] = [
@@ -79,7 +79,7 @@ function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
           requestBody: {
             required: true,
             content: {
-              'application/json': {
+              [route.takesBytes === true ? bytesType : 'application/json']: {
                 schema: route.body,
                 ...(route.bodyExample === undefined ? {} : { example: route.bodyExample }),
               },

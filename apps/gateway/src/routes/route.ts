@@ -9,6 +9,7 @@ import type { Execution, Resumption } from '../idempotency/resume';
 import type { Caller } from '../access/tokens';
 
 export type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE';
+export const bytesType = 'application/octet-stream';
 type Schema = z.ZodType;
 
 /** The first parameter of a route's method: the validated request. Combine `Params`, `Query` and `Body` to name its type. */
@@ -63,6 +64,8 @@ export interface RouteOptions<
   readonly body?: B;
   /** All fields of the body are optional, but a request without a body would do nothing: its sender has lost it. */
   readonly needsBody?: boolean;
+  /** The body is `bytesType` instead of JSON. */
+  readonly takesBytes?: boolean;
   readonly bodyExample?: z.input<B>;
   /** Default 200. */
   readonly status?: 200 | 201;
@@ -70,7 +73,7 @@ export interface RouteOptions<
   readonly returns: string;
   readonly reply: R;
   readonly example: unknown;
-  /** For an answer that is streamed. All others are JSON. */
+  /** For an answer that is streamed, or has bytes. All others are JSON. */
   readonly mediaType?: string;
   /** The answer to `Accept: application/json`, if the route has one besides its `mediaType`. */
   readonly asJson?: { readonly schema: J; readonly example: unknown };

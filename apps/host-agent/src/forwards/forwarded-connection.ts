@@ -3,71 +3,109 @@
 
 import type { Socket } from 'node:net';
 import { Waiters, type Time } from '@skein/basics';
-import { forwardLimits, SkeinError, type ForwardChunk } from '@skein/contracts';
-import type { SendWindow } from './send-window';
+import { forwardChunksOf, forwardLimits, SkeinError } from '@skein/contracts';
+import { cutOff, onOrderlyEnd } from '@skein/machine';
 
-const { chunkBytes, readsAtOnce, waitMs } = forwardLimits;
+const { readsAtOnce, writesAhead, waitMs } = forwardLimits;
+/** The size of a chunk while the host holds much data. */
+const smallChunkBytes = 32 * 1_024;
+
+/** The limits that all connections of a host share. */
+export interface HostLimits {
+  /** Returns how much of the waiting data may be sent now, and counts it as sent. */
+  readonly take: (waitingBytes: number) => number;
+  readonly isFull: () => boolean;
+}
+
+export interface Chunk {
+  readonly bytes?: Buffer;
+  readonly isEnd?: true;
+}
 
 export class ForwardedConnection {
+  /** The size of all chunks that the client or the container has yet to take. */
+  heldBytes = 0;
   readonly #waiters: Waiters;
   /** The chunks that the client has not confirmed, by their numbers. */
   readonly #chunks = new Map<number, Buffer>();
   #nextRead = 0;
   /** The highest number that the client has asked for. */
   #asked = -1;
+  #maxReadBytes = 0;
+  #hasEnded = false;
+  /** The client's chunks that have arrived before an earlier one, by their numbers. */
+  readonly #early = new Map<number, Uint8Array>();
   #nextWrite = 0;
-  #isWriting = false;
+  /** The number of chunks that the container has taken. */
+  #written = 0;
   #fault: SkeinError | undefined;
 
   constructor(
     private readonly socket: Socket,
-    private readonly window: Pick<SendWindow, 'roomFor' | 'take'>,
+    private readonly limits: HostLimits,
     time: Time,
   ) {
     this.#waiters = new Waiters(time);
     socket
       .setNoDelay()
-      .on('readable', () => this.pump())
-      .on('end', () => this.#waiters.check())
-      .on('error', ({ message }) => this.close(`the container has reset it (${message})`));
+      // Node reads 64 KiB at a time. All that it reads in one turn should become one chunk.
+      .on('readable', () => time.soon(() => this.pump()))
+      .on('error', ({ message }) => {
+        this.pump();
+        this.close(`the container has reset it (${message})`);
+      });
+    onOrderlyEnd(socket, () => {
+      this.#hasEnded = true;
+      this.#waiters.check();
+    });
   }
 
-  async read(chunk: number): Promise<ForwardChunk> {
+  async read(chunk: number, maxBytes: number): Promise<Chunk> {
     if (chunk <= this.#asked - readsAtOnce || chunk >= this.#nextRead + readsAtOnce) {
-      if (!this.socket.readableEnded) throw outOfOrder(chunk);
+      if (!this.#hasEnded) throw outOfOrder(chunk);
     }
     this.#asked = Math.max(this.#asked, chunk);
-    for (const sent of this.#chunks.keys())
-      if (sent <= chunk - readsAtOnce) this.#chunks.delete(sent);
+    this.#maxReadBytes = maxBytes;
+    for (const [sent, { length }] of this.#chunks) {
+      if (sent > chunk - readsAtOnce) break;
+      this.#chunks.delete(sent);
+      this.heldBytes -= length;
+    }
     this.pump();
-    await this.#until(() => this.#chunks.has(chunk) || this.socket.readableEnded, chunk);
-    const data = this.#chunks.get(chunk)?.toString('base64');
-    if (data !== undefined) return { data };
-    return this.socket.readableEnded ? { isEnd: true } : {};
+    await this.#until(() => this.#chunks.has(chunk) || this.#hasEnded, chunk);
+    const bytes = this.#chunks.get(chunk);
+    if (bytes !== undefined) return { bytes };
+    return this.#hasEnded ? { isEnd: true } : {};
   }
 
-  /** Returns false if the container has not taken the chunk in time. A chunk that is sent again is not written again. */
-  async write(chunk: number, { data = '', isEnd }: ForwardChunk): Promise<boolean> {
-    if (chunk === this.#nextWrite && !this.#isWriting) {
-      this.#nextWrite += 1;
-      if (data !== '') this.#send(Buffer.from(data, 'base64'));
-      if (isEnd === true) this.socket.end();
-    } else if (chunk !== this.#nextWrite - 1) throw outOfOrder(chunk);
-    await this.#until(() => !this.#isWriting);
-    return !this.#isWriting;
+  /**
+   * Writes the chunks from number `first` on. Returns false if the container has not taken them in
+   * time, or if the host has no room for them yet. A chunk that is sent again is not written again.
+   */
+  async write(first: number, bytes: Uint8Array, isEnd = false): Promise<boolean> {
+    if (first >= this.#written + writesAhead) throw outOfOrder(first);
+    if (first > this.#written && this.limits.isFull()) return false;
+    let next = first;
+    for (const chunk of forwardChunksOf(bytes)) this.#accept(next++, chunk);
+    await this.#until(() => this.#written >= next);
+    if (this.#written < next) return false;
+    // Only now, since a socket that has been ended is never reset.
+    if (isEnd) this.socket.end();
+    return true;
   }
 
   /** Makes the chunks that the client waits for, as far as there is data and the window has room. Returns whether it has made one. */
   pump(): boolean {
-    const { socket, window } = this;
+    const { socket, limits } = this;
     const before = this.#nextRead;
     while (this.#nextRead <= this.#asked) {
+      const maxBytes = limits.isFull() ? smallChunkBytes : this.#maxReadBytes;
       // With 0 bytes, this lets the socket notice its end.
       const data = socket.read(
-        window.roomFor(Math.min(socket.readableLength, chunkBytes)),
+        limits.take(Math.min(socket.readableLength, maxBytes)),
       ) as Buffer | null;
       if (data === null) break;
-      window.take(data.length);
+      this.heldBytes += data.length;
       this.#chunks.set(this.#nextRead++, data);
     }
     this.#waiters.check();
@@ -76,16 +114,32 @@ export class ForwardedConnection {
 
   close(reason: string): void {
     this.#fault ??= connectionClosed(reason);
-    this.socket.destroy();
+    cutOff(this.socket);
     this.#waiters.check();
   }
 
-  #send(data: Buffer): void {
-    this.#isWriting = true;
-    this.socket.write(data, () => {
-      this.#isWriting = false;
+  #accept(chunk: number, bytes: Uint8Array): void {
+    if (chunk < this.#nextWrite || this.#early.has(chunk)) return;
+    this.#early.set(chunk, bytes);
+    this.heldBytes += bytes.length;
+    for (;;) {
+      const next = this.#early.get(this.#nextWrite);
+      if (next === undefined) return;
+      this.#early.delete(this.#nextWrite++);
+      this.#send(next);
+    }
+  }
+
+  #send(bytes: Uint8Array): void {
+    const taken = (error?: Error | null): void => {
+      if (error) return;
+      this.#written += 1;
+      this.heldBytes -= bytes.length;
       this.#waiters.check();
-    });
+    };
+    // Empty chunks keep the connection open after the end of this direction too.
+    if (bytes.length === 0 && this.socket.writableEnded) taken();
+    else this.socket.write(bytes, taken);
   }
 
   /** A chunk that was read before the container reset the connection is still delivered: it often has the reason. */

@@ -3,7 +3,7 @@
 
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
-import type { Time } from '@skein/basics';
+import { SendWindow, type Time } from '@skein/basics';
 import {
   forwardLimits,
   SkeinError,
@@ -13,10 +13,11 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import { allowsForward } from '@skein/share';
-import { connectionClosed, ForwardedConnection } from './forwarded-connection';
-import { SendWindow, type SendWindowOptions } from './send-window';
+import { connectionClosed, ForwardedConnection, type HostLimits } from './forwarded-connection';
 
-export interface ForwardsOptions extends Pick<SendWindowOptions, 'flush'> {
+export interface ForwardsOptions {
+  /** Resolves when the NATS server has all that was sent before. */
+  readonly flush: () => Promise<void>;
   readonly hostId: string;
   readonly share: () => Share;
   readonly endpoint: (id: string) => ShareEndpoint | undefined;
@@ -41,9 +42,13 @@ const connectMs = 3_000;
 export class Forwards {
   readonly #entries = new Map<string, Entry>();
   readonly #window: SendWindow;
+  readonly #limits: HostLimits = {
+    take: (bytes) => this.#take(bytes),
+    isFull: () => this.#isFull(),
+  };
 
   constructor(private readonly options: ForwardsOptions) {
-    this.#window = new SendWindow({ ...options, onRoom: () => this.#pumpAll() });
+    this.#window = new SendWindow(options.time);
   }
 
   /** Returns the container's address. A request that is repeated gets the same connection. */
@@ -104,7 +109,7 @@ export class Forwards {
       const message = `Host ${this.options.hostId} already has ${limit} forwarded connections`;
       throw new SkeinError('limit_reached', message, { facts: { limit } });
     }
-    const connection = new ForwardedConnection(socket, this.#window, this.options.time);
+    const connection = new ForwardedConnection(socket, this.#limits, this.options.time);
     const signal = AbortSignal.timeout(connectMs);
     const connected = once(socket.connect(request.port, address), 'connect', { signal }).then(
       () => address,
@@ -138,6 +143,24 @@ export class Forwards {
     this.#entries.delete(entry.forward);
     entry.cancelTimer?.();
     entry.connection.close(reason);
+  }
+
+  #take(waitingBytes: number): number {
+    const bytes = this.#window.roomFor(waitingBytes);
+    if (bytes === 0) return 0;
+    const free = this.#window.take(bytes);
+    const arrived = (): void => {
+      free();
+      this.#pumpAll();
+    };
+    this.options.time.soon(() => void this.options.flush().then(arrived, arrived));
+    return bytes;
+  }
+
+  #isFull(): boolean {
+    let heldBytes = 0;
+    for (const { connection } of this.#entries.values()) heldBytes += connection.heldBytes;
+    return heldBytes >= forwardLimits.heldBytesOfHost;
   }
 
   /** A connection that gets data goes to the end of the queue, so that a dump does not starve the others. */

@@ -31,6 +31,8 @@ export interface ContractShape<Request extends z.ZodType, Reply extends z.ZodTyp
   readonly speaker?: string;
   /** True if the NATS user `join`, whose credential is no secret, may send it. */
   readonly isPublic?: boolean;
+  /** True if request or reply has the field `bytes`, which is sent unencoded after the JSON. */
+  readonly hasBytes?: boolean;
   /** Default timeout of a request, in milliseconds. */
   readonly timeoutMs?: number;
   /** Maximum size of a request in bytes, if larger than usual. NATS' own limit also applies. */

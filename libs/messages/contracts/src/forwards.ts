@@ -8,19 +8,33 @@ import { addressSchema, endpointNameSchema, idSchema, referenceSchema } from './
 export const forwardLimits = {
   /** In base64 it stays below 128 KiB. V8 and glibc take larger blocks from the kernel, which costs more than the copying. */
   chunkBytes: 90 * 1_024,
+  /** The most that one request carries as bytes. HTTP proxies usually accept 1 MiB. */
+  requestBytes: 360 * 1_024,
+  /** How far the number of a write may be ahead of the chunks that the container has taken. */
+  writesAhead: 24,
   /** A read of chunk N confirms all chunks up to N minus this. */
   readsAtOnce: 6,
   /** How long a read waits for data, and a write for the container. It is below the limit of usual HTTP proxies. */
   waitMs: 10_000,
   /** A connection is closed after this long without a request. That leaves a client time to find another gateway. */
   idleMs: 90_000,
-  /** It bounds the agent's memory at about 50 MiB. */
+  /** While a host holds this much, its connections get small chunks and one write at a time. */
+  heldBytesOfHost: 8 * 1_024 * 1_024,
+  /** With `heldBytesOfHost`, it bounds the data in the agent's memory at about 70 MiB. */
   connectionsOfHost: 64,
 } as const;
 
 const portSchema = z.int().min(1).max(65_535);
 /** Not `z.base64()`, which would decode each chunk once more. */
 const dataSchema = z.string().max(Math.ceil(forwardLimits.chunkBytes / 3) * 4);
+export const forwardBytesSchema = z
+  .instanceof(Uint8Array)
+  .refine(
+    ({ length }) => length <= forwardLimits.requestBytes,
+    `must have at most ${forwardLimits.requestBytes} bytes`,
+  );
+/** `takesBytes`: the agent serves the contracts with bytes. Earlier releases only have base64. */
+const connected = { address: addressSchema, takesBytes: z.literal(true).optional() };
 /** `token` is the id of the token that has opened it. No other one can use it. */
 const ofConnection = { forward: idSchema, token: z.string().max(128) };
 const chunkNumber = z.int().min(0);
@@ -44,7 +58,7 @@ export const openForwardContract = defineContract({
     by: z.string().max(128),
     from: z.string().max(64),
   }),
-  reply: z.object({ id: idSchema, host: idSchema, endpoint: z.string(), address: addressSchema }),
+  reply: z.object({ id: idSchema, host: idSchema, endpoint: z.string(), ...connected }),
   idempotent: true,
   timeoutMs,
 });
@@ -55,7 +69,7 @@ export const connectForwardContract = defineContract({
   verb: 'connect-forward',
   description: 'Opens a TCP connection to an endpoint of this host.',
   request: z.strictObject({ ...ofConnection, endpointId: idSchema, port: portSchema }),
-  reply: z.object({ address: addressSchema }),
+  reply: z.object(connected),
 });
 
 export const readForwardContract = defineContract({
@@ -64,7 +78,7 @@ export const readForwardContract = defineContract({
   description: 'Waits for a chunk of what the container has sent on a forwarded connection.',
   request: z.strictObject({ ...ofConnection, chunk: chunkNumber }),
   /** Without `data` and `isEnd`, nothing has arrived in time. */
-  reply: z.object({ data: dataSchema.optional(), isEnd: z.literal(true).optional() }),
+  reply: z.object({ data: z.string().optional(), isEnd: z.literal(true).optional() }),
   timeoutMs,
 });
 export type ForwardChunk = ReplyOf<typeof readForwardContract>;
@@ -83,6 +97,37 @@ export const writeForwardContract = defineContract({
   reply: z.object({ isWritten: z.boolean() }),
   timeoutMs,
 });
+
+export const readForwardBytesContract = defineContract({
+  ...ofAgent,
+  verb: 'read-forward-bytes',
+  description:
+    'Like read-forward, but the chunk may be larger, and follows the JSON and a zero byte.',
+  request: readForwardContract.request,
+  reply: z.object({ bytes: forwardBytesSchema.optional(), isEnd: z.literal(true).optional() }),
+  hasBytes: true,
+  timeoutMs,
+});
+
+export const writeForwardBytesContract = defineContract({
+  ...ofAgent,
+  verb: 'write-forward-bytes',
+  description: 'Like write-forward, but for several chunks, which follow the JSON and a zero byte.',
+  request: z.strictObject({ ...ofConnection, chunk: chunkNumber, bytes: forwardBytesSchema }),
+  reply: writeForwardContract.reply,
+  hasBytes: true,
+  timeoutMs,
+});
+
+/**
+ * Splits the bytes of a write into its chunks, which are at least one. Each has its own number, so
+ * a client can repeat the write in base64 through a gateway of an earlier release.
+ */
+export function forwardChunksOf(bytes: Uint8Array): Uint8Array[] {
+  const { chunkBytes } = forwardLimits;
+  const length = Math.max(1, Math.ceil(bytes.length / chunkBytes));
+  return Array.from({ length }, (_, at) => bytes.subarray(at * chunkBytes, (at + 1) * chunkBytes));
+}
 
 export const closeForwardContract = defineContract({
   ...ofAgent,

@@ -3,8 +3,9 @@
 // unknown.
 
 import { isErrorCode, SkeinError, withRetry } from '@skein/errors';
-import { sendWithFetch, type HttpReply, type SendHttp } from './http';
+import { outageStatuses, sendWithFetch, type HttpReply, type SendHttp } from './http';
 import type { DeleteReplies, GetReplies, PatchReplies, PostBodies, PostReplies } from './replies';
+import { withTimeout } from './with-timeout';
 
 const defaultAttempts = 4;
 /** Longer than between services, because a failed gateway takes a moment to restart. */
@@ -13,6 +14,8 @@ const pauses = { from: 300, to: 1_200 };
 const timeoutMs = 60_000;
 /** Every POST below this path is carried out once for each key. Some others ignore the key, such as the one that creates a token. */
 const keyedPath = '/v1/networks';
+
+const bytesType = 'application/octet-stream';
 
 export interface Query {
   readonly [name: string]: string | number | boolean | undefined;
@@ -206,16 +209,15 @@ export class GatewayClient {
     path: string,
     { limitMs = timeoutMs, signal, ...request }: RequestParts & { readonly limitMs?: number },
   ): Promise<unknown> {
-    const limit = AbortSignal.timeout(limitMs);
-    const either = signal === undefined ? limit : AbortSignal.any([signal, limit]);
-    const reply = await this.#send(method, path, { ...request, signal: either });
-    const text = await reply.text();
-    return text === '' ? {} : JSON.parse(text);
+    return withTimeout(limitMs, signal, async (either) =>
+      bodyOf(await this.#send(method, path, { ...request, signal: either })),
+    );
   }
 
   async #send(method: string, path: string, request: RequestParts): Promise<HttpReply> {
     const { url, token, send = sendWithFetch } = this.#options;
     const { headers, body, signal } = request;
+    const isBytes = body instanceof Uint8Array;
     let reply: HttpReply;
     try {
       reply = await send(url + path, {
@@ -226,15 +228,17 @@ export class GatewayClient {
           accept: 'application/json',
           ...headers,
           ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
-          ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+          ...(body === undefined
+            ? {}
+            : { 'content-type': isBytes ? bytesType : 'application/json' }),
         },
-        body: body === undefined ? undefined : JSON.stringify(body),
+        body: isBytes ? (body as Uint8Array<ArrayBuffer>) : JSON.stringify(body),
       });
     } catch (cause) {
       throw new GatewayUnreachable(url, cause);
     }
     if (reply.status >= 200 && reply.status < 300) return reply;
-    throw this.explained(problemError(reply.status, await reply.text()));
+    throw this.explained(problemError(reply.status, await reply.text(), method));
   }
 
   #newRequestId(): string {
@@ -246,6 +250,17 @@ interface RequestParts {
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: unknown;
   readonly signal?: AbortSignal | undefined;
+}
+
+/** Returns parsed JSON, or `{ parts }` for an answer in bytes. */
+async function bodyOf(reply: HttpReply): Promise<unknown> {
+  if (reply.header('content-type') === bytesType) {
+    const parts: Uint8Array[] = [];
+    for await (const part of reply.parts) parts.push(part);
+    return { parts };
+  }
+  const text = await reply.text();
+  return text === '' ? {} : JSON.parse(text);
 }
 
 /** There was no answer at all, while `unavailable` is an answer of the gateway. */
@@ -263,7 +278,7 @@ export class GatewayUnreachable extends SkeinError {
   }
 }
 
-export function problemError(status: number, text: string): SkeinError {
+export function problemError(status: number, text: string, method = 'GET'): SkeinError {
   try {
     const {
       code,
@@ -282,6 +297,11 @@ export function problemError(status: number, text: string): SkeinError {
     }
   } catch {
     // The body is not an error of the gateway: it is reported below.
+  }
+  if (outageStatuses.includes(status)) {
+    const mayHaveChanged = method !== 'GET' && status !== 503;
+    const message = `A proxy in front of the gateway answered with HTTP status ${status}`;
+    return new SkeinError(mayHaveChanged ? 'unknown_outcome' : 'unavailable', message);
   }
   return new SkeinError(
     'internal',

@@ -3,7 +3,7 @@
 export interface HttpRequest {
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
-  readonly body?: string | undefined;
+  readonly body?: string | Uint8Array<ArrayBuffer> | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -14,6 +14,9 @@ export interface HttpReply {
   /** The parts as they arrive, for streams. */
   readonly parts: AsyncIterable<Uint8Array>;
 }
+
+/** A proxy answers with these if its gateway is away. A gateway does if it is cut off. */
+export const outageStatuses: readonly number[] = [502, 503, 504];
 
 export type SendHttp = (url: string, request: HttpRequest) => Promise<HttpReply>;
 

@@ -2,7 +2,8 @@
 
 export { GatewayClient, GatewayUnreachable, newKey } from './client';
 export { readEvents, type StreamedEvent } from './event-stream';
-export type { HttpReply, HttpRequest, SendHttp } from './http';
+export { outageStatuses, type HttpReply, type HttpRequest, type SendHttp } from './http';
 export type * from './replies';
 export { portsText, reasonText, serviceWarnings } from './service-text';
 export { coverageWarnings, verdictText } from './flow-text';
+export * from './with-timeout';

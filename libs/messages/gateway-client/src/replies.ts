@@ -148,6 +148,11 @@ export interface PostReplies {
   '/v1/exclusions': ReplyOf<typeof excludeContract>;
   '/v1/host-keys:rotate': ReplyOf<typeof rotateHostKeysContract>;
   '/v1/hosts/{host}/forwards/{forward}:read': ForwardChunk;
+  '/v1/hosts/{host}/forwards/{forward}:read-bytes': {
+    readonly parts?: readonly Uint8Array[];
+    readonly isEnd?: true | undefined;
+  };
+  '/v1/hosts/{host}/forwards/{forward}:write-bytes': { readonly isWritten: boolean };
   '/v1/hosts/{host}/forwards/{forward}:write': { readonly isWritten: boolean };
   '/v1/hosts/{host}:demote': ReplyOf<typeof changeRoleContract>;
   '/v1/hosts/{host}:drain': ReplyOf<typeof drainHostContract>;

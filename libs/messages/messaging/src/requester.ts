@@ -19,8 +19,8 @@ import { until, type Traced } from './tracing';
 import type { Message, Transport } from './transport';
 import {
   checkBodySize,
-  decodeJson,
-  encodeJson,
+  decodeBody,
+  encodeBody,
   encodingHeader,
   errorOf,
   headerRoomBytes,
@@ -91,7 +91,7 @@ export class Requester {
     const outgoing: Outgoing = {
       contract,
       subject: contract.subject(token),
-      data: encodeJson(body),
+      data: encodeBody(contract, body),
       deadline: this.#deadlineOf(contract, options),
       requestId: options.requestId ?? options.context?.requestId ?? this.#transport.newId(),
       alsoFor: options.alsoFor ?? options.context?.alsoFor,
@@ -175,8 +175,8 @@ export class Requester {
     if (maxReplyBytes !== undefined) checkBodySize(reply.data.length, maxReplyBytes);
     const refusal = errorOf(reply.data, reply.headers);
     if (refusal !== undefined) throw refusal;
-    if (reply.headers?.has(encodingHeader) !== true) return decodeReply(reply.data, subject);
-    return decodeReply(await unpacked(reply.data, reply.headers, maxReplyBytes), subject);
+    if (reply.headers?.has(encodingHeader) !== true) return decodeReply(reply.data, outgoing);
+    return decodeReply(await unpacked(reply.data, reply.headers, maxReplyBytes), outgoing);
   }
 
   #unlessLost(asked: Promise<Message>, outgoing: Outgoing, messageId: string): Promise<Message> {
@@ -233,9 +233,9 @@ function failureOf({ contract, subject, requestId }: Outgoing, cause: unknown): 
       });
 }
 
-function decodeReply(data: Uint8Array, subject: string): unknown {
+function decodeReply(data: Uint8Array, { contract, subject }: Outgoing): unknown {
   try {
-    return decodeJson(data);
+    return decodeBody(contract, data);
   } catch (cause) {
     throw new SkeinError('internal', 'The reply is not JSON', { facts: { subject }, cause });
   }

@@ -22,8 +22,8 @@ import { parseBody } from './validation';
 import {
   checkBodySize,
   compressTo,
-  decodeJson,
-  encodeJson,
+  decodeBody,
+  encodeBody,
   errorReply,
   headerRoomBytes,
   maxBodyBytes,
@@ -150,7 +150,7 @@ export class ServedSubject<C extends Contract> implements Serving {
     if (timeoutMs <= 0)
       throw new SkeinError('deadline_exceeded', 'Request timed out before it was handled');
     checkBodySize(message.data.length, contract.maxBodyBytes ?? maxBodyBytes);
-    const body = decodeJson(message.data);
+    const body = decodeBody(contract, message.data);
     const request = parseBody(contract.request, body, 'The request') as ParsedRequestOf<C>;
     checkSender(contract, request, message.subject);
     const { transport, traced } = this.#options;
@@ -193,7 +193,7 @@ export class ServedSubject<C extends Contract> implements Serving {
   #encode(reply: ReplyOf<C>): Uint8Array {
     const { contract, checkReplies } = this.#options;
     if (checkReplies) checkReply(contract, reply);
-    return encodeJson(reply);
+    return encodeBody(contract, reply);
   }
 
   #replyLimit(): number {

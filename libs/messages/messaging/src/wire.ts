@@ -4,7 +4,7 @@
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
 import { headers, type MsgHdrs } from '@nats-io/transport-node';
-import { errorCodes, SkeinError } from '@skein/contracts';
+import { errorCodes, SkeinError, type Contract } from '@skein/contracts';
 import { messageIdHeader } from './lost-requests';
 import { traceparentHeader } from './tracing';
 
@@ -46,6 +46,23 @@ export function decodeJson(data: Uint8Array): unknown {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new SkeinError('malformed_json', `Request body is not valid JSON: ${reason}`, { cause });
   }
+}
+
+/** Separates the JSON of a body from its bytes. JSON never contains a zero byte. */
+const separator = Uint8Array.of(0);
+
+/** Encodes a request or a reply of the contract. */
+export function encodeBody({ hasBytes }: Contract, body: unknown): Uint8Array {
+  if (hasBytes !== true) return encodeJson(body);
+  const { bytes, ...fields } = body as { readonly bytes?: Uint8Array };
+  const json = encodeJson(fields);
+  return bytes === undefined ? json : Buffer.concat([json, separator, bytes]);
+}
+
+export function decodeBody({ hasBytes }: Contract, data: Uint8Array): unknown {
+  const end = hasBytes === true ? data.indexOf(0) : -1;
+  if (end < 0) return decodeJson(data);
+  return { ...(decodeJson(data.subarray(0, end)) as object), bytes: data.subarray(end + 1) };
 }
 
 export function checkBodySize(bytes: number, limit: number): void {

@@ -5,6 +5,7 @@ export * from './crc32';
 export * from './mutex';
 export * from './rounds';
 export * from './search';
+export * from './send-window';
 export * from './store-address';
 export * from './text';
 export * from './time';

@@ -7,3 +7,4 @@ export * from './local-socket';
 export * from './sqlite';
 export * from './system-time';
 export * from './terminal';
+export * from './tcp-ends';

@@ -9,6 +9,7 @@ import {
   type OpenedForward,
   type openForwardContract,
   type ParsedRequestOf,
+  type ReplyOf,
 } from '@skein/contracts';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import { allowCommand, allowsForward, forwardKey, shownNameOf } from '@skein/share';
@@ -39,13 +40,18 @@ export class ForwardOpener {
     const allowed = found.filter((endpoint) => this.#isAllowed(network, endpoint, request.port));
     let failure: unknown = refusal(network, request);
     for (const endpoint of allowed.slice(0, maxTries)) {
-      const address = await this.#connect(endpoint, request, context).catch((thrown: unknown) => {
+      const connected = await this.#connect(endpoint, request, context).catch((thrown: unknown) => {
         failure = explained(SkeinError.from(thrown), endpoint);
       });
-      if (address === undefined) continue;
+      if (connected === undefined) continue;
       // Invariant: a client learns of a connection only after it is in the history.
       if (request.dryRun !== true) await this.#record(endpoint, request, context);
-      return { id: request.forward, host: endpoint.host, endpoint: shownNameOf(endpoint), address };
+      return {
+        id: request.forward,
+        host: endpoint.host,
+        endpoint: shownNameOf(endpoint),
+        ...connected,
+      };
     }
     throw failure;
   }
@@ -83,11 +89,12 @@ export class ForwardOpener {
     { id: endpointId, host, addresses: [first = ''] }: EndpointEntry,
     { forward, token, port, dryRun }: Request,
     { requestId }: RequestContext,
-  ): Promise<string> {
-    if (dryRun === true) return first.replace(/\/.*/, '');
+  ): Promise<ReplyOf<typeof connectForwardContract>> {
+    if (dryRun === true) return { address: first.replace(/\/.*/, '') };
     const options = { instance: host, requestId, timeoutMs: tryMs };
     const body = { forward, token, endpointId, port };
-    return (await this.options.messenger.request(connectForwardContract, body, options)).address;
+    const reply = await this.options.messenger.request(connectForwardContract, body, options);
+    return { address: reply.address, takesBytes: reply.takesBytes };
   }
 
   async #record(

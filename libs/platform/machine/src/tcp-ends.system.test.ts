@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from '@jest/globals';
-import { cutOff } from './tunnel';
+import { cutOff } from './tcp-ends';
 
 async function connection(): Promise<{ local: Socket; client: Socket }> {
   const server = createServer({ allowHalfOpen: true });
