@@ -1,5 +1,6 @@
 // A laptop reaches databases with `skein forward`, and with the commands of docs/guides/database-from-a-laptop.md.
 
+import { once } from 'node:events';
 import { demand, demandEqual, soon } from './checks';
 import { Guide } from './guide';
 import { addressOf, hostIds, privateAddressOf, type HostId } from './hosts';
@@ -69,6 +70,7 @@ export const laptop: Step = {
 const rows = 1_000_000;
 /** Of the dump. A process that kept even a fifth of it would not be bounded. */
 const maxGrowthMiB = 200;
+const roundTripMs = 30;
 const database = '-h localhost -U postgres';
 
 /** PostgreSQL on h3, which is behind NAT, in a network that allows nothing yet. */
@@ -109,13 +111,49 @@ async function memoryOf(operator: Operator, own: Laptop): Promise<Record<string,
 const dumpCommand = (port: number, reader = 'cat'): string =>
   `pg_dump ${database} -p ${port} | ${reader} | grep -v '^.u\\?n\\?restrict' | cksum`;
 
-async function timed(work: Promise<string>): Promise<{ sum: string; rate: number }> {
-  const startedAt = performance.now();
-  const sum = await work;
-  return {
-    sum,
-    rate: Math.round(Number(sum.split(' ')[1]) / 1_000 / (performance.now() - startedAt)),
+/** A transfer of about `megabytes`, which prints the same text through any tunnel. */
+const transfers: Readonly<Record<string, (port: number, megabytes: number) => string>> = {
+  download: (port, megabytes) =>
+    `psql ${database} -p ${port} -qc 'set synchronize_seqscans = off' -c 'copy (select left(repeat, 999) from t limit ${megabytes * 1_000}) to stdout' | cksum`,
+  // The table takes only the rows that have changed on their way.
+  upload: (port, megabytes) =>
+    `row=$(printf %0999d 1); yes $row | head -n ${megabytes * 1_000} | psql ${database} -p ${port} -c "copy t (repeat) from stdin where repeat <> '$row'"`,
+};
+
+/** Returns a line with the rates of both tunnels in both directions. */
+async function compareRates(own: Laptop, megabytes: number): Promise<string> {
+  const timed = async (command: string): Promise<{ output: string; rate: number }> => {
+    const startedAt = performance.now();
+    const output = await own.run(command);
+    return { output, rate: (megabytes * 1_000) / (performance.now() - startedAt) };
   };
+  const parts: string[] = [];
+  for (const [name, command] of Object.entries(transfers)) {
+    const skein = await timed(command(5_432, megabytes));
+    const ssh = await timed(command(15_432, megabytes));
+    demandEqual(`the result of the ${name}`, skein.output, ssh.output);
+    const ratio = (skein.rate / ssh.rate).toFixed(2);
+    parts.push(
+      `${name} ${skein.rate.toFixed(1)} MB/s, ${ratio} of ssh -L's ${ssh.rate.toFixed(1)}`,
+    );
+  }
+  return parts.join('; ');
+}
+
+/** Delays the link of the database's host, which both tunnels cross. */
+async function compareDelayed({ hosts }: Operator, own: Laptop): Promise<string> {
+  const delay = hosts.delay('h3', { delayMs: roundTripMs, lossPercent: 0 });
+  try {
+    await soon(() =>
+      hosts.outside(
+        'nsenter --net="$world/router-h3" nft list chain ip router untracked | grep notrack',
+      ),
+    );
+    return await compareRates(own, 100);
+  } finally {
+    delay.stdin.end();
+    if (delay.exitCode === null) await once(delay, 'exit');
+  }
 }
 
 /** Reads the memory, and attaches a container on the sending host, until the work has ended. */
@@ -148,7 +186,7 @@ async function observed(
   ];
 }
 
-async function dumpThroughSsh(operator: Operator, own: Laptop): ReturnType<typeof timed> {
+async function startSsh(operator: Operator, own: Laptop): Promise<void> {
   await operator.hosts.site('forward', 'h3', privateAddressOf('h3'), '22');
   await operator.skein('network update data --host-access');
   await operator.skein('policy allow data --from host --to db --port 5432');
@@ -158,7 +196,6 @@ async function dumpThroughSsh(operator: Operator, own: Laptop): ReturnType<typeo
     `exec ssh -N -i key -o UserKnownHostsFile=known -o ConnectionAttempts=10 -L ${tunnel} 2>ssh`,
   );
   await soon(() => own.run(`pg_isready ${database} -p 15432 || { cat ssh; false; }`));
-  return timed(own.run(dumpCommand(15_432)));
 }
 
 export const dump: Step = {
@@ -175,20 +212,18 @@ export const dump: Step = {
       await own.forward(forward);
       const create = `create unlogged table t as select i, repeat(md5(i::text), 32) from generate_series(1, ${rows}) i`;
       await own.run(`psql ${database} -c '${create}'`);
+      const since = Math.floor(Date.now() / 1_000);
       const states = await operator.hostStates();
       const stalled = own.run(dumpCommand(5_432, '{ sleep 10; cat; }'));
       for (const line of await observed(operator, own, stalled)) saw(line);
-      const forwarded = await timed(own.run(dumpCommand(5_432)));
-      demandEqual('the checksum with a stalled reader', await stalled, forwarded.sum);
+      await startSsh(operator, own);
+      demandEqual('the checksum', await stalled, await own.run(dumpCommand(15_432)));
+      saw(`without a delay: ${await compareRates(own, 500)}`);
+      saw(`with a round trip of ${roundTripMs} ms: ${await compareDelayed(operator, own)}`);
       demandEqual('the state of the hosts', await operator.hostStates(), states);
-      const late =
-        "journalctl -q -u skein-agent --since -3min | grep -c 'request to the registry failed' || true";
+      const late = `journalctl -q -u skein-agent --since @${since} | grep -c 'request to the registry failed' || true`;
       demandEqual('failed heartbeats', await operator.hosts.on('h3', late), '0');
-      const ssh = await dumpThroughSsh(operator, own);
-      demandEqual('the checksum', forwarded.sum, ssh.sum);
-      return [
-        `checksum and size ${ssh.sum}: ${forwarded.rate} MB/s with skein forward, ${ssh.rate} MB/s with ssh -L`,
-      ];
+      return [];
     }),
   tidy: async (operator) => {
     await operator.hosts.on('h3', 'docker rm -f db; docker rmi postgres; rm -r /disk/data');

@@ -28,7 +28,7 @@ const portSchema = z.int().min(1).max(65_535);
 /** Not `z.base64()`, which would decode each chunk once more. */
 const dataSchema = z.string().max(Math.ceil(forwardLimits.chunkBytes / 3) * 4);
 export const forwardBytesSchema = z
-  .instanceof(Uint8Array)
+  .custom<Uint8Array>((value) => value instanceof Uint8Array, 'expected bytes')
   .refine(
     ({ length }) => length <= forwardLimits.requestBytes,
     `must have at most ${forwardLimits.requestBytes} bytes`,

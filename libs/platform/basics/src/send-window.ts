@@ -15,6 +15,7 @@ export class SendWindow {
   #sizeBytes: number;
   #sentBytes = 0;
   #fastestMs = Infinity;
+  #shrunkAtMs = -Infinity;
 
   constructor(
     private readonly time: Pick<Time, 'monotonicMs'>,
@@ -38,17 +39,24 @@ export class SendWindow {
     return () => {
       const tookMs = time.monotonicMs() - startMs;
       this.#fastestMs = Math.min(this.#fastestMs, tookMs);
-      const size =
-        tookMs > this.#fastestMs + maxDelayMs ? this.#sizeBytes >> 1 : this.#grown(bytes);
+      const isLate = tookMs > this.#fastestMs + maxDelayMs;
+      const size = isLate ? this.#shrunk(startMs) : this.#grown(bytes);
       this.#sizeBytes = Math.max(this.leastBytes, Math.min(largestBytes, size));
       this.#sentBytes -= bytes;
     };
   }
 
+  /** One pause of a busy machine makes all chunks in transit late. It counts only once. */
+  #shrunk(sentAtMs: number): number {
+    if (sentAtMs < this.#shrunkAtMs) return this.#sizeBytes;
+    this.#shrunkAtMs = this.time.monotonicMs();
+    return this.#sizeBytes >> 1;
+  }
+
   /** Only a window that is in use grows, so that many short answers do not prepare a burst. */
   #grown(bytes: number): number {
     return this.#sentBytes * 2 >= this.#sizeBytes
-      ? this.#sizeBytes + (bytes >> 2)
+      ? this.#sizeBytes + (bytes >> 1)
       : this.#sizeBytes;
   }
 }
