@@ -76,6 +76,7 @@ describeWherePossible(lacking, 'systemd', () => {
       const paths = [
         ...instances.map((name) => `skein@${name}.service`),
         ...['skein-agent.service', 'skein-shutdown.service', 'skein.target'],
+        'skein-plugin-proxy.service',
       ];
       const verify = ['verify', '--man=no', ...paths.map((name) => join(folder, name))];
       const env = { PATH: process.env['PATH'] };

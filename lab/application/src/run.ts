@@ -9,6 +9,7 @@ import { secondsSince } from './checks';
 import { bearableRate, Client, rates, type Requests } from './client';
 import { clusterTest } from './cluster-test-step';
 import { doctor } from './doctor/step';
+import { engine } from './engine-step';
 import { warningsOf } from './host-setup';
 import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
@@ -44,6 +45,7 @@ import { withoutManagers } from './without-managers/step';
 const steps = [
   withoutManagers,
   keepsNetwork,
+  engine,
   workerAddress,
   managerAddress,
   lostManagers,

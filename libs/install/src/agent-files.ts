@@ -12,6 +12,8 @@ export const wantedPath = '/etc/systemd/system/multi-user.target.wants/skein-age
 export const dropInPaths: readonly string[] = ['docker', 'podman-restart'].map(
   (unit) => `/etc/systemd/system/${unit}.service.d/skein.conf`,
 );
+/** Docker's drop-in starts it. */
+export const proxyUnitPath = '/etc/systemd/system/skein-plugin-proxy.service';
 export const settingsPath = '/etc/skein/agent.env';
 /** The unit reads it first. */
 export const commonSettingsPath = '/etc/skein/common.env';
@@ -134,7 +136,8 @@ export function planInstall(
 
 /** Removes the unit of an earlier installation, because it would replace that of the Debian package. */
 export function planPackaged(manifest: Manifest, found: Found) {
-  const isUnit = (path: string): boolean => [unitPath, wantedPath, ...dropInPaths].includes(path);
+  const isUnit = (path: string): boolean =>
+    [unitPath, wantedPath, proxyUnitPath, ...dropInPaths].includes(path);
   const entries = Object.entries(manifest);
   const units = Object.fromEntries(entries.filter(([path]) => isUnit(path)));
   const { remove, left } = planUninstall(units, found);

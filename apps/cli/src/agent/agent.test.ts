@@ -99,6 +99,7 @@ describe('agent install', () => {
       '/etc/systemd/system/multi-user.target.wants/skein-agent.service',
       '/etc/systemd/system/podman-restart.service.d/skein.conf',
       '/etc/systemd/system/skein-agent.service',
+      '/etc/systemd/system/skein-plugin-proxy.service',
       '/var/lib/skein-agent/join-token',
     ]);
     const unit = read('/etc/systemd/system/skein-agent.service');
@@ -193,6 +194,7 @@ describe('agent install', () => {
       { path: '/etc/systemd/system/multi-user.target.wants/skein-agent.service', action: 'remove' },
       { path: '/etc/systemd/system/docker.service.d/skein.conf', action: 'remove' },
       { path: '/etc/systemd/system/podman-restart.service.d/skein.conf', action: 'remove' },
+      { path: '/etc/systemd/system/skein-plugin-proxy.service', action: 'remove' },
     ]);
     expect(everything().filter((path) => path.includes('systemd'))).toEqual([
       '/lib/systemd/system/skein-agent.service',

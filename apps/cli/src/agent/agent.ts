@@ -33,6 +33,7 @@ import {
   planInstall,
   planPackaged,
   planUninstall,
+  proxyUnitPath,
   putFile,
   settingsPath,
   settingsText,
@@ -224,6 +225,7 @@ function unitFiles(home: string): InstalledFile[] {
     fileAt(unitPath),
     { path: wantedPath, mode: 0o777, link: unitPath, text: '' },
     ...dropInPaths.map(fileAt),
+    fileAt(proxyUnitPath),
   ];
 }
 

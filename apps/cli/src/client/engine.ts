@@ -4,6 +4,7 @@ import { request } from 'node:http';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { SkeinError } from '@skein/errors';
+import { refuseActivation } from '@skein/machine';
 
 /** This is longer than the engine waits for a plugin to start. */
 const timeoutMs = 30_000;
@@ -21,6 +22,11 @@ export async function askEngine(
   path: string,
   { archive, limitMs = timeoutMs }: { readonly archive?: Readable; readonly limitMs?: number } = {},
 ): Promise<EngineAnswer> {
+  const unavailable = (cause: unknown): never => {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new SkeinError('unavailable', `No engine answers at ${socketPath}: ${reason}`, { cause });
+  };
+  await refuseActivation(socketPath).catch(unavailable);
   const headers = archive === undefined ? {} : { 'content-type': 'application/x-tar' };
   const asked = request({ socketPath, method, path, headers, timeout: limitMs });
   const answered = new Promise<EngineAnswer>((resolve, reject) => {
@@ -40,10 +46,7 @@ export async function askEngine(
     else await Promise.race([pipeline(archive, asked), answered]);
     return await answered;
   } catch (thrown) {
-    const reason = SkeinError.from(thrown).message;
-    throw new SkeinError('unavailable', `No engine answers at ${socketPath}: ${reason}`, {
-      cause: thrown,
-    });
+    return unavailable(thrown);
   }
 }
 

@@ -66,6 +66,12 @@ it('Docker needs an agent that answers', async () => {
   expect(await states()).toEqual([['Docker', 'ok']]);
 });
 
+it('the answer of the proxy does not count as that of the agent', async () => {
+  await engine();
+  await serve(places.plugin, { Implements: ['NetworkDriver'], IsAgentAway: true });
+  expect(await states()).toEqual([['Docker', 'broken']]);
+});
+
 it.each([
   [['skein'], 'warning', 'skein docker enable-swarm'],
   [['skein', 'skein-swarm:latest'], 'ok', 'services can use'],

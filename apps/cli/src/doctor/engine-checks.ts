@@ -55,6 +55,9 @@ const infoSchema = z.object({
   Swarm: z.object({ LocalNodeState: z.string().default('') }).nullish(),
 });
 
+/** The proxy on the plugin's socket answers in place of an agent that does not run. */
+const proxyAnswerSchema = z.object({ IsAgentAway: z.literal(true) });
+
 export async function checkEngines(places = usualPlaces): Promise<Finding[]> {
   if (!existsSync(places.agent)) return [];
   const [ofDocker, ofCni, ofNetavark, ofNames] = await Promise.all([
@@ -96,7 +99,7 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
   const { ServerVersion: version, Plugins, Swarm } = infoSchema.parse(info);
   const answer = await answerOf(plugin, 'POST', '/Plugin.Activate');
   const own: Finding =
-    answer === null
+    answer === null || proxyAnswerSchema.safeParse(answer).success
       ? { check, detail: `no plugin answers at ${plugin}`, ...pluginUnavailable }
       : { check, state: 'ok', detail: `the plugin answers Docker ${version}` };
   if (Swarm?.LocalNodeState !== 'active') return [own];

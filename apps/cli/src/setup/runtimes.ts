@@ -25,10 +25,6 @@ export interface Docker {
 
 /** Undefined if no engine runs. */
 export async function findDocker(): Promise<Docker | undefined> {
-  const isActive = async (unit: string): Promise<boolean> =>
-    (await outputOf('systemctl', 'is-active', unit)) !== undefined;
-  // A request would start a Docker that the operator has stopped.
-  if ((await isActive('docker.socket')) && !(await isActive('docker.service'))) return undefined;
   const answer = await askEngine(dockerSocket, 'GET', '/info').catch(() => undefined);
   const { data } = infoSchema.safeParse(answer?.body);
   if (data === undefined) return undefined;

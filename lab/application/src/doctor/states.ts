@@ -121,7 +121,7 @@ export const brokenStates: readonly BrokenState[] = [
   },
   {
     title: 'Docker is stopped',
-    cause: on(worker, `docker stop checked-${worker}; systemctl stop docker.socket docker`),
+    cause: on(worker, `docker stop checked-${worker}; systemctl stop docker`),
     askedOn: [worker],
     problem: 'engine_silent',
   },

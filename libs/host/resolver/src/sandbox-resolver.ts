@@ -3,7 +3,7 @@
 // Skein does not know: names of other Docker networks, and outside names.
 
 import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
-import { systemTime } from '@skein/machine';
+import { isActivationSocket, systemTime } from '@skein/machine';
 import { inNamespace, isNamespace, type Libc } from '@skein/netlink';
 import { clientSocket, peerProcess } from './bind-sockets';
 import { Forwarder, type Via } from './forwarder';
@@ -118,7 +118,9 @@ export class SandboxResolver {
   #mountOf(key: string): string | null {
     const { libc, dockerSocket } = this.#options;
     if (isNamespace(key)) return key;
-    const pid = dockerSocket === undefined ? null : peerProcess(libc, dockerSocket);
+    // Its peer would be systemd, and a connection would start a stopped engine.
+    if (dockerSocket === undefined || isActivationSocket(dockerSocket)) return null;
+    const pid = peerProcess(libc, dockerSocket);
     if (pid === null) return null;
     const path = `/proc/${pid}/root${realpathSync(key)}`;
     return isNamespace(path) ? path : null;

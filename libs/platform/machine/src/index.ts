@@ -8,3 +8,5 @@ export * from './sqlite';
 export * from './system-time';
 export * from './terminal';
 export * from './tcp-ends';
+export { EngineNotRunning, isActivationSocket, refuseActivation } from './docker-activation';
+export * from './unit-state';

@@ -3,7 +3,7 @@
 import type { TimeLimit } from '@skein/agent';
 import type { Time } from '@skein/basics';
 import type { Logger } from '@skein/messaging';
-import type { CallHandler } from './docker-ports';
+import { callsRefused, type CallHandler } from './docker-ports';
 import { errorBody, isMethod, readCall, type Call } from './plugin-core';
 
 interface CallHandlerOptions {
@@ -12,12 +12,18 @@ interface CallHandlerOptions {
   /** Returns the body of the reply. Rejects with the error text for the engine. */
   readonly answer: (call: Call, limit: TimeLimit) => Promise<object>;
   readonly onRefusal: () => void;
+  /** The agent has missed calls, as while it was frozen. */
+  readonly onMissedCalls: () => void;
   readonly time: Time;
   readonly logger: Logger;
 }
 
 export function callHandler(options: CallHandlerOptions): CallHandler {
   return async (method, body) => {
+    if (method === callsRefused) {
+      options.onMissedCalls();
+      return {};
+    }
     if (!isMethod(method)) return null;
     const read = readCall(method, body);
     try {

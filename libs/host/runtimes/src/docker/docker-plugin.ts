@@ -104,6 +104,10 @@ export class DockerPlugin implements RuntimePlugin {
         );
       },
       onRefusal: () => this.#failedStarts?.expect(),
+      onMissedCalls: () => {
+        this.#cluster?.engine?.orphans.expectMissedStops();
+        this.#failedStarts?.expect();
+      },
       answer: (call, deadline) => this.#answer(call, deadline),
       logger,
     });

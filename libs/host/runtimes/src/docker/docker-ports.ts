@@ -27,3 +27,6 @@ export interface DockerPorts {
   readonly newEndpointId: () => string;
   readonly time: Time;
 }
+
+/** The proxy calls this method after it has refused calls of the engine in place of the agent. */
+export const callsRefused = 'Proxy.CallsRefused';

@@ -4,7 +4,9 @@
 import type { HostEndpoints, TimeLimit } from '@skein/agent';
 import { elapsed, every, Rounds } from '@skein/basics';
 import { SkeinError, swarmDriver, withRetry } from '@skein/contracts';
+import { EngineNotRunning } from '@skein/machine';
 import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
+import { DataRoots } from './data-roots';
 import type { ConnectToEngine } from './docker-ports';
 import { joiningContainer, type JoiningEndpoint } from './early-labels';
 import {
@@ -37,6 +39,8 @@ const compareEveryMs = 10_000;
 /** After this long without an event, a call, a change of the share or a fault, there is only one comparison in this time. */
 const calmMs = 60_000;
 const reconnectMs = 1_000;
+/** The containers of a starting engine wait for their names. */
+const reconnectToStartingMs = 200;
 const awaitPauses = { from: 50, to: 1_000 };
 
 export class EngineLink {
@@ -52,6 +56,7 @@ export class EngineLink {
   readonly #removals: Rounds;
   /** These wait for the locks of containers, which must not delay the reports. */
   readonly #searches: Rounds;
+  readonly #dataRoots = new DataRoots();
   readonly #stopped = new AbortController();
   /** The last error of each task, to log it only once. */
   readonly #faults = new Map<string, string>();
@@ -182,6 +187,7 @@ export class EngineLink {
   async #follow(): Promise<void> {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
+      let pauseMs = reconnectMs;
       try {
         const events = this.#api.events(signal);
         this.#isSwarmPluginChecked = false;
@@ -189,9 +195,11 @@ export class EngineLink {
         for await (const event of events) this.#handle(event);
       } catch (thrown) {
         this.#fault('events', thrown);
+        if (thrown instanceof EngineNotRunning && thrown.isStarting)
+          pauseMs = reconnectToStartingMs;
       }
       this.#isEngineUp = false;
-      if (!signal.aborted) await elapsed(this.#options.time, reconnectMs);
+      if (!signal.aborted) await elapsed(this.#options.time, pauseMs);
     }
   }
 
@@ -218,8 +226,6 @@ export class EngineLink {
     const before = new Set(pluginState.bindings.keys());
     const networks = await this.#api.networks(...objectDrivers);
     const containers = await this.#api.containers();
-    const ids = new Set(networks.map(({ id }) => id));
-    for (const id of before) if (!ids.has(id)) pluginState.bindings.delete(id);
     for (const object of networks) {
       const network = enrolment.find(namedNetwork(object) ?? '');
       if (network === undefined || object.configOnly) continue;
@@ -233,6 +239,7 @@ export class EngineLink {
         isNewlyInternal ? { ...binding, isInternal: true } : binding,
       );
     }
+    this.#dataRoots.prune(pluginState.bindings, before, networks, enrolment.networks);
     this.#adopt(containers);
     save();
     void this.objects.sync(engine);

@@ -1,7 +1,8 @@
 // HTTP requests to the Docker engine over its socket.
 
 import { SkeinError } from '@skein/contracts';
-import { Pool } from 'undici';
+import { refuseActivation } from '@skein/machine';
+import { buildConnector, Pool } from 'undici';
 import { callTimeoutMs, type EngineConnection, type EngineRequest } from './engine-api';
 
 /**
@@ -16,7 +17,13 @@ export class EngineSocket implements EngineConnection {
 
   /** `connections`: null for as many as there are requests. */
   constructor(socketPath: string, connections: number | null = 4) {
-    this.#pool = new Pool('http://docker', { socketPath, connections });
+    const open = buildConnector({ socketPath });
+    const connect: typeof open = (options, opened) =>
+      void refuseActivation(socketPath).then(
+        () => open(options, opened),
+        (refusal: Error) => opened(refusal, null),
+      );
+    this.#pool = new Pool('http://docker', { connect, connections });
   }
 
   close(): Promise<void> {

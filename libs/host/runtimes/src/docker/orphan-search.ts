@@ -75,6 +75,11 @@ export class OrphanSearch {
     return this.#recovered;
   }
 
+  /** Makes the next `recover` ask the engine again. */
+  expectMissedStops(): void {
+    this.#recovered = undefined;
+  }
+
   /** Inspects no container, since the one that waits for its address is locked. */
   async #releaseEnded(): Promise<void> {
     const orphans = await this.#find();

@@ -1,25 +1,36 @@
 // The proxy process, which receives the engine's plugin calls. Like containerd's shims, it keeps running when the agent that has started
-// it ends, so no call is lost while the agent restarts. It exits if no agent returns.
+// it ends, so no call is lost while the agent restarts.
+// On an installed host it stays until the uninstall. Elsewhere it exits if no agent returns.
 //
 // After an upgrade it starts a successor. Otherwise it would run the former Node, with its faults, until the next boot.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readlinkSync, rmSync, statSync } from 'node:fs';
-import { connected, listenAt } from '@skein/machine';
+import { connected, listenAt, readOwnFile, systemTime, unitState } from '@skein/machine';
+import { absenceLimitMs, AgentPresence } from './agent-presence';
 import { proxyTo } from './plugin-proxy';
 
 const checkEveryMs = 2_000;
-/** Longer than a restart or an upgrade of the agent takes. */
-const absenceLimitMs = 30_000;
 
-const [engineSocket = '', agentSocket = ''] = process.argv.slice(2);
+const [engineSocket = '', agentSocket = '', option] = process.argv.slice(2);
+const isInstalled = /\/skein-(agent|plugin-proxy)\.service$/m.test(
+  readOwnFile('/proc/self/cgroup'),
+);
 let seenAt = performance.now();
 let hasSuccessor = false;
-const proxy = proxyTo(agentSocket);
+const presence = new AgentPresence({
+  agentSocket,
+  time: systemTime,
+  unitState: async () =>
+    isInstalled ? unitState('skein-agent.service').catch(() => undefined) : undefined,
+});
+const proxy = proxyTo(agentSocket, presence);
 void start();
 
 async function start(): Promise<void> {
+  if (option === '--if-missing' && (engineSocket === '' || (await connected(engineSocket))))
+    process.exit(0);
   await listenAt(engineSocket, (path) => once(proxy.listen(path), 'listening'));
   const { ino } = statSync(engineSocket);
   setInterval(() => void check(ino), checkEveryMs);
@@ -29,11 +40,14 @@ async function start(): Promise<void> {
 async function check(ino: number): Promise<void> {
   const agent = await connected(agentSocket);
   agent?.destroy();
-  if (agent !== null) seenAt = performance.now();
+  if (agent !== null) {
+    seenAt = performance.now();
+    void presence.noticeReturn();
+  }
   const isReplaced = statSync(engineSocket, { throwIfNoEntry: false })?.ino !== ino;
-  if (hasSuccessor && isReplaced && proxy.isIdle()) process.exit(0);
+  if (isReplaced && proxy.isIdle()) process.exit(0);
   if (agent !== null && !hasSuccessor && isOutdated()) startSuccessor();
-  if (performance.now() - seenAt < absenceLimitMs) return;
+  if (isInstalled || performance.now() - seenAt < absenceLimitMs) return;
   if (!isReplaced) rmSync(engineSocket);
   process.exit(0);
 }
@@ -45,7 +59,7 @@ function isOutdated(): boolean {
 /** If it fails, this process goes on serving. */
 function startSuccessor(): void {
   hasSuccessor = true;
-  const args = [...process.execArgv, ...process.argv.slice(1)];
+  const args = [...process.execArgv, ...process.argv.slice(1, 4)];
   spawn(process.execPath, args, { detached: true, stdio: 'inherit' })
     .on('error', () => undefined)
     .unref();

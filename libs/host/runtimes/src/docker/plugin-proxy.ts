@@ -1,9 +1,17 @@
 // Forwards the engine's plugin calls to the agent, and sends a call again if the agent ends before it has answered. The engine would
 // repeat it too, but with an empty body (moby, pkg/plugins/client.go, from 20.10 to 29).
+// While the agent is away, the proxy refuses the calls itself.
 
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
+import type { AgentPresence } from './agent-presence';
+import { fixedReply } from './plugin-core/fixed-replies';
+import type { Method } from './plugin-core/protocol';
 
 const retryMs = 50;
+/** How often a waiting call checks whether the agent is away. */
+const checkEveryMs = 500;
+/** A call is refused when this many agents have accepted it and ended. */
+const maxAgents = 5;
 const quietMs = 1_000;
 /** Needed because the engine waits for an answer without a timeout, and holds a lock meanwhile. */
 const callLimitMs = 120_000;
@@ -11,10 +19,10 @@ const callLimitMs = 120_000;
 export type Proxy = Server & { readonly isIdle: () => boolean };
 
 /** Returns a server, to listen on the socket that the engine calls. */
-export function proxyTo(agentSocket: string): Proxy {
+export function proxyTo(agentSocket: string, presence: AgentPresence): Proxy {
   const connections = new Set<EngineConnection>();
   const server = createServer((engine) => {
-    const connection = new EngineConnection(engine, agentSocket);
+    const connection = new EngineConnection(engine, agentSocket, presence);
     connections.add(connection);
     engine.on('close', () => connections.delete(connection));
   });
@@ -27,12 +35,16 @@ export function proxyTo(agentSocket: string): Proxy {
 class EngineConnection {
   readonly #engine: Socket;
   readonly #agentSocket: string;
+  readonly #presence: AgentPresence;
   #agent: Socket | undefined;
   #call: Buffer[] = [];
   #isAnswered = true;
   #beganAt = 0;
+  #endedAgents = 0;
+  #nextCheck: NodeJS.Timeout | undefined;
 
-  constructor(engine: Socket, agentSocket: string) {
+  constructor(engine: Socket, agentSocket: string, presence: AgentPresence) {
+    this.#presence = presence;
     this.#engine = engine;
     this.#agentSocket = agentSocket;
     engine.on('data', (chunk: Buffer) => this.#receive(chunk));
@@ -50,6 +62,8 @@ class EngineConnection {
       this.#isAnswered = false;
       this.#call = [];
       this.#beganAt = performance.now();
+      this.#endedAgents = 0;
+      this.#checkIn(this.#presence.wasAway ? 0 : checkEveryMs);
     }
     this.#call.push(chunk);
     if (this.#agent === undefined) this.#send();
@@ -57,21 +71,68 @@ class EngineConnection {
   }
 
   #send(): void {
-    const agent = createConnection(this.#agentSocket);
+    if (this.#isAnswered || this.#engine.destroyed || this.#agent !== undefined) return;
+    // A frozen agent would carry out the call long after it was refused.
+    if (this.#presence.wasAway) return;
+    const agent = createConnection(this.#agentSocket, () =>
+      agent.once('close', () => (this.#endedAgents += 1)),
+    );
     this.#agent = agent;
     for (const chunk of this.#call) agent.write(chunk);
     // The agent writes an answer in one piece, so none is incomplete.
     agent.on('data', (chunk: Buffer) => {
-      this.#isAnswered = true;
-      this.#engine.write(chunk);
+      this.#presence.answered();
+      this.#answer(chunk);
     });
     agent.on('error', () => agent.destroy());
-    agent.on('close', () => this.#agentClosed());
+    agent.on('close', () => {
+      this.#agent = undefined;
+      setTimeout(() => this.#send(), retryMs);
+    });
   }
 
-  #agentClosed(): void {
-    if (this.#isAnswered) this.#agent = undefined;
-    else if (performance.now() - this.#beganAt > callLimitMs) this.#engine.destroy();
-    else setTimeout(() => !this.#engine.destroyed && this.#send(), retryMs);
+  #answer(data: Buffer | string): void {
+    this.#isAnswered = true;
+    clearTimeout(this.#nextCheck);
+    this.#engine.write(data);
   }
+
+  #checkIn(ms: number): void {
+    this.#nextCheck = setTimeout(() => void this.#check(), ms);
+  }
+
+  async #check(): Promise<void> {
+    const call = this.#call;
+    const isAway = await this.#presence.isAway();
+    if (call !== this.#call || this.#isAnswered || this.#engine.destroyed) return;
+    const isOverdue = performance.now() - this.#beganAt > callLimitMs;
+    const method = methodOf(Buffer.concat(call));
+    if (method !== undefined && (isAway || isOverdue || this.#endedAgents >= maxAgents)) {
+      this.#agent?.destroy();
+      this.#presence.refused();
+      this.#answer(answerWithoutAgent(method));
+    } else {
+      this.#send();
+      this.#checkIn(checkEveryMs);
+    }
+  }
+}
+
+/** Returns undefined until the whole call has arrived. */
+function methodOf(call: Buffer): string | undefined {
+  const bodyAt = call.indexOf('\r\n\r\n') + 4;
+  const head = call.toString('latin1', 0, bodyAt);
+  const bodyBytes = Number(/^content-length: *(\d+)/im.exec(head)?.[1] ?? 0);
+  return call.length < bodyAt + bodyBytes ? undefined : /^\w+ \/(\S*)/.exec(head)?.[1];
+}
+
+/**
+ * An engine asks only once what a plugin can do, so those calls get the agent's own answers.
+ * `skein doctor` looks for `IsAgentAway`.
+ */
+function answerWithoutAgent(method: string): string {
+  const error = "unavailable: Skein's agent is not running on this host: run 'skein doctor'";
+  const fields = fixedReply(method as Method) ?? { Err: error, Error: error };
+  const body = JSON.stringify({ ...fields, IsAgentAway: true });
+  return `HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }

@@ -15,6 +15,8 @@ export const bindingSchema = z.object({
   isInternal: z.literal(true).optional(),
   /** Of a late-bound object: the ids of its pools that containers have used. */
   pools: z.array(z.string()).optional(),
+  /** Identifies the engine's data root in which the object was last seen. */
+  dataRoot: z.string().optional(),
 });
 export type Binding = z.output<typeof bindingSchema>;
 

@@ -1,0 +1,89 @@
+// Keeps Skein from starting Docker. systemd listens on Docker's socket too, and starts the engine
+// for any connection that it finds there, even for one that came while the engine was stopping.
+
+import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
+import { readOwnFile } from './files/own-file';
+import { hasSystemd, unitState, type UnitState } from './unit-state';
+
+/** A descriptor of a process: its link in /proc, and the socket that the link names. */
+interface Descriptor {
+  readonly link: string;
+  readonly socket: string;
+}
+
+const usualSocket = '/run/docker.sock';
+/** A line of /proc/net/unix for a listening socket, with its inode and its path. */
+const listenerLine = /^\S+ \S+ \S+ 00010000 \S+ \S+ +(\d+) (?:\/var(?=\/run\/))?(.+)$/gm;
+
+/** Running engines' descriptors by the paths of their sockets. An engine closes it as it stops. */
+const listeners = new Map<string, Descriptor>();
+
+/** Connections that are opened together share one call of `systemctl`. */
+let asking: Promise<UnitState> | undefined;
+
+export class EngineNotRunning extends Error {
+  /** As for a stopped engine without socket activation. */
+  readonly code = 'ECONNREFUSED';
+
+  constructor(readonly isStarting: boolean) {
+    super(isStarting ? 'Docker is starting' : 'Docker is stopped');
+  }
+}
+
+/** To be called just before each connection. Rejects if that connection could start Docker. */
+export async function refuseActivation(socketPath: string): Promise<void> {
+  const known = listeners.get(socketPath);
+  // This spares a container's start the time that `systemctl` takes.
+  if (known !== undefined && targetOf(known.link) === known.socket) return;
+  if (!isActivationSocket(socketPath)) return;
+  const state = await (asking ??= unitState('docker.service').finally(() => (asking = undefined)));
+  // The socket belongs to another program, such as Podman.
+  if (state.LoadState === 'not-found') return;
+  if (!acceptsConnections(state)) throw new EngineNotRunning(state.SubState.startsWith('start'));
+  const found = listenerOf(state.MainPID, socketPath);
+  if (typeof found === 'object') listeners.set(socketPath, found);
+}
+
+/** In the state `stop`, the engine waits for `skein agent withdraw`, and has had no signal yet. */
+export function acceptsConnections({
+  SubState,
+  MainPID,
+}: Pick<UnitState, 'SubState' | 'MainPID'>): boolean {
+  return MainPID !== '0' && /^(start-post|running|reload.*|stop)$/.test(SubState);
+}
+
+/** Whether systemd listens on this socket. */
+export function isActivationSocket(socketPath: string): boolean {
+  if (!hasSystemd() || !existsSync(socketPath)) return false;
+  const found = listenerOf('1', socketPath);
+  return found === 'hidden' ? realpathSync(socketPath) === usualSocket : found !== 'none';
+}
+
+/** `hidden`: only root may see the descriptors of other users' processes. */
+function listenerOf(pid: string, socketPath: string): Descriptor | 'none' | 'hidden' {
+  try {
+    // This throws if the links cannot be read, which `targetOf` would hide.
+    readlinkSync(`/proc/${pid}/exe`);
+    const path = realpathSync(socketPath);
+    const sockets = [...readOwnFile(`/proc/${pid}/net/unix`).matchAll(listenerLine)]
+      .filter(([, , boundPath]) => boundPath === path)
+      .map(([, inode]) => `socket:[${inode}]`);
+    for (const number of readdirSync(`/proc/${pid}/fd`)) {
+      const link = `/proc/${pid}/fd/${number}`;
+      const socket = targetOf(link);
+      if (sockets.includes(socket)) return { link, socket };
+    }
+    return 'none';
+  } catch {
+    return 'hidden';
+  }
+}
+
+/** Returns an empty string if the descriptor has been closed. */
+function targetOf(link: string): string {
+  try {
+    return readlinkSync(link);
+  } catch {
+    return '';
+  }
+}
