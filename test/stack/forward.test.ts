@@ -4,7 +4,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { connect, type Socket } from 'node:net';
+import { createServer, request, type Server } from 'node:http';
+import { connect, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals';
@@ -17,16 +18,23 @@ let stack: Stack;
 let laptop: string;
 const backends = ['forward-a', 'forward-b'];
 const servers: Promise<unknown>[] = [];
+const proxies: Server[] = [];
 const commands: ChildProcess[] = [];
 
-/** Port 7 echoes. Port 8 tells the container's name and then echoes. Port 9 sends without end, and port 10 tells how much that was. */
+/**
+ * Port 7 echoes. Port 8 tells the container's name and then echoes. Port 9 sends without end, and
+ * port 10 tells how much that was. Port 12 echoes, and port 13 tells how its connection has ended.
+ */
 const server = (name: string): string => `
   const serve = (port, answer) => net.createServer({ allowHalfOpen: true }, (s) => answer(s.on('error', () => {}))).listen(port);
   let sent = 0;
   serve(7, (s) => s.pipe(s));
   serve(8, (s) => { s.write('${name}'); s.pipe(s); });
   serve(9, function more(s) { s.write(Buffer.alloc(65536), (error) => { sent += 65536; if (!error) setImmediate(more, s); }); });
-  serve(10, (s) => s.end(String(sent)));`;
+  serve(10, (s) => s.end(String(sent)));
+  let ending;
+  serve(12, (s) => { ending = events.once(s.pipe(s), 'end').then(() => 'FIN', (error) => error.code); });
+  serve(13, async (s) => s.end(await ending));`;
 
 beforeAll(async () => {
   stack = await Stack.shared();
@@ -48,6 +56,7 @@ beforeAll(async () => {
 afterEach(async () => {
   for (const command of commands.splice(0))
     if (command.exitCode === null && command.kill('SIGINT')) await once(command, 'exit');
+  for (const proxy of proxies.splice(0)) proxy.close().closeAllConnections();
 });
 
 afterAll(async () => {
@@ -62,7 +71,7 @@ const open = (body: object, headers?: Record<string, string>) =>
   stack.call('POST', '/v1/networks/back/forwards', body, headers);
 
 /** Starts the command, and resolves with a function that connects to one of its remote ports. */
-async function forward(target: string, ports: number[], token = stack.cluster.token) {
+async function forward(target: string, ports: number[], env: NodeJS.ProcessEnv = {}) {
   const args = [
     join(laptop, 'cli.js'),
     'forward',
@@ -71,7 +80,7 @@ async function forward(target: string, ports: number[], token = stack.cluster.to
     ...ports.map((port) => `:${port}`),
   ];
   const command = spawn(process.execPath, args, {
-    env: { ...stack.environment, SKEIN_TOKEN: token },
+    env: { ...stack.environment, SKEIN_TOKEN: stack.cluster.token, ...env },
   });
   commands.push(command);
   let said = '';
@@ -121,6 +130,89 @@ it('carries both directions whole and in order, also while the gateway restarts'
   }
   await restart;
   expect(received.digest('hex')).toBe(createHash('sha256').update(data).digest('hex'));
+});
+
+type Refusal = readonly [status: number, body: string];
+
+/** Returns the URL of a proxy for the gateway. It passes on the requests that get no refusal. */
+async function startProxy(refusalFor: (path: string) => Refusal | undefined): Promise<string> {
+  const proxy = createServer((asked, reply) => {
+    const { url = '', method, headers } = asked;
+    const refusal = refusalFor(url);
+    if (refusal !== undefined) return void reply.writeHead(refusal[0]).end(refusal[1]);
+    const passed = request(stack.cluster.url + url, { method, headers }, (answer) =>
+      answer.pipe(reply.writeHead(answer.statusCode ?? 0, answer.headers)),
+    );
+    asked.pipe(passed).on('error', () => reply.destroy());
+  });
+  proxies.push(proxy);
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+}
+
+/** Sends data to an echo, and calls `midway` when half of it has returned. */
+async function expectEcho(socket: Socket, midway = (): unknown => undefined): Promise<void> {
+  const data = randomBytes(8 << 20);
+  const parts: Buffer[] = [];
+  socket.write(data.subarray(0, 6 << 20));
+  for await (const part of socket) {
+    parts.push(part as Buffer);
+    if (socket.bytesRead < data.length / 2 || socket.writableEnded) continue;
+    midway();
+    socket.end(data.subarray(6 << 20));
+  }
+  expect(Buffer.concat(parts).equals(data)).toBe(true);
+}
+
+it.each<Refusal>([
+  [502, '<html>Bad Gateway</html>'],
+  [503, '{"code":"unavailable","detail":"NATS is not connected"}'],
+])('goes on with another gateway when the first answers %d', async (...refusal) => {
+  let failing = 1;
+  const urls = await Promise.all(
+    [0, 1].map((at) => startProxy(() => (at === failing ? refusal : undefined))),
+  );
+  const { to } = await forward('db', [7], { SKEIN_URL: urls.join() });
+  await expectEcho(to(7), () => (failing = 0));
+});
+
+it('sends bytes, and goes on in base64 through a gateway of an earlier release', async () => {
+  const verbs = new Set<string | undefined>();
+  let isOlder = false;
+  const url = await startProxy((path) => {
+    if (!isOlder) verbs.add(/:([\w-]+)/.exec(path)?.[1]);
+    return isOlder && path.includes('-bytes') ? [404, '{"code":"route_not_found"}'] : undefined;
+  });
+  await expectEcho((await forward('db', [7], { SKEIN_URL: url })).to(7), () => (isOlder = true));
+  expect(verbs).toEqual(new Set([undefined, 'read-bytes', 'write-bytes']));
+});
+
+it("keeps to a token's limit for bodies", async () => {
+  const limited = { name: 'forward-small', role: 'operator', maxBodyBytes: 128 << 10 };
+  const { id, token } = (await stack.call('POST', '/v1/tokens', limited)).body;
+  const { status } = await fetch(
+    `${stack.cluster.url}/v1/hosts/h1/forwards/k3x9d0qa:write-bytes?chunk=0`,
+    {
+      method: 'POST',
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/octet-stream' },
+      body: Buffer.alloc(limited.maxBodyBytes + 1),
+    },
+  );
+  expect(status).toBe(413);
+  await expectEcho((await forward('db', [7], { SKEIN_TOKEN: token })).to(7));
+  await stack.call('DELETE', `/v1/tokens/${id}`);
+});
+
+it.each([
+  ['end', 'FIN'],
+  ['resetAndDestroy', 'ECONNRESET'],
+] as const)("passes a client's `%s` to the container as %s", async (method, ending) => {
+  const { to } = await forward('forward-a', [12, 13]);
+  const socket = to(12).on('error', () => undefined);
+  socket.write('a part');
+  await next(socket);
+  socket[method]();
+  expect(await nameBehind(to(13))).toBe(ending);
 });
 
 it('holds the container back while the client does not read, and serves other connections', async () => {
@@ -195,7 +287,7 @@ it('leaves an event, serves only the token that has opened it, and ends with tha
   const read = await stack.call('POST', `/v1/hosts/${host}/forwards/${id}:read`, { chunk: 0 });
   expect(read.body.code).toBe('forward_not_found');
 
-  const { to, command, said } = await forward('Forward-A', [8], token);
+  const { to, command, said } = await forward('Forward-A', [8], { SKEIN_TOKEN: token });
   const socket = to(8);
   await next(socket);
   expect(await stack.skein('events --prefix forward')).toMatch(

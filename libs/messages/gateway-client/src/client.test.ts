@@ -39,6 +39,15 @@ describe('problemError', () => {
   });
 
   it.each(['<html>', '', '{"code":"nonsense"}'])('returns `internal` for %p', (text) => {
-    expect(problemError(502, text)).toMatchObject({ code: 'internal' });
+    expect(problemError(500, text)).toMatchObject({ code: 'internal' });
+  });
+
+  it.each([
+    [502, 'GET', 'unavailable'],
+    [503, 'POST', 'unavailable'],
+    [502, 'POST', 'unknown_outcome'],
+    [504, 'DELETE', 'unknown_outcome'],
+  ])("takes a proxy's %d for a %s as %s", (status, method, code) => {
+    expect(problemError(status, '<html>', method)).toMatchObject({ code });
   });
 });

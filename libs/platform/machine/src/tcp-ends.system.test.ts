@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from '@jest/globals';
-import { cutOff } from './tcp-ends';
+import { cutOff, onOrderlyEnd } from './tcp-ends';
 
 async function connection(): Promise<{ local: Socket; client: Socket }> {
   const server = createServer({ allowHalfOpen: true });
@@ -29,4 +29,19 @@ it('closes a connection that is just shutting down', async () => {
     [false],
     [false],
   ]);
+});
+
+it.each([
+  ['end', true],
+  ['resetAndDestroy', false],
+] as const)('tells whether data and `%s` are an orderly end', async (method, isOrderly) => {
+  const { local, client } = await connection();
+  const outcome = new Promise((resolve) => {
+    onOrderlyEnd(local, () => resolve(true));
+    local.on('error', () => resolve(false)).resume();
+  });
+  client.write('a part');
+  client[method]();
+  expect(await outcome).toBe(isOrderly);
+  local.destroy();
 });
