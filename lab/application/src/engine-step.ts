@@ -3,9 +3,11 @@
 
 import { SkeinError } from '@skein/contracts';
 import { demand, demandEqual, secondsSince, soon } from './checks';
+import { otherNameServer } from './changes/run-options';
 import { busyboxArchive, warningsOf } from './host-setup';
 import { createNetwork } from './install';
 import type { Operator, Step } from './step';
+import { distributions } from './systems';
 
 interface Row {
   /** For `--only engine/NAME`. */
@@ -39,6 +41,12 @@ const restore = `${wipe}; cp -a /disk/backup/. ${dataRoot}`;
 const brokenUnit = '/run/systemd/system/skein-agent.service.d/broken.conf';
 const signalAgent = (signal: string): string =>
   `systemctl kill --kill-who=main -s ${signal} skein-agent`;
+
+/** It answers each query with 198.51.100.2. */
+const nameServer = `import socket
+s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("", 53))
+header, record = map(bytes.fromhex, ["8180 0001 0001 0000 0000", "c00c 0001 0001 00000000 0004 c6336402"])
+while True: query, client = s.recvfrom(512); s.sendto(query[:2] + header + query[12:] + record, client)`;
 
 async function untilProjectRuns({ hosts }: Operator): Promise<void> {
   const script =
@@ -184,6 +192,42 @@ const rows: readonly Row[] = [
       withoutAgent(operator, `${signalAgent('STOP')}; ${restartDocker}`).finally(() =>
         operator.hosts.on(host, signalAgent('CONT')),
       ),
+  },
+  {
+    name: 'podman-dns',
+    run: async ({ hosts, variant }) => {
+      if (!distributions[variant.distribution].hasPodman5) return 'left out: it needs Podman 5';
+      await hosts.outside(`ip address replace ${otherNameServer}/24 dev br0`);
+      hosts.serveNames(otherNameServer, 'special.test=198.51.100.1');
+      const lookUp = 'nslookup -type=a special.test.';
+      const run = 'podman run --rm --init --network lasting';
+      const inNetwork = '10.96.0.53';
+      await hosts.on(
+        host,
+        `${busyboxArchive} | podman import -q - busybox
+         docker run -d --name server --network lasting --ip ${inNetwork} shop python3 -c '${nameServer}'
+         ${run} -d --name asker --dns ${otherNameServer} busybox sleep infinity`,
+      );
+      try {
+        for (const address of [otherNameServer, inNetwork])
+          await soon(() => hosts.on(host, `podman exec asker ${lookUp} ${address}`));
+        // Each query is the first thing that its container does.
+        for (const script of [
+          `${run} --dns ${otherNameServer} busybox ${lookUp} | grep 198.51.100.1`,
+          `${run} --dns ${inNetwork} busybox ${lookUp} | grep 198.51.100.2`,
+          `${run} --dns ${otherNameServer} busybox wget -qO- http://lasting/hostname`,
+          `${run} busybox ${lookUp} | grep NXDOMAIN`,
+          `systemctl stop skein-agent; podman exec asker ${lookUp}`,
+        ])
+          await hosts.on(host, script);
+      } finally {
+        await hosts.on(
+          host,
+          'systemctl start skein-agent; podman rm -f asker; docker rm -f server',
+        );
+      }
+      return '`podman run --dns` worked for the first query, with a server outside and in the network';
+    },
   },
 ];
 

@@ -42,7 +42,6 @@ const options: readonly RunOption[] = [
   },
   {
     option: `--dns ${otherNameServer}`,
-    ignoredBy: 'podman',
     check: 'own nslookup -type=a special.test',
   },
   { option: '--dns-search corp.test', check: 'own grep corp.test /etc/resolv.conf' },

@@ -13,8 +13,8 @@ export interface ForwarderOptions {
   readonly port?: number;
   /** For the whole query. */
   readonly timeoutMs?: number;
-  /** Returns the descriptor of a socket for the only server, or throws. Default: sockets of this namespace. */
-  readonly open?: (via: Via) => number;
+  /** Returns the descriptor of a socket for the server, or throws. Default: one of this namespace. */
+  readonly open?: (via: Via, server: string) => number | undefined;
 }
 
 export type Via = 'datagram' | 'stream';
@@ -115,7 +115,7 @@ function askByDatagram(
   { server, port, signal, open }: Place,
 ): Promise<Buffer | null> {
   return new Promise((resolve) => {
-    const fd = open?.('datagram');
+    const fd = open?.('datagram', server);
     const socket = createSocket(isIPv6(server) ? 'udp6' : 'udp4');
     if (fd !== undefined) socket.bind({ fd });
     const end = (answer: Buffer | null): void => {
@@ -142,7 +142,7 @@ function askByStream(
   { server, port, signal, open }: Place,
 ): Promise<Buffer | null> {
   return new Promise((resolve) => {
-    const fd = open?.('stream');
+    const fd = open?.('stream', server);
     const stream = fd === undefined ? connect({ host: server, port }) : new Socket({ fd });
     let held: Buffer = Buffer.alloc(0);
     const end = (answer: Buffer | null): void => {

@@ -1,6 +1,7 @@
 // Tells the resolver process which names and containers this host has. A new share is applied in two steps: names are withdrawn before
 // forwarding rows are deleted, and announced after rows are added. Until the first share, the process keeps the names that it has.
 
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Names, ServiceChange } from '@skein/agent';
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
@@ -42,6 +43,8 @@ export class NameFeed implements Names {
   readonly #entries = new Map<string, Entry>();
   /** By key. Null until the Docker plugin has read its state. */
   #sandboxes: ReadonlyMap<string, Sandbox> | null = null;
+  /** The name servers of Podman's containers, by their namespaces. */
+  readonly #servers = new Map<string, readonly string[]>();
   #live: ReadonlySet<string> = new Set();
   #isAnnounced = false;
 
@@ -175,9 +178,25 @@ export class NameFeed implements Names {
     if (changed.length > 0) await atMost(systemTime, waitLimitMs, this.#link.applied());
   }
 
+  /** Holds a container's queries for outside names until `useServers` is called for it. */
+  async expectServers(netns: string): Promise<void> {
+    if (this.#servers.has(netns)) return;
+    this.#link.send({ kind: 'servers', netns, servers: null });
+    await atMost(systemTime, waitLimitMs, this.#link.applied());
+  }
+
+  /** Sets the servers that answer a container's queries for outside names. None: the host's. */
+  useServers(netns: string, servers: readonly string[]): void {
+    if (this.#servers.get(netns)?.join() === servers.join()) return;
+    for (const known of this.#servers.keys()) if (!existsSync(known)) this.#servers.delete(known);
+    this.#servers.set(netns, servers);
+    this.#link.send({ kind: 'servers', netns, servers });
+  }
+
   /** Names come before sockets, so that a new process never answers without them. */
   #state(): ResolverChange[] {
     const changes: ResolverChange[] = [];
+    for (const [netns, servers] of this.#servers) changes.push({ kind: 'servers', netns, servers });
     if (this.#isAnnounced) changes.push({ kind: 'keepNetworks', kept: [...this.#entries.keys()] });
     for (const entry of this.#entries.values()) {
       const { netns, network, endpoints, isOpen } = entry;

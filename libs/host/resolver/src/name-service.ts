@@ -1,9 +1,9 @@
 // The resolvers of this host, and which names each client gets: one resolver in each network's namespace, one in each Docker container,
 // and one in the host's own namespace. Runs in the resolver process.
 
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
-import { address, formatAddress } from '@skein/ip';
+import { address, formatAddress, parseAddress } from '@skein/ip';
 import {
   resolverAddress,
   resolverPrefix,
@@ -14,6 +14,7 @@ import {
 } from '@skein/names';
 import { changeLoopbackAddress, type Libc } from '@skein/netlink';
 import { isUplinkAddress } from '@skein/dataplane';
+import { ContainerUpstream } from './container-upstream';
 import { FormerNames } from './former-names';
 import { Forwarder, type Via } from './forwarder';
 import { NameserversFile } from './nameservers-file';
@@ -63,6 +64,8 @@ export class NameService {
   readonly #entries = new Map<string, Entry>();
   /** By key. */
   readonly #sandboxes = new Map<string, SandboxResolver>();
+  /** Of Podman's containers, by their namespaces. */
+  readonly #containerUpstreams = new Map<string, ContainerUpstream>();
   readonly #host: Place = { path: ownNetns, resolver: null, fault: null };
   readonly #responder = new Responder();
   readonly #formerNames = new FormerNames();
@@ -102,6 +105,7 @@ export class NameService {
     else if (change.kind === 'services') this.#changeServices(change);
     else if (change.kind === 'sockets') this.#setWanted(change.netns, change.isOpen);
     else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
+    else if (change.kind === 'servers') this.#putServers(change.netns, change.servers);
     else if (change.kind === 'keepNetworks') keepOnly(this.#entries, change.kept, closePlace);
     else keepOnly(this.#sandboxes, change.kept, (sandbox) => sandbox.close());
   }
@@ -222,9 +226,34 @@ export class NameService {
           message,
           via,
           () => view(from),
-          isUplinkAddress(from) ? this.#beyondResolved : this.#upstream,
+          ({ asker = '' }) =>
+            isUplinkAddress(from)
+              ? this.#beyondResolved
+              : (this.#containerUpstreams.get(asker) ?? this.#upstream),
         ),
     );
+  }
+
+  #putServers(netns: string, servers: readonly string[] | null): void {
+    const upstreams = this.#containerUpstreams;
+    for (const known of upstreams.keys()) if (!existsSync(known)) upstreams.delete(known);
+    const upstream =
+      upstreams.get(netns) ??
+      new ContainerUpstream({
+        libc: this.#options.libc,
+        netns,
+        ofHost: this.#upstream,
+        placeOf: (server) => {
+          const own = [...this.#entries.values()].filter(({ zone }) => zone.hasSandbox(netns));
+          if (own.some(({ network }) => addressesOf(network).includes(server))) return 'resolver';
+          const parsed = parseAddress(server);
+          return parsed.ok && own.some(({ zone }) => zone.contains(parsed.value))
+            ? 'network'
+            : 'outside';
+        },
+      });
+    upstream.servers = servers ?? upstream.servers;
+    upstreams.set(netns, upstream);
   }
 
   #putSandbox(sandbox: Sandbox, isJoining: boolean): void {
@@ -245,7 +274,7 @@ export class NameService {
             message,
             via,
             () => this.#viewOfSandbox(resolver.sandbox),
-            this.#formerNames.without(engine),
+            () => this.#formerNames.without(engine),
           ),
       });
     this.#sandboxes.set(sandbox.key, resolver);
@@ -253,9 +282,15 @@ export class NameService {
   }
 
   /** If an internal error occurs, the query gets no answer and the resolver continues. */
-  async #respond(message: Buffer, via: Via, view: () => View, upstream: Upstream) {
+  async #respond(
+    message: Buffer,
+    via: Via,
+    view: () => View,
+    upstreamFor: (view: View) => Upstream,
+  ) {
     try {
-      return await this.#responder.respond(message, via, view(), upstream);
+      const seen = view();
+      return await this.#responder.respond(message, via, seen, upstreamFor(seen));
     } catch (thrown) {
       const fault = thrown instanceof Error ? thrown.stack : String(thrown);
       this.#options.warn({ fault }, 'failed to answer a DNS query');

@@ -51,6 +51,8 @@ export type ResolverChange =
   | { readonly kind: 'sockets'; readonly netns: string; readonly isOpen: boolean }
   /** `isJoining`: the engine is about to create the namespace, if it does not exist yet. */
   | { readonly kind: 'sandbox'; readonly sandbox: Sandbox; readonly isJoining: boolean }
+  /** The servers of `podman run --dns` for the container with this namespace. Null: they follow. */
+  | { readonly kind: 'servers'; readonly netns: string; readonly servers: readonly string[] | null }
   /** Removes all others. Networks are named by their namespace, sandboxes by their key. */
   | { readonly kind: 'keepNetworks' | 'keepSandboxes'; readonly kept: readonly string[] };
 

@@ -6,8 +6,8 @@ export const ignoredOptionsLabel = 'skein.ignored-options';
 const remedies: Readonly<Record<string, string>> = {
   '--link-local-ip':
     "other containers do not reach that address. Give it a further address with 'skein endpoint update --allow-address'",
-  '--dns':
-    'Skein answers its queries, and asks the name servers of the host for other names. Change those, or use --add-host',
+  // Only agents of earlier releases report it.
+  '--dns': 'upgrade the agent of its host, and restart the container',
 };
 
 export function ignoredOptionsLabels(options: readonly string[]): Record<string, string> {

@@ -1,12 +1,13 @@
 // Answers the calls of container runtimes that start a program for each container: CNI runtimes, and Podman with netavark. Each has
 // its own format; attaching and detaching is the same for all.
 
+import { existsSync } from 'node:fs';
 import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { interfacesOf } from '@skein/netlink';
-import { NameserversFile } from '@skein/resolver';
+import { NameserversFile, type NameFeed } from '@skein/resolver';
 import { passingCodes } from '../docker/failed-starts';
 import type { Declaration } from '../docker/plugin-core';
 import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
@@ -20,6 +21,7 @@ import {
 } from './container-interfaces';
 import { LeftoverSweep } from './leftover-sweep';
 import { createdNetwork, declarationOfCall, readContainer, statusOf } from './netavark-call';
+import { podmanClient, PodmanInspections } from './podman-inspections';
 import { PodmanNetworks } from './podman-networks';
 import { PodmanRestarts } from './podman-restarts';
 import { interfaceFault } from './sandbox-checks';
@@ -28,6 +30,7 @@ export interface CniPluginOptions extends ContainerInterfacesOptions {
   /** The folder through which the plugin's script calls. */
   readonly path: string;
   readonly stateDir: string;
+  readonly names: Pick<NameFeed, 'expectServers' | 'useServers'>;
 }
 
 /** Below the time that the plugin's script waits for STATUS and `create`. */
@@ -40,6 +43,7 @@ export function openCniPlugin(
   { hostId, cniDir: path, resolvConf, podmanSocket, stateDir }: RuntimeSettings,
   endpoints: HostEndpoints,
   logger: Logger,
+  names: NameFeed,
 ): CniPlugin | undefined {
   if (path === undefined) return undefined;
   const file = new NameserversFile(resolvConf);
@@ -48,6 +52,7 @@ export function openCniPlugin(
     hostId,
     path,
     endpoints,
+    names,
     searchDomains,
     podmanSocket,
     stateDir,
@@ -220,6 +225,7 @@ export class CniPlugin implements RuntimePlugin {
         startLater();
         return { exitCode: 0 };
       }
+      if (spec.runtime === 'podman') await this.#findNameServers(spec);
       // A runtime that has given up may not detach the container.
       const onUnread = () => this.#interfaces.detach(spec, id).then(startLater);
       return { exitCode: 0, body: describe(spec, attached), onUnread };
@@ -227,6 +233,23 @@ export class CniPlugin implements RuntimePlugin {
       if (passingCodes.has(SkeinError.from(thrown).code)) startLater();
       throw thrown;
     }
+  }
+
+  /** Does not wait for Podman, which answers only when it has started the container. */
+  async #findNameServers({ containerId, netns }: InterfaceSpec): Promise<void> {
+    const { names, podmanSocket = '', logger } = this.#options;
+    if (!existsSync(podmanSocket)) return;
+    await names.expectServers(netns);
+    const client = podmanClient(podmanSocket);
+    void new PodmanInspections(client)
+      .nameServersOf(containerId)
+      .catch((thrown: unknown) => {
+        // `PodmanReporter` asks again, unless the container has already been removed.
+        logger.debug({ fault: String(thrown) }, 'failed to find the name servers of a container');
+        return [];
+      })
+      .then((servers) => names.useServers(netns, servers))
+      .finally(() => void client.destroy());
   }
 
   #refused({ id }: FolderCall, fault: string): void {

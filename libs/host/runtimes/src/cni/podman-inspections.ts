@@ -1,6 +1,7 @@
 // The inspections of Podman's containers. Its list lacks variables, exposed ports and options. These never change, so a container is
 // inspected again only for an endpoint that its last inspection did not have.
 
+import { Client } from 'undici';
 import * as z from 'zod';
 import type { Inspected } from '../container-listing';
 
@@ -38,11 +39,26 @@ const inspectionSchema = z.object({
 });
 type Inspection = z.output<typeof inspectionSchema>;
 
+const callTimeoutMs = 10_000;
+
+export function podmanClient(socketPath: string): Client {
+  const timeouts = { headersTimeout: callTimeoutMs, bodyTimeout: callTimeoutMs };
+  return new Client('http://podman', { socketPath, ...timeouts });
+}
+
+export async function getFromPodman(client: Client, route: string): Promise<unknown> {
+  const path = `/v4.0.0/libpod/${route}`;
+  const { statusCode, body } = await client.request({ method: 'GET', path });
+  const text = await body.text();
+  if (statusCode !== 200) throw new Error(`Podman answered ${statusCode}: ${text.slice(0, 500)}`);
+  return JSON.parse(text);
+}
+
 export class PodmanInspections {
   /** By container, with the MAC addresses of the endpoints for which it was inspected. */
   #known = new Map<string, { readonly inspection: Inspection; readonly macs: string[] }>();
 
-  constructor(private readonly get: (route: string) => Promise<unknown>) {}
+  constructor(private readonly client: Client) {}
 
   keepOnly(containers: readonly Listed[]): void {
     const ids = new Set(containers.map(({ Id }) => Id));
@@ -80,15 +96,17 @@ export class PodmanInspections {
   }
 
   /** With netavark, Podman leaves `--dns` to the network's own name server, and does not tell a plugin. */
-  async ignoredOptionsOf({ Id }: Listed): Promise<string[]> {
-    return (await this.#inspect(Id)).HostConfig?.Dns?.length ? ['--dns'] : [];
+  async nameServersOf(id: string): Promise<string[]> {
+    return (await this.#inspect(id)).HostConfig?.Dns ?? [];
   }
 
   async #inspect(id: string, mac?: string): Promise<Inspection> {
     const known = this.#known.get(id);
     if (known !== undefined && (mac === undefined || known.macs.includes(mac)))
       return known.inspection;
-    const inspection = inspectionSchema.parse(await this.get(`containers/${id}/json`));
+    const inspection = inspectionSchema.parse(
+      await getFromPodman(this.client, `containers/${id}/json`),
+    );
     this.#known.set(id, { inspection, macs: [...(known?.macs ?? []), mac ?? ''] });
     return inspection;
   }

@@ -47,6 +47,7 @@ async function reported(
     hostId: 'h1',
     socket,
     endpoints,
+    names: { useServers: () => undefined },
     time: systemTime,
     logger: silentLogger,
   });

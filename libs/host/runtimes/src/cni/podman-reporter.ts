@@ -7,8 +7,9 @@ import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
-import { cniIdStart, hostnameLabels, ignoredOptionsLabels } from '@skein/share';
-import { Client } from 'undici';
+import { cniIdStart, hostnameLabels } from '@skein/share';
+import type { NameFeed } from '@skein/resolver';
+import type { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
 import { containerReadiness } from '../container-readiness';
@@ -17,13 +18,14 @@ import { portLabels } from '../services/published-ports';
 import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { interfaceDigest, interfaceDigestIn } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
-import { PodmanInspections } from './podman-inspections';
+import { getFromPodman, podmanClient, PodmanInspections } from './podman-inspections';
 import { isJobPolicy } from '../restart-policy';
 
 export interface PodmanReporterOptions {
   readonly hostId: string;
   readonly socket: string;
   readonly endpoints: Pick<HostEndpoints, 'list' | 'network' | 'name' | 'stopped' | 'giveBack'>;
+  readonly names: Pick<NameFeed, 'useServers'>;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -49,13 +51,12 @@ const leastPauseMs = 1_000;
 const pausePerContainerMs = 30;
 /** While all containers are stopped, a list only finds those that were removed. */
 const stoppedPauseMs = 10_000;
-const callTimeoutMs = 10_000;
 const aliveStates: ReadonlySet<string> = new Set(['running', 'paused', 'stopping']);
 
 export class PodmanReporter implements RuntimePlugin {
   readonly #options: PodmanReporterOptions;
   readonly #client: Client;
-  readonly #inspections = new PodmanInspections((path) => this.#get(path));
+  readonly #inspections: PodmanInspections;
   #cancel: (() => void) | undefined;
   #listed = 0;
   /** When the next list is due if no container runs. */
@@ -67,8 +68,8 @@ export class PodmanReporter implements RuntimePlugin {
 
   constructor(options: PodmanReporterOptions) {
     this.#options = options;
-    const timeouts = { headersTimeout: callTimeoutMs, bodyTimeout: callTimeoutMs };
-    this.#client = new Client('http://podman', { socketPath: options.socket, ...timeouts });
+    this.#client = podmanClient(options.socket);
+    this.#inspections = new PodmanInspections(this.#client);
   }
 
   connect(cluster: ClusterSide): void {
@@ -114,16 +115,14 @@ export class PodmanReporter implements RuntimePlugin {
       endpoints.name(endpoint.id, { name: nameOf(container), id, isListed: true, isJob });
       const { names } = endpointNames({ name: nameOf(container), labels: labels ?? {} });
       const members = isInfra ? containers.filter(({ Pod }) => Pod === container.Pod) : [container];
+      await this.#tellNameServers(endpoint, container);
       const description = {
         host,
         network: endpoint.networkId,
         endpointId: endpoint.id,
         name: names.name,
         service: names.service,
-        labels: labelsOf(container, members, {
-          ...ignoredOptionsLabels(await this.#ignoredOptionsOf(container)),
-          ...hostnameLabels(hostname),
-        }),
+        labels: labelsOf(container, members, hostnameLabels(hostname)),
         readiness: readinessOf(container, members),
         ...(await this.#listingsOf(endpoint, members, containers)),
       };
@@ -171,24 +170,21 @@ export class PodmanReporter implements RuntimePlugin {
     return guests;
   }
 
-  async #ignoredOptionsOf(container: Container): Promise<string[]> {
-    return this.#inspections
-      .ignoredOptionsOf(container)
-      .catch((thrown: unknown) => this.#log(thrown) ?? []);
+  /** A new resolver process does not know the servers that were found at the container's start. */
+  async #tellNameServers({ sandbox }: ShareEndpoint, { Id }: Container): Promise<void> {
+    const servers = await this.#inspections
+      .nameServersOf(Id)
+      .catch((thrown: unknown) => this.#log(thrown));
+    if (sandbox !== undefined && servers !== undefined)
+      this.#options.names.useServers(sandbox.netns, servers);
   }
 
   async #containers(): Promise<Container[]> {
-    const containers = z.array(containerSchema).parse(await this.#get('containers/json?all=true'));
+    const containers = z
+      .array(containerSchema)
+      .parse(await getFromPodman(this.#client, 'containers/json?all=true'));
     this.#listed = containers.length;
     return containers;
-  }
-
-  async #get(route: string): Promise<unknown> {
-    const path = `/v4.0.0/libpod/${route}`;
-    const { statusCode, body } = await this.#client.request({ method: 'GET', path });
-    const text = await body.text();
-    if (statusCode !== 200) throw new Error(`Podman answered ${statusCode}: ${text.slice(0, 500)}`);
-    return JSON.parse(text);
   }
 
   #log(thrown: unknown): undefined {
@@ -257,7 +253,8 @@ export function openPodmanReporter(
   { hostId, podmanSocket: socket }: RuntimeSettings,
   endpoints: HostEndpoints,
   logger: Logger,
+  names: NameFeed,
 ): PodmanReporter | undefined {
   if (socket === undefined) return undefined;
-  return new PodmanReporter({ hostId, socket, endpoints, logger, time: systemTime });
+  return new PodmanReporter({ hostId, socket, endpoints, names, logger, time: systemTime });
 }
