@@ -3,7 +3,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, request, type Server } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -172,7 +172,11 @@ it.each<Refusal>([
   const urls = await Promise.all(
     [0, 1].map((at) => startProxy(() => (at === failing ? refusal : undefined))),
   );
-  const { to } = await forward('db', [7], { SKEIN_URL: urls.join() });
+  const contexts = [{ name: 'both', urls, token: stack.cluster.token }];
+  mkdirSync(join(laptop, 'skein'), { recursive: true });
+  writeFileSync(join(laptop, 'skein/contexts.json'), JSON.stringify({ contexts }));
+  const env = { SKEIN_URL: undefined, SKEIN_CONTEXT: 'both', XDG_CONFIG_HOME: laptop };
+  const { to } = await forward('db', [7], env);
   await expectEcho(to(7), () => (failing = 0));
 });
 

@@ -222,7 +222,7 @@ describe('agent uninstall', () => {
   it('removes exactly what was installed', async () => {
     await installed();
     const { removed, left } = uninstalled();
-    expect(removed).toHaveLength(9);
+    expect(removed).toHaveLength(10);
     expect(left).toEqual([]);
     expect(everything()).toEqual([]);
     expect(existsSync(join(root, 'etc/skein'))).toBe(false);

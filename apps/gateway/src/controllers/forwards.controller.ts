@@ -28,9 +28,7 @@ const { chunkBytes, requestBytes, readsAtOnce, writesAhead, waitMs, idleMs } = f
 const openBody = openForwardContract.request.pick({ target: true, port: true, dryRun: true });
 const readBody = readForwardContract.request.pick({ chunk: true });
 const writeBody = writeForwardContract.request.pick({ chunk: true, data: true, isEnd: true });
-const bytes = forwardBytesSchema.meta({
-  override: { type: 'string', contentMediaType: bytesType },
-});
+const bytes = forwardBytesSchema.meta({ type: 'string', contentMediaType: bytesType });
 const writeQuery = z.strictObject({
   chunk: z
     .string()
@@ -136,6 +134,7 @@ export class ForwardsController {
     query: writeQuery,
     body: bytes,
     takesBytes: true,
+    bodyExample: Buffer.from('PING'),
     returns:
       'Whether the container has taken the chunks. If not, repeat the request once all earlier chunks are written.',
     reply: writeForwardBytesContract.reply,

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { errorCodes } from '@skein/contracts';
 import { methodsOf } from '../problem.filter';
 import { errorsOf, openApiDocument } from '../routes/openapi';
-import { takesKey } from '../routes/route';
+import { bytesType, takesKey } from '../routes/route';
 import { bigSum } from './networks.controller';
 import { parseAt } from './history.controller';
 import { routes } from './index';
@@ -154,7 +154,10 @@ describe('route table', () => {
   });
 
   it.each(named)('$name has examples that fit its schemas', ({ route }) => {
-    expect(route.reply.safeParse(route.example).error).toBeUndefined();
+    // The document shows bytes as text.
+    const example =
+      route.mediaType === bytesType ? Buffer.from(String(route.example)) : route.example;
+    expect(route.reply.safeParse(example).error).toBeUndefined();
     if (route.body !== undefined) {
       expect(route.body.safeParse(route.bodyExample).error).toBeUndefined();
     }

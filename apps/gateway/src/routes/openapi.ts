@@ -62,6 +62,7 @@ export async function openApiDocument(
 }
 
 function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
+  const example = route.takesBytes === true ? String(route.bodyExample) : route.bodyExample;
   return {
     operationId: route.operation,
     tags: [route.tag],
@@ -81,7 +82,7 @@ function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
             content: {
               [route.takesBytes === true ? bytesType : 'application/json']: {
                 schema: route.body,
-                ...(route.bodyExample === undefined ? {} : { example: route.bodyExample }),
+                ...(route.bodyExample === undefined ? {} : { example }),
               },
             },
           },

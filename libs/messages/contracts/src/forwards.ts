@@ -27,12 +27,10 @@ export const forwardLimits = {
 const portSchema = z.int().min(1).max(65_535);
 /** Not `z.base64()`, which would decode each chunk once more. */
 const dataSchema = z.string().max(Math.ceil(forwardLimits.chunkBytes / 3) * 4);
-export const forwardBytesSchema = z
-  .custom<Uint8Array>((value) => value instanceof Uint8Array, 'expected bytes')
-  .refine(
-    ({ length }) => length <= forwardLimits.requestBytes,
-    `must have at most ${forwardLimits.requestBytes} bytes`,
-  );
+export const forwardBytesSchema = z.custom<Uint8Array>(
+  (value) => value instanceof Uint8Array && value.length <= forwardLimits.requestBytes,
+  `expected at most ${forwardLimits.requestBytes} bytes`,
+);
 /** `takesBytes`: the agent serves the contracts with bytes. Earlier releases only have base64. */
 const connected = { address: addressSchema, takesBytes: z.literal(true).optional() };
 /** `token` is the id of the token that has opened it. No other one can use it. */

@@ -42,7 +42,11 @@ describe('after an unknown outcome', () => {
       const code = answers[keys.length] ?? answers.at(-1);
       keys.push(headers['idempotency-key'] ?? '');
       const text = () => Promise.resolve(JSON.stringify({ code }));
-      return Promise.resolve({ status: code === 'created' ? 201 : 504, text });
+      return Promise.resolve({
+        status: code === 'created' ? 201 : 504,
+        text,
+        headers: new Headers(),
+      });
     });
     const client = new GatewayClient({ url: 'http://gateway', token: 't', name: 'test' });
     const ended = client.post(route, { name: 'web' }).catch((thrown: unknown) => thrown);
