@@ -63,7 +63,7 @@ async function withoutAgent(operator: Operator, command: string): Promise<string
   const seconds = secondsSince(startedAt);
   const refusal = await hosts.on(host, '! docker run --rm --network lasting busybox true 2>&1');
   demand(refusal.includes("Skein's agent is not running"), `docker run says: ${refusal}`);
-  const waits = `journalctl -q -u docker --since @${since} | grep -E 'Unable to (locate|connect to) plugin' || true`;
+  const waits = `journalctl -q -u docker --since @${since} | grep -E 'Unable to (locate|connect to) plugin' | head -n 1`;
   demandEqual("Docker's waits for the plugin", await hosts.on(host, waits), '');
   return `the container on Docker's bridge ran after ${seconds} s`;
 }

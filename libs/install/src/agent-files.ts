@@ -12,7 +12,7 @@ export const wantedPath = '/etc/systemd/system/multi-user.target.wants/skein-age
 export const dropInPaths: readonly string[] = ['docker', 'podman-restart'].map(
   (unit) => `/etc/systemd/system/${unit}.service.d/skein.conf`,
 );
-/** Docker's drop-in starts it. */
+/** The agent's unit and Docker's drop-in start it. */
 export const proxyUnitPath = '/etc/systemd/system/skein-plugin-proxy.service';
 export const settingsPath = '/etc/skein/agent.env';
 /** The unit reads it first. */

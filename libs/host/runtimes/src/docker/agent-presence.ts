@@ -24,6 +24,8 @@ export class AgentPresence {
   wasAway = false;
   /** When the agent's silence was noticed, and how often systemd had restarted it by then. */
   #silence: { readonly atMs: number; readonly restarts: number } | undefined;
+  /** The last process that systemd has reported as ready. */
+  #readyPid = '';
   #hasRefused = false;
   #check: Promise<boolean> | undefined;
   /** A frozen agent leaves the probe open, and answers it when it runs again. */
@@ -54,9 +56,10 @@ export class AgentPresence {
     this.#hasRefused = true;
   }
 
-  /** To be called while the agent listens, so that its next absence is counted from the start. */
-  async noticeReturn(): Promise<void> {
-    if (this.#silence !== undefined || this.#hasRefused) await this.isAway();
+  /** To be called regularly, so that an absence and a return are noticed without a call. */
+  follow(isListening: boolean): void {
+    const isInDoubt = this.#silence !== undefined || this.#hasRefused || this.wasAway;
+    if (isListening ? isInDoubt : !this.wasAway) void this.isAway();
   }
 
   async #findAway(): Promise<boolean> {
@@ -72,6 +75,11 @@ export class AgentPresence {
     // systemd counts from 0 again when an operator starts the unit.
     if (this.#silence === undefined || restarts < this.#silence.restarts)
       this.#silence = { atMs: time.monotonicMs(), restarts };
+    // Docker starts when the agent is ready, however long the agent has needed for that.
+    if (unit?.SubState === 'running' && unit.MainPID !== this.#readyPid) {
+      this.#readyPid = unit.MainPID;
+      this.#silence = { ...this.#silence, atMs: time.monotonicMs() };
+    }
     const isOverdue = time.monotonicMs() - this.#silence.atMs >= absenceLimitMs;
     return isOverdue || restarts - this.#silence.restarts >= maxRestarts;
   }

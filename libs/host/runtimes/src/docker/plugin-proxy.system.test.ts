@@ -20,6 +20,7 @@ let proxy: SocketServer;
 let connections: Agent;
 /** What systemd says of the agent when it is asked for the nth time. */
 let unitAt: (nth: number) => Partial<UnitState>;
+let presence: AgentPresence;
 let checks: number;
 let nowMs: number;
 let received: string[];
@@ -40,7 +41,7 @@ beforeEach(async () => {
   unitAt = () => ({});
   checks = nowMs = 0;
   received = [];
-  const presence = new AgentPresence({
+  presence = new AgentPresence({
     agentSocket: at('agent.sock'),
     unitState: async () => ({ ...running, ...unitAt(checks++) }),
     time: { after: systemTime.after, monotonicMs: () => nowMs },
@@ -140,4 +141,12 @@ it('waits only once for a frozen agent, and leaves it no later calls', async () 
   expect(await call('two')).toMatch(refusal);
   expect(received).toEqual(['one', '/Plugin.Activate']);
   end(frozen);
+});
+
+it('waits again for a busy agent that has become ready after a slow boot', async () => {
+  expect(await presence.isAway()).toBe(false);
+  nowMs += absenceLimitMs;
+  expect(await presence.isAway()).toBe(true);
+  unitAt = () => ({ SubState: 'running', MainPID: '7' });
+  expect(await presence.isAway()).toBe(false);
 });
