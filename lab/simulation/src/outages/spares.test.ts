@@ -171,3 +171,22 @@ it('a copy of a host gets none of its spares, and a removed host loses them', as
   await cluster.wait();
   expect(keptBy('h2', 'spare')).toEqual([]);
 });
+
+it('an alias has the check of its label again when its first container starts alone', async () => {
+  await begin(29);
+  const spec = { aliases: ['primary'], labels: { 'skein.alias.primary.check': 'tcp:5432' } };
+  await job('old', 'remove', spec);
+  await loseManager();
+  const replica = worker.engine.create({
+    name: 'replica',
+    networkId: 'n1',
+    service: 'api',
+    ...spec,
+  });
+  replica.isListening = false;
+  await cluster.finish(worker.engine.start(replica));
+  await cluster.wait(2_000);
+  const { services = [] } = cluster.host('h1').agent!.endpoints.side.share();
+  const primary = services.find(({ name }) => name === 'primary');
+  expect(primary).toMatchObject({ isRole: true, backends: [{ state: 'draining' }] });
+});

@@ -1,7 +1,7 @@
 // Endpoints, names, services and detachments of a network in the memory of its active actor, with their revisions. Contains only the fields
 // that decisions need, since a network may have 50,000 endpoints.
 
-import { labelsForAddressRule, serviceNamesOf, type NameBearer } from '@skein/share';
+import { serviceLabelsOf, serviceNamesOf, type NameBearer } from '@skein/share';
 import {
   namedRecordOf,
   type DetachmentRecord,
@@ -239,7 +239,7 @@ function knownEndpoint(record: EndpointDraft): KnownEndpoint {
   const joined = serviceNamesOf(record);
   const services = joined.length === 0 ? noNames : [...new Set(joined)];
   const { host, unready, labels } = record;
-  return { host, unready, labels: labelsForAddressRule(labels), names: namesOf(record), services };
+  return { host, unready, labels: serviceLabelsOf(labels), names: namesOf(record), services };
 }
 
 function knownDetachment({ state, cause, kept }: DetachmentRecord): KnownDetachment {

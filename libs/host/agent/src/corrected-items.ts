@@ -5,6 +5,7 @@ import type { ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts
 import {
   backendStates,
   backendsToReset,
+  labeledService,
   type EndpointFact,
   type HostFact,
   type SharedBackend,
@@ -20,6 +21,8 @@ export interface Correction {
   /** The names of the services whose backend it is. */
   readonly services?: string[] | undefined;
   readonly checks?: EndpointFact['checks'];
+  /** Only those that set options of services. */
+  readonly labels?: EndpointFact['labels'];
 }
 
 export interface HostStates {
@@ -35,10 +38,11 @@ export const bare = (address: string): string => address.replace(/\/.*/, '');
 
 /** Returns the service itself if nothing concerns it. Otherwise the registry's rules decide. */
 export function withCorrectedBackends(
-  service: ShareService,
+  committed: ShareService,
   corrections: readonly Correction[],
   hosts: HostStates,
 ): ShareService {
+  const service = withLabeledOptions(committed, corrections);
   const replaced = new Set(corrections.map(({ replaces }) => replaces));
   const others = service.backends.filter(({ endpointId }) => !replaced.has(endpointId));
   const added = corrections.flatMap(({ endpoint, services = [], checks }): Candidate[] => {
@@ -62,6 +66,25 @@ export function withCorrectedBackends(
   if (service.toReset === undefined) return { ...service, backends };
   const toReset = backendsToReset(service.name, states).map(({ endpointId }) => endpointId);
   return { ...service, backends, toReset };
+}
+
+/** The committed service has lost the options of labels if none of its backends ran then. */
+function withLabeledOptions(
+  service: ShareService,
+  corrections: readonly Correction[],
+): ShareService {
+  const labels = corrections.flatMap((correction) =>
+    correction.services?.includes(service.name) ? (correction.labels ?? []) : [],
+  );
+  if (labels.length === 0 || service.backends.length > 0) return service;
+  const labeled = labeledService(labels, service.onlyOf?.service ?? service.name);
+  const { hasAddress: _, resetsOnFailure, ...options } = { ...labeled.options, ...service.options };
+  return {
+    ...service,
+    ...(Object.keys(options).length > 0 && { options }),
+    ...(labeled.isRole && { isRole: true }),
+    ...(resetsOnFailure && options.check && { toReset: [] }),
+  };
 }
 
 /** Returns a committed backend with the facts that explain its state. */

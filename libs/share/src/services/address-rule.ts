@@ -38,8 +38,8 @@ export function addressWishOf(labels: NameBearer['labels'], name: string): boole
   return ofAlias === undefined ? optionsOfLabels(labels)?.hasAddress : (ofAlias.hasAddress ?? true);
 }
 
-/** Returns only the labels that the rule reads, for those who keep many endpoints in memory. */
-export function labelsForAddressRule(labels: NameBearer['labels'] = {}): NameBearer['labels'] {
+/** Returns only the labels that this rule and the options of services read. */
+export function serviceLabelsOf(labels: NameBearer['labels'] = {}): NameBearer['labels'] {
   const read = Object.entries(labels).filter(([key]) => key === oneOffLabel || isOptionLabel(key));
   return read.length === 0 ? undefined : Object.fromEntries(read);
 }

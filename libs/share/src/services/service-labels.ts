@@ -122,3 +122,18 @@ function oneOf(value: string, words: readonly string[]): string {
 function fail(reason: string): never {
   throw new Error(reason);
 }
+
+/**
+ * Returns what the labels of its backends make of a service. Later labels win. `isRole`: the alias
+ * has a check of its own.
+ */
+export function labeledService(
+  labels: readonly (Labels | undefined)[],
+  alias: string,
+): { readonly options: ServiceOptions; readonly isRole: boolean } {
+  const all = labels.flatMap((own) => [optionsOfLabels(own), optionsOfLabels(own, alias)]);
+  return {
+    options: Object.assign({}, ...all) as ServiceOptions,
+    isRole: labels.some((own) => optionsOfLabels(own, alias)?.check),
+  };
+}

@@ -15,7 +15,7 @@ import type { HostOptions } from '../host-options';
 import { sharedBackend } from '../items';
 import { stampOf } from '../stamp';
 import type { SharedPort } from './published-port';
-import { optionsOfLabels } from './service-labels';
+import { labeledService } from './service-labels';
 import type { ServiceOptions } from './service-options';
 import { needsAddresses } from './address-rule';
 
@@ -97,9 +97,14 @@ export class ServiceState<
     const all = this.endpointsOf(asked);
     const endpoints =
       project === undefined ? all : all.filter((each) => projectOf(each) === project);
-    const alias = asked ?? name;
-    const options = optionsOf(this.record, endpoints, alias);
-    const isRole = endpoints.some(({ labels }) => optionsOfLabels(labels, alias)?.check);
+    // Among backends that differ, the newest decides, so that a redeploy changes the options.
+    const byAge = endpoints.toSorted((a, b) => (a.created?.at ?? 0) - (b.created?.at ?? 0));
+    const { isRole, options: labeled } = labeledService(
+      byAge.map(({ labels }) => labels),
+      asked ?? name,
+    );
+    const merged = { ...labeled, ...this.record?.options };
+    const options = Object.keys(merged).length === 0 ? undefined : merged;
     const service = { name, options, isBalanced, isRole };
     const backends = backendStates(service, endpoints, (id) => this.around.host(id));
     return { options, isRole, backends };
@@ -175,19 +180,6 @@ function grantsOf(endpoints: readonly EndpointFact[]): SharedService['grants'] {
     return [address.replace(/\/.*/, ''), { host: endpoint.host, use: stampOf(endpoint) }] as const;
   });
   return Object.fromEntries(grants);
-}
-
-/** The record's options, over those of the labels. Among backends that differ, the newest decides, so that a redeploy changes them. */
-function optionsOf(
-  record: ServiceFact | undefined,
-  endpoints: readonly EndpointFact[],
-  alias: string,
-): ServiceOptions | undefined {
-  const labeled = endpoints
-    .toSorted((a, b) => (a.created?.at ?? 0) - (b.created?.at ?? 0))
-    .flatMap(({ labels }) => [optionsOfLabels(labels), optionsOfLabels(labels, alias)]);
-  const options = Object.assign({}, ...labeled, record?.options) as ServiceOptions;
-  return Object.keys(options).length === 0 ? undefined : options;
 }
 
 /** Leaves out those that do not serve first. */

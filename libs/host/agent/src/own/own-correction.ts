@@ -7,6 +7,7 @@ import {
   groupsOf,
   projectOf,
   SelectorIndex,
+  serviceLabelsOf,
   sharedEndpoint,
   type EndpointFact,
 } from '@skein/share';
@@ -27,7 +28,8 @@ export function correctionOf(
     .filter((service) => service.networkId === networkId && isOfProject(own, service))
     .filter((service) => isBackend(endpoint, service, committed))
     .map(({ name }) => name);
-  return { networkId, replaces: stored.id, endpoint, services, checks: description?.checks };
+  const facts = { checks: description?.checks, labels: serviceLabelsOf(description?.labels) };
+  return { networkId, replaces: stored.id, endpoint, services, ...facts };
 }
 
 /** Whether the service needs an address, and no manager has given it one yet. */

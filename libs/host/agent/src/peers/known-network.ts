@@ -46,7 +46,7 @@ export class KnownNetwork {
   /** The address is granted to `host`, or this is an entry host that knows no holder of it. */
   correctionBy(
     host: string,
-    { address, endpoint: told, services = [], checks }: Entry,
+    { address, endpoint: told, services = [], checks, labels }: Entry,
   ): Correction {
     const holder = this.holders.get(address);
     const isKnown = (service: ShareService): boolean =>
@@ -58,6 +58,7 @@ export class KnownNetwork {
       endpoint: told && this.#accepted(host, address, told, holder),
       services: this.#services.filter(isKnown).map(({ name }) => name),
       checks,
+      labels,
     };
   }
 

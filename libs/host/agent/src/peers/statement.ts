@@ -20,6 +20,8 @@ export const entrySchema = z.object({
   /** The names of the services whose backend it is. */
   services: z.array(z.string()).optional(),
   checks: checksSchema.optional(),
+  /** Only those that set options of services. */
+  labels: z.record(z.string(), z.string()).optional(),
 });
 export type Entry = z.output<typeof entrySchema>;
 
@@ -64,8 +66,11 @@ export function entriesFor(receiver: Receiver, own: OwnUses, committed: ShareInt
     if (use.networkId !== networkId || (stored === undefined && !grants.has(address))) return [];
     if (own.at(key)?.accepted !== undefined && !own.aheadKeys.has(key)) return [{ address }];
     const stamp = stampUnder(grants.get(address), use.stamp);
-    const { endpoint, services, checks } = (stored && correctionOf(use, stored, committed)) ?? {};
-    return [{ address, stamp, endpoint: endpoint && forOthers(endpoint), services, checks }];
+    const { endpoint, services, checks, labels } =
+      (stored && correctionOf(use, stored, committed)) ?? {};
+    return [
+      { address, stamp, endpoint: endpoint && forOthers(endpoint), services, checks, labels },
+    ];
   });
   return isEntry ? publishedEntries(entries, receiver, committed) : entries;
 }
@@ -82,16 +87,25 @@ function publishedEntries(
   const names = new Set(published.map(({ name }) => name));
   const backends = published.flatMap((service) => service.backends);
   const known = new Set([...grants.keys(), ...backends.map(({ addresses }) => addresses[0])]);
-  return entries.flatMap(({ address, stamp, endpoint, services: all = [], checks }): Entry[] => {
-    const services = all.filter((name) => names.has(name));
-    if (endpoint === undefined || services.length === 0)
-      return known.has(address) ? [{ address, stamp }] : [];
-    const { id, host, mac, addresses, selectors, unready } = endpoint;
-    const backend = { id, networkId, host, mac, addresses, selectors, unready };
-    return [
-      { address, stamp, services, checks, endpoint: { ...backend, name: 'backend', aliases: [] } },
-    ];
-  });
+  return entries.flatMap(
+    ({ address, stamp, endpoint, services: all = [], checks, labels }): Entry[] => {
+      const services = all.filter((name) => names.has(name));
+      if (endpoint === undefined || services.length === 0)
+        return known.has(address) ? [{ address, stamp }] : [];
+      const { id, host, mac, addresses, selectors, unready } = endpoint;
+      const backend = { id, networkId, host, mac, addresses, selectors, unready };
+      return [
+        {
+          address,
+          stamp,
+          services,
+          checks,
+          labels,
+          endpoint: { ...backend, name: 'backend', aliases: [] },
+        },
+      ];
+    },
+  );
 }
 
 /** Returns the endpoint without the fields that only its own host gets. */
