@@ -14,6 +14,8 @@ const lacking = engine.lacking ?? lackingForEngines(path, ['wireguard-go']);
 describeWherePossible(lacking, 'while no manager answers', () => {
   let docker: DockerStack;
   let addresses: string[];
+  /** Times without a manager, and who had the address of `one` then. */
+  const holdersAt = new Map<string, string[]>();
 
   const control = () => docker.stack.cluster.control;
   const runArgs = (name: string, tier: string, ...more: string[]): string[] => [
@@ -68,8 +70,10 @@ describeWherePossible(lacking, 'while no manager answers', () => {
   it('a stopped backend gets no connections, and gets them again after its start', async () => {
     await docker.engines.h2.run('stop', '--time=0', 'one');
     await balancedTo('two');
+    holdersAt.set(new Date().toISOString(), []);
     await docker.engines.h2.run('start', 'one');
     await balancedTo('one', 'two');
+    holdersAt.set(new Date().toISOString(), ['one']);
     expect(await backendAddresses()).toEqual(addresses);
   });
 
@@ -121,6 +125,15 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     expect(await outcomes('h2', 'new', 'two')).toEqual(['two']);
     const { body } = await docker.stack.call('POST', '/v1/addresses:audit', {});
     expect(body.findings).toEqual([]);
+  });
+
+  it('the history tells who had an address meanwhile (P8)', async () => {
+    for (const [at, names] of holdersAt) {
+      await eventually(async () => {
+        const { body } = await docker.stack.call('GET', `/v1/addresses/${addresses[0]}?at=${at}`);
+        expect(body.holders).toMatchObject(names.map((endpointName) => ({ endpointName })));
+      });
+    }
   });
 
   it('a stopped container is listed only on request, and not after its removal', async () => {

@@ -3,7 +3,7 @@
 import { dirname, join } from 'node:path';
 import { systemTime } from '@skein/machine';
 import type { HostAgentConfig } from './host-agent.config';
-import { endpointEntries, LedgerFile, serviceEntries } from './ledger-file';
+import { endpointEntries, LedgerFile, runEntries, serviceEntries } from './ledger-file';
 import { DiskStateFile, stateFileName } from './state-file';
 import { TunnelFolder } from './tunnel/tunnel-folder';
 import type { UnsavedFiles } from './unsaved-files';
@@ -22,6 +22,7 @@ export function agentFiles(
       state: new DiskStateFile({ folder, inMemory }, unsaved, systemTime),
       endpoints: new LedgerFile(endpointEntries, folder, bootId, unsaved),
       services: new LedgerFile(serviceEntries, folder, bootId, unsaved),
+      runs: new LedgerFile(runEntries, folder, hostId, unsaved),
     }),
   };
 }

@@ -1,10 +1,11 @@
-// The file that keeps a ledger of this host's endpoints or services. The first line names the boot, and each further line is an entry or
-// the id of a deleted one. Changes are appended, so that an attach costs the same among many endpoints.
+// The file that keeps a ledger of this host's endpoints, services or late runs. The first line names
+// its owner, and each further line is an entry or the id of a deleted one. Changes are appended, so
+// that an attach costs the same among many endpoints.
 
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ledgerEntrySchema, type LedgerEntry, type LedgerStorage } from '@skein/agent';
-import { reportedServiceSchema, type ReportedService } from '@skein/contracts';
+import { reportedServiceSchema, runSchema, type ReportedService, type Run } from '@skein/contracts';
 import { Journal } from '@skein/machine';
 import type * as z from 'zod';
 import type { UnsavedFiles } from './unsaved-files';
@@ -13,6 +14,8 @@ interface LedgerKind<Entry> {
   readonly name: string;
   readonly schema: z.ZodType<Entry>;
   readonly idOf: (entry: Entry) => string;
+  /** Other ledgers matter only until the next boot, and are not synced. */
+  readonly outlivesBoot?: true;
 }
 
 export const endpointEntries: LedgerKind<LedgerEntry> = {
@@ -25,9 +28,14 @@ export const serviceEntries: LedgerKind<ReportedService> = {
   schema: reportedServiceSchema,
   idOf: ({ id }) => id,
 };
+export const runEntries: LedgerKind<Run> = {
+  name: 'runs',
+  schema: runSchema,
+  idOf: ({ endpointId }) => endpointId,
+  outlivesBoot: true,
+};
 
-/** A ledger matters only until the next boot. */
-const journalOptions = { compactAfterBytes: 100 * 1_024, isVolatile: true };
+const compactAfterBytes = 100 * 1_024;
 
 export class LedgerFile<Entry> implements LedgerStorage<Entry> {
   readonly #journal: Journal;
@@ -35,16 +43,18 @@ export class LedgerFile<Entry> implements LedgerStorage<Entry> {
   constructor(
     private readonly kind: LedgerKind<Entry>,
     folder: string,
-    private readonly bootId: string,
+    /** The id of the boot or of the host. The file of another owner is ignored. */
+    private readonly owner: string,
     private readonly unsaved: UnsavedFiles,
   ) {
-    this.#journal = new Journal(join(folder, `${kind.name}.jsonl`), journalOptions);
+    const options = { compactAfterBytes, isVolatile: !kind.outlivesBoot };
+    this.#journal = new Journal(join(folder, `${kind.name}.jsonl`), options);
   }
 
   read(): Map<string, Entry> | undefined {
     try {
-      const [bootId, ...lines] = (this.#journal.read() ?? '').split('\n').slice(0, -1);
-      if (bootId !== JSON.stringify(this.bootId)) return undefined;
+      const [owner, ...lines] = (this.#journal.read() ?? '').split('\n').slice(0, -1);
+      if (owner !== JSON.stringify(this.owner)) return undefined;
       const entries = new Map<string, Entry>();
       for (const line of lines) {
         const change: unknown = JSON.parse(line);
@@ -61,11 +71,15 @@ export class LedgerFile<Entry> implements LedgerStorage<Entry> {
   }
 
   write(entries: ReadonlyMap<string, Entry>, changed: readonly string[]): void {
-    if (this.#journal.append(textOf(changed.map((id) => entries.get(id) ?? id)))) return;
+    if (this.#journal.append(textOf(changed.map((id) => entries.get(id) ?? id)))) {
+      if (this.kind.outlivesBoot) void this.#journal.sync();
+      return;
+    }
     this.unsaved.save(`the list of its ${this.kind.name}`, () => {
       try {
-        this.#journal.replace(textOf([this.bootId, ...entries.values()]));
+        this.#journal.replace(textOf([this.owner, ...entries.values()]));
       } catch (thrown) {
+        if (this.kind.outlivesBoot) throw thrown;
         // An outdated file would be reported as current. Without a file, the host reports nothing.
         if (!isDeepStrictEqual(asJson(this.read()), asJson(entries))) this.#journal.remove();
         throw thrown;

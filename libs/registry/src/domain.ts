@@ -11,6 +11,7 @@ import { Allowances } from './endpoints/allowances';
 import { Attachments } from './endpoints/attachments';
 import { Detachments } from './endpoints/detachments';
 import { OwnEndpoints } from './endpoints/own-endpoints';
+import { ReportedRuns } from './endpoints/reported-runs';
 import { ReportedUses } from './endpoints/reported-uses';
 import { releasingKept } from './hosts/kept-endpoints';
 import { LastHolder } from './endpoints/last-holder';
@@ -243,6 +244,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     }),
     ownEndpoints,
     uses,
+    runs: new ReportedRuns({ store, fence }),
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
     flows,

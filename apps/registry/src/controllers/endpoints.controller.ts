@@ -11,6 +11,7 @@ import {
   deleteEndpointContract,
   describeOwnContract,
   detachOwnContract,
+  reportRunsContract,
   reportUseContract,
   gatheredAttachesContract,
   updateEndpointContract,
@@ -95,6 +96,11 @@ export class RegistryEndpointsController {
   @Serve(reportUseContract, { role: 'active' })
   async reportUse(request: ParsedRequestOf<typeof reportUseContract>, context: RequestContext) {
     return { taken: await this.current.domain.uses.take(request, context) };
+  }
+
+  @Serve(reportRunsContract, { role: 'active' })
+  async reportRuns(request: ParsedRequestOf<typeof reportRunsContract>, context: RequestContext) {
+    return { refused: await this.current.domain.runs.take(request, context) };
   }
 
   @Serve(declareServiceContract, { role: 'active' })

@@ -2,6 +2,7 @@
 
 import type { HistoryEvent } from '@skein/contracts';
 import type { Closed, HoldingKey, Moment, Opened } from './address-ledger';
+import type { RunRow } from './runs';
 
 export interface HistoryBatch {
   /** Last revision that the batch covers. */
@@ -10,6 +11,7 @@ export interface HistoryBatch {
   readonly closed: readonly Closed[];
   /** Names of endpoints whose addresses were stored before the name was known. */
   readonly named: readonly Named[];
+  readonly runs?: readonly (RunRow & { readonly network: string })[];
   readonly events: readonly HistoryEvent[];
   /** True if the holdings were compared with all addresses in the store. */
   readonly isComplete?: boolean;

@@ -6,6 +6,7 @@ import type { Connection } from '@skein/machine';
 import type { Moment, OpenHolding } from './address-ledger';
 import { PrismaClient, type Prisma } from './generated/client';
 import { gapEvent, gapType, type HistoryBatch } from './history-batch';
+import { withRuns } from './runs';
 import { sqliteAdapter } from './sqlite-adapter';
 
 export interface HoldingQuery {
@@ -48,8 +49,8 @@ export class HistoryStore {
   /** Atomic. Writing a batch again changes nothing. Uses SQL, since `createMany` is eight times slower and can't skip duplicates. */
   async write(batches: readonly HistoryBatch[]): Promise<void> {
     const prisma = this.#prisma;
-    const json = (list: 'opened' | 'closed'): string =>
-      JSON.stringify(batches.flatMap<object>((batch) => batch[list]));
+    const json = (list: 'opened' | 'closed' | 'runs'): string =>
+      JSON.stringify(batches.flatMap<object>((batch) => batch[list] ?? []));
     // Of several rows for one holding, SQLite may apply any. So only the last name is passed.
     const named = batches.flatMap((batch) => batch.named);
     const lastNamed = new Map(named.map((row) => [`${row.endpointId} ${row.sortable}`, row]));
@@ -67,6 +68,12 @@ export class HistoryStore {
       prisma.$executeRaw`
         UPDATE Holding SET endpointName = value ->> 'name' FROM jsonb_each(${JSON.stringify([...lastNamed.values()])})
         WHERE networkId = value ->> 'networkId' AND sortable = value ->> 'sortable' AND endpointId = value ->> 'endpointId'`,
+      prisma.$executeRaw`
+        INSERT INTO Run (sortable, networkId, host, endpointId, endpointName, address, network, request, revision, since, until)
+        SELECT value ->> 'sortable', value ->> 'networkId', value ->> 'host', value ->> 'endpointId', value ->> 'endpointName',
+          value ->> 'address', value ->> 'network', value ->> 'request', value ->> 'revision', value ->> 'since', value ->> 'until'
+        FROM jsonb_each(${json('runs')}) WHERE true
+        ON CONFLICT DO UPDATE SET until = excluded.until, revision = excluded.revision WHERE until IS NULL`,
       this.#insertEvents(batches.flatMap((batch) => batch.events)),
       prisma.$executeRaw`
         INSERT INTO Progress (id, revision) VALUES (1, ${batches.at(-1)?.through ?? 0})
@@ -98,18 +105,30 @@ export class HistoryStore {
 
   /** The holdings of the address that had begun at that time or revision, latest first. */
   async holdings({ sortable, networkId, atTime, atRevision }: HoldingQuery): Promise<Holding[]> {
+    const begun = { since: { lte: atTime ?? Number.MAX_SAFE_INTEGER } };
+    const runs = await this.#prisma.run.findMany({
+      where: { sortable, networkId, OR: [begun, { since: null }] },
+      orderBy: [{ revision: 'desc' }, { since: 'desc' }],
+      // A query by revision asks what the store had then.
+      take: atRevision === undefined ? maxHoldings : 0,
+    });
+    // The store has heard of these containers only after their start, and knows their end.
+    const late = {
+      endpointId: { in: runs.flatMap((run) => (run.until === null ? run.endpointId : [])) },
+    };
     const rows = await this.#prisma.holding.findMany({
-      where: { sortable, networkId, sinceRevision: { lte: atRevision }, since: { lte: atTime } },
+      where: { sortable, networkId, sinceRevision: { lte: atRevision }, OR: [begun, late] },
       omit: { sortable: true },
       orderBy: { sinceRevision: 'desc' },
       take: maxHoldings,
     });
-    return rows.map(({ until, untilRevision, ...row }) => ({
+    const stored = rows.map(({ until, untilRevision, ...row }) => ({
       ...row,
       kind: row.kind as Holding['kind'],
       since: Number(row.since),
       ...(untilRevision === null ? {} : { until: Number(until), untilRevision }),
     }));
+    return withRuns(stored, runs).slice(0, maxHoldings);
   }
 
   /** Id of a deleted network, by its id or its last name. */
@@ -167,6 +186,7 @@ export class HistoryStore {
     if (revision === undefined) return false;
     await prisma.$transaction([
       prisma.holding.deleteMany({ where: { untilRevision: { lte: revision } } }),
+      prisma.run.deleteMany({ where: { revision: { lte: revision } } }),
       prisma.historyEvent.deleteMany({ where: { revision: { lte: revision } } }),
       this.#insertEvents([gapEvent(1, { revision, at: Math.max(...removed.map(({ at }) => at)) })]),
     ]);

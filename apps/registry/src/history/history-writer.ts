@@ -17,6 +17,7 @@ import { AddressLedger } from './address-ledger';
 import { factsOf, type Fact } from './facts';
 import { gapEvent, type HistoryBatch, type Named } from './history-batch';
 import type { HistoryStore } from './history-store';
+import { runsOf } from './runs';
 
 export interface HistoryWriterOptions {
   readonly store: HistoryStore;
@@ -205,6 +206,9 @@ export class HistoryWriter {
       })),
       closed,
       named: named.filter(({ endpointId }) => !begun.has(endpointId)),
+      runs: revisions
+        .flatMap(runsOf)
+        .map((row) => ({ ...row, network: this.#nameOf(row.networkId) })),
       events: facts.map(({ revision, position, at, event, subject, body }) => {
         return { revision, position, at, type: `${event.noun}.${event.verb}`, subject, body };
       }),

@@ -273,3 +273,51 @@ describe('history of events', () => {
     expect(await store.progress()).toBe(1);
   });
 });
+
+describe('runs that a host reports late', () => {
+  const place = { networkId: 'n1', addresses: ['10.1.0.2/24'] };
+  const report = (revision: number, host: string, ...runs: object[]): RevisionEvents =>
+    put(revision, keys.lastRuns, {
+      host,
+      request: 'r',
+      runs: runs.map((run) => ({ ...place, ...run })),
+    });
+  const outage = [
+    { endpointId: 'e1', until: 2_000 },
+    { endpointId: 'e2', name: 'job', since: 3_000, until: 4_000 },
+    { endpointId: 'e3', since: 5_000 },
+  ];
+  const periods = async (query: object = {}): Promise<string[]> =>
+    (await store.holdings({ sortable, ...query })).map(
+      (row) => `${row.endpointName ?? row.endpointId} ${row.since}-${row.until ?? ''}`,
+    );
+
+  beforeEach(() =>
+    write(
+      put(1, addressKey, held('e1')),
+      report(8, 'h1', ...outage),
+      put(9, addressKey, held('e3')),
+    ),
+  );
+
+  it('correct the answers by time, and not those by revision (P8)', async () => {
+    expect(await periods({ atTime: 3_500 })).toEqual(['job 3000-4000', 'e1 1000-2000']);
+    expect(await periods({ atTime: 6_000 })).toEqual(['e3 5000-', 'job 3000-4000', 'e1 1000-2000']);
+    expect(await periods({ atRevision: 8 })).toEqual(['e1 1000-9000']);
+  });
+
+  it('can be repeated, and get their end from a later outage', async () => {
+    await write(report(20, 'h1', { endpointId: 'e3', until: 15_000 }), report(21, 'h1', ...outage));
+    expect(await periods()).toEqual(['e3 5000-15000', 'job 3000-4000', 'e1 1000-2000']);
+  });
+
+  it('change no holding of another host', async () => {
+    await write(report(20, 'h2', { endpointId: 'e3', until: 15_000 }));
+    expect(await periods()).toContain('e3 5000-');
+  });
+
+  it('are removed with the old history', async () => {
+    await store.removeOldest(Infinity, Infinity);
+    expect(await periods()).toEqual(['e3 9000-']);
+  });
+});

@@ -12,7 +12,7 @@
 // 7. `exchange` tells the other hosts if no manager does. Only now is the push confirmed.
 
 import type { Time } from '@skein/basics';
-import type { AgentFault, SkeinError } from '@skein/contracts';
+import type { AgentFault, Run, SkeinError } from '@skein/contracts';
 import type { OverlaySettings } from '@skein/dataplane';
 import type { Kernel } from '@skein/kernel';
 import type { Logger, Messenger } from '@skein/messaging';
@@ -20,6 +20,7 @@ import { hashText, hashToHex, isOfRuntime } from '@skein/share';
 import { CurrentShare } from './current-share';
 import type { Repair } from './drift/repairs';
 import { HeartbeatLoop, type HeartbeatLoopOptions } from './heartbeat-loop';
+import { LateRuns } from './late-runs';
 import { ManagerLink } from './manager-link';
 import { EndpointLedger, type LedgerStorage } from './overlay/endpoint-ledger';
 import { LeaseGuard } from './overlay/lease-guard';
@@ -80,6 +81,7 @@ export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | '
     readonly state?: StateFile | undefined;
     readonly endpoints?: LedgerStorage | undefined;
     readonly services?: ServiceStorage | undefined;
+    readonly runs?: LedgerStorage<Run> | undefined;
   };
   readonly hasSandbox: (netns: string) => boolean;
   readonly registration: () => Omit<Registration, 'id' | 'bootId' | 'vtep'>;
@@ -138,7 +140,10 @@ export function assembleAgent(ports: AgentPorts) {
     hasRebooted: saved.loaded?.hasRebooted === true,
     isOnItsWay: (key) => !reports.isOverdue(key),
     save: (key, use) => saved.note({ key, own: use }),
-    onStep: (key, isReportDue) => reports.stepped(key, isReportDue),
+    onStep: (key, isReportDue) => {
+      reports.stepped(key, isReportDue);
+      runs.stepped(key);
+    },
   });
   const heard: HeardUses = new HeardUses({
     committed,
@@ -240,6 +245,7 @@ export function assembleAgent(ports: AgentPorts) {
     onChange: () => {
       saved.note({ aloneSince: link.aloneSince ?? null });
       reports.waiters.check();
+      runs.check();
       if (own.aheadKeys.size > 0) program();
       else exchange.changed();
     },
@@ -249,7 +255,18 @@ export function assembleAgent(ports: AgentPorts) {
     own,
     link,
     revision: () => committed.revision,
-    onOverdue: program,
+    onOverdue: () => {
+      runs.check();
+      program();
+    },
+  });
+  const runs: LateRuns = new LateRuns({
+    ...common,
+    own,
+    link,
+    saved: saved.loaded?.own ?? [],
+    storage: files.runs,
+    isOverdue: (key) => reports.isOverdue(key),
   });
 
   // The other hosts, and the container runtimes.
@@ -337,7 +354,7 @@ export function assembleAgent(ports: AgentPorts) {
     /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
     stop: (): void => {
       const parts = [savedStart, heartbeats, link, reports, exchange, revived, programmer, tunnel];
-      for (const part of parts) part.stop();
+      for (const part of [...parts, runs]) part.stop();
     },
   };
 }

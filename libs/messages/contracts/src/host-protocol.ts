@@ -10,6 +10,7 @@ import {
   declareNetworkContract,
   describeOwnContract,
   detachOwnContract,
+  reportRunsContract,
   reportUseContract,
   useNetworksContract,
 } from './own-endpoints';
@@ -47,6 +48,7 @@ const additions: readonly (readonly Addition[])[] = [
   [
     { field: 'use', to: [reportUseContract], neededFor: 'versioned uses' },
     { field: 'machine', to: [registerHostContract] },
+    { field: 'runs', to: [reportRunsContract], neededFor: 'the history of an outage' },
   ],
 ];
 

@@ -19,6 +19,7 @@ import {
   newMacSchema,
   referenceSchema,
   revisionSchema,
+  timeSchema,
 } from './names';
 import { endpointViewSchema } from './registry';
 import {
@@ -221,6 +222,39 @@ export const reportUseContract = defineContract({
   reply: z.object({ taken }),
   idempotent: true,
 });
+
+export const maxRunsOfReport = 200;
+export const maxRunNameLength = 253;
+
+/** The time for which a container had addresses, by the clock of its host. */
+export const runSchema = z.object({
+  endpointId: idSchema,
+  networkId: idSchema,
+  addresses: z.array(cidrSchema).min(1).max(16),
+  name: z.string().max(maxRunNameLength).optional(),
+  /** Absent: the history has the start already. */
+  since: timeSchema.optional(),
+  /** Absent: the container still runs. */
+  until: timeSchema.optional(),
+});
+export type Run = z.output<typeof runSchema>;
+
+export const reportRunsContract = defineContract({
+  service,
+  verb: 'report-runs',
+  description:
+    'Adds to the history the starts and stops of containers that the requesting host could not report in time. Returns the runs whose addresses do not belong to that host.',
+  request: z.strictObject({ host: idSchema, runs: z.array(runSchema).max(maxRunsOfReport) }),
+  speaker,
+  reply: z.object({ refused: z.array(runSchema) }),
+  idempotent: true,
+});
+
+export const runsRecordSchema = z.object({
+  ...reportRunsContract.request.shape,
+  request: z.string(),
+});
+export type RunsRecord = z.output<typeof runsRecordSchema>;
 
 /** Absent: Docker. Each engine of a host has its own list of the networks that it uses. */
 const engine = z.literal('podman').optional();

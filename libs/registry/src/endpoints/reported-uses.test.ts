@@ -1,7 +1,7 @@
 // What the store makes of a host's reports, with the real address service on a store in memory.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { commandContract, reportUseContract } from '@skein/contracts';
+import { commandContract, keys, reportUseContract } from '@skein/contracts';
 import { parseBody } from '@skein/messaging';
 import { context, World } from '../../test/world';
 import type { EndpointEntry } from '../state/entries';
@@ -161,4 +161,22 @@ describe('an address that the host has lost', () => {
       code: 'endpoint_gone',
     });
   });
+});
+
+it('believes late runs only on addresses that the host has, or has just released', async () => {
+  const foreign = await attach('h2', 'foreign');
+  await report(web, 'web', 1, { state: 'released' });
+  const run = (addresses: string[]) => ({
+    endpointId: 'job',
+    networkId: 'n1',
+    addresses,
+    until: 1,
+  });
+  const own = [db.addresses, web.addresses].map(run);
+  const others = [foreign.addresses, [...db.addresses, '10.9.9.9/24']].map(run);
+  const take = (runs: typeof own) => world.domain.runs.take({ host: 'h1', runs }, context());
+  expect(await take([...own, ...others])).toEqual(others);
+  const stored = await world.store.get(keys.lastRuns);
+  expect(JSON.parse(stored?.value ?? '')).toMatchObject({ host: 'h1', runs: own });
+  await expect(take([run(['nonsense'])])).rejects.toMatchObject({ code: 'invalid_request' });
 });

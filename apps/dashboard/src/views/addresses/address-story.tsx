@@ -77,7 +77,7 @@ function Holders({ holders }: { readonly holders: readonly Holder[] }) {
   return (
     <ol>
       {holders.map((holder) => (
-        <li key={`${holder.networkId} ${holder.sinceRevision}`}>
+        <li key={`${holder.networkId} ${holder.sinceRevision} ${holder.endpointId}`}>
           <b>{holder.endpointName ?? holder.endpointId ?? holder.kind}</b>
           {holder.host === null ? '' : ` on ${holder.host}`}
           <span className="soft">

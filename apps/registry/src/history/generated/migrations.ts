@@ -12,5 +12,9 @@ export const migrations = [
   {
     "name": "20261226000000_holdings_by_end",
     "sql": "-- The holdings that ended first are removed first.\nCREATE INDEX \"Holding_untilRevision_idx\" ON \"Holding\"(\"untilRevision\") WHERE \"untilRevision\" IS NOT NULL;\n"
+  },
+  {
+    "name": "20270101071712_runs",
+    "sql": "-- CreateTable\nCREATE TABLE \"Run\" (\n    \"sortable\" TEXT NOT NULL,\n    \"networkId\" TEXT NOT NULL,\n    \"host\" TEXT NOT NULL,\n    \"endpointId\" TEXT NOT NULL,\n    \"endpointName\" TEXT,\n    \"address\" TEXT NOT NULL,\n    \"network\" TEXT NOT NULL,\n    \"request\" TEXT NOT NULL,\n    \"revision\" INTEGER NOT NULL,\n    \"since\" BIGINT,\n    \"until\" BIGINT,\n\n    PRIMARY KEY (\"sortable\", \"networkId\", \"host\", \"endpointId\")\n);\n\n-- CreateIndex\nCREATE INDEX \"Run_revision_idx\" ON \"Run\"(\"revision\");\n"
   }
 ];

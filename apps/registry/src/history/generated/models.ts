@@ -9,6 +9,7 @@
  * 🟢 You can import this file directly.
  */
 export type * from './models/Holding'
+export type * from './models/Run'
 export type * from './models/HistoryEvent'
 export type * from './models/Progress'
 export type * from './commonInputTypes'

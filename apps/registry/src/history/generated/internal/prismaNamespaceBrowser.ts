@@ -52,6 +52,7 @@ export const AnyNull = runtime.AnyNull
 
 export const ModelName = {
   Holding: 'Holding',
+  Run: 'Run',
   HistoryEvent: 'HistoryEvent',
   Progress: 'Progress'
 } as const
@@ -86,6 +87,23 @@ export const HoldingScalarFieldEnum = {
 } as const
 
 export type HoldingScalarFieldEnum = (typeof HoldingScalarFieldEnum)[keyof typeof HoldingScalarFieldEnum]
+
+
+export const RunScalarFieldEnum = {
+  sortable: 'sortable',
+  networkId: 'networkId',
+  host: 'host',
+  endpointId: 'endpointId',
+  endpointName: 'endpointName',
+  address: 'address',
+  network: 'network',
+  request: 'request',
+  revision: 'revision',
+  since: 'since',
+  until: 'until'
+} as const
+
+export type RunScalarFieldEnum = (typeof RunScalarFieldEnum)[keyof typeof RunScalarFieldEnum]
 
 
 export const HistoryEventScalarFieldEnum = {
