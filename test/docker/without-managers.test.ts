@@ -146,6 +146,9 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     expect(await docker.usedAddresses('shop')).toBe(5);
     expect(await docker.stack.skein('endpoint list shop')).not.toContain('new');
     expect(await docker.stack.skein('endpoint list shop --stopped')).toMatch(/new +shop +h2/);
+    expect(await docker.stack.skein('network show shop')).toMatch(
+      /247 of 254 left .*: 4 containers, 1 service, .*1 stopped container/,
+    );
     await docker.engines.h2.run('rm', 'new');
     await eventually(async () => expect(await stopped()).toEqual([]));
   });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { HeartbeatLoop, Programmer } from '@skein/agent';
+import type { Agent, HeartbeatLoop, Programmer } from '@skein/agent';
 import type { LocalStatus, Reachability } from '@skein/contracts';
 import { listenAt, statusSocketName, withdrawSocketName } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
@@ -17,6 +17,7 @@ export interface StatusSources {
     'trouble' | 'troubleCode' | 'awaitsRestore' | 'isDrained'
   >;
   readonly link: { readonly aloneSince: number | undefined };
+  readonly held: Agent['held'];
   readonly prober: { report(): Reachability[] };
   readonly gossip: { members(): readonly { readonly name: string; readonly state: string }[] };
 }
@@ -70,6 +71,7 @@ function statusOf({
   programmer,
   heartbeats,
   link,
+  held,
   prober,
   gossip,
 }: StatusSources): LocalStatus {
@@ -92,6 +94,7 @@ function statusOf({
     ...(awaitsRestore && { awaitsRestore }),
     ...(isDrained && { isDrained }),
     withoutManagerSince: link.aloneSince,
+    addresses: held(),
     faults: faults.map(({ endpointId, vni, code, message }) => {
       const endpoint = share.endpoints.find(({ id }) => id === endpointId);
       const network = share.networks.find(

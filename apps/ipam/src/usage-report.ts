@@ -2,7 +2,13 @@
 
 import { Inject, Injectable } from '@nestjs/common';
 import { callOptions, NetworkCatalog } from '@skein/address-service';
-import { keys, type AddressRecord, type ReplyOf, type usageContract } from '@skein/contracts';
+import {
+  keys,
+  type AddressRecord,
+  type HostRecord,
+  type ReplyOf,
+  type usageContract,
+} from '@skein/contracts';
 import { countUsage } from '@skein/ipam';
 import type { RequestContext } from '@skein/messaging';
 import { STORE } from '@skein/service-boot';
@@ -36,6 +42,7 @@ export class UsageReport {
     const { record: network } = await this.catalog.find(request.network, context);
     const read = await this.addressesOf(network.id, context);
     const { all, revision } = read;
+    const records = all.map(({ record }) => record);
     const now = Date.now();
     const { cursor = '', limit } = request;
     const isListed = ({ state, isKept, until = 0 }: AddressRecord): boolean =>
@@ -46,14 +53,23 @@ export class UsageReport {
     return {
       networkId: network.id,
       revision,
-      subnets: countUsage(
-        network,
-        all.map(({ record }) => record),
-        now,
-      ),
+      subnets: countUsage(network, records, now, await this.downHosts(records, context)),
       holders: rest.slice(0, limit).map(({ record }) => record),
       ...(last === undefined ? {} : { cursor: last.sortable }),
     };
+  }
+
+  /** Returns the hosts that keep idle addresses and are not up. */
+  private async downHosts(
+    records: readonly AddressRecord[],
+    context: RequestContext,
+  ): Promise<Set<string>> {
+    const ids = new Set(records.flatMap(({ isKept, host }) => (isKept && host) ?? []));
+    const found = await Promise.all(
+      [...ids].map((id) => this.store.get(keys.host(id), callOptions(context))),
+    );
+    const hosts = found.flatMap((kv) => (kv === undefined ? [] : parseValue<HostRecord>(kv)));
+    return new Set(hosts.filter(({ state }) => state !== 'up').map(({ id }) => id));
   }
 
   /** Clients read large networks page by page. The addresses are read from the store only once, unless they change. */

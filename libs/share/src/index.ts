@@ -19,6 +19,7 @@ export * from './discovery/listing';
 export { parseVariableNames } from './discovery/variable-names';
 export * from './declared-options';
 export * from './facts';
+export * from './held-addresses';
 export * from './stamp';
 export * from './policy/flows';
 export type { ServiceState } from './services/service-state';

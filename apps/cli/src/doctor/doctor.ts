@@ -35,6 +35,7 @@ import {
 } from './manager-checks';
 import { natsFindings } from './nats-checks';
 import { closedPortFindings, downFindings, faultFindings } from './peer-checks';
+import { poolFindings } from './pool-checks';
 import { containerFindings, removedOptionFindings, unreadyFindings } from './project-checks';
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from '../backup/recovery-key';
@@ -355,9 +356,11 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
   const upIds = new Set(up.map(({ id }) => id));
   for (const network of known) {
     const { id, name, hosts: taking } = network;
-    const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
-      network: id,
-    });
+    const [endpoints, { subnets }] = await Promise.all([
+      api.list('/v1/networks/{network}/endpoints', 'endpoints', { network: id }),
+      api.get('/v1/networks/{network}/addresses', { network: id, limit: 1 }),
+    ]);
+    hints.push(...poolFindings(name, subnets));
     hints.push(...containerFindings(name, endpoints, upIds));
     if (endpoints.some(({ unready, checks }) => unready ?? checks)) {
       const services = await api.list('/v1/networks/{network}/services', 'services', {

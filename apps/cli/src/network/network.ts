@@ -3,7 +3,7 @@
 import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import type { HostOptions } from '@skein/share';
+import { heldText, type HostOptions } from '@skein/share';
 import { labelsText, programmedText, warn } from '../output/texts';
 import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
@@ -139,7 +139,12 @@ export async function list({ api, out }: Session) {
 }
 
 export async function show({ api, out }: Session, network: string) {
-  out.show(await api.get('/v1/networks/{network}', { network }), describe);
+  const found = await api.get('/v1/networks/{network}', { network });
+  const usage = await api.get('/v1/networks/{network}/addresses', { network: found.id, limit: 1 });
+  const pools = usage.subnets.flatMap(({ cidr, pool }) =>
+    pool ? `${pool.available} of ${pool.size} left in ${cidr}: ${heldText(pool.held)}` : [],
+  );
+  out.show(found, () => describe(found, undefined, pools));
 }
 
 export async function remove(
@@ -226,7 +231,11 @@ export async function addresses({ api, out }: Session, network: string) {
 const pendingFence =
   'not all hosts have confirmed; repeat `skein network update --on-host-loss fence`';
 
-function describe(network: NetworkView, behind?: readonly string[]): string {
+function describe(
+  network: NetworkView,
+  behind?: readonly string[],
+  pools: readonly string[] = [],
+): string {
   return fields([
     ['name', network.name],
     ['id', network.id],
@@ -240,6 +249,7 @@ function describe(network: NetworkView, behind?: readonly string[]): string {
     ['fence pending', network.isFencePending && pendingFence],
     ['labels', labelsText(network.labels)],
     ['endpoints', network.endpoints],
+    ...pools.map((text) => ['addresses', text] as const),
     ['hosts', network.hosts.join(', ')],
     ['created', `${time(network.created.at)} by ${network.created.request}`],
     ['revision', network.revision],

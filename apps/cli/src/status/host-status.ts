@@ -2,6 +2,7 @@
 
 import { colors, Output } from '@skein/cli-output';
 import { readDescription, stateDir, unitsOf } from '@skein/install';
+import { heldText } from '@skein/share';
 import { askAgent } from '../client/local-agent';
 import { savedStateText } from '../doctor/agent-checks';
 import { drainText, isDrainFault, undrainCommand } from '../doctor/peer-checks';
@@ -24,7 +25,13 @@ export async function hostStatus(json: boolean): Promise<void> {
   const fault = moved && `${moved.text}: ${moved.command}`;
   const trouble = fault ?? (agent === null ? 'the agent does not answer' : agent.trouble);
   const isCutOff = host.role === 'worker' && trouble !== fault && agent?.awaitsRestore !== true;
-  const { faults = [], paths = [], withoutManagerSince, isDrained = false } = agent ?? {};
+  const {
+    faults = [],
+    paths = [],
+    addresses = {},
+    withoutManagerSince,
+    isDrained = false,
+  } = agent ?? {};
   const savedState = agent === null ? undefined : savedStateText(agent);
   const { hostId, address, role, clusterId, managers } = host;
   const status = { hostId, address, role, clusterId, managers, isUp: trouble === undefined };
@@ -47,13 +54,14 @@ export async function hostStatus(json: boolean): Promise<void> {
         .map(({ unit, state }) => `${unit.replace(/^skein.|\.service$/g, '')} ${state}`)
         .join(', '),
     ],
+    ...Object.entries(addresses).map(([name, held]) => ['network', `${name}: ${heldText(held)}`]),
     ...faults
       .filter((fault) => !isDrained || !isDrainFault(fault))
       .map((fault) => ['fault', hostFaultText(fault)]),
     ...(broken.length === 0 ? [] : [['paths', `broken to ${broken.join(', ')}: see skein doctor`]]),
   ];
   new Output(json).show(
-    { ...status, trouble, withoutManagerSince, isDrained, units, faults, paths },
+    { ...status, trouble, withoutManagerSince, isDrained, units, faults, paths, addresses },
     () => rows.map(([name = '', text]) => `${colors.dim(name.padEnd(9))} ${text}`).join('\n'),
   );
 }

@@ -1,7 +1,7 @@
 // Reads complete lists from the gateway, page by page, up to the number of items that a browser can show.
 
-import type { AddressRecord, EndpointView, HistoryEvent } from '@skein/contracts';
-import type { GatewayClient } from '@skein/gateway-client';
+import type { EndpointView, HistoryEvent } from '@skein/contracts';
+import type { GatewayClient, NetworkUsage } from '@skein/gateway-client';
 import type { Snapshot } from '../model/world';
 
 export const maxEndpoints = 20_000;
@@ -53,10 +53,11 @@ export async function readEvents(
   return { events, isWhole: false };
 }
 
-export async function readHolders(
-  client: GatewayClient,
-  network: string,
-): Promise<readonly AddressRecord[]> {
+export type Addresses = Pick<NetworkUsage, 'holders' | 'subnets'>;
+
+export async function readAddresses(client: GatewayClient, network: string): Promise<Addresses> {
   const path = '/v1/networks/{network}/addresses';
-  return (await client.listUpTo(maxHolders, path, 'holders', { network })).items;
+  const { subnets } = await client.get(path, { network, limit: 1 });
+  const { items } = await client.listUpTo(maxHolders, path, 'holders', { network });
+  return { subnets, holders: items };
 }

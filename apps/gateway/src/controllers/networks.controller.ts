@@ -280,7 +280,20 @@ export class NetworksController {
       used: 2,
       resting: 0,
       reserved: 1,
-      subnets: [{ cidr: '10.1.0.0/24', total: 254, used: 2, resting: 0, reserved: 1 }],
+      subnets: [
+        {
+          cidr: '10.1.0.0/24',
+          total: 254,
+          used: 2,
+          resting: 0,
+          reserved: 1,
+          pool: {
+            size: 254,
+            available: 251,
+            held: { containers: 2, services: 0, spares: 4, jobs: 0, stopped: 0 },
+          },
+        },
+      ],
       holders: [],
     },
     hasEtag: true,

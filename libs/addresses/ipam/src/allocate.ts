@@ -296,11 +296,9 @@ function chooseAddress(
   const found = findAddress(view, { family, range }, context);
   if (found !== null) return accept(found);
   const place = range === undefined ? '' : ` in ${cidrText(range)}`;
-  const message = `${view.network.name} has no free ${familyNames[family]} address${place}`;
-  return refuse('pool_exhausted', message, {
-    field: `requests.${index}`,
-    facts: exhaustion(view.network, view.records(), { now, family }),
-  });
+  const facts = exhaustion(view.network, view.records(), { now, family });
+  const message = `${view.network.name} has no free ${familyNames[family]} address${place} (it has ${facts.heldBy})`;
+  return refuse('pool_exhausted', message, { field: `requests.${index}`, facts });
 }
 
 /** Checks a static address. A resting one is allowed, since a client that requests it knows that its holder is gone. */

@@ -130,8 +130,8 @@ export function refuseShortage(
     const message = `Network ${network.name} would have ${wanted} services`;
     return limitReached(message, serviceLimits.servicesOfNetwork, wanted);
   }
-  const message = `${network.name} has no free ${familyNames[shortage]} address for service '${service}': add a subnet, or delete services that have no backends`;
   const facts = { service, ...exhaustion(network, view.records(), { now, family: shortage }) };
+  const message = `${network.name} has no free ${familyNames[shortage]} address for service '${service}' (it has ${facts.heldBy}): add a subnet, or delete services that have no backends`;
   return refuse('pool_exhausted', message, { field: 'service', facts });
 }
 

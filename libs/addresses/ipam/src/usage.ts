@@ -1,6 +1,7 @@
 // Counts the used and free addresses of a network and lists their holders, for the `usage` request and for error messages.
 
 import { address, type Family } from '@skein/ip';
+import { heldText, idleHolder, nothingHeld, type Held } from '@skein/share';
 import { type AddressRecord, type NetworkRecord, type SubnetRecord } from './records';
 import { SubnetPool } from './subnet-pool';
 
@@ -11,33 +12,47 @@ export interface SubnetUsage {
   readonly used: number;
   readonly resting: number;
   readonly reserved: number;
+  readonly pool: { size: number | string; available: number | string; held: Held };
 }
 
 /** Maximum number of holders in an error. */
 const maxHoldersInError = 5;
 
+/** `downHosts` is absent if the caller does not know them. */
 export function countUsage(
   network: NetworkRecord,
   records: Iterable<AddressRecord>,
   now: number,
+  downHosts?: ReadonlySet<string | undefined>,
 ): SubnetUsage[] {
   const counts = network.subnets.map((subnet) => ({
     pool: new SubnetPool(subnet),
-    used: 0,
+    held: { ...nothingHeld },
+    taken: 0n,
     resting: 0,
     reserved: 0,
   }));
   for (const record of records) {
-    const count = counts.find(({ pool }) => pool.contains(address(record.address)));
-    if (count === undefined || record.isKept) continue;
+    const parsed = address(record.address);
+    const count = counts.find(({ pool }) => pool.contains(parsed));
+    if (count === undefined) continue;
+    const { held, pool } = count;
+    const isStranded = record.isKept === true && downHosts?.has(record.host) === true;
     if (record.state === 'resting') count.resting += Number((record.until ?? 0) > now);
-    else if (record.kind === 'endpoint' || record.service !== undefined) count.used += 1;
+    else if (record.isKept) held[idleHolder(record.keptAs)] += 1;
+    else if (record.kind === 'endpoint') held.containers += 1;
+    else if (record.service !== undefined) held.services += 1;
     else count.reserved += 1;
+    if (isStranded) held.onDownHosts = (held.onDownHosts ?? 0) + 1;
+    const isAvailable = record.state === 'resting' || (record.keptAs === 'spare' && !isStranded);
+    if (!isAvailable && pool.isDynamic(parsed)) count.taken += 1n;
   }
-  return counts.map(({ pool, ...rest }, index) => ({
+  return counts.map(({ pool: { total, dynamicCount }, held, taken, ...rest }, index) => ({
     cidr: network.subnets[index]?.cidr ?? '',
-    total: countable(pool.total),
+    total: countable(total),
+    used: held.containers + held.services,
     ...rest,
+    pool: { size: countable(dynamicCount), available: countable(dynamicCount - taken), held },
   }));
 }
 
@@ -52,7 +67,7 @@ export function exhaustion(
   network: NetworkRecord,
   records: Iterable<AddressRecord>,
   { now, family }: { now: number; family: Family },
-): Record<string, unknown> {
+): { readonly heldBy: string; readonly [fact: string]: unknown } {
   const all = [...records].filter((one) => address(one.address).family === family);
   const usage = countUsage(network, all, now).filter(
     (_, index) => new SubnetPool(network.subnets[index] as SubnetRecord).cidr.family === family,
@@ -66,7 +81,9 @@ export function exhaustion(
     used: sum('used'),
     resting: sum('resting'),
     reserved: sum('reserved'),
-    subnets: usage,
+    heldBy: heldText(...usage.map(({ pool }) => pool.held)),
+    // `pool` would count the spares of hosts that are down as available.
+    subnets: usage.map(({ pool: _, ...subnet }) => subnet),
     holders: held
       .slice(0, maxHoldersInError)
       .map(({ address: text, endpointId, host }) => ({ address: text, endpointId, host })),

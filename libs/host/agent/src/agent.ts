@@ -20,6 +20,7 @@ import { hashText, hashToHex, isOfRuntime } from '@skein/share';
 import { CurrentShare } from './current-share';
 import type { Repair } from './drift/repairs';
 import { HeartbeatLoop, type HeartbeatLoopOptions } from './heartbeat-loop';
+import { heldOnHost } from './held-on-host';
 import { LateRuns } from './late-runs';
 import { ManagerLink } from './manager-link';
 import { EndpointLedger, type LedgerStorage } from './overlay/endpoint-ledger';
@@ -335,6 +336,7 @@ export function assembleAgent(ports: AgentPorts) {
     exchange,
     endpoints,
     services,
+    held: () => heldOnHost(hostId, current.share, own.stopped),
     /** Gives a manager a moment to answer, and then runs from the saved state. The caller starts `heartbeats` when NATS is connected. */
     start: (): void => savedStart.start(),
     /** Reports this host's endpoints to a restored store. A host that will run from its saved state must report what it may use (P1). */

@@ -59,7 +59,7 @@ function startAgent(saved: readonly OwnEndpoint[], hasRebooted: boolean): void {
     isOverdue: () => isSlow || !link.isUp,
     storage: { read: () => new Map(journal), write: (entries) => (journal = entries) },
     messenger: { request: request as Messenger['request'] },
-    time: { wallMs: () => nowMs, monotonicMs: () => nowMs, after },
+    time: { wallMs: () => nowMs, monotonicMs: () => nowMs, after, soon: nothing },
     logger: silentLogger,
   });
   own.follow(null);

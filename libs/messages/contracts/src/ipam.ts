@@ -1,7 +1,7 @@
 // Requests to `ipam`: create and delete networks and subnets; allocate, release and audit addresses.
 
 import * as z from 'zod';
-import { sharedOptionsShape } from '@skein/share';
+import { heldSchema, sharedOptionsShape } from '@skein/share';
 import { defineContract } from './contract';
 import {
   addressSchema,
@@ -186,6 +186,17 @@ export const usageContract = defineContract({
         used: z.int(),
         resting: z.int(),
         reserved: z.int(),
+        /** Absent in earlier releases. */
+        pool: z
+          .object({
+            /** Like `total`, but only of the subnet's range. */
+            size: z.union([z.number(), z.string()]),
+            /** How many of these are free, or are spares of hosts that are up. */
+            available: z.union([z.number(), z.string()]),
+            /** Of the whole subnet. */
+            held: heldSchema,
+          })
+          .optional(),
       }),
     ),
     holders: z.array(addressRecordSchema),

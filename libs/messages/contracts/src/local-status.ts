@@ -1,5 +1,6 @@
 // What an agent tells programs on its own machine, which may have no gateway: `skein agent install` and `skein doctor`.
 
+import type { Held } from '@skein/share';
 import type { HostFault } from './faults';
 import type { Reachability } from './reachability';
 
@@ -14,6 +15,8 @@ export interface LocalStatus {
   readonly awaitsRestore?: true;
   /** No manager answers, and the host runs from its saved state. Milliseconds since the epoch. */
   readonly withoutManagerSince?: number | undefined;
+  /** The holders of this host's addresses, by the name of the network. Absent in earlier releases. */
+  readonly addresses?: Readonly<Record<string, Held>>;
   readonly faults: readonly HostFault[];
   /** The worst path to each host, with the name of its network. */
   readonly paths: readonly Reachability[];

@@ -83,7 +83,7 @@ interface Changed {
 
 type Usage = ReplyOf<typeof usageContract>;
 export type NetworkUsage = Omit<Usage, 'networkId'> &
-  Omit<Usage['subnets'][number], 'cidr'> & { readonly network: string };
+  Omit<Usage['subnets'][number], 'cidr' | 'pool'> & { readonly network: string };
 
 export type AttachedEndpoint = EndpointView & {
   readonly behind: string[];

@@ -1,9 +1,9 @@
 // The subnets of a network as maps of their addresses, and the details of the selected address.
 
 import { useEffect, useState } from 'react';
-import type { AddressRecord } from '@skein/contracts';
+import { heldText } from '@skein/share';
 import { useLive, useSource } from '../../gateway/live-context';
-import { readHolders } from '../../gateway/lists';
+import { readAddresses, type Addresses } from '../../gateway/lists';
 import { Card } from '../../parts/card';
 import { useNetworkChoice } from '../../parts/network-legend';
 import { NoNetworks } from '../../parts/no-networks';
@@ -18,7 +18,7 @@ export default function AddressesView() {
   const { world } = useLive();
   const [address, setAddress] = useState<string>();
   const { network, choice } = useNetworkChoice(() => setAddress(undefined));
-  const holders = useHolders(network?.id, world.revision);
+  const { holders, subnets } = useAddresses(network?.id, world.revision);
   const nameOf = (id: string) => world.endpoints.get(id)?.name ?? id;
   if (network === undefined)
     return (
@@ -40,6 +40,11 @@ export default function AddressesView() {
           />
         ))}
         <AddressLegend />
+        {subnets.map(({ cidr, pool }) => pool && (
+          <p key={cidr} className="soft">
+            {pool.available} of {pool.size} left in {cidr}: {heldText(pool.held)}
+          </p>
+        ))}
       </Card>
       <Card className="third follows" title="Address details">
         <AddressStory address={address} network={network.id} revision={world.revision} />
@@ -49,15 +54,15 @@ export default function AddressesView() {
 }
 
 /** The holders of a network's addresses, read again shortly after each change. */
-function useHolders(networkId: string | undefined, revision: number): readonly AddressRecord[] {
+function useAddresses(networkId: string | undefined, revision: number): Addresses {
   const { client } = useSource();
-  const [read, setRead] = useState<{ of: string; holders: readonly AddressRecord[] }>();
+  const [read, setRead] = useState<Addresses & { of: string }>();
   useEffect(() => {
     if (networkId === undefined) return undefined;
     let isOver = false;
     const ask = () => {
-      readHolders(client, networkId).then(
-        (holders) => isOver || setRead({ of: networkId, holders }),
+      readAddresses(client, networkId).then(
+        (found) => isOver || setRead({ of: networkId, ...found }),
         () => undefined,
       );
     };
@@ -68,5 +73,5 @@ function useHolders(networkId: string | undefined, revision: number): readonly A
     };
     // `read` is not a dependency: it only determines the delay.
   }, [client, networkId, revision]);
-  return read?.of === networkId ? (read?.holders ?? []) : [];
+  return read !== undefined && read.of === networkId ? read : { holders: [], subnets: [] };
 }
