@@ -297,7 +297,7 @@ function chooseAddress(
   if (found !== null) return accept(found);
   const place = range === undefined ? '' : ` in ${cidrText(range)}`;
   const facts = exhaustion(view.network, view.records(), { now, family });
-  const message = `${view.network.name} has no free ${familyNames[family]} address${place} (it has ${facts.heldBy})`;
+  const message = `${view.network.name} has no free ${familyNames[family]} address${place} (the network has ${facts.heldBy})`;
   return refuse('pool_exhausted', message, { field: `requests.${index}`, facts });
 }
 

@@ -47,7 +47,7 @@ describe('an endpoint on a network of both families', () => {
     const before = store.revision;
     expect(refusalOf(run(allocate('c')))).toMatchObject({
       code: 'pool_exhausted',
-      message: 'web has no free ipv4 address (it has 2 containers)',
+      message: 'web has no free ipv4 address (the network has 2 containers)',
       facts: { total: 6, used: 2, reserved: 1, subnets: [{ cidr: '10.0.0.0/29' }] },
     });
     expect(store.revision).toBe(before);

@@ -131,7 +131,7 @@ export function refuseShortage(
     return limitReached(message, serviceLimits.servicesOfNetwork, wanted);
   }
   const facts = { service, ...exhaustion(network, view.records(), { now, family: shortage }) };
-  const message = `${network.name} has no free ${familyNames[shortage]} address for service '${service}' (it has ${facts.heldBy}): add a subnet, or delete services that have no backends`;
+  const message = `${network.name} has no free ${familyNames[shortage]} address for service '${service}' (the network has ${facts.heldBy}): add a subnet, or delete services that have no backends`;
   return refuse('pool_exhausted', message, { field: 'service', facts });
 }
 

@@ -60,7 +60,7 @@ describe('a dynamic address', () => {
     expect(addressesOf(inside('c', '10.1.0.4/31'))).toEqual(['10.1.0.5/24']);
     expect(refusalOf(inside('d', '10.1.0.4/31'))).toMatchObject({
       code: 'pool_exhausted',
-      message: 'web has no free ipv4 address in 10.1.0.4/31 (it has 2 containers)',
+      message: 'web has no free ipv4 address in 10.1.0.4/31 (the network has 3 containers)',
     });
     run(release('a'));
     expect(addressesOf(inside('d', '10.1.0.4/31'))).toEqual(['10.1.0.4/24']);
