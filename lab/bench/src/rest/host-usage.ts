@@ -20,10 +20,14 @@ const counters = `
   usage() { awk -v name="$2" '$1 == "usage_usec" { print name, $2 }' "$1/cpu.stat"; }
   usage "$groups/$1" host
   for unit in $(find "$groups/$1" -type d -name '*.service'); do usage "$unit" "\${unit##*/}"; done`;
+/**
+ * `Private_Dirty` would also count pages of Node's own files, since the hosts' disks are in memory.
+ * The upkeep is left out: it runs for a second each hour.
+ */
 const privateKib = `
-  for process in $(find "$groups/$1" -regex '.*/skein[^/]*service/cgroup.procs' -exec cat {} +); do
+  for process in $(find "$groups/$1" -regex '.*/skein[^/]*service/cgroup.procs' ! -path '*/skein-upkeep.*' -exec cat {} +); do
     cat "/proc/$process/smaps_rollup"
-  done | awk '$1 == "Private_Dirty:" { sum += $2 } END { print sum + 0 }'`;
+  done | awk '$1 == "Anonymous:" { sum += $2 } END { print sum + 0 }'`;
 
 async function read(hosts: Hosts, host: HostId): Promise<Map<string, number>> {
   const lines = (await hosts.outside(counters, host)).split('\n').map((line) => line.split(' '));
