@@ -40,11 +40,14 @@ export default function AddressesView() {
           />
         ))}
         <AddressLegend />
-        {subnets.map(({ cidr, pool }) => pool && (
-          <p key={cidr} className="soft">
-            {pool.available} of {pool.size} left in {cidr}: {heldText(pool.held)}
-          </p>
-        ))}
+        {subnets.map(
+          ({ cidr, pool }) =>
+            pool && (
+              <p key={cidr} className="soft">
+                {pool.available} of {pool.size} left in {cidr}: {heldText(pool.held)}
+              </p>
+            ),
+        )}
       </Card>
       <Card className="third follows" title="Address details">
         <AddressStory address={address} network={network.id} revision={world.revision} />
