@@ -35,6 +35,7 @@ import {
 } from './manager-checks';
 import { natsFindings } from './nats-checks';
 import { closedPortFindings, downFindings, faultFindings } from './peer-checks';
+import { subnetUsage } from '../client/subnet-usage';
 import { poolFindings } from './pool-checks';
 import { containerFindings, removedOptionFindings, unreadyFindings } from './project-checks';
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
@@ -165,6 +166,7 @@ async function examineCluster(api: Api, host?: HostDescription): Promise<Finding
     backups(api),
     examined('restore', () => reopenedFindings(api)),
     examined('networks', () => networks(api, known)),
+    pools(api),
     examined('overlay', () => overlay(api, known, host?.ports.vxlan)),
   ]);
   const findings = [...authorityFindings(api.address.ca, Date.now()), ...ofGateway];
@@ -282,6 +284,17 @@ async function ipam(api: Api): Promise<Finding[]> {
   return [finding('ipam', 'ok', 'answers')];
 }
 
+/** The other checks report a service that does not answer. */
+async function pools(api: Api): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for (const { id, name } of await api.list('/v1/networks', 'networks').catch(() => [])) {
+    const subnets = await subnetUsage(api, id);
+    if (subnets.length === 0) break;
+    findings.push(...poolFindings(name, subnets));
+  }
+  return findings;
+}
+
 async function registry(api: Api): Promise<Finding[]> {
   const { historyFault, unregistered = [] } = await api.get('/v1/hosts', { limit: 1 });
   return [
@@ -356,11 +369,9 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
   const upIds = new Set(up.map(({ id }) => id));
   for (const network of known) {
     const { id, name, hosts: taking } = network;
-    const [endpoints, { subnets }] = await Promise.all([
-      api.list('/v1/networks/{network}/endpoints', 'endpoints', { network: id }),
-      api.get('/v1/networks/{network}/addresses', { network: id, limit: 1 }),
-    ]);
-    hints.push(...poolFindings(name, subnets));
+    const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
+      network: id,
+    });
     hints.push(...containerFindings(name, endpoints, upIds));
     if (endpoints.some(({ unready, checks }) => unready ?? checks)) {
       const services = await api.list('/v1/networks/{network}/services', 'services', {

@@ -4,6 +4,7 @@ import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { heldText, type HostOptions } from '@skein/share';
+import { subnetUsage } from '../client/subnet-usage';
 import { labelsText, programmedText, warn } from '../output/texts';
 import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
@@ -140,8 +141,8 @@ export async function list({ api, out }: Session) {
 
 export async function show({ api, out }: Session, network: string) {
   const found = await api.get('/v1/networks/{network}', { network });
-  const usage = await api.get('/v1/networks/{network}/addresses', { network: found.id, limit: 1 });
-  const pools = usage.subnets.flatMap(({ cidr, pool }) =>
+  const subnets = await subnetUsage(api, found.id);
+  const pools = subnets.flatMap(({ cidr, pool }) =>
     pool ? `${pool.available} of ${pool.size} left in ${cidr}: ${heldText(pool.held)}` : [],
   );
   out.show(found, () => describe(found, undefined, pools));
