@@ -70,7 +70,7 @@ export async function checkAgent(
 /** Undefined if the host does not run from its saved state. */
 export function savedStateText({ withoutManagerSince }: LocalStatus): string | undefined {
   if (withoutManagerSince === undefined) return undefined;
-  return `runs from its saved state since ${time(withoutManagerSince)}: its containers keep running and can restart, and new ones need a manager`;
+  return `runs from its saved state since ${time(withoutManagerSince)}: its containers keep running and can restart, and new ones start while it has spare addresses`;
 }
 
 function findingsOf(
