@@ -120,6 +120,38 @@ async function outbound(): Promise<void> {
   inside('h2', 'ip route replace default via 192.0.2.254; nft delete table ip quiet');
 }
 
+/** `back` is one router away from `a`, and so it would be from a container on a bridge of h1. */
+async function hops(): Promise<void> {
+  await use({ ...both, hostAccess: true, services: 'vip' });
+  const setLimit = (netns: Name, limit: number): string =>
+    inside(
+      netns,
+      `cd /proc/sys/net; echo ${limit} | tee ipv4/ip_default_ttl ipv6/conf/eth0/hop_limit`,
+    );
+  /** The hop limit of each answer at its arrival. */
+  const ping = (from: Name, addresses: string[], options = ''): string[] =>
+    addresses.map((to) => {
+      const printed = inside(from, `ping -n -c 1 -W 5 ${options} ${to} || true`);
+      return /ttl=\d+|exceeded/.exec(printed)?.[0] ?? 'nothing';
+    });
+  const server = ['203.0.113.9', '2001:db8:b::9'];
+  const seen: Record<string, string[]> = {};
+  for (const limit of [30, 2]) {
+    setLimit('back', limit);
+    seen[`answered with ${limit}`] = ping('a', server);
+  }
+  for (const limit of [2, 1]) seen[`sent with ${limit}`] = ping('a', server, `-t ${limit}`);
+  setLimit('back', 1);
+  seen['answered with 1'] = await Promise.all(
+    server.map((to) => a.call(to, { isUdp: true, waitMs: 350 })),
+  );
+  setLimit('a', 1);
+  seen['from the host'] = ping('h1', ['10.1.0.5', 'fd00:1::5'], '-t 1');
+  seen['within the network'] = ping('b', ['10.1.0.5', 'fd00:1::5'], '-t 1');
+  for (const netns of ['a', 'back'] as const) setLimit(netns, 64);
+  observed['hops'] = seen;
+}
+
 const throughHost: Record<string, Attempt> = {
   'lan to back, IPv4': ['lan', 'back', '203.0.113.9'],
   'lan to back, IPv6': ['lan', 'back', '2001:db8:b::9'],
@@ -279,6 +311,6 @@ async function lifeCycle(): Promise<void> {
   };
 }
 
-for (const step of [outbound, guards, hostAccess, entries, fencing, lifeCycle]) await step();
+for (const step of [outbound, guards, hostAccess, hops, entries, fencing, lifeCycle]) await step();
 for (const each of [...agents, ...Object.values(peers)]) each.stop();
 process.stdout.write(JSON.stringify(observed));

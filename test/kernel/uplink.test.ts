@@ -54,6 +54,18 @@ for (const { title, environment, lacking } of await toolReleases()) {
       expect(seen['narrow']).toBe('net 192.0.2.2 200000');
     });
 
+    it('costs as many hops as a bridge, in both directions', () => {
+      expect(seen['hops']).toEqual({
+        'answered with 30': ['ttl=29', 'ttl=29'],
+        'answered with 2': ['ttl=1', 'ttl=1'],
+        'answered with 1': ['nothing', 'nothing'],
+        'sent with 2': ['ttl=1', 'ttl=1'],
+        'sent with 1': ['exceeded', 'exceeded'],
+        'from the host': ['ttl=1', 'ttl=1'],
+        'within the network': ['ttl=1', 'ttl=1'],
+      });
+    });
+
     it('leaves the host its advertised IPv6 router, and later advertisements count', () => {
       expect(seen['advertised routers']).toEqual([1, 0, 1]);
     });

@@ -5,6 +5,7 @@ import { balancer } from './services/balancer';
 import { containerPorts } from './services/container-ports';
 import { fencing } from './overlay/fencing';
 import { floating } from './overlay/floating';
+import { hopLimit } from './uplink/hop-limit';
 import { memberFilter } from './overlay/member-filter';
 import { overlay } from './overlay/overlay';
 import { policy } from './policy/policy';
@@ -29,6 +30,7 @@ export const features: readonly Feature[] = [
   router,
   uplink,
   uplinkHost,
+  hopLimit,
   returnPath,
   policy,
 ];
