@@ -11,6 +11,7 @@ const ports = [{ protocol: 'tcp' as const, port: 80, targetPort: 9 }];
 const time = { after: () => () => undefined };
 const services = new HostServices({
   hostId: 'h1',
+  vtep: '192.0.2.1',
   netnsPrefix: 'sk-h1-',
   mayChangeIptables: mayChange !== 'false',
   hasFirewallChanged: () => true,

@@ -336,9 +336,10 @@ export class HostAgent {
   }
 
   #makeHostServices(): HostServices {
-    const { hostId, netnsPrefix, iptables } = this.config;
+    const { hostId, vtep, netnsPrefix, iptables } = this.config;
     return new HostServices({
       hostId,
+      vtep,
       netnsPrefix,
       mayChangeIptables: iptables,
       hasFirewallChanged: () => this.#firewallWatch.changed(new Set([hostNetns])).length > 0,

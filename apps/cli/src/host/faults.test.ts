@@ -39,6 +39,7 @@ describe('a fault of a host', () => {
     'firewall_blocks',
     'firewall_opened',
     'host_access_overlaps',
+    'uplink_diverted',
     'port_in_use',
     'attach_failed',
   ])('does not explain a broken path if it is %s', (code) => {

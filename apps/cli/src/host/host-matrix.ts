@@ -60,7 +60,7 @@ export function sentence(pair: Pair, hosts: readonly NamedHost[]): string {
 }
 
 /** These concern no path between hosts, but the traffic between a network and the outside, or an endpoint that is gone. */
-const unrelatedFault = /^(firewall_|host_access_|port_|attach_|start_|host_draining$)/;
+const unrelatedFault = /^(firewall_|host_access_|uplink_|port_|attach_|start_|host_draining$)/;
 
 /** A fault of the host or of its network that explains the broken path. */
 function causeAt(host: NamedHost | undefined, network: string): string | undefined {

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
 import type { Ports } from '@skein/install';
-import { cidr, isCatchAll } from '@skein/ip';
+import { hostRoutes } from '@skein/netlink';
 import { defaultTunnelPort } from '@skein/share';
 import { demandFreePort, demandVxlanPort, holderOf } from './agent-start';
 import { programCost } from './wireguard-cost';
@@ -158,14 +158,7 @@ export function firewallAdvice(
   return `${start}: firewall-cmd --permanent ${added}; firewall-cmd --reload`;
 }
 
-const maxRoutes = 256;
-
 /** The prefixes that this machine routes, without default routes. */
 export async function routedPrefixes(): Promise<string[]> {
-  const tables = await Promise.all(['-4', '-6'].map((family) => outputOf('ip', family, 'route')));
-  const prefixes = tables.join('\n').match(/^[0-9a-f.:]+\/\d+(?= )/gm) ?? [];
-  const own = prefixes.filter(
-    (prefix) => !/^(fe80:|169\.254\.)/.test(prefix) && !isCatchAll(cidr(prefix)),
-  );
-  return [...new Set(own)].slice(0, maxRoutes);
+  return (await hostRoutes()) ?? [];
 }

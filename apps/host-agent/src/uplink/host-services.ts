@@ -1,4 +1,4 @@
-// What uplinks need from other programs of the host: its firewall and its resolver. Both are checked regularly while there are
+// What uplinks need from other programs of the host: its firewall, routes and resolver. They are checked regularly while there are
 // uplinks, but a firewall that was in order is read again only after it may have changed. What was set stays when the agent ends (P4).
 
 import { networkInterfaces } from 'node:os';
@@ -7,12 +7,14 @@ import { noNetwork, type AgentFault, type Share, type ShareNetwork } from '@skei
 import { hostLinkPrefix } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import { hasOutbound, hasUplink, hostLinkName } from '@skein/dataplane';
+import { divertedUplinks } from './diverted-uplinks';
 import { hasLegacyTables, keepFirewall, type FirewallNeeds } from './host-firewall';
 import { hiddenNetworks, keepHostNames } from './host-names';
 import type { FirewallFinding, UplinkUse } from './iptables-plan';
 
 export interface HostServicesOptions {
   readonly hostId: string;
+  readonly vtep: string;
   readonly netnsPrefix: string;
   readonly mayChangeIptables: boolean;
   readonly services: () => Share['services'];
@@ -100,6 +102,7 @@ export class HostServices {
     const hidden = hiddenNetworks(networks);
     const findings = [
       ...(await this.#keepFirewall(needs)),
+      ...(await divertedUplinks(networks, this.#options.vtep)),
       ...[...hidden].map(([{ name }, first]) => ({
         code: 'host_access_overlaps',
         message: `networks ${first.name} and ${name} overlap, so the host reaches only one at those addresses, and has no names of ${name}: run \`skein network update ${name} --no-host-access\``,

@@ -3,6 +3,7 @@
 // IPv4 has a switch for each device, so `ip_forward` stays off. IPv6 has only `all/forwarding`. Writing it also writes `default/forwarding`,
 // which Skein sets back. Whoever turns forwarding on later, such as Docker, finds it off and sets up the firewall as usual.
 
+import { cidr, isCatchAll } from '@skein/ip';
 import {
   hostLinkPrefix,
   hostNetns,
@@ -13,7 +14,7 @@ import {
 import { getAddresses, parseAddress } from './address-messages';
 import { getLink, loopbackIndex, parseLink } from './link-messages';
 import type { OpenNamespace } from './open-namespace';
-import { getRoutes, parseRoute } from './route-messages';
+import { getRoutes, parseRouteOfAnyTable } from './route-messages';
 import { readSysctl, writeSysctl } from './sysctls';
 
 const nameOf = (family: Family, device: string, setting = 'forwarding'): string =>
@@ -46,8 +47,8 @@ async function lanDevices(host: OpenNamespace): Promise<LanDevice[]> {
     .map(({ name, index, type }) => ({ name, index, isBridge: type === 'bridge' }));
   if (!links.some(({ isBridge }) => isBridge)) return links;
   const leadOut = await host.socket.list(getRoutes, (body) => {
-    const found = parseRoute(body);
-    return found?.route.prefix.endsWith('/0') ? found.index : undefined;
+    const found = parseRouteOfAnyTable(body);
+    return found && isCatchAll(cidr(found.route.prefix)) ? found.index : undefined;
   });
   return links.filter(({ index, isBridge }) => !isBridge || leadOut.includes(index));
 }

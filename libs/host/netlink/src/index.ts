@@ -2,11 +2,11 @@
 
 export { attribute, be32, nested, NLM_F, text, type Request } from './codec';
 export { defaultRoutesOf } from './default-routes';
+export { detoursOf, hostRoutes } from './host-routes';
 export {
   acceptedConnections,
   changeLoopbackAddress,
   forwardChains,
-  hostRoutes,
   interfacesOf,
   tcpSocketIn,
   type SandboxInterface,

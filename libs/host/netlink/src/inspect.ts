@@ -2,15 +2,13 @@
 
 import { Socket } from 'node:net';
 import type { DuplexOptions } from 'node:stream';
-import { cidr, containsCidr, isCatchAll } from '@skein/ip';
 import { deleteAddress, getAddresses, parseAddress, putAddress } from './address-messages';
 import { familyOf } from './codec';
-import { inNamespace, loadLibc, openSocket, ownNamespace, type Libc } from './libc';
+import { inNamespace, loadLibc, openSocket, type Libc } from './libc';
 import { loopbackIndex } from './link-messages';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
 import { forwardChainsOf } from './nftables-messages';
 import { OpenNamespace } from './open-namespace';
-import { getRoutes, parseRoute } from './route-messages';
 import { socketsOf, TCP } from './socket-messages';
 
 export interface SandboxInterface {
@@ -23,20 +21,6 @@ export interface SandboxInterface {
 
 // From the Linux headers.
 const SOCK_STREAM = 1;
-
-/** A host with more, for example a full internet routing table, has a route to everything anyway. */
-export const maxHostRoutes = 256;
-
-/** Loopback, link-local, multicast and the ranges of uplinks, which networks can't use in any case. */
-const ofEveryHost = [
-  '127.0.0.0/8',
-  '169.254.0.0/16',
-  '224.0.0.0/4',
-  'fe80::/10',
-  'ff00::/8',
-  '240.0.0.0/5',
-  'fd53:6b65:6970::/48',
-];
 
 /** Null if there is no network namespace at this path. */
 export async function inspect<T>(
@@ -85,30 +69,6 @@ export async function tcpSocketIn(
   const libc = await loadLibc();
   const fd = inNamespace(libc, netns, () => openSocket(libc, familyOf(address), SOCK_STREAM));
   return new Socket({ fd, allowHalfOpen: true, ...buffer });
-}
-
-/** The prefixes of the host's main table without Skein's own, which no network may use. Null if they could not be read. */
-export function hostRoutes(): Promise<string[] | null> {
-  return inspect(ownNamespace, async ({ socket }) =>
-    reservedPrefixes(
-      await socket.list(getRoutes, (body) => {
-        const found = parseRoute(body);
-        return found?.isOwn === false ? found.route.prefix : undefined;
-      }),
-    ),
-  ).catch(() => null);
-}
-
-/** Each once, without default routes and those that every host has. */
-export function reservedPrefixes(prefixes: readonly string[]): string[] {
-  const common = ofEveryHost.map(cidr);
-  return [...new Set(prefixes)]
-    .filter(
-      (prefix) =>
-        !isCatchAll(cidr(prefix)) && !common.some((one) => containsCidr(one, cidr(prefix))),
-    )
-    .sort()
-    .slice(0, maxHostRoutes);
 }
 
 /** Gives the host's `lo` an address with prefix length, or takes it away. */

@@ -17,13 +17,14 @@ import {
 } from './codec';
 
 const RTM = { NEWROUTE: 24, DELROUTE: 25, GETROUTE: 26, NEWRULE: 32, DELRULE: 33, GETRULE: 34 };
-const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6, PREFSRC: 7 };
+const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6, PREFSRC: 7, TABLE: 15 };
 const FRA = { PRIORITY: 6, FWMARK: 10, FWMASK: 16, PROTOCOL: 21 };
 const RT_SCOPE = { UNIVERSE: 0, LINK: 253, NOWHERE: 255 };
-const RT_TABLE_MAIN = 254;
+export const RT_TABLE_MAIN = 254;
 const RTN_UNICAST = 1;
 const RTPROT_BOOT = 3;
 const RTM_F_CLONED = 0x200;
+const RTM_F_LOOKUP_TABLE = 0x1000;
 const RTNH_F_ONLINK = 4;
 const FR_ACT_TO_TBL = 1;
 const allBits = 0xffff_ffff;
@@ -32,6 +33,7 @@ const rtmsgBytes = 12;
 /** That of the kernel's own IPv6 route for the subnet of an address, so that only one of the two exists. */
 const ipv6Metric = 256;
 const { EEXIST, ENODEV, ENOENT, ESRCH } = constants.errno;
+const { EACCES, EHOSTUNREACH, EINVAL, ENETUNREACH, EOPNOTSUPP } = constants.errno;
 
 type RouteFields = Pick<Route, 'prefix' | 'metric' | 'gateway' | 'routeTable' | 'source'>;
 type RuleFields = Omit<RoutingRule, 'kind' | 'netns'>;
@@ -39,6 +41,7 @@ type RuleFields = Omit<RoutingRule, 'kind' | 'netns'>;
 export interface FoundRoute {
   readonly index: number;
   readonly metric: number;
+  readonly table: number;
   /** It has Skein's protocol number. */
   readonly isOwn: boolean;
   readonly route: RouteFields;
@@ -92,13 +95,32 @@ export function deleteRoute(index: number, route: RouteFields): Request {
 
 export const getRoutes: Request = { type: RTM.GETROUTE, parts: [Buffer.alloc(rtmsgBytes)] };
 
+/** Asks which route a packet to this address would take. There is no answer if it has none. */
+export function getRouteTo(address: string): Request {
+  const header = Buffer.of(familyOf(address), address.includes(':') ? 128 : 32, 0, 0, 0, 0, 0, 0);
+  // IPv6 always names the table, and may refuse the flag.
+  const flags = struct([4, address.includes(':') ? 0 : RTM_F_LOOKUP_TABLE]);
+  const tolerates = [EACCES, EHOSTUNREACH, EINVAL, ENETUNREACH, EOPNOTSUPP];
+  return { type: RTM.GETROUTE, parts: [header, flags, ipAttribute(RTA.DST, address)], tolerates };
+}
+
+export function parseRouteTo(body: Buffer): Pick<FoundRoute, 'index' | 'table'> {
+  const found = new Attributes(body, rtmsgBytes);
+  return { index: found.number(RTA.OIF) ?? 0, table: found.number(RTA.TABLE) ?? 0 };
+}
+
 /** Only unicast routes of the main table, and Skein's own. */
 export function parseRoute(body: Buffer): FoundRoute | undefined {
+  const found = parseRouteOfAnyTable(body);
+  return found?.isOwn === true || found?.table === RT_TABLE_MAIN ? found : undefined;
+}
+
+/** Only unicast routes, and Skein's own. */
+export function parseRouteOfAnyTable(body: Buffer): FoundRoute | undefined {
   const [family, length, , , table = 0, protocol, , type] = body;
   const isCached = (numberAt(body, 8, 4) & RTM_F_CLONED) !== 0;
   const isOwn = protocol === routeProtocol;
-  const isUsual = table === RT_TABLE_MAIN && type === RTN_UNICAST;
-  if (!isOfIp(body) || isCached || !(isOwn || isUsual)) return undefined;
+  if (!isOfIp(body) || isCached || !(isOwn || type === RTN_UNICAST)) return undefined;
   const found = new Attributes(body, rtmsgBytes);
   const gateway = found.ip(RTA.GATEWAY);
   const source = isOwn ? found.ip(RTA.PREFSRC) : undefined;
@@ -111,6 +133,7 @@ export function parseRoute(body: Buffer): FoundRoute | undefined {
   return {
     index: found.number(RTA.OIF) ?? 0,
     metric: found.number(RTA.PRIORITY) ?? 0,
+    table: found.number(RTA.TABLE) ?? table,
     isOwn,
     route,
   };
@@ -140,7 +163,7 @@ export function deleteRule(rule: RuleFields): Request {
 export const getRules: Request = {
   type: RTM.GETRULE,
   parts: [Buffer.alloc(rtmsgBytes)],
-  tolerates: [constants.errno.EOPNOTSUPP],
+  tolerates: [EOPNOTSUPP],
 };
 
 /** Only Skein's own. */

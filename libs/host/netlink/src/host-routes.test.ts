@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { maxHostRoutes, reservedPrefixes } from './inspect';
+import { maxHostRoutes, reservedPrefixes } from './host-routes';
 
 describe('the routes of a host', () => {
   it('are its prefixes, each once', () => {
@@ -18,6 +18,12 @@ describe('the routes of a host', () => {
     'ff00::/8',
   ])('do not include %s', (prefix) => {
     expect(reservedPrefixes([prefix])).toEqual([]);
+  });
+
+  it('keep the LAN when a VPN has a route for each of its machines', () => {
+    const machines = Array.from({ length: 500 }, (_, at) => `100.64.${at >> 8}.${at & 255}/32`);
+    const lan = ['192.168.1.0/24', 'fd12::/64'];
+    expect(reservedPrefixes([...machines, ...lan])).toEqual(expect.arrayContaining(lan));
   });
 
   it('are limited to the maximum of a host record', () => {

@@ -1,0 +1,40 @@
+// Finds the uplinks whose packets the host sends elsewhere. Skein's routes are in the main table, and a
+// VPN with a default route may put its own table first. Skein changes no routing rule of the host.
+
+import type { AgentFault, ShareNetwork } from '@skein/contracts';
+import { uplinkOf } from '@skein/dataplane';
+import { detoursOf } from '@skein/netlink';
+
+/** These contain the addresses of all uplinks and published ports. */
+const ownPrefixes = { ipv4: '240.0.0.0/5', ipv6: 'fd53:6b65:6970::/48' } as const;
+
+export async function divertedUplinks(
+  networks: readonly ShareNetwork[],
+  vtep: string,
+): Promise<Pick<AgentFault, 'code' | 'message'>[]> {
+  const targets = networks.flatMap((network) => {
+    const { hostDevice, families } = uplinkOf(network, { vtep });
+    return [
+      ...families.map(({ family, inner }) => ({
+        hostDevice,
+        address: inner,
+        prefix: ownPrefixes[family],
+        traffic: 'the replies to containers, and connections to published ports,',
+      })),
+      ...(network.hostAccess === true ? network.subnets : []).map(({ cidr, gateway }) => ({
+        hostDevice,
+        address: gateway,
+        prefix: cidr,
+        traffic: `the host's packets for network ${network.name}`,
+      })),
+    ];
+  });
+  const detours = await detoursOf(targets.map(({ address }) => address));
+  return targets.flatMap(({ hostDevice, address, prefix, traffic }) => {
+    const detour = detours.get(address);
+    if (detour === undefined || detour.device === hostDevice) return [];
+    const command = `ip ${prefix.includes(':') ? '-6 ' : ''}rule add to ${prefix} lookup main priority 83`;
+    const message = `routing table ${detour.table} sends ${traffic} to ${detour.device}: run \`${command}\`, also after each boot`;
+    return { code: 'uplink_diverted', message };
+  });
+}
