@@ -21,7 +21,6 @@ async function start(vtep: string, mayTune: boolean) {
     mtu: undefined,
     logger: silentLogger,
     tryKernel: () => tryKernel(kernel, settings, silentLogger),
-    measuredMtu: () => null,
     onChange: () => undefined,
   });
   await underlay.start();

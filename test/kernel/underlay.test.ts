@@ -11,6 +11,7 @@ const usual = [
   'discovery',
   'rest',
   'resume',
+  'small-mtu',
   'spares',
   ...featureNeeds
     .map(({ feature }) => feature)

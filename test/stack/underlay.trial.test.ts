@@ -17,28 +17,12 @@ beforeAll(async () => {
 });
 afterAll(() => stack?.stop());
 
-async function sh(script: string): Promise<string> {
-  const run = { world: true as const, argv: ['sh', '-ec', script], timeoutMs: 60_000 };
-  const { code, stdout, stderr } = await stack.cluster.control.call('run', run);
-  expect(`${code} ${stderr}`).toBe('0 ');
-  return stdout.trim();
-}
-
-/** Returns the endpoint's addresses. */
-async function attach(network: string, host: string, name: string): Promise<string[]> {
-  const { netns } = await stack.cluster.control.call('addContainer', { name });
-  const path = `/v1/networks/${network}/endpoints?wait=20000`;
-  const { body } = await stack.call('POST', path, { host, name, sandbox: { netns } });
-  expect(body.behind).toEqual([]);
-  return body.addresses.map((address: string) => address.split('/')[0]);
-}
-
 const becomes = (read: () => Promise<unknown>, wanted: unknown): Promise<void> =>
   eventually(async () => expect(await read()).toBe(wanted), 60_000);
 
 const hostOf = async (id: string) => (await stack.call('GET', `/v1/hosts/${id}`)).body;
 const eth0Of = async (container: string): Promise<{ mtu: number; gso_max_size: number }> =>
-  JSON.parse(await sh(`ip -n c-${container} -j -d link show eth0`))[0];
+  JSON.parse(await stack.sh(`ip -n c-${container} -j -d link show eth0`))[0];
 
 async function findingsOf(check: string): Promise<string[]> {
   const findings = await examineAll(apiOf(stack), usualPlaces);
@@ -47,18 +31,18 @@ async function findingsOf(check: string): Promise<string[]> {
 
 it('gives a new network the MTU of jumbo frames, until a host with a smaller underlay joins', async () => {
   for (const id of ['h1', 'h2']) {
-    await sh(`ip link set u-${id} mtu 9000; ip -n host-${id} link set eth0 mtu 9000`);
+    await stack.sh(`ip link set u-${id} mtu 9000; ip -n host-${id} link set eth0 mtu 9000`);
   }
   for (const id of ['h1', 'h2']) await becomes(async () => (await hostOf(id)).underlayMtu, 9_000);
   await stack.call('POST', '/v1/networks', { name: 'jumbo' });
-  await attach('jumbo', 'h1', 'a');
-  const [b] = await attach('jumbo', 'h2', 'b');
-  await sh(`ip netns exec c-a ping -c 1 -W 20 -M do -s 8922 ${b}`);
+  await stack.attach('jumbo', 'h1', 'a');
+  const [b] = await stack.attach('jumbo', 'h2', 'b');
+  await stack.sh(`ip netns exec c-a ping -c 1 -W 20 -M do -s 8922 ${b}`);
   expect((await stack.call('GET', '/v1/networks/jumbo')).body.effectiveMtu).toBe(8_950);
 
-  const [c] = await attach('jumbo', 'h3', 'c');
+  const [c] = await stack.attach('jumbo', 'h3', 'c');
   expect((await eth0Of('a')).mtu).toBe(1_450);
-  await sh(`ip netns exec c-a ping -c 1 -W 20 -s 8922 ${c}`);
+  await stack.sh(`ip netns exec c-a ping -c 1 -W 20 -s 8922 ${c}`);
   expect(await findingsOf('network jumbo')).toEqual([
     'warning: has an MTU of 1450 because of the underlay of h3; other hosts support 8950',
   ]);
@@ -66,8 +50,8 @@ it('gives a new network the MTU of jumbo frames, until a host with a smaller und
 
 it('reports a host that cannot carry a configured MTU', async () => {
   await stack.call('POST', '/v1/networks', { name: 'fixed', mtu: 8_950 });
-  await attach('fixed', 'h1', 'd');
-  await attach('fixed', 'h3', 'e');
+  await stack.attach('fixed', 'h1', 'd');
+  await stack.attach('fixed', 'h3', 'e');
   expect(await findingsOf('network fixed')).toEqual([
     expect.stringMatching(/^broken: .* the underlay of h3 supports only 1450/),
   ]);
@@ -89,19 +73,24 @@ describeWherePossible(lackingBigTcp(), 'BIG TCP', () => {
     const client = `(function send() { require('net').connect(5201, '${address}')
       .on('error', () => setTimeout(send, 50)).end(Buffer.alloc(${bytes})); })()`;
     const chain = 'chain in { type filter hook input priority 0; meta length > 65536 counter; }';
-    await sh(`ip netns exec c-${to} nft 'flush ruleset; table inet sizes { ${chain}; }'`);
+    await stack.sh(`ip netns exec c-${to} nft 'flush ruleset; table inet sizes { ${chain}; }'`);
     const [received] = await Promise.all([
-      sh(`ip netns exec c-${to} ${process.execPath} -e "${server}"`),
-      sh(`ip netns exec c-${from} ${process.execPath} -e "${client}"`),
+      stack.sh(`ip netns exec c-${to} ${process.execPath} -e "${server}"`),
+      stack.sh(`ip netns exec c-${from} ${process.execPath} -e "${client}"`),
     ]);
     expect(Number(received)).toBe(bytes);
-    return Number(/packets (\d+)/.exec(await sh(`ip netns exec c-${to} nft list ruleset`))?.[1]);
+    return Number(
+      /packets (\d+)/.exec(await stack.sh(`ip netns exec c-${to} nft list ruleset`))?.[1],
+    );
   }
 
   it('is used while the cards are tuned, and loses nothing with a host whose card is not', async () => {
     await stack.call('POST', '/v1/networks', { name: 'big', families: ['ipv4', 'ipv6'] });
-    await attach('big', 'h1', 'f');
-    const [ofH2, ofH3] = [await attach('big', 'h2', 'g'), await attach('big', 'h3', 'h')];
+    await stack.attach('big', 'h1', 'f');
+    const [ofH2, ofH3] = [
+      await stack.attach('big', 'h2', 'g'),
+      await stack.attach('big', 'h3', 'h'),
+    ];
     expect(await largePackets('f', 'g', ofH2[0])).toBe(0);
     expect(await findingsOf('BIG TCP')).toEqual([expect.stringContaining('off on h1, h2, h3')]);
 

@@ -89,6 +89,25 @@ export class Stack {
     return stdout + stderr;
   }
 
+  /** Runs a shell script beside the hosts, and returns its output. Throws if it fails or complains. */
+  async sh(script: string): Promise<string> {
+    const run = { world: true as const, argv: ['sh', '-ec', script], timeoutMs: 60_000 };
+    const { code, stdout, stderr } = await this.cluster.control.call('run', run);
+    if (code !== 0 || stderr !== '')
+      throw new Error(`'${script}' ended with ${code}: ${stdout}${stderr}`);
+    return stdout.trim();
+  }
+
+  /** Attaches a new container, and returns its addresses. Throws unless all hosts have confirmed. */
+  async attach(network: string, host: string, name: string): Promise<string[]> {
+    const { netns } = await this.cluster.control.call('addContainer', { name });
+    const path = `/v1/networks/${network}/endpoints?wait=20000`;
+    const { body } = await this.call('POST', path, { host, name, sandbox: { netns } });
+    if (body.behind?.length !== 0)
+      throw new Error(`${name} is not attached: ${JSON.stringify(body)}`);
+    return body.addresses.map((address: string) => address.split('/')[0]);
+  }
+
   async stop(): Promise<void> {
     this.#commands?.stop();
     saveLogs(this.cluster.record.dataDir);

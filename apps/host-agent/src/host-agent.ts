@@ -243,6 +243,7 @@ export class HostAgent {
         machine: config.machineId ?? machineId(vtep),
         gossip: this.#gossip.address,
         underlayMtu: underlay.mtu,
+        pathMtus: this.#prober.narrowPaths.pathMtus,
         features: underlay.features,
         version,
         labels: config.hostLabels,
@@ -259,6 +260,7 @@ export class HostAgent {
         ...this.report.droppedTotals,
         ...runtimes.heartbeatFields,
       }),
+      onRegistered: ({ host }) => this.#prober.narrowPaths.restore(host.pathMtus),
       onEnrolment: () => runtimes.followEnrolment(),
       onManagers: (areNew) => void this.#managers?.answered(areNew),
       onRepair: (repair) => this.#reportRepair(repair),
@@ -314,6 +316,12 @@ export class HostAgent {
       self: this.config.hostId,
       netnsPrefix: this.config.netnsPrefix,
       pathTo: (host, network) => this.agent.tunnel.report.to(host, network, time.wallMs()),
+      link: () => ({ vtep: this.config.vtep, underlayMtu: this.#underlay.mtu }),
+      onChange: () => {
+        const { pathMtus } = this.#prober.narrowPaths;
+        this.logger.warn({ pathMtus }, 'the MTU of a path to another host has changed');
+        this.agent.heartbeats.renew();
+      },
       open: probeSockets((netns) => this.#kernel.pathOf(netns)),
       onFrame: (networkId, from, frame) => this.agent.exchange.receive(networkId, from, frame),
       time,
@@ -329,7 +337,6 @@ export class HostAgent {
       mtu: config.underlayMtu,
       mayTune: config.tuneUnderlay,
       tryKernel: () => tryKernel(this.#kernel, { self, vtep, vxlanPort, netnsPrefix }, logger),
-      measuredMtu: () => this.#prober.measuredMtu,
       onChange: () => this.agent.heartbeats.renew(),
       logger,
     });

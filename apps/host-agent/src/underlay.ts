@@ -13,7 +13,6 @@ import {
 import type { AgentFault, Feature } from '@skein/contracts';
 import { address, formatAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
-import { overheadBytes } from '@skein/share';
 import { every, type Time } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import {
@@ -33,8 +32,6 @@ export interface UnderlayOptions {
   /** Whether the link and its network cards may be set for BIG TCP. */
   readonly mayTune: boolean;
   readonly tryKernel: () => Promise<KernelAbilities>;
-  /** The largest overlay packet that gets through to all hosts, if some lose larger ones. */
-  readonly measuredMtu: () => number | null;
   readonly onChange: () => void;
   readonly logger: Logger;
 }
@@ -54,8 +51,7 @@ const foundAddressMs = 2_000;
 
 export class Underlay {
   readonly #options: UnderlayOptions;
-  #mtu = defaultMtu;
-  /** The MTU that was configured or last found, before any measurement. */
+  /** The MTU that was configured or last found. */
   #linkMtu: number | undefined;
   #facts: HostFacts = { ...assumedAbilities, hasIpv6: hasIpv6(), devices: [] };
   #hasTuningFailed = false;
@@ -67,7 +63,7 @@ export class Underlay {
   }
 
   get mtu(): number {
-    return this.#mtu;
+    return Math.min(this.#linkMtu ?? defaultMtu, largestMtu);
   }
 
   get features(): Feature[] {
@@ -96,7 +92,6 @@ export class Underlay {
     this.#routes = await hostRoutes();
     this.#stops = [
       every(systemTime, linkEveryMs, () => void this.#checkLink()),
-      every(systemTime, linkEveryMs, () => this.#checkMtu()),
       every(systemTime, routesEveryMs, () => void this.#checkRoutes()),
       every(systemTime, routesEveryMs, () => void this.#checkWireguard()),
     ];
@@ -122,7 +117,6 @@ export class Underlay {
     const found = mtu ?? link?.mtu;
     if (found === undefined || found === this.#linkMtu) return;
     this.#linkMtu = found;
-    this.#mtu = Math.min(found, largestMtu);
     onChange();
   }
 
@@ -140,22 +134,6 @@ export class Underlay {
       logger.warn({ devices: names, fault: String(thrown) }, 'failed to tune the underlay');
     }
     return true;
-  }
-
-  /**
-   * Lowers the MTU if the underlay carries less than this host's link. Only a change of the link's MTU raises it again, since no larger
-   * packets are tried afterwards: after a repair elsewhere in the underlay, the agent must be restarted.
-   */
-  #checkMtu(): void {
-    const { vtep, measuredMtu, onChange, logger } = this.#options;
-    const measured = measuredMtu();
-    if (measured === null) return;
-    const found = measured + (vtep.includes(':') ? overheadBytes.ipv6 : overheadBytes.ipv4);
-    if (found >= this.#mtu) return;
-    const facts = { linkMtu: this.#mtu, measuredMtu: found };
-    logger.warn(facts, 'the underlay has a smaller MTU than the link');
-    this.#mtu = found;
-    onChange();
   }
 
   async #checkRoutes(): Promise<void> {

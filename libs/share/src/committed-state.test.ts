@@ -135,7 +135,9 @@ describe('overlay MTU', () => {
   const record = (mtu?: number): NetworkFact =>
     ({ ...network('web', mtu === undefined ? {} : { mtu }).record }) as NetworkFact;
   const of = (id: string, fields: Partial<HostFact>): HostFact =>
-    host(id, fields).record as HostFact;
+    host(id, { features: ['small-mtu'], ...fields }).record as HostFact;
+  const narrowToH3 = of('h1', { pathMtus: [{ host: 'h3', mtu: 1300 }] });
+  const encrypted = { ...record(), encrypted: true };
   const subnet = { cidr: 'fd00::/64', gateway: 'fd00::1', reserved: {} };
   const withIpv6 = { ...record(), subnets: [subnet] };
   const table: [string, NetworkFact, HostFact[], number][] = [
@@ -144,13 +146,28 @@ describe('overlay MTU', () => {
     ['IPv6 underlay', record(), [of('h1', { vtep: '2001:db8::1' })], 1430],
     ['smallest host', record(), [of('h1', { underlayMtu: 9000 }), of('h2', {})], 1450],
     [
-      'overhead per host',
+      'the largest overhead on the smallest link',
       record(),
       [of('h1', { vtep: '::1' }), of('h2', { underlayMtu: 1490 })],
-      1430,
+      1420,
     ],
     ['nobody takes part', record(), [], 1450],
     ['a small underlay', record(), [of('h1', { underlayMtu: 1300 })], 1250],
+    [
+      'a small underlay, with an older agent',
+      record(),
+      [of('h1', { underlayMtu: 1300 }), of('h2', { features: [] })],
+      1280,
+    ],
+    ['both ends of a narrow path', record(), [narrowToH3, of('h3', {})], 1250],
+    ['one end of a narrow path', record(), [narrowToH3, of('h2', {})], 1450],
+    ['encrypted', encrypted, [of('h1', { underlayMtu: 1450 })], 1340],
+    [
+      'encrypted, with room for the padding of a larger host',
+      encrypted,
+      [of('h1', { underlayMtu: 1450 }), of('h2', {})],
+      1326,
+    ],
     ['a small underlay, with IPv6', withIpv6, [of('h1', { underlayMtu: 1300 })], 1280],
   ];
   it.each(table)('%s', (_name, of, hosts, expected) => {

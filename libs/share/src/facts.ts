@@ -45,6 +45,8 @@ export interface HostFact {
   readonly id: string;
   readonly vtep: string;
   readonly underlayMtu: number;
+  /** The paths to other hosts that carry less than its link. Absent: none. */
+  readonly pathMtus?: readonly { readonly host: string; readonly mtu: number }[] | undefined;
   readonly state: 'up' | 'down';
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly trustedLabels?: Readonly<Record<string, string>> | undefined;
@@ -160,6 +162,8 @@ export interface SharedNetwork extends HostOptions {
   name: string;
   vni: number;
   mtu: number;
+  /** The largest packet that gets to all its hosts in one piece. Absent: at least `mtu`. */
+  pathMtu?: number | undefined;
   internal: boolean;
   subnets: SubnetFact[];
   /** The hosts that accept a published port of this network, sorted. Absent: none. */

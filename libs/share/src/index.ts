@@ -39,15 +39,12 @@ export {
 } from './host-options';
 export {
   containerNameOf,
-  mtuIn,
-  networkMtu,
-  overheadBytes,
   sharedEndpoint,
   shownNameOf,
   sharedNamesOf,
-  tunnelMtuOf,
   usedAddressesOf,
 } from './items';
+export * from './mtu';
 export * from './policy/policy';
 export {
   append,

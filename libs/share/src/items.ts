@@ -16,67 +16,21 @@ import type {
 import { withLabels } from './overlay/given-names';
 import { autoServiceFields, sharedOptionsOf } from './host-options';
 import { isOneOff } from './services/compose-labels';
-import {
-  sharedEncryption,
-  tunnelOverheadBytes,
-  usesTunnel,
-  type Encryption,
-} from './tunnel/tunnel';
+import { networkSizes } from './mtu';
+import { sharedEncryption } from './tunnel/tunnel';
 import { hostnameOf } from './services/member-names';
-
-/** Bytes that VXLAN adds to an IP packet: inner Ethernet 14, VXLAN 8, UDP 8 and the outer IP header. */
-export const overheadBytes = { ipv4: 50, ipv6: 70 } as const;
-
-/** The overlay's MTU while no host takes part, based on an IPv4 underlay of 1500. */
-export const defaultOverlayMtu = 1_450;
-
-type Underlay = Pick<HostFact, 'underlayMtu' | 'vtep' | 'publicAddress'>;
-const familyOf = ({ vtep }: Underlay) => (vtep.includes(':') ? 'ipv6' : 'ipv4');
-
-/** Largest packet that a host can send in the overlay. */
-export function overlayMtuOf(host: Underlay): number {
-  return host.underlayMtu - overheadBytes[familyOf(host)];
-}
-
-/** Of its WireGuard devices. */
-export function tunnelMtuOf(host: Underlay): number {
-  return host.underlayMtu - tunnelOverheadBytes[familyOf(host)];
-}
-
-/** Largest packet that a host can send in this network. Inside the tunnel, VXLAN always uses IPv4. */
-export function mtuIn(network: Encryption, host: Underlay): number {
-  const mayTunnel = usesTunnel(network) || host.publicAddress !== undefined;
-  return mayTunnel ? tunnelMtuOf(host) - overheadBytes.ipv4 : overlayMtuOf(host);
-}
-
-/**
- * Linux disables IPv6 on interfaces with a smaller MTU. If the underlay's is too small, packets are fragmented (RFC
- * 8200, section 5).
- */
-const leastIpv6Mtu = 1_280;
-
-/** The configured MTU, otherwise the smallest one of all hosts on the network. */
-export function networkMtu(network: NetworkFact, hosts: Iterable<HostFact>): number {
-  if (network.mtu !== undefined) return network.mtu;
-  let smallest = Infinity;
-  for (const host of hosts) smallest = Math.min(smallest, mtuIn(network, host));
-  if (smallest === Infinity)
-    return defaultOverlayMtu - (usesTunnel(network) ? tunnelOverheadBytes.ipv4 : 0);
-  const hasIpv6 = network.subnets.some(({ cidr }) => cidr.includes(':'));
-  return hasIpv6 ? Math.max(smallest, leastIpv6Mtu) : smallest;
-}
 
 export function sharedHost(host: HostFact): SharedHost {
   return { id: host.id, vtep: host.vtep, live: host.state === 'up' };
 }
 
-export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork {
+export function sharedNetwork(network: NetworkFact, hosts: readonly HostFact[]): SharedNetwork {
   const { id, name, vni, internal, subnets } = network;
   return {
     id,
     name,
     vni,
-    mtu,
+    ...networkSizes(network, hosts),
     internal,
     subnets,
     ...sharedOptionsOf({ ...network, encrypted: false }),
@@ -108,6 +62,7 @@ export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetw
     name,
     vni,
     mtu,
+    ...(network.pathMtu !== undefined && { pathMtu: network.pathMtu }),
     internal,
     subnets,
     ...options,

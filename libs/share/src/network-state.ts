@@ -20,7 +20,6 @@ import type { PortsFact, ServiceFact, SharedRoute } from './facts';
 import {
   discoveryFields,
   keptEndpoint,
-  networkMtu,
   sharedEndpoint,
   sharedNetwork,
   usedAddressesOf,
@@ -118,7 +117,7 @@ export class NetworkState<
       if (host !== undefined) hosts.push(host);
     }
     const before = this.shared;
-    this.shared = this.record && sharedNetwork(this.record, networkMtu(this.record, hosts));
+    this.shared = this.record && sharedNetwork(this.record, hosts);
     if (this.shared && this.entryHosts.size > 0)
       this.shared.entryHosts = [...this.entryHosts].sort();
     const drained = hosts.flatMap(({ id, isTrafficDrained }) => (isTrafficDrained ? id : []));

@@ -39,6 +39,23 @@ it.each([
   expect(findingsOf(mtu, underlays)).toEqual([expect.stringMatching(text)]);
 });
 
+it.each([
+  [{ h1: ['h3'], h2: ['h3'] }, 'the path to h3;'],
+  [{ h3: ['h1', 'h2'] }, 'the path to h3;'],
+  [{ h1: ['h2'], h2: ['h1'] }, 'the underlay between h1, h2;'],
+])('blames the narrow paths %j on %s', (narrow: Record<string, string[]>, text) => {
+  const ids = ['h1', 'h2', 'h3'];
+  const hosts = ids.map((id) => ({
+    id,
+    name: id,
+    vtep: '192.0.2.1',
+    underlayMtu: 1_500,
+    pathMtus: narrow[id]?.map((host) => ({ host, mtu: 1_300 })),
+  }));
+  const [found] = mtuFindings([{ name: 'web', hosts: ids }], hosts);
+  expect(found?.detail).toContain(`1250 because of ${text}`);
+});
+
 it('names five of 10,000 hosts', () => {
   const underlays = [9_000, ...Array<number>(10_000).fill(1_500)];
   expect(findingsOf(undefined, underlays).join()).toContain('h1, h2, h3, h4, h5 and 9995 more;');

@@ -2,13 +2,21 @@
 // what runs WireGuard.
 
 import type { Feature, HostView, NetworkView } from '@skein/contracts';
-import { mtuIn, usesTunnel, type Encryption } from '@skein/share';
+import {
+  carriedMtu,
+  fullSizeOf,
+  mtuIn,
+  narrowPathsAmong,
+  type NarrowPath,
+  usesTunnel,
+  type Encryption,
+} from '@skein/share';
 import { programCost } from '../machine/wireguard-cost';
 import { run, type Finding } from './finding';
 import { listed } from '../output/texts';
 
-type Network = Pick<NetworkView, 'name' | 'mtu' | 'hosts'> & Encryption;
-type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu'>;
+type Network = Pick<NetworkView, 'name' | 'mtu' | 'effectiveMtu' | 'hosts'> & Encryption;
+type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu' | 'pathMtus'>;
 
 export function mtuFindings(networks: readonly Network[], hosts: readonly Host[]): Finding[] {
   const byId = new Map(hosts.map((host) => [host.id, host]));
@@ -18,16 +26,37 @@ export function mtuFindings(networks: readonly Network[], hosts: readonly Host[]
   });
 }
 
+/** The one host that all of these paths have in common, or else all their ends. */
+function blame(paths: readonly NarrowPath<Host>[]): { hosts: Host[]; text: string } {
+  const ends = [...new Set(paths.flatMap((path) => path.ends))];
+  const common = ends.filter((host) => paths.every((path) => path.ends.includes(host)));
+  if (common.length === 1) return { hosts: common, text: `the path to ${named(common)}` };
+  return { hosts: ends, text: `the underlay between ${named(ends)}` };
+}
+
 function mtuFinding(network: Network, hosts: readonly Host[]): Finding | undefined {
+  if (hosts.length === 0) return undefined;
   const { name, mtu } = network;
-  const sizes = hosts.map((host) => mtuIn(network, host));
-  const [least, most] = [Math.min(...sizes), Math.max(...sizes)];
-  const tight = hosts.filter((host) => mtuIn(network, host) < (mtu ?? most));
-  if (tight.length === 0) return undefined;
-  const underlay = `the underlay of ${named(tight)}`;
+  const least = carriedMtu(network, hosts);
+  const most = Math.max(...hosts.map((host) => mtuIn(network, host)));
+  const used = mtu ?? network.effectiveMtu ?? least;
+  const wanted = mtu ?? Math.max(most, used);
+  if (least >= wanted) return undefined;
+  const leastLinkMtu = Math.min(...hosts.map((host) => host.underlayMtu));
+  const paths = narrowPathsAmong(hosts).filter((path) => path.mtu < leastLinkMtu);
+  const leastOfLinks = Math.min(...hosts.map((host) => mtuIn(network, host)));
+  // WireGuard's padding can make the smallest link too small although the MTU itself fits.
+  const small = hosts.filter((host) => mtuIn(network, host) < Math.max(wanted, leastOfLinks + 1));
+  const { hosts: tight, text: underlay } =
+    paths.length > 0 ? blame(paths) : { hosts: small, text: `the underlay of ${named(small)}` };
   const check = `network ${name}`;
+  if (fullSizeOf({ mtu: used, pathMtu: least }) < used) {
+    const detail = `has an MTU of ${used}, the least for IPv6 and for older agents, but ${underlay} supports only ${least}: TCP adapts, and other large packets are fragmented or lost`;
+    return { check, state: 'warning', detail };
+  }
   if (mtu === undefined) {
-    const detail = `has an MTU of ${least} because of ${underlay}; other hosts support ${most}`;
+    const others = paths.length > 0 ? 'the links of its hosts' : 'other hosts';
+    const detail = `has an MTU of ${least} because of ${underlay}; ${others} support ${most}`;
     return { check, state: 'warning', detail };
   }
   // A sender's kernel reports a frame that its own underlay can't carry. A frame that is too large for another host is dropped silently by a switch.

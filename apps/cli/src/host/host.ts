@@ -77,7 +77,13 @@ export async function show({ api, out }: Session, host: string) {
       ['behind NAT at', found.publicAddress],
       ['gossip', found.gossip],
       ['udp blocked', blockedText(found.udpBlockedFrom)],
-      ['underlay mtu', found.underlayMtu],
+      [
+        'underlay mtu',
+        [
+          found.underlayMtu,
+          ...(found.pathMtus ?? []).map((path) => `${path.mtu} to ${path.host}`),
+        ].join(', '),
+      ],
       ['version', versionOf(found)],
       ['features', featuresText(found)],
       ['own labels', labelsText(found.labels)],

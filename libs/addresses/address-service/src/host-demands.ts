@@ -15,7 +15,7 @@ import {
   type NetworkRecord,
 } from '@skein/contracts';
 import type { Plan } from '@skein/ipam';
-import { mtuIn, usesTunnel } from '@skein/share';
+import { leastIpv6Mtu, mtuIn, takesSmallMtu, usesTunnel } from '@skein/share';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
 
 export interface Reading {
@@ -79,6 +79,15 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
         const most = Math.min(...hosts.map((host) => mtuIn(after, host)));
         const message = `An MTU of ${mtu} is too large for the underlay of ${hostNames(hosts)}: network ${name} can have ${most} at most`;
         return refusal('invalid_request', message, 'mtu', hosts);
+      },
+    });
+  }
+  if (mtu !== undefined && mtu !== before.mtu && mtu < leastIpv6Mtu) {
+    demands.push({
+      failsOn: (host) => !takesSmallMtu(host),
+      refusal: (hosts) => {
+        const message = `An MTU below ${leastIpv6Mtu} needs a newer agent on ${hostNames(hosts)}: upgrade it first`;
+        return refusal('feature_missing', message, 'mtu', hosts);
       },
     });
   }

@@ -83,6 +83,7 @@ export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | '
   };
   readonly hasSandbox: (netns: string) => boolean;
   readonly registration: () => Omit<Registration, 'id' | 'bootId' | 'vtep'>;
+  readonly onRegistered?: HeartbeatLoopOptions['onRegistered'];
   readonly heartbeat: () => Omit<
     Heartbeat,
     'host' | 'bootId' | 'programmed' | 'digest' | 'repairs'
@@ -217,7 +218,9 @@ export function assembleAgent(ports: AgentPorts) {
       ...programmer.listedFaults,
       ...ports.heartbeat(),
     }),
-    onRegistered: ({ peers, minRevision }) => {
+    onRegistered: (reply) => {
+      const { peers, minRevision } = reply;
+      ports.onRegistered?.(reply);
       programmer.registered(minRevision);
       connect(peers.map(({ gossip }) => gossip));
     },

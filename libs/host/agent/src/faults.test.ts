@@ -1,8 +1,8 @@
 // An agent confirms everything that its faults do not name. So they must also cover the changes that were skipped after a refusal (P6).
 
 import { expect, it } from '@jest/globals';
-import type { AgentFault } from '@skein/contracts';
-import { sampleSettings, sampleShare } from '@skein/dataplane';
+import { noNetwork, type AgentFault } from '@skein/contracts';
+import { probePort, probePurpose, sampleSettings, sampleShare } from '@skein/dataplane';
 import { Failures, keyOf, type Change, type KernelObject } from '@skein/kernel';
 import { sampleChanges } from '../../dataplane/test';
 import { agentFaults, type FailedChange } from './faults';
@@ -22,7 +22,11 @@ function failedAfter(refused: Change): FailedChange[] {
   });
 }
 
-function covers({ endpointId, vni }: AgentFault, object: KernelObject): boolean {
+const isOfProbe = (object: KernelObject): boolean =>
+  object.purpose === probePurpose || (object.kind === 'chain' && object.hook?.device === probePort);
+
+function covers({ endpointId, vni, code }: AgentFault, object: KernelObject): boolean {
+  if (code === 'probe_failed') return isOfProbe(object);
   if (endpointId !== undefined) return object.endpointId === endpointId;
   return vni === undefined || object.netns === netnsOf(vni);
 }
@@ -37,6 +41,15 @@ it('has a fault for all that a network lacks, whichever change the kernel refuse
     return missed === undefined ? [] : `${nameOf(refused)} holds back ${nameOf(missed.change)}`;
   });
   expect(unreported).toEqual([]);
+});
+
+it('holds back no network for its probe', () => {
+  const faults = changes
+    .filter(({ object }) => object.purpose === probePurpose)
+    .flatMap((refused) => agentFaults(failedAfter(refused), sampleSettings, () => vnis));
+  expect(new Set(faults.map(({ code, vni }) => `${code} ${vni}`))).toEqual(
+    new Set([`probe_failed ${noNetwork}`]),
+  );
 });
 
 it.each([

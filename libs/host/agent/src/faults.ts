@@ -2,7 +2,7 @@
 
 import { noNetwork, type AgentFault } from '@skein/contracts';
 import { hostNetns, isTunnelNetns, type Change, type KernelFault } from '@skein/kernel';
-import type { OverlaySettings } from '@skein/dataplane';
+import { probePurpose, type OverlaySettings } from '@skein/dataplane';
 
 export interface FailedChange extends Omit<KernelFault, 'at'> {
   readonly change: Change;
@@ -37,6 +37,15 @@ export function agentFaults(
     if (change.object.kind === 'claim') {
       const { serviceId } = change.object;
       keepFirst(serviceId, { vni: noNetwork, serviceId, code: 'port_in_use', message });
+      continue;
+    }
+    if (change.object.purpose === probePurpose) {
+      const effect = `containers work, but the paths of ${netns} are not probed, and restarts there reach other hosts only through a manager`;
+      keepFirst(`${netns} probe`, {
+        vni: noNetwork,
+        code: 'probe_failed',
+        message: `${effect}: ${message}`,
+      });
       continue;
     }
     if (isTunnelNetns(netns)) {

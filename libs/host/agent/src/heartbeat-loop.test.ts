@@ -87,6 +87,15 @@ async function next(): Promise<number> {
 
 const welcome = { host: {}, revision: 1, peers: [] };
 
+it('registers again if the data has changed while a registration was on its way', async () => {
+  answers = [welcome, welcome];
+  const first = next();
+  heartbeats.renew();
+  await first;
+  await next();
+  expect(asked).toEqual(['register-host', 'register-host']);
+});
+
 describe('a rest', () => {
   beforeEach(async () => {
     answers = [welcome, { revision: 1, registerAgain: false, leaseMs: 5_000, restMs: 5_000 }];

@@ -61,6 +61,8 @@ export class HeartbeatLoop {
   #cancel: (() => void) | undefined;
   #isStopped = false;
   #isRegistered = false;
+  /** The registration data has changed since it was last sent. */
+  #isOutdated = false;
   #wasDismissed = false;
   #isRestored = false;
   /** Number of failed attempts in a row. */
@@ -118,6 +120,7 @@ export class HeartbeatLoop {
 
   /** The registration data has changed: registers again instead of the next heartbeat. */
   renew(): void {
+    this.#isOutdated = true;
     this.#isRegistered = false;
   }
 
@@ -231,11 +234,12 @@ export class HeartbeatLoop {
   async #register(): Promise<void> {
     const { messenger, registration, onRegistered, logger } = this.#options;
     const replaces = this.#replaces === undefined ? {} : { replaces: this.#replaces };
+    this.#isOutdated = false;
     const request = { ...registration(), protocolVersion, ...replaces };
     const reply = await messenger.request(registerHostContract, request, {
       timeoutMs: registrationTimeoutMs,
     });
-    this.#isRegistered = true;
+    this.#isRegistered = !this.#isOutdated;
     this.#registeredVersion = reply.protocolVersion ?? 0;
     this.#rest = undefined;
     this.#wasDismissed = false;

@@ -53,6 +53,7 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     ipv6: facts.hasIpv6,
     rest: true,
     resume: true,
+    'small-mtu': true,
     spares: true,
     outbound: facts.canMasquerade,
     'host-access': facts.canReturn,

@@ -15,7 +15,14 @@ export { receivedIn, strangersIn } from './overlay/member-filter';
 export { policyPurpose, policyTable } from './policy/policy';
 export { addressKindsIn } from './policy/policy-lookup';
 export type { Narrowed } from './policy/policies';
-export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './overlay/probes';
+export {
+  probeDevice,
+  probeOf,
+  probePort,
+  probePrefix,
+  probePurpose,
+  type Probe,
+} from './overlay/probes';
 export { spoofedIn } from './overlay/source-filter';
 export {
   bridgeName,

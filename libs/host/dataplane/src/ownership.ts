@@ -2,6 +2,7 @@
 
 import { hostNetns, isMarked, isTunnelNetns, type Ownership } from '@skein/kernel';
 import { memberTable } from './overlay/member-filter';
+import { probeDevice, probePurpose } from './overlay/probes';
 import { portsTable } from './services/published-ports';
 import { uplinkTable } from './uplink/uplink-host';
 import { bridgeName, isVethName, isVxlanName } from './names';
@@ -42,6 +43,7 @@ export function ownershipOf(netnsPrefix: string): Ownership {
       case 'route':
         return isMarked(object) ? object.kind : null;
       case 'neighbor':
+        if (object.device === probeDevice) return probePurpose;
         return object.device === bridgeName ? object.kind : null;
       case 'peer':
         return 'tunnel';

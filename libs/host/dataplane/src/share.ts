@@ -42,6 +42,8 @@ export interface OverlayNetwork extends Readonly<HostOptions> {
   readonly id: string;
   readonly vni: number;
   readonly mtu: number;
+  /** The largest packet that gets to all its hosts in one piece. Absent: at least `mtu`. */
+  readonly pathMtu?: number | undefined;
   readonly routes?: readonly { readonly prefix: string; readonly gateway: string }[] | undefined;
   readonly hasFloatingAddresses?: true | undefined;
   readonly internal?: boolean;

@@ -72,10 +72,11 @@ export function needsOf(object: KernelObject): string[] {
       return [namespaceKey];
     case 'port':
       return [`link ${object.device}`, `link ${object.bridge}`];
+    case 'neighbor':
+      return [object.otherEndOf ? `interface ${object.otherEndOf}` : `link ${object.device}`];
     case 'peer':
     case 'interface':
     case 'address':
-    case 'neighbor':
     case 'flood':
       return [`link ${object.device}`];
     case 'route': {

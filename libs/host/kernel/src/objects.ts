@@ -244,6 +244,8 @@ export interface RoutingRule extends Base {
 export interface Neighbor extends Base {
   readonly kind: 'neighbor';
   readonly device: string;
+  /** `device` is the other end of this veth, in the same namespace. */
+  readonly otherEndOf?: string;
   readonly address: string;
   readonly mac: string;
 }

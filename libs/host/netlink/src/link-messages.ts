@@ -137,8 +137,11 @@ function addLink(parts: Buffer[], type: string, ...data: Buffer[]): Request {
   return { type: RTM.NEWLINK, flags: NLM_F.CREATE | NLM_F.EXCL, parts: [...parts, info] };
 }
 
+/** No network has this MTU, so setting the real one is a change, after which the bridge keeps it. */
+const firstBridgeMtu = 65_535;
+
 export function addBridge(name: string, mac: string): Request {
-  return addLink(partsOf(name, { mac }), 'bridge');
+  return addLink(partsOf(name, { mac, mtu: firstBridgeMtu }), 'bridge');
 }
 
 /** The device uses the underlay of the namespace that gets the request. `into`: the open file of the namespace where it appears. */

@@ -66,7 +66,7 @@ export async function readDevices(
     objects.push({ kind: 'rule', netns, ...rule });
   }
   for (const { index, address, mac } of await socket.list(getNeighbors, parseNeighbor)) {
-    const device = names.get(index);
+    const device = names.get(index) ?? all.find((link) => link.index === index)?.name;
     if (device !== undefined) objects.push({ kind: 'neighbor', netns, device, address, mac });
   }
   return objects.concat(await readRows(namespace, netns, names));

@@ -102,6 +102,7 @@ export const featureNeeds = [
  * The features that this release knows. No option needs BIG TCP or the module of WireGuard: they only make a host faster. A host without
  * `discovery` can use such a network, but its containers are not listed. One with `rest` can pause its heartbeats. One with
  * `resume` starts its containers again without a manager, and one with `spares` new ones too.
+ * One with `small-mtu` can program an MTU below 1280, and measures the MTU of each path.
  */
 export type Feature =
   | (typeof featureNeeds)[number]['feature']
@@ -110,6 +111,7 @@ export type Feature =
   | 'discovery'
   | 'rest'
   | 'resume'
+  | 'small-mtu'
   | 'spares'
   | 'wireguard-module';
 

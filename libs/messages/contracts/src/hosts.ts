@@ -100,6 +100,8 @@ export const registerHostContract = defineContract({
     vtep: addressSchema,
     gossip: z.string().max(64),
     underlayMtu: z.int().min(576).max(65_535),
+    /** Absent: unchanged, because the agent has just started. */
+    pathMtus: hostRecordSchema.shape.pathMtus,
     bootId: z.string().min(1).max(64),
     machine: hostRecordSchema.shape.machine,
     /** The boot id that this one replaces, as named by an earlier refusal (`boot_unconfirmed`). */

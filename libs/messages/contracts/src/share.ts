@@ -29,6 +29,8 @@ export const shareNetworkSchema = z.object({
   vni: z.int(),
   /** Overlay MTU of every interface in the network. */
   mtu: z.int(),
+  /** The largest packet that gets to all its hosts in one piece. Absent: at least `mtu`. */
+  pathMtu: z.int().optional(),
   internal: z.boolean(),
   subnets: z.array(subnetRecordSchema),
   ...sharedOptionsShape,

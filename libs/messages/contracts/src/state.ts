@@ -1,7 +1,7 @@
 // The schemas of the JSON values that Skein keeps in the store, under the keys of state-keys.ts. All services derive their state from
 // these records.
 
-import { withGivenNames } from '@skein/share';
+import { withGivenNames, maxNarrowPaths } from '@skein/share';
 import * as z from 'zod';
 import {
   sharedPortSchema,
@@ -117,6 +117,11 @@ export const hostRecordSchema = z.object({
   /** `address:port` of its SWIM member. */
   gossip: z.string(),
   underlayMtu: z.int(),
+  /** The paths to other hosts that carry less than its link, as it has measured them. */
+  pathMtus: z
+    .array(z.object({ host: idSchema, mtu: z.int().min(576).max(65_535) }))
+    .max(maxNarrowPaths)
+    .optional(),
   bootId: z.string(),
   /**
    * Identifies its hardware, which a copy of its disk lacks. Absent: its agent does not tell it.

@@ -35,7 +35,7 @@ export function pathRemedy({ state, mtu, network, path }: ProbedPath): string {
   if (state === 'none' && path !== undefined) return silentTunnel[path];
   if (mtu === undefined) return remedies[state];
   // This lasts only in networks with a configured MTU. For others the agents set a measured one.
-  return `frames larger than an MTU of ${mtu} are lost: fix the underlay, or run \`skein network update ${network} --mtu ${mtu}\``;
+  return `frames larger than an MTU of ${mtu} are lost: fix the underlay, or run \`skein network update ${network} --mtu auto\``;
 }
 
 /** For frames that a source filter has dropped. */

@@ -13,7 +13,14 @@ import {
   type TestReport,
 } from '@skein/contracts';
 import { Deadline, type Messenger, type RequestContext } from '@skein/messaging';
-import { defaultTunnelPort, isIndirect, networkMtu, portsOverlap } from '@skein/share';
+import {
+  defaultTunnelPort,
+  isIndirect,
+  fullSizeOf,
+  networkSizes,
+  portsOverlap,
+  underlayMtuAmong,
+} from '@skein/share';
 import type { Attachments } from '../endpoints/attachments';
 import type { Programmed } from '../feeds/feeds';
 import type { PolicyService } from '../policy/policies';
@@ -203,8 +210,8 @@ export class TestRun {
   async #paths(check: TestCheck, network: NetworkEntry, members: readonly Attached[]) {
     const { state } = this.parts.view;
     const records = members.flatMap(({ host }) => state.host(host.id) ?? []);
-    const mtu = networkMtu(network, records);
-    const underlayMtu = Math.min(...records.map((record) => record.underlayMtu));
+    const mtu = fullSizeOf(networkSizes(network, records));
+    const underlayMtu = underlayMtuAmong(records);
     const echoes = await this.#agents.probe(
       pairsOf(members).map(([from, to]) => {
         const probe = { kind: 'echo', from: from.name, address: to.address, mtu } as const;

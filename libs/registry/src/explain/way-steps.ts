@@ -2,7 +2,7 @@
 
 import type { TriedWay } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
-import { mtuIn } from '@skein/share';
+import { fullSizeOf, mtuIn } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
 import { step, unknownStep, type HostEnd, type Step } from './step';
 
@@ -10,7 +10,9 @@ import { step, unknownStep, type HostEnd, type Step } from './step';
 export function mtuStep(network: NetworkEntry, mtu: number, ends: readonly HostEnd[]): Step {
   const hosts = ends.flatMap(({ host }) => host ?? []);
   const carried = hosts.map((host) => ({ host: host.id, carriesMtu: mtuIn(network, host) }));
-  const tight = carried.find(({ carriesMtu }) => carriesMtu < mtu);
+  const tight = carried.find(
+    ({ carriesMtu }) => carriesMtu < fullSizeOf({ mtu, pathMtu: carriesMtu }),
+  );
   const facts = { networkId: network.id, mtu, isGiven: network.mtu !== undefined, hosts: carried };
   if (tight !== undefined) {
     const remedy = `; run \`skein network update ${network.name} --mtu auto\``;

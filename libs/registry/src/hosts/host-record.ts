@@ -10,7 +10,7 @@ import {
   type RemovedHostRecord,
   type registerHostContract,
 } from '@skein/contracts';
-import { canonicalJson } from '@skein/share';
+import { canonicalJson, takesSmallMtu } from '@skein/share';
 import type { HostEntry } from '../state/entries';
 
 export type Registration = ParsedRequestOf<typeof registerHostContract>;
@@ -20,7 +20,7 @@ const maxFormerBoots = 32;
 
 /** The host's record after its registration. `removed` is the record of an earlier removal, if any. */
 export function registered(
-  { replaces: _, ...registration }: Registration,
+  { replaces: _, pathMtus: measured, ...registration }: Registration,
   known: HostEntry | undefined,
   removed: RemovedHostRecord | undefined,
   now: number,
@@ -32,9 +32,12 @@ export function registered(
   const former = (before?.formerBoots ?? []).filter((each) => each !== bootId);
   if (before !== undefined && !isSameBoot) former.push(before.bootId);
   const kept = known === undefined ? {} : carriedOver(known, registration);
+  // An older agent would never report that a path has recovered.
+  const pathMtus = measured ?? (takesSmallMtu(registration) ? known?.pathMtus : undefined) ?? [];
   return {
     ...kept,
     ...registration,
+    ...(pathMtus.length > 0 && { pathMtus }),
     epoch: (before?.epoch ?? 0) + (goesOn ? 0 : 1),
     state: 'up',
     since: known?.state === 'up' ? known.since : now,

@@ -1,57 +1,69 @@
-// Measures the MTU of a path on which full-size frames are lost, by binary search. A size counts as too large after
-// two losses, because any frame may be lost. The result is checked in every later round, and measured again if it no longer holds.
+// The binary search for the MTU of one path in the underlay. When it has ended, it goes on trying the
+// next larger size. So it notices both a wrong result and a repair. Pure.
 
-import { smallestFrameBytes } from './probe-frame';
-
-/** The search ends within this difference. */
-const nearEnoughBytes = 4;
+/** Every IPv4 path carries packets of this size. */
+const leastMtu = 576;
+/** A single packet may be lost for other reasons than its size. */
 const lossesToFail = 2;
-/** Rounds for which a result must stay the same before it is used. */
-const settlingRounds = 5;
+/** A result is used when the next larger size was lost this often in a row. */
+const lossesToSettle = 5;
 
 export class PathMtu {
-  #carried = smallestFrameBytes;
+  #carried: number;
   #failing: number;
-  #asked: { readonly sequence: number; readonly size: number } | null = null;
   #losses = 0;
-  #stoodRounds = 0;
-  #settled: number | null = null;
+  #settled: number | undefined;
 
-  /** `failing`: a probe size in bytes that is known to be too large. */
-  constructor(failing: number) {
-    this.#failing = failing;
+  /** `known`: the result of an earlier search. */
+  constructor(known?: number) {
+    this.#carried = known ?? leastMtu;
+    this.#failing = known === undefined ? Infinity : known + 1;
+    this.#settled = known;
   }
 
-  /**
-   * Call once a round. Returns the next frame to send. If the last one has not returned, it counts as lost.
-   */
-  next(sequence: number): { readonly sequence: number; readonly size: number } {
-    if (this.#asked !== null) this.#lose(this.#asked.size);
-    const isFound = this.#failing - this.#carried <= nearEnoughBytes;
-    this.#stoodRounds = isFound ? this.#stoodRounds + 1 : 0;
-    if (this.#stoodRounds >= settlingRounds) this.#settled = this.#carried;
-    const size = isFound ? this.#carried : Math.floor((this.#carried + this.#failing) / 2);
-    return (this.#asked = { sequence, size });
-  }
-
-  came(sequence: number): void {
-    if (this.#asked?.sequence !== sequence) return;
-    this.#carried = this.#asked.size;
-    this.#losses = 0;
-    this.#asked = null;
-  }
-
-  /** Size of the largest probe that returned, in bytes. Null until a result is stable; then the last stable one. */
-  get settled(): number | null {
+  /** The last result. It stays while a new search runs. */
+  get settled(): number | undefined {
     return this.#settled;
   }
 
-  #lose(size: number): void {
-    this.#losses += 1;
-    if (this.#losses < lossesToFail) return;
+  /** The largest size that is known to pass. */
+  get carried(): number {
+    return this.#carried;
+  }
+
+  get isSearching(): boolean {
+    return this.#settled !== this.#carried || !this.#isFound;
+  }
+
+  get #isFound(): boolean {
+    return this.#failing === this.#carried + 1;
+  }
+
+  nextSize(linkMtu: number): number {
+    return Math.min(linkMtu, Math.ceil((this.#carried + this.#failing) / 2));
+  }
+
+  passed(size: number): void {
+    this.#carried = size;
+    if (size >= this.#failing) this.#failing = Infinity;
     this.#losses = 0;
-    this.#failing = size;
-    // The path has become smaller since.
-    if (size <= this.#carried) this.#carried = Math.min(smallestFrameBytes, size);
+  }
+
+  lost(size: number): void {
+    this.#losses += 1;
+    if (this.#isFound) {
+      if (this.#losses >= lossesToSettle) this.#settled = this.#carried;
+    } else if (this.#losses >= lossesToFail) {
+      this.#failing = size;
+      this.#losses = 0;
+    }
+  }
+
+  /** The size that was known to pass does so no more. */
+  shrank(): void {
+    if (this.#carried === leastMtu) return;
+    this.#failing = this.#carried;
+    this.#carried = leastMtu;
+    this.#losses = 0;
   }
 }

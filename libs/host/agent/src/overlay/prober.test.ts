@@ -6,6 +6,11 @@ import { Prober, probeEveryMs, type OpenProbeSocket } from './prober';
 
 type Fate = (frame: Uint8Array) => Uint8Array | null;
 const carries: Fate = (frame) => frame;
+/** A probe has 48 bytes of headers, and VXLAN adds 50. */
+const upTo =
+  (mtu: number): Fate =>
+  (frame) =>
+    frame.length + 98 > mtu ? null : frame;
 
 /** The probers of two or three hosts on one overlay, with a clock that the test advances. */
 class Overlay {
@@ -13,11 +18,13 @@ class Overlay {
   fate: Fate = carries;
   isUsed = true;
   readonly sizes: number[] = [];
+  /** Each MTU that h1 has reported for its path. Undefined: that of its link. */
+  readonly reported: (number | undefined)[] = [];
   readonly opened: string[] = [];
   readonly #timers: { at: number; action: () => void }[] = [];
   readonly #listeners = new Map<string, (frame: Uint8Array, from: string) => void>();
 
-  prober(self: string): Prober {
+  prober(self: string, recorded?: { host: string; mtu: number }[]): Prober {
     const open: OpenProbeSocket = async ({ netns, address }, on) => {
       this.opened.push(`${self} ${netns}`);
       this.#listeners.set(`${netns} ${address}`, on.frame);
@@ -25,7 +32,8 @@ class Overlay {
         send: (frame, to) => {
           this.sizes.push(frame.length);
           const carried = this.fate(frame);
-          if (carried !== null) this.#listeners.get(`${netns} ${to}`)?.(carried, address);
+          if (carried === null) return;
+          queueMicrotask(() => this.#listeners.get(`${netns} ${to}`)?.(carried, address));
         },
         wasUsed: () => this.isUsed,
         close: () => void this.#listeners.delete(`${netns} ${address}`),
@@ -39,7 +47,18 @@ class Overlay {
         return () => void this.#timers.splice(this.#timers.indexOf(timer) >>> 0, 1);
       },
     };
-    return new Prober({ self, netnsPrefix: 'sk-', open, time, logger: silentLogger });
+    const prober: Prober = new Prober({
+      self,
+      netnsPrefix: 'sk-',
+      open,
+      time,
+      logger: silentLogger,
+      link: () => ({ vtep: '192.0.2.1', underlayMtu: 1_500 }),
+      onChange: () =>
+        void (self === 'h1' && this.reported.push(prober.narrowPaths.pathMtus?.[0]?.mtu)),
+    });
+    prober.narrowPaths.restore(recorded);
+    return prober;
   }
 
   async pass(rounds: number): Promise<void> {
@@ -139,40 +158,54 @@ describe('prober', () => {
     expect(here.report()).toMatchObject([{ host: 'h2', state: 'small' }]);
   });
 
-  it('measures the MTU of such a path, and only of such a path', async () => {
-    overlay.fate = (frame) => (frame.length > 1_352 ? null : frame);
-    await overlay.pass(8);
-    expect(here.measuredMtu).toBeNull();
+  it('measures the MTU of such a path', async () => {
+    overlay.fate = upTo(1_450);
     await overlay.pass(40);
-    const [found] = here.report();
-    expect(found?.mtu).toBeLessThanOrEqual(1_400);
-    expect(found?.mtu).toBeGreaterThan(1_396);
-    expect(here.measuredMtu).toBe(found?.mtu);
-    overlay.fate = carries;
-    await overlay.pass(3);
-    expect(here.report()).toMatchObject([{ state: 'ok' }]);
-    expect(here.measuredMtu).toBeNull();
+    expect(here.report()).toMatchObject([{ state: 'small', mtu: 1_400 }]);
+    expect(here.narrowPaths.pathMtus).toEqual([{ host: 'h2', mtu: 1_450 }]);
   });
 
-  it('does not lower the MTU of its host for the network of a cluster test', async () => {
+  it('follows a path that shrinks and recovers, while the network follows the path', async () => {
+    for (const mtu of [1_450, 1_300, 576, 1_400, 1_500]) {
+      overlay.fate = upTo(mtu);
+      await overlay.pass(40);
+      const { networks, ...rest } = share(['h1', 'h2']);
+      here.follow({ ...rest, networks: networks.map((web) => ({ ...web, mtu: mtu - 50 })) });
+      await overlay.pass(40);
+      expect(here.report()).toMatchObject([{ state: 'ok' }]);
+    }
+    expect(overlay.reported).toEqual([1_450, 1_300, 576, 1_400, undefined]);
+  });
+
+  it('keeps the result of the previous agent until a larger probe passes', async () => {
+    here.stop();
+    here = overlay.prober('h1', [{ host: 'h2', mtu: 1_300 }]);
+    here.follow(share(['h1', 'h2']));
+    here.start();
+    overlay.fate = upTo(1_300);
+    await overlay.pass(40);
+    expect(overlay.reported).toEqual([]);
+    overlay.fate = carries;
+    await overlay.pass(10);
+    expect(overlay.reported).toEqual([undefined]);
+  });
+
+  it('concludes nothing about sizes while small frames are lost too', async () => {
+    overlay.fate = upTo(1_300);
+    await overlay.pass(6);
+    // One answer in three rounds keeps the path from counting as broken.
+    overlay.fate = (frame) => (overlay.now % 3_000 === 0 ? upTo(1_300)(frame) : null);
+    await overlay.pass(120);
+    expect(overlay.reported).toEqual([1_300]);
+  });
+
+  it('measures no MTU for the network of a cluster test', async () => {
     const ofTest = share(['h1', 'h2'], undefined, ['skein-test-abcd1234-clear']);
     for (const prober of [here, there]) prober.follow(ofTest);
-    overlay.fate = (frame) => (frame.length > 1_352 ? null : frame);
+    overlay.fate = upTo(1_450);
     await overlay.pass(48);
-    expect(here.report()).toMatchObject([{ state: 'small', mtu: expect.any(Number) }]);
-    expect(here.measuredMtu).toBeNull();
-  });
-
-  it('measures again if the MTU drops further', async () => {
-    overlay.fate = (frame) => (frame.length > 1_352 ? null : frame);
-    await overlay.pass(48);
-    const before = here.measuredMtu;
-    overlay.fate = (frame) => (frame.length > 1_252 ? null : frame);
-    await overlay.pass(3);
-    expect(here.measuredMtu).toBe(before);
-    await overlay.pass(45);
-    expect(here.measuredMtu).toBeGreaterThan(1_296);
-    expect(here.measuredMtu).toBeLessThanOrEqual(1_300);
+    expect(here.report()).toMatchObject([{ state: 'small' }]);
+    expect(overlay.reported).toEqual([]);
   });
 
   it('does not treat a single lost frame as too large', async () => {
@@ -183,7 +216,7 @@ describe('prober', () => {
       return sized % 3 === 1 && frame.length > 64 ? null : frame;
     };
     await overlay.pass(60);
-    expect(here.measuredMtu).toBeGreaterThan(1_396);
+    expect(overlay.reported).toEqual([1_450]);
   });
 
   it('detects a path on which frames are changed, in either direction', async () => {

@@ -13,9 +13,10 @@ import {
 import type { Logger } from '@skein/messaging';
 import { every, type Time } from '@skein/basics';
 import { probeOf } from '@skein/dataplane';
+import { fullSizeOf } from '@skein/share';
 import type { HostShare } from '../current-share';
 import { decodeProbe, encodeProbe, headersBytes, smallestFrameBytes } from './probe-frame';
-import { PathMtu } from './path-mtu';
+import { NarrowPaths, type NarrowPathsOptions, type ProbeRoute } from './narrow-paths';
 
 export interface ProbeSocket {
   /** Frames that can't be sent are lost. */
@@ -31,7 +32,7 @@ export type OpenProbeSocket = (
   on: { readonly frame: (frame: Uint8Array, from: string) => void; readonly gone: () => void },
 ) => Promise<ProbeSocket>;
 
-export interface ProberOptions {
+export interface ProberOptions extends NarrowPathsOptions {
   readonly self: string;
   readonly netnsPrefix: string;
   readonly open: OpenProbeSocket;
@@ -56,6 +57,8 @@ const pairsPerRound = 256;
 const quietTries = 5;
 
 interface Try {
+  /** The size of the large packet. */
+  readonly bytes: number;
   readonly large: number;
   readonly small: number;
   readonly sentAt: number;
@@ -71,8 +74,6 @@ interface Path {
   rttMs: number | null;
   /** When a frame last returned. */
   answeredAt: number | null;
-  /** The MTU measurement, while only small frames pass. */
-  size: PathMtu | null;
   /** When it is probed again if it works and is not used. */
   dueAt: number;
 }
@@ -90,6 +91,7 @@ interface Place {
 }
 
 export class Prober {
+  readonly narrowPaths: NarrowPaths;
   readonly #options: ProberOptions;
   /** By network id. */
   readonly #places = new Map<string, Place>();
@@ -98,6 +100,7 @@ export class Prober {
 
   constructor(options: ProberOptions) {
     this.#options = options;
+    this.narrowPaths = new NarrowPaths(options, (host) => this.#routesTo(host));
   }
 
   start(): void {
@@ -177,14 +180,14 @@ export class Prober {
         const rank = (each: Reachability['state'], isClear: boolean) =>
           2 * badness[each] + Number(isClear);
         if (known && rank(known.state, !known.path) >= rank(state, !facts?.path)) continue;
-        const size = path.size?.settled ?? null;
+        const size = this.#measuredMtu(path, shared);
         worst.set(host, {
           host,
           network,
           state,
           ...facts,
           ...(rttMs === null ? {} : { rttMs }),
-          ...(size === null ? {} : { mtu: size + headersBytes }),
+          ...(size === undefined ? {} : { mtu: size }),
         });
       }
     }
@@ -197,15 +200,15 @@ export class Prober {
     return [...this.#places.values()].flatMap(({ network, paths }) =>
       [...paths.values()].map((path) => {
         const { host, rttMs, answeredAt, tries } = path;
-        const size = path.size?.settled ?? null;
+        const size = this.#measuredMtu(path, network);
         const triedAt = tries.at(-1)?.sentAt;
         return {
           networkId: path.networkId,
           host,
           state: stateOf(path),
-          mtu: network.mtu,
+          mtu: fullSizeOf(network),
           ...this.#options.pathTo?.(host, network),
-          ...(size === null ? {} : { carriesMtu: size + headersBytes }),
+          ...(size === undefined ? {} : { carriesMtu: size }),
           ...(rttMs === null ? {} : { rttMs }),
           ...(triedAt === undefined ? {} : { triedAgoMs: round(now - triedAt) }),
           ...(answeredAt === null ? {} : { answeredAgoMs: round(now - answeredAt) }),
@@ -214,16 +217,31 @@ export class Prober {
     );
   }
 
-  /**
-   * The largest MTU that all paths of this host support, if some support less than their network's MTU. Otherwise
-   * null. The networks of a cluster test don't count, since a test must not change the MTU of the others.
-   */
-  get measuredMtu(): number | null {
-    const places = [...this.#places.values()].filter(({ network }) => !hasTestName(network.name));
-    const sizes = places.flatMap(({ paths }) =>
-      [...paths.values()].flatMap(({ size }) => size?.settled ?? []),
-    );
-    return sizes.length === 0 ? null : Math.min(...sizes) + headersBytes;
+  #measuredMtu(path: Path, network: ShareNetwork): number | undefined {
+    if (stateOf(path) !== 'small') return undefined;
+    return this.narrowPaths.overlayMtuTo(path.host, this.#isTunneled(path, network));
+  }
+
+  #isTunneled({ host }: Path, network: ShareNetwork): boolean {
+    return this.#options.pathTo?.(host, network) !== undefined;
+  }
+
+  /** Prefers the networks with the largest MTU, since an older agent answers no larger probes. */
+  #routesTo(host: string): ProbeRoute[] {
+    const routes = new Map<boolean, ProbeRoute & { readonly mtu: number }>();
+    for (const { socket, network, paths } of this.#places.values()) {
+      const path = paths.get(host);
+      if (socket === null || path === undefined || stateOf(path) === 'none') continue;
+      const isTunneled = this.#isTunneled(path, network);
+      if (network.mtu <= (routes.get(isTunneled)?.mtu ?? 0)) continue;
+      const ask = (bytes: number): number => {
+        const sequence = this.#number();
+        socket.send(encodeProbe('ask', sequence, bytes - headersBytes), path.address);
+        return sequence;
+      };
+      routes.set(isTunneled, { isTunneled, ask, mtu: network.mtu });
+    }
+    return [...routes.values()];
   }
 
   #round(): void {
@@ -241,25 +259,24 @@ export class Prober {
     const triedAt = ({ path }: { path: Path }): number => path.tries.at(-1)?.sentAt ?? 0;
     due.sort((one, other) => triedAt(one) - triedAt(other));
     for (const { place, path } of due.slice(0, pairsPerRound)) this.#try(place, path);
+    this.narrowPaths.round();
   }
 
-  #try({ socket, network: { mtu } }: Place, path: Path): void {
+  #try({ socket, network }: Place, path: Path): void {
     if (socket === null) return;
+    const bytes = fullSizeOf(network);
     const large = this.#number();
     const small = this.#number();
     const sentAt = this.#options.time.monotonicMs();
-    path.tries.push({ large, small, sentAt, largeCame: 'no', smallCame: false });
+    path.tries.push({ bytes, large, small, sentAt, largeCame: 'no', smallCame: false });
     path.dueAt = sentAt + unusedProbeEveryMs;
     if (path.tries.length > judgedTries + 1) path.tries.shift();
-    socket.send(encodeProbe('ask', large, mtu - headersBytes), path.address);
+    socket.send(encodeProbe('ask', large, bytes - headersBytes), path.address);
     socket.send(encodeProbe('ask', small, smallestFrameBytes), path.address);
-    if (stateOf(path) !== 'small') {
-      path.size = null;
-      return;
-    }
-    path.size ??= new PathMtu(mtu - headersBytes);
-    const sized = path.size.next(this.#number());
-    socket.send(encodeProbe('ask', sized.sequence, sized.size), path.address);
+    // A cluster test must not lower the MTU of the other networks.
+    if (stateOf(path) !== 'small' || hasTestName(network.name)) return;
+    const lostBytes = Math.max(...path.tries.map((tried) => tried.bytes));
+    this.narrowPaths.loses(path.host, this.#isTunneled(path, network), lostBytes);
   }
 
   #number(): number {
@@ -309,7 +326,7 @@ export class Prober {
     }
     for (const path of place.paths.values()) {
       if (path.address !== from) continue;
-      if (isIntact) path.size?.came(sequence);
+      if (isIntact) this.narrowPaths.answered(path.host, sequence);
       const tried = path.tries.find(({ large, small }) => large === sequence || small === sequence);
       if (tried === undefined) return;
       if (tried.small === sequence) tried.smallCame = isIntact;
@@ -333,7 +350,6 @@ function pathsTo(networkId: string, hosts: readonly string[], known: Map<string,
         tries: [],
         rttMs: null,
         answeredAt: null,
-        size: null,
         dueAt: 0,
       },
     );
@@ -348,8 +364,8 @@ const badness: Readonly<Record<Reachability['state'], number>> = {
   none: 3,
 };
 
-function works({ tries, size }: Path): boolean {
-  return size === null && tries.at(-1)?.largeCame === 'intact';
+function works({ tries }: Path): boolean {
+  return tries.at(-1)?.largeCame === 'intact';
 }
 
 /** Ignores the latest probe, whose answers may still arrive. Null if there are too few results. */

@@ -21,9 +21,15 @@ export interface Part {
 }
 
 export const none = 'none';
+/** The headers of IPv6 and UDP, and the fields before the text of a part. */
+const partHeaderBytes = 48 + 37;
 /** With its headers, a part fits into the smallest MTU of IPv6. */
-export const partLength = 1_100;
-/** About 4 MiB after compression. */
+const maxPartLength = 1_100;
+
+/** How much text a part holds in a network whose paths carry packets of this size. */
+export const partLengthIn = (mtu = Infinity): number =>
+  Math.min(maxPartLength, mtu - partHeaderBytes);
+/** About 4 MiB after compression, and less in a network with a very small MTU. */
 export const maxParts = 4_096;
 
 /** Release 0.3.0 has `SKS1`, whose statements have no versions. Each ignores the other. */

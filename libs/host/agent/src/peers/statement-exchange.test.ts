@@ -30,6 +30,9 @@ const endpoint = (
   mac: `02:00:00:00:00:0${last}`,
   use: { grant, version, writer: 'before' },
 });
+/** The smallest MTU that Skein can choose: encrypted, over an underlay of 576 bytes. */
+const network = { id: 'n1', name: 'n1', vni: 1, mtu: 446, internal: false, subnets: [] };
+const fits = (frame: Uint8Array): boolean => frame.length + 48 <= network.mtu;
 const db = endpoint('db', 'h1', 2);
 const web = endpoint('web', 'h2', 3);
 
@@ -55,11 +58,11 @@ function hostOf(hostId: string, endpoints: ShareEndpoint[]) {
     isOverdue: () => true,
     isHeldBack: () => false,
     peers: { send: (_network, _address, frame) => void sent.push(frame) },
-    sealing: { seal: String, open: String },
+    sealing: { seal: (text) => text.padEnd(2_000), open: String },
     time: { monotonicMs: () => 0, after: () => nothing } as unknown as Time,
     logger: silentLogger,
   });
-  committed.restore({ hosts: [], networks: [], endpoints });
+  committed.restore({ hosts: [], networks: [network], endpoints });
   current.advance();
   return { own, current, exchange, program, sent };
 }
@@ -85,7 +88,7 @@ it.each([
   sender.own.apply(use, { kind: 'start', facts: { id: 'again' } });
   for (const host of [sender, receiver]) await host.program();
   for (let round = 0; round < 20; round += 1) {
-    for (const frame of sender.sent.splice(0))
+    for (const frame of sender.sent.splice(0).filter(fits))
       receiver.exchange.receive('n1', probeOf('h1').address, frame);
     for (const frame of receiver.sent.splice(0))
       sender.exchange.receive('n1', probeOf('h2').address, frame);

@@ -16,7 +16,7 @@ import {
   decodeFrame,
   encodeFrame,
   none,
-  partLength,
+  partLengthIn,
   type Hello,
   type Part,
 } from './exchange-frame';
@@ -224,6 +224,9 @@ export class StatementExchange {
   #sendParts(peer: Peer, from: number): void {
     const prepared = this.#statementFor(peer);
     const sealed = (prepared.sealed ??= this.#options.sealing.seal(prepared.text));
+    const network = this.#options.current.share.networks.find(({ id }) => id === peer.networkId);
+    // If the length changes between two parts, the peer cannot open the seal, and asks again.
+    const partLength = partLengthIn(network?.pathMtu ?? network?.mtu);
     const count = Math.ceil(sealed.length / partLength);
     for (let index = from; index < Math.min(count, from + windowParts); index += 1) {
       const text = sealed.slice(index * partLength, (index + 1) * partLength);

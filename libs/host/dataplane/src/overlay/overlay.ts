@@ -9,6 +9,7 @@ import {
   type KernelObject,
   type Port,
 } from '@skein/kernel';
+import { leastIpv6Mtu } from '@skein/share';
 import { bareAddress, canonical, isIpv6, withPrefixLength } from '../address-text';
 import { bridgeName, gatewayMac, sourceName, tunnelVxlanName, vethName, vxlanName } from '../names';
 import { hasClearDevice, rowTo } from './paths';
@@ -24,6 +25,13 @@ import type {
 import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound, isWatched } from '../uplink-plan';
 import { inHost, inTunnel } from './member-filter';
 import type { TablePlace } from '../tables';
+
+/**
+ * The MTU of the VXLAN devices and of the probe: the largest that a network can have. Veths and the
+ * bridge limit the packets of containers. Probes need IPv6 even if the network's MTU is too small for
+ * it, and they must exceed that MTU to notice that a path has recovered.
+ */
+export const transitMtu = 65_485;
 
 export const overlay: Feature = (part, settings) => {
   switch (part.type) {
@@ -66,6 +74,7 @@ function devices({ netns, network }: InNetwork): KernelObject[] {
           ? '1'
           : '0',
     })),
+    ...(mtu < leastIpv6Mtu ? [noLinkLocal(netns)] : []),
     {
       ...link,
       purpose: 'bridge',
@@ -77,11 +86,25 @@ function devices({ netns, network }: InNetwork): KernelObject[] {
   ];
 }
 
+/** A link whose MTU grows enough for IPv6 starts with the namespace's default settings. */
+function noLinkLocal(netns: string): KernelObject {
+  const name = 'net/ipv6/conf/default/addr_gen_mode';
+  return { kind: 'sysctl', netns, purpose: 'bridge', name, value: '1' };
+}
+
 function vxlanDevices(part: NetworkPart, settings: OverlaySettings): KernelObject[] {
   const { netns, network, hasTunnel } = part;
-  const { vni, mtu } = network;
+  const { vni } = network;
   const [purpose, udpPort] = ['vxlan', settings.vxlanPort];
-  const link = { kind: 'link', netns, purpose, type: 'vxlan', mtu, vni, udpPort } as const;
+  const link = {
+    kind: 'link',
+    netns,
+    purpose,
+    type: 'vxlan',
+    mtu: transitMtu,
+    vni,
+    udpPort,
+  } as const;
   const device = (name: string, underlay: object, filteredBy: TablePlace): KernelObject[] => [
     { ...link, name, isLearning: false, ...underlay },
     // Isolated, so that a broadcast of another host is not passed on by the other device.

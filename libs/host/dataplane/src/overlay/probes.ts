@@ -2,13 +2,17 @@
 // host. With it, agents can reach each other in the overlay the same way as endpoints do.
 
 import { address, formatAddress } from '@skein/ip';
+import type { KernelObject } from '@skein/kernel';
 import { hash32 } from '../names';
 import type { Feature } from '../share';
-import { portOf, remoteRows } from './overlay';
+import { portOf, remoteRows, transitMtu } from './overlay';
 
 /** The bridge port, and the end that has the address. */
 export const probePort = 'probe0';
 export const probeDevice = 'probe1';
+
+/** No container needs the objects with this purpose. */
+export const probePurpose = 'probe';
 
 /** Unique local addresses for probes. Users' subnets must not overlap this prefix. */
 export const probePrefix = 'fd53:6b65:6970:1::/64';
@@ -17,15 +21,18 @@ export const probes: Feature = (part, { self, hasProbes }) => {
   if (hasProbes !== true) return [];
   if (part.type === 'member') {
     const other = probeOf(part.host.id);
-    return remoteRows(part, other.mac, [other.address]);
+    const own = { netns: part.netns, purpose: probePurpose };
+    return remoteRows(part, other.mac, []).flatMap((row): KernelObject[] => [
+      { ...row, ...own },
+      // The entry cannot be on the bridge, which has no IPv6 if the network's MTU is small.
+      { kind: 'neighbor', ...own, device: probeDevice, otherEndOf: probePort, ...other },
+    ]);
   }
   if (part.type !== 'network') return [];
-  const {
-    netns,
-    network: { mtu },
-  } = part;
+  const { netns } = part;
+  const mtu = transitMtu;
   const { mac, address: bare } = probeOf(self);
-  const own = { netns, purpose: 'probe' };
+  const own = { netns, purpose: probePurpose };
   const peer = { netns, name: probeDevice, mac };
   const end = {
     mac,
@@ -38,7 +45,7 @@ export const probes: Feature = (part, { self, hasProbes }) => {
     { kind: 'link', ...own, type: 'veth', name: probePort, mtu, peer },
     { kind: 'interface', ...own, device: probePort, sandbox: netns, ...end },
     { ...portOf(netns, probePort), ...own },
-    { kind: 'fdb', netns, mac, port: probePort },
+    { kind: 'fdb', ...own, mac, port: probePort },
   ];
 };
 

@@ -6,7 +6,8 @@ import { canonical, hexOf, isIpv6 } from '../address-text';
 import { vethName, vxlanName } from '../names';
 import { hasClearDevice } from './paths';
 import { outsideRangesOf, sourcesOf } from './routed';
-import type { Feature } from '../share';
+import { clampSegments } from '../segment-size';
+import type { Feature, OverlayNetwork } from '../share';
 import { probeOf, probePort } from './probes';
 import { tags } from './underlay-rules';
 
@@ -27,7 +28,7 @@ export const sourceFilter: Feature = (part, { self, hasProbes, anycast }) => {
   return [
     { kind: 'table', ...own },
     { kind: 'counter', ...own, name: counter },
-    ...sharedRules(network.mtu).map(([name, rules]): Chain => ({
+    ...sharedRules(network).map(([name, rules]): Chain => ({
       kind: 'chain',
       ...own,
       name,
@@ -57,13 +58,10 @@ const clearRules = [
   `meta priority ${tags.indirect} drop`,
 ];
 
-/** Size of the IPv4 and TCP headers, and of the IPv6 and TCP headers, without options. */
-const tcpHeaders = { ip: 40, ip6: 60 };
-
 /** The chains without a hook that all ports share. */
-function sharedRules(mtu: number): readonly (readonly [chain: string, rules: readonly string[]])[] {
-  const clamp = (size: number) =>
-    `tcp flags & (syn | rst) == syn tcp option maxseg size > ${size} tcp option maxseg size set ${size}`;
+function sharedRules(
+  network: OverlayNetwork,
+): readonly (readonly [chain: string, rules: readonly string[]])[] {
   return [
     [
       'sk-spoofed',
@@ -74,13 +72,13 @@ function sharedRules(mtu: number): readonly (readonly [chain: string, rules: rea
         `counter name ${counter} drop`,
       ],
     ],
-    ['sk-version4', [clamp(mtu - tcpHeaders.ip)]],
+    ['sk-version4', [clampSegments(network, 'ipv4')]],
     [
       'sk-version6',
       [
         // Endpoints are neither routers nor may they redirect traffic.
         'icmpv6 type { nd-router-advert, nd-redirect } goto sk-spoofed',
-        clamp(mtu - tcpHeaders.ip6),
+        clampSegments(network, 'ipv6'),
       ],
     ],
   ];

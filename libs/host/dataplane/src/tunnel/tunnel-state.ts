@@ -1,5 +1,6 @@
 // Keeps the wanted objects of the tunnel namespace in step with the plan. Only what differs from the last plan is derived again.
 
+import { fullSizeOf } from '@skein/share';
 import type { KernelObject, KernelState } from '@skein/kernel';
 import { tunnelAddress } from '@skein/share';
 import { peerObjects, tunnelObjects, type OwnTunnel, type PeerPart } from './tunnel';
@@ -64,7 +65,7 @@ export class TunnelState {
     // Frames of a network with too large an MTU are fragmented in the underlay. With a smaller device, the kernel would refuse them by an
     // ICMP error, which does not reach the clients of published ports.
     const mtu = networks.reduce(
-      (most, each) => Math.max(most, each.mtu + vxlanBytes),
+      (most, each) => Math.max(most, fullSizeOf(each) + vxlanBytes),
       this.#own.mtu,
     );
     const part = { ...this.#own, mtu, vnis, hasRelayedPeers: this.#hasRelayedPeers };

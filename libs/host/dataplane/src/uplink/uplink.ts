@@ -16,6 +16,7 @@ import {
   type Uplink,
 } from '../uplink-plan';
 import { priorities } from '../marks';
+import { clampSegments } from '../segment-size';
 import { tableWith } from '../tables';
 import { uplinkTable } from './uplink-host';
 
@@ -117,10 +118,14 @@ function firewall(
     `udp dport ${vxlanPort} drop`,
     ...(hasOutbound(network) ? [] : ['reject with icmpx type admin-prohibited']),
   ];
+  // The host fits the segments only to the MTU of the uplink.
+  const clamps = (network.pathMtu === undefined ? [] : plan.families).map(
+    ({ family }) => `${from} meta nfproto ${family} ${clampSegments(network, family)}`,
+  );
   return [
     ...tableWith(place, {
       prerouting: ['filter', 'prerouting', priorities.guard, [`${from} goto sk-entering`]],
-      forward: ['filter', 'forward', priorities.filter, [`${to} goto sk-leaving`]],
+      forward: ['filter', 'forward', priorities.filter, [`${to} goto sk-leaving`, ...clamps]],
       postrouting: ['nat', 'postrouting', priorities.sourceNat, [`${to} masquerade`]],
     }),
     { kind: 'chain', ...place, name: 'sk-entering', rules: enteringRules(network, plan) },
