@@ -9,8 +9,8 @@ in_world() {
   unshare --net --mount --pid --fork --kill-child --mount-proc sh -ec '
     mount -t tmpfs tmpfs "$world"
     ip link set lo up
-    ip link add br0 type bridge
-    ip link set br0 up
+    ip link add br0 mtu 9216 type bridge
+    ip link set br0 mtu 1500 up
     exec "$@"' sh "$@" || code=$?
   # The kernel ends the processes of a group a moment later.
   for _ in $(seq 300); do
@@ -97,7 +97,8 @@ boot() {
   [ -e "$host/card" ] || tr -d - </proc/sys/kernel/random/uuid >"$host/card"
   mac=02$(head -c 10 "$host/card" | sed 's/../:&/g')
   ip link add "to-$1" type veth peer name eth0 address "$mac" netns "$pid"
-  ip link set "to-$1" master "${5:-br0}" up
+  # The switch takes jumbo frames, so only the host's own MTU limits it.
+  ip link set "to-$1" mtu 9216 master "${5:-br0}" up
   nsenter -t "$pid" --net ip -batch - <<END
 link set lo up
 link set eth0 up

@@ -17,3 +17,5 @@ export {
 export { programsForRelease, releasePartNames, runRelease } from './release/run';
 export { runApplication, stepNamesOf, type ApplicationReport } from './run';
 export { lackingForHosts, quickPackage, system, withPackage, type Distribution } from './systems';
+export { programsForUnderlays, runUnderlays, underlayNames } from './underlays/run';
+export type { CheckReport } from './check-report';

@@ -81,6 +81,7 @@ const packageOf: Readonly<Record<string, string>> = {
   'qemu-system-x86_64': 'qemu-system-x86',
   'qemu-system-aarch64': 'qemu-system-arm',
   'qemu-aarch64-static': 'qemu-user-static',
+  'wg-quick': 'wireguard-tools',
   gpg: 'gnupg',
   'mkfs.ext4': 'e2fsprogs',
 };

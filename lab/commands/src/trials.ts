@@ -1,7 +1,12 @@
 // The long trials that `skein verify all` runs. Each is a command of this clone.
 
 import { existsSync } from 'node:fs';
-import { lackingForHosts, programsForKernels, programsForRelease } from '@skein/application';
+import {
+  lackingForHosts,
+  programsForKernels,
+  programsForRelease,
+  programsForUnderlays,
+} from '@skein/application';
 import { lackingForEngines } from '@skein/docker-engines';
 import { wireguardSupport } from '@skein/netlink';
 import { chosenNames } from './known-names';
@@ -120,6 +125,7 @@ export const trials: readonly Trial[] = [
     command: `verify release --only ${parts.join()}`,
     lacking: toBoot(...programsForRelease(parts)),
   })),
+  { name: 'underlays', command: 'verify underlays', lacking: toBoot(...programsForUnderlays) },
   {
     name: 'oldest-kernel',
     command: 'verify kernels --kernel 5.10',

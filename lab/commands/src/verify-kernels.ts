@@ -3,9 +3,10 @@
 
 import { checkNames, kernels, runKernels, type KernelsReport } from '@skein/application';
 import type { Output } from '@skein/cli-output';
+import { checkTable } from './check-table';
 import { chosenNames } from './known-names';
 import { packagePathOf, type ApplicationChoices } from './verify-application';
-import { mark, runProof, type ProofOptions } from './verify-run';
+import { runProof, type ProofOptions } from './verify-run';
 
 export interface KernelChoices extends Pick<ApplicationChoices, 'only' | 'package'> {
   readonly kernel?: readonly string[];
@@ -26,21 +27,11 @@ export async function verifyKernels(
   );
 }
 
-function reportText(out: Output, { passed, kernels: reports }: KernelsReport): string {
-  const names = new Set(reports.flatMap(({ checks }) => checks.map(({ name }) => name)));
-  const rows = [...names].map((name) => [
-    name,
-    ...reports.map(({ checks }) => {
-      const check = checks.find((each) => each.name === name);
-      return check === undefined ? 'not run' : `${mark(check.passed)} ${check.seconds} s`;
-    }),
-  ]);
-  return [
-    ...reports.flatMap(({ kernel, passed: isGood, checks }) => [
-      `${mark(isGood)} Linux ${kernel}`,
-      ...checks.map(({ name, passed: isRight, text }) => `    ${mark(isRight)} ${name}: ${text}`),
-    ]),
-    `\n${out.table(['check', ...reports.map(({ kernel }) => kernel)], rows, 'no checks')}\n`,
-    `${mark(passed)} ${passed ? 'all checks passed' : 'a check failed; repeat it with --kernel KERNEL --only CHECK'}`,
-  ].join('\n');
+function reportText(out: Output, { kernels: reports }: KernelsReport): string {
+  const columns = reports.map((report) => ({
+    ...report,
+    name: report.kernel,
+    title: `Linux ${report.kernel}`,
+  }));
+  return checkTable(out, columns, '--kernel KERNEL --only CHECK');
 }

@@ -69,6 +69,7 @@ export type Verifiable =
   | 'application'
   | 'changes'
   | 'kernels'
+  | 'underlays'
   | 'release';
 
 const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
@@ -82,6 +83,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   application: ['only', 'package', 'swarm', 'adopt', 'sites', 'separate', 'distribution'],
   changes: ['only', 'package', 'seed', 'seeds', 'steps'],
   kernels: ['only', 'package', 'kernel'],
+  underlays: ['only', 'package'],
   release: ['only'],
 };
 
@@ -115,6 +117,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   if (what === 'kernels') {
     const { verifyKernels } = await import('./verify-kernels');
     return verifyKernels({ ...options, json });
+  }
+  if (what === 'underlays') {
+    const { verifyUnderlays } = await import('./verify-underlays');
+    return verifyUnderlays({ ...options, json });
   }
   if (what === 'system') {
     const { verifySystem } = await import('./verify-system');

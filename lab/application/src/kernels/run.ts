@@ -1,6 +1,6 @@
 // Joins a guest with each kernel to a new manager, and runs the checks.
 
-import { secondsSince } from '../checks';
+import { runCheck, type CheckReport } from '../check-report';
 import { addSmallHost, versionsOf, warningsOf } from '../host-setup';
 import { Hosts } from '../hosts';
 import { demandMachine, system, withPackage, type RunOptions } from '../systems';
@@ -13,14 +13,6 @@ export type Kernel = keyof typeof distributionOf;
 export const programsForKernels = ['qemu-system-x86_64', 'mkfs.ext4'];
 export const kernels = Object.keys(distributionOf) as Kernel[];
 export const checkNames = checks.map(({ name }) => name);
-
-export interface CheckReport {
-  readonly name: string;
-  readonly passed: boolean;
-  readonly seconds: number;
-  /** What the check has seen, or its problem. */
-  readonly text: string;
-}
 
 export interface KernelReport {
   readonly kernel: Kernel;
@@ -74,7 +66,7 @@ async function runKernel(
     await hosts.start();
     for (const check of [boot, ...wanted]) {
       say(`Linux ${kernel}: ${check.name}`);
-      const report = await runCheck(check, pair);
+      const report = await runCheck(check.name, () => check.run(pair));
       signal.throwIfAborted();
       reports.push(report);
       detail(report.text);
@@ -86,18 +78,6 @@ async function runKernel(
     await hosts.stop();
   }
   return { kernel, passed: reports.every(({ passed }) => passed), checks: reports };
-}
-
-async function runCheck({ name, run }: Check, pair: Pair): Promise<CheckReport> {
-  const startedAt = performance.now();
-  const outcome = await run(pair).then(
-    (text) => ({ passed: true, text }),
-    (thrown: unknown) => ({
-      passed: false,
-      text: thrown instanceof Error ? thrown.message : String(thrown),
-    }),
-  );
-  return { name, seconds: secondsSince(startedAt), ...outcome };
 }
 
 async function logsOf(hosts: Hosts): Promise<string[]> {
