@@ -116,7 +116,6 @@ describeWherePossible(await lackingNamespaces(), 'an overlay on the real kernel'
     expect(observed['other mtu']).toEqual([
       `put link ${vethName('web-5')}`,
       'put link br0',
-      'put link vxlan0',
       'put chain netdev skein-sources sk-version4',
       'put chain netdev skein-sources sk-version6',
       `put interface ${vethName('web-5')}`,

@@ -125,6 +125,37 @@ describeWherePossible(lackingForEngines(), 'a cluster of ad98e7bc whose containe
     }));
 });
 
+describe('a cluster of ad98e7bc whose links shrink during its upgrade', () => {
+  const rolling = clusterOf('ad98e7bc');
+
+  const untilWorksWith = (mtu: number): Promise<void> =>
+    eventually(async () => {
+      const { cluster } = rolling();
+      const hosts = await rolling().hosts();
+      expect(hosts.map(({ underlayMtu }) => underlayMtu)).toContain(1_280);
+      expect((await cluster.rest('GET', '/v1/networks/steady')).body.effectiveMtu).toBe(mtu);
+      for (const { id: host } of hosts) {
+        const { body } = await cluster.rest('POST', '/v1/networks/steady/endpoints', { host });
+        expect(body.behind).toEqual([]);
+      }
+      const { pairs } = (await cluster.rest('GET', '/v1/reachability')).body;
+      expect(pairs).toMatchObject(Array(6).fill({ state: 'ok' }));
+    }, 60_000);
+
+  it('gets a smaller MTU only when all agents can program it', async () => {
+    const { runbook, control } = rolling();
+    await runbook.authority();
+    await runbook.services(thisBuild);
+    await runbook.agents(thisBuild, ['h1']);
+    const argv = ['ip', 'link', 'set', 'eth0', 'mtu', '1280'];
+    for (const host of ['h1', 'h2', 'h3'])
+      await control.call('run', { netns: `host-${host}`, argv, timeoutMs: 10_000 });
+    await untilWorksWith(1_280);
+    await runbook.agents(thisBuild, ['h2', 'h3']);
+    await untilWorksWith(1_230);
+  });
+});
+
 describe('a cluster of an early build of 0.1.0', () => {
   const rolling = clusterOf('33750fd');
 

@@ -100,6 +100,10 @@ export const reboot: Check = {
     demand(failures.length === 0, `requests have failed: ${[...new Set(failures)].join('; ')}`);
     await soon(() => cluster.inside('h2', 'encrypted', 'timeout 20 wget -qO- http://encrypted-h3'));
     await soon(() => cluster.skein('doctor'));
+    // systemd breaks a cycle in the order of units by leaving one of them out.
+    await soon(() =>
+      hosts.on('h3', 'systemctl is-active skein-shutdown; ! journalctl -b | grep "ordering cycle"'),
+    );
     return `none of ${answers.length} requests failed`;
   },
 };

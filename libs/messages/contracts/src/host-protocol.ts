@@ -47,9 +47,8 @@ const additions: readonly (readonly Addition[])[] = [
   [
     { field: 'use', to: [reportUseContract], neededFor: 'versioned uses' },
     { field: 'machine', to: [registerHostContract] },
+    { field: 'pathMtus', to: [registerHostContract] },
   ],
-  // Version 5: release 0.5.0.
-  [{ field: 'pathMtus', to: [registerHostContract] }],
 ];
 
 export const hostProtocolVersion = additions.length - 1;

@@ -19,10 +19,17 @@ export function keepEncrypted(share: Share, before: readonly ShareNetwork[]): Ke
     if (network === undefined) {
       return share.endpoints.some(({ networkId }) => networkId === kept.id) ? kept : [];
     }
-    const { timesDecrypted, mtu } = kept;
+    const { timesDecrypted, mtu, pathMtu } = kept;
     if (network.encrypted === true || (network.timesDecrypted ?? 0) > (timesDecrypted ?? 0))
       return [];
-    return { ...network, encrypted: true, encryptionStage: undefined, timesDecrypted, mtu };
+    return {
+      ...network,
+      encrypted: true,
+      encryptionStage: undefined,
+      timesDecrypted,
+      mtu,
+      pathMtu,
+    };
   });
   for (const network of overruled) given.set(network.id, network);
   const networks = [...given.values()];
