@@ -9,7 +9,8 @@ in_world() {
   unshare --net --mount --pid --fork --kill-child --mount-proc sh -ec '
     mount -t tmpfs tmpfs "$world"
     ip link set lo up
-    ip link add br0 mtu 9216 type bridge
+    # Unless they are set, the MAC and the MTU of a bridge follow its ports, which come and go.
+    ip link add br0 address 02:00:00:00:00:fe mtu 9216 type bridge
     ip link set br0 mtu 1500 up
     exec "$@"' sh "$@" || code=$?
   # The kernel ends the processes of a group a moment later.

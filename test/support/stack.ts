@@ -89,7 +89,9 @@ export class Stack {
     return stdout + stderr;
   }
 
-  /** Runs a shell script beside the hosts, and returns its output. Throws if it fails or complains. */
+  /**
+   * Runs a shell script beside the hosts, and returns its output. Throws if it fails or complains.
+   */
   async sh(script: string): Promise<string> {
     const run = { world: true as const, argv: ['sh', '-ec', script], timeoutMs: 60_000 };
     const { code, stdout, stderr } = await this.cluster.control.call('run', run);
@@ -98,7 +100,9 @@ export class Stack {
     return stdout.trim();
   }
 
-  /** Attaches a new container, and returns its addresses. Throws unless all hosts have confirmed. */
+  /**
+   * Attaches a new container, and returns its addresses. Throws unless all hosts have confirmed.
+   */
   async attach(network: string, host: string, name: string): Promise<string[]> {
     const { netns } = await this.cluster.control.call('addContainer', { name });
     const path = `/v1/networks/${network}/endpoints?wait=20000`;

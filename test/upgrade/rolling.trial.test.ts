@@ -133,17 +133,18 @@ describe('a cluster of ad98e7bc whose links shrink during its upgrade', () => {
       const { cluster } = rolling();
       const hosts = await rolling().hosts();
       expect(hosts.map(({ underlayMtu }) => underlayMtu)).toContain(1_280);
-      expect((await cluster.rest('GET', '/v1/networks/steady')).body.effectiveMtu).toBe(mtu);
       for (const { id: host } of hosts) {
-        const { body } = await cluster.rest('POST', '/v1/networks/steady/endpoints', { host });
+        const { body } = await cluster.rest('POST', '/v1/networks/small/endpoints', { host });
         expect(body.behind).toEqual([]);
       }
+      expect((await cluster.rest('GET', '/v1/networks/small')).body.effectiveMtu).toBe(mtu);
       const { pairs } = (await cluster.rest('GET', '/v1/reachability')).body;
       expect(pairs).toMatchObject(Array(6).fill({ state: 'ok' }));
     }, 60_000);
 
   it('gets a smaller MTU only when all agents can program it', async () => {
-    const { runbook, control } = rolling();
+    const { cluster, runbook, control } = rolling();
+    await cluster.rest('POST', '/v1/networks', { name: 'small' });
     await runbook.authority();
     await runbook.services(thisBuild);
     await runbook.agents(thisBuild, ['h1']);

@@ -1,5 +1,5 @@
-// skein verify underlays: runs a cluster of booted hosts on imitations of VPNs and clouds, and prints a
-// table of the checks. The implementation is in lab/application/src/underlays.
+// skein verify underlays: runs a cluster of booted hosts on imitations of VPNs and clouds, and
+// prints a table of the checks. The implementation is in lab/application/src/underlays.
 
 import { runUnderlays, underlayNames } from '@skein/application';
 import { checkTable } from './check-table';

@@ -1,5 +1,6 @@
-// Finds the uplinks whose packets the host sends elsewhere. Skein's routes are in the main table, and a
-// VPN with a default route may put its own table first. Skein changes no routing rule of the host.
+// Finds the uplinks whose packets the host sends elsewhere. Skein's routes are in the main table,
+// and a VPN with a default route may put its own table first. Skein changes no routing rule of the
+// host.
 
 import type { AgentFault, ShareNetwork } from '@skein/contracts';
 import { uplinkOf } from '@skein/dataplane';

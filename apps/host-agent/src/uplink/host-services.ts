@@ -1,5 +1,6 @@
-// What uplinks need from other programs of the host: its firewall, routes and resolver. They are checked regularly while there are
-// uplinks, but a firewall that was in order is read again only after it may have changed. What was set stays when the agent ends (P4).
+// What uplinks need from other programs of the host: its firewall, routes and resolver. They are
+// checked regularly while there are uplinks, but a firewall that was in order is read again only
+// after it may have changed. What was set stays when the agent ends (P4).
 
 import { networkInterfaces } from 'node:os';
 import { atMost, Rounds, type Time } from '@skein/basics';

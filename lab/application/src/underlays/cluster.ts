@@ -1,4 +1,5 @@
-// Three booted hosts on one underlay, and the commands that the checks share. h1 is the only manager.
+// Three booted hosts on one underlay, and the commands that the checks share. h1 is the only
+// manager.
 
 import { demand, demandEqual, soon } from '../checks';
 import type { HostId, Hosts } from '../hosts';

@@ -1,5 +1,5 @@
-// A clean reboot of h3 while a container on h1 calls a service that has backends on h2 and h3. Those
-// of h3 belong to units that know nothing of Skein: one that runs Compose, and a Quadlet.
+// A clean reboot of h3 while a container on h1 calls a service that has backends on h2 and h3.
+// Those of h3 belong to units that know nothing of Skein: one that runs Compose, and a Quadlet.
 
 import { demand, demandEqual, soon } from '../checks';
 import { busyboxArchive } from '../host-setup';

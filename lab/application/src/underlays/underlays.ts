@@ -7,7 +7,9 @@ import { internetAddress, type Hosts } from '../hosts';
 import type { Underlay } from './cluster';
 import { hops, officePrefix, recover, shrink, vpnRoutes } from './own-checks';
 
-/** This machine's wg-quick with its unit, set up with the addresses, table and rule of Tailscale. */
+/**
+ * This machine's wg-quick with its unit, set up with the addresses, table and rule of Tailscale.
+ */
 const mesh = `
 for n in 1 2 3; do wg genkey | tee "$world/key-$n" >/dev/null; done
 for n in 1 2 3; do

@@ -1,5 +1,5 @@
-// The routes of the host, as its kernel uses them. A VPN keeps its routes in a table of its own, and a
-// rule puts that table before the main one.
+// The routes of the host, as its kernel uses them. A VPN keeps its routes in a table of its own,
+// and a rule puts that table before the main one.
 
 import {
   cidr,
@@ -21,10 +21,14 @@ import {
   type FoundRoute,
 } from './route-messages';
 
-/** A host with more, for example a full internet routing table, has a route to everything anyway. */
+/**
+ * A host with more, for example a full internet routing table, has a route to everything anyway.
+ */
 export const maxHostRoutes = 256;
 
-/** Loopback, link-local, multicast and the ranges of uplinks, which networks can't use in any case. */
+/**
+ * Loopback, link-local, multicast and the ranges of uplinks, which networks can't use in any case.
+ */
 const ofEveryHost = [
   '127.0.0.0/8',
   '169.254.0.0/16',
@@ -62,8 +66,8 @@ function isUsed({ socket }: OpenNamespace, { route, table }: FoundRoute): boolea
 }
 
 /**
- * Each once, without default routes and those that every host has. If they are too many, the largest
- * stay: a VPN may have a route for each of its machines.
+ * Each once, without default routes and those that every host has. If they are too many, the
+ * largest stay: a VPN may have a route for each of its machines.
  */
 export function reservedPrefixes(prefixes: readonly string[]): string[] {
   const common = ofEveryHost.map(cidr);
@@ -86,7 +90,9 @@ export interface Detour {
   readonly device: string;
 }
 
-/** By address: where the host sends those for which a rule chooses another table than the main one. */
+/**
+ * By address: where the host sends those for which a rule chooses another table than the main one.
+ */
 export async function detoursOf(addresses: readonly string[]): Promise<Map<string, Detour>> {
   const detours = new Map<string, Detour>();
   await inspect(ownNamespace, async (host) => {

@@ -137,7 +137,9 @@ function addLink(parts: Buffer[], type: string, ...data: Buffer[]): Request {
   return { type: RTM.NEWLINK, flags: NLM_F.CREATE | NLM_F.EXCL, parts: [...parts, info] };
 }
 
-/** No network has this MTU, so setting the real one is a change, after which the bridge keeps it. */
+/**
+ * No network has this MTU, so setting the real one is a change, after which the bridge keeps it.
+ */
 const firstBridgeMtu = 65_535;
 
 export function addBridge(name: string, mac: string): Request {

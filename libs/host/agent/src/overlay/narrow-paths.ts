@@ -1,5 +1,6 @@
-// Measures the paths to other hosts that lose large packets, until they carry as much as this host's
-// link again. The registry lowers the MTU only in the networks that have both ends of such a path.
+// Measures the paths to other hosts that lose large packets, until they carry as much as this
+// host's link again. The registry lowers the MTU only in the networks that have both ends of such a
+// path.
 
 import type { HostRecord } from '@skein/contracts';
 import { maxNarrowPaths, overlayMtuOf, type HostLink } from '@skein/share';

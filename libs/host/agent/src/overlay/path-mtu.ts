@@ -1,5 +1,5 @@
-// The binary search for the MTU of one path in the underlay. When it has ended, it goes on trying the
-// next larger size. So it notices both a wrong result and a repair. Pure.
+// The binary search for the MTU of one path in the underlay. When it has ended, it goes on trying
+// the next larger size. So it notices both a wrong result and a repair. Pure.
 
 /** Every IPv4 path carries packets of this size. */
 const leastMtu = 576;

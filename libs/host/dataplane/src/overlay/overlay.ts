@@ -28,8 +28,8 @@ import type { TablePlace } from '../tables';
 
 /**
  * The MTU of the VXLAN devices and of the probe: the largest that a network can have. Veths and the
- * bridge limit the packets of containers. Probes need IPv6 even if the network's MTU is too small for
- * it, and they must exceed that MTU to notice that a path has recovered.
+ * bridge limit the packets of containers. Probes need IPv6 even if the network's MTU is too small
+ * for it, and they must exceed that MTU to notice that a path has recovered.
  */
 export const transitMtu = 65_485;
 

@@ -1,6 +1,6 @@
-// A packet between a container and the outside is routed twice: by the network's namespace, and by the
-// host. With a runtime's bridge, only the host routes it. So the namespace gives its hop back. Clouds
-// use the hop limit to decide whether containers get the credentials of their machine.
+// A packet between a container and the outside is routed twice: by the network's namespace, and by
+// the host. With a runtime's bridge, only the host routes it. So the namespace gives its hop back.
+// Clouds use the hop limit to decide whether containers get the credentials of their machine.
 //
 // Packets from other hosts get no hop back. So each round of a routing loop still costs one.
 
