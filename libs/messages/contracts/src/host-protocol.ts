@@ -49,6 +49,7 @@ const additions: readonly (readonly Addition[])[] = [
     { field: 'use', to: [reportUseContract], neededFor: 'versioned uses' },
     { field: 'machine', to: [registerHostContract] },
     { field: 'runs', to: [reportRunsContract], neededFor: 'the history of an outage' },
+    { field: 'pathMtus', to: [registerHostContract] },
   ],
 ];
 
