@@ -22,6 +22,11 @@ arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping
 cloud) base=$("$0" host "$suite") packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
+# The image of the clustered systems, with a Python client for each. It has the packages of examples/postgres/Dockerfile.
+clusters)
+  packages='etcd-server patroni python3-etcd postgresql curl redis-server redis-sentinel rabbitmq-server mariadb-server galera-4'
+  packages+=' python3-psycopg2 python3-redis python3-pika python3-pymysql'
+  ;;
 # A laptop with clients of databases. It also has the servers of PostgreSQL and SSH, for the other end.
 laptop) packages='openssh-client openssh-server redis-tools postgresql libatomic1' ;;
 esac

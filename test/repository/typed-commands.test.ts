@@ -42,6 +42,14 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'ssh ': 'apps/cli/src/context/context.system.test.ts',
     'skein context use': 'not tried: a fast test calls only its function',
   },
+  'docs/guides/clustered-databases.md': {
+    './make-secrets.sh': 'lab/application/src/clusters/rows.ts',
+    'docker build': 'not tried: it needs a registry',
+    'docker compose up': 'lab/application/src/clusters/project.ts',
+    'docker compose exec': 'lab/application/src/clusters/patroni.ts',
+    'skein network create': 'lab/application/src/clusters/rows.ts',
+    skein: 'lab/application/src/clusters/patroni.ts',
+  },
   'docs/guides/cni.md': {
     'skein cni install': 'test/stack/cni.test.ts',
     'skein network create': 'test/docker/podman-networks.ts',

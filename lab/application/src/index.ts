@@ -4,6 +4,9 @@
 export { changesPartNames, runChanges, type ChangesReport } from './changes/run';
 export { runSequence } from './changes/sequence';
 export type { Machines } from './changes/side';
+export { outcomeText } from './clusters/outcomes';
+export { clusterNames } from './clusters/rows';
+export { programsForClusters, runClusters, type ClustersReport } from './clusters/run';
 export { addSmallHost, joinCommandIn } from './host-setup';
 export { Hosts, type HostId } from './hosts';
 export {

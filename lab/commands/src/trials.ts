@@ -1,7 +1,12 @@
 // The long trials that `skein verify all` runs. Each is a command of this clone.
 
 import { existsSync } from 'node:fs';
-import { lackingForHosts, programsForKernels, programsForRelease } from '@skein/application';
+import {
+  lackingForHosts,
+  programsForClusters,
+  programsForKernels,
+  programsForRelease,
+} from '@skein/application';
 import { lackingForEngines } from '@skein/docker-engines';
 import { wireguardSupport } from '@skein/netlink';
 import { chosenNames } from './known-names';
@@ -112,6 +117,7 @@ export const trials: readonly Trial[] = [
     command: `verify changes --only ${parts}`,
     lacking: toBoot(),
   })),
+  { name: 'clusters', command: 'verify clusters', lacking: toBoot(...programsForClusters) },
   ...[
     { name: 'release', parts: ['install', 'examples', 'upgrade'] },
     { name: 'arm64', parts: ['arm64'] },

@@ -68,6 +68,7 @@ export type Verifiable =
   | 'etcd-api'
   | 'application'
   | 'changes'
+  | 'clusters'
   | 'kernels'
   | 'release';
 
@@ -81,6 +82,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   'etcd-api': ['requests', 'seed'],
   application: ['only', 'package', 'swarm', 'adopt', 'sites', 'separate', 'distribution'],
   changes: ['only', 'package', 'seed', 'seeds', 'steps'],
+  clusters: ['only', 'package'],
   kernels: ['only', 'package', 'kernel'],
   release: ['only'],
 };
@@ -111,6 +113,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   if (what === 'changes') {
     const { verifyChanges } = await import('./verify-changes');
     return verifyChanges({ ...options, json });
+  }
+  if (what === 'clusters') {
+    const { verifyClusters } = await import('./verify-clusters');
+    return verifyClusters({ ...options, json });
   }
   if (what === 'kernels') {
     const { verifyKernels } = await import('./verify-kernels');

@@ -51,6 +51,7 @@ export function registerProofCommands(program: SkeinCommand): void {
         'etcd-api',
         'application',
         'changes',
+        'clusters',
         'kernels',
         'release',
       ]),
@@ -63,7 +64,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--only <proofs>',
-      'all: some of its trials; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; changes: some of docker-options,podman-options,nomad,docker,podman; kernels: some of its checks; release: some of install,examples,upgrade,arm64',
+      'all: some of its trials; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; changes: some of docker-options,podman-options,nomad,docker,podman; clusters: some of patroni,redis,redis-by-address,rabbitmq,galera, or SYSTEM/VARIANT; kernels: some of its checks; release: some of install,examples,upgrade,arm64',
       commaList,
     )
     .option('--skip <trials>', 'all: leave these trials out', commaList)
@@ -88,7 +89,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--package <file>',
-      'application, changes, kernels: install this Debian package; default: one of this clone',
+      'application, changes, clusters, kernels: install this Debian package; default: one of this clone',
     )
     .option('--separate', 'application: with a process for each service of a manager')
     .option('--swarm', 'application: on hosts that are already a Docker Swarm')
@@ -124,6 +125,7 @@ export function registerProofCommands(program: SkeinCommand): void {
       'skein verify application --only restore,power-cut',
       'skein verify application --distribution debian-11',
       'skein verify changes --only podman --seed 7',
+      'skein verify clusters --only redis,patroni/deny',
       'skein verify kernels --kernel 5.10 --only encrypted,reboot',
       'skein verify release --only install,upgrade',
     )

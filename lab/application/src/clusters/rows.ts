@@ -1,0 +1,104 @@
+// The clustered systems, and the variants in which each of them runs.
+
+import {
+  failoverAfterPowerCut,
+  failoverAndBack,
+  firstStart,
+  lostHost,
+  powerCut,
+  recreatedMember,
+  stopLeader,
+  type ClusterEvent,
+  type FailOver,
+} from './events';
+import { denyAfterAudit, switchOver } from './patroni';
+import type { Project, ProjectFiles } from './project';
+
+interface Variant {
+  readonly name: string;
+  /** Whether the Compose file keeps its lines `hostname:`. */
+  readonly hasHostnames: boolean;
+  /** Default: Compose creates the network. */
+  readonly createNetwork?: (project: Project) => Promise<unknown>;
+}
+
+interface ClusteredSystem extends ProjectFiles {
+  /** The folder of its Compose file, in the clone. */
+  readonly folder: string;
+  /** A shell script that runs once in a copy of that folder, before the hosts get it. */
+  readonly setup?: string;
+  readonly failOver: FailOver;
+  readonly events: readonly ClusterEvent[];
+  readonly variants: readonly Variant[];
+}
+
+export interface Row {
+  readonly name: string;
+  readonly system: ClusteredSystem;
+  readonly variant: Variant;
+}
+
+const variants: readonly Variant[] = [
+  { name: 'hostname', hasHostnames: true },
+  { name: 'no-hostname', hasHostnames: false },
+];
+const encrypted: Variant = {
+  name: 'encrypted',
+  hasHostnames: true,
+  createNetwork: (project) => project.skein(`network create ${project.network} --encrypted`),
+};
+const deny: Variant = { name: 'deny', hasHostnames: true, createNetwork: denyAfterAudit };
+
+const eventsWithoutBoot = [firstStart, recreatedMember, failoverAndBack];
+const events = [...eventsWithoutBoot, lostHost, powerCut];
+const usual = { failOver: stopLeader, events, variants };
+const redis = {
+  ...usual,
+  folder: 'lab/application/clusters/redis',
+  services: ['redis', 'sentinel'],
+  client: 'redis_client',
+} as const;
+
+const systems: readonly ClusteredSystem[] = [
+  {
+    name: 'patroni',
+    folder: 'examples/postgres',
+    setup: 'rm -rf secrets; ./make-secrets.sh',
+    services: ['patroni', 'etcd'],
+    client: 'patroni_client',
+    clientOptions: '--env-file secrets/passwords.env',
+    failOver: switchOver,
+    events: [...events, failoverAfterPowerCut],
+    variants: [...variants, encrypted, deny],
+  },
+  { ...redis, name: 'redis', setup: 'echo ANNOUNCE_NAMES=yes >.env' },
+  // By default, Sentinel remembers addresses. That does not survive a boot on a bridge either,
+  // since the containers of a host can swap their addresses.
+  {
+    ...redis,
+    name: 'redis-by-address',
+    setup: 'echo ANNOUNCE_NAMES=no >.env',
+    events: eventsWithoutBoot,
+  },
+  {
+    ...usual,
+    name: 'rabbitmq',
+    folder: 'lab/application/clusters/rabbitmq',
+    services: ['rabbit'],
+    client: 'rabbitmq_client',
+  },
+  {
+    ...usual,
+    name: 'galera',
+    folder: 'lab/application/clusters/galera',
+    services: ['galera'],
+    client: 'galera_client',
+  },
+];
+
+export const rows: readonly Row[] = systems.flatMap((system) =>
+  system.variants.map((variant) => ({ name: `${system.name}/${variant.name}`, system, variant })),
+);
+
+/** The names that `--only` takes. */
+export const clusterNames: readonly string[] = [...systems, ...rows].map(({ name }) => name);
