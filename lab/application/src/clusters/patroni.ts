@@ -31,8 +31,11 @@ export async function denyAfterAudit(project: Project): Promise<void> {
   await project.skein(`network update ${network} --policy deny`);
   const rules = await project.skein(`policy list ${network}`);
   demand(/=client +service=primary +5432/.test(rules), `no rule names the alias: ${rules}`);
+  await project.remove();
+}
+
+export async function demandDenied(project: Project): Promise<void> {
   const forbidden = 'docker exec client bash -c "</dev/tcp/etcd1/2379"';
   const { stderr } = await project.hosts.try(project.hostOf(3), forbidden);
   demand(stderr.includes('Connection refused'), `etcd does not refuse the client: ${stderr}`);
-  await project.remove();
 }

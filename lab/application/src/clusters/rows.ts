@@ -11,7 +11,7 @@ import {
   type ClusterEvent,
   type FailOver,
 } from './events';
-import { denyAfterAudit, switchOver } from './patroni';
+import { demandDenied, denyAfterAudit, switchOver } from './patroni';
 import type { Project, ProjectFiles } from './project';
 
 interface Variant {
@@ -20,6 +20,8 @@ interface Variant {
   readonly hasHostnames: boolean;
   /** Default: Compose creates the network. */
   readonly createNetwork?: (project: Project) => Promise<unknown>;
+  /** Throws if the started project lacks the protection that `createNetwork` has asked for. */
+  readonly checkNetwork?: (project: Project) => Promise<unknown>;
 }
 
 interface ClusteredSystem extends ProjectFiles {
@@ -46,8 +48,15 @@ const encrypted: Variant = {
   name: 'encrypted',
   hasHostnames: true,
   createNetwork: (project) => project.skein(`network create ${project.network} --encrypted`),
+  checkNetwork: (project) =>
+    project.skein(`network show ${project.network} --json | grep encryptedSince`),
 };
-const deny: Variant = { name: 'deny', hasHostnames: true, createNetwork: denyAfterAudit };
+const deny: Variant = {
+  name: 'deny',
+  hasHostnames: true,
+  createNetwork: denyAfterAudit,
+  checkNetwork: demandDenied,
+};
 
 const eventsWithoutBoot = [firstStart, recreatedMember, failoverAndBack];
 const events = [...eventsWithoutBoot, lostHost, powerCut];

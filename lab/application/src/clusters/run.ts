@@ -6,6 +6,7 @@ import { secondsSince } from '../checks';
 import { warningsOf } from '../host-setup';
 import { Hosts } from '../hosts';
 import { demandMachine, system as rootFileSystem, withPackage, type RunOptions } from '../systems';
+import { firstStart } from './events';
 import { outcomeText, problemOf, tally, type EventOutcome, type History } from './outcomes';
 import { Project, type Driver } from './project';
 import { rows, type Row } from './rows';
@@ -109,13 +110,14 @@ class Trial {
     return outcomes;
   }
 
-  async *#events({ system }: Row, project: Project): AsyncGenerator<EventOutcome> {
+  async *#events({ system, variant }: Row, project: Project): AsyncGenerator<EventOutcome> {
     let counted = 0;
     for (const event of system.events) {
       const startedAt = performance.now();
       const before = await project.addresses();
       await event.run(project, system.failOver);
       await project.untilWhole();
+      if (event === firstStart && project.driver === 'skein') await variant.checkNetwork?.(project);
       const history = await project.ask<History>('history');
       const after = await project.addresses();
       const changedAddresses = before.filter((line) => !after.includes(line)).length;
