@@ -22,7 +22,7 @@ arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping
 cloud) base=$("$0" host "$suite") packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
-# The image of the clustered systems, with a Python client for each. It has the packages of examples/postgres/Dockerfile.
+# The packages of examples/postgres/Dockerfile, the other clustered systems, and their clients.
 clusters)
   packages='etcd-server patroni python3-etcd postgresql curl redis-server redis-sentinel rabbitmq-server mariadb-server galera-4'
   packages+=' python3-psycopg2 python3-redis python3-pika python3-pymysql'

@@ -1,5 +1,5 @@
-// skein verify clusters: runs clustered databases and queues through faults, on Skein and on Docker's
-// bridge, and prints a table. The implementation is in lab/application/src/clusters.
+// skein verify clusters: runs clustered databases and queues through faults, on Skein and on
+// Docker's bridge, and prints a table. The implementation is in lab/application/src/clusters.
 
 import { clusterNames, outcomeText, runClusters, type ClustersReport } from '@skein/application';
 import type { Output } from '@skein/cli-output';

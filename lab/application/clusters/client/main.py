@@ -1,4 +1,4 @@
-"""main.py MODULE: writes numbers to a clustered system without end, and answers the trial's questions.
+"""main.py MODULE: writes numbers to a clustered system, and answers the trial's questions.
 
 The module has these functions, which raise an exception if they fail:
   prepare()      creates the table or queue

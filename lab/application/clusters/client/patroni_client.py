@@ -62,7 +62,7 @@ def check_whole():
 
 
 def hold(leader):
-    """Opens a connection to the leader's Patroni. Unlike PostgreSQL, it goes on after a demotion."""
+    """Opens a connection to the leader's Patroni. Unlike PostgreSQL, it outlives a demotion."""
     global held
     held = socket.create_connection(('primary' if HAS_PRIMARY else leader, 8008), timeout=5)
     held.sendall(b'GET /patroni HTTP/1.0\r\n')

@@ -70,7 +70,7 @@ async function loseHost(project: Project): Promise<void> {
   await project.hosts.boot('h1');
 }
 
-/** The control has one host. Its containers lose their links first, so that no peer gets a reset. */
+/** The control has one host. The links go down first, so that no peer gets a reset. */
 async function loseContainers(project: Project): Promise<void> {
   const ids = (await project.compose(1, `ps -q ${project.servicesOf(1)}`)).replaceAll('\n', ' ');
   await project.on(

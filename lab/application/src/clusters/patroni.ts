@@ -5,7 +5,7 @@ import { demand, demandEqual } from '../checks';
 import { failoverAndBack, firstStart, type FailOver } from './events';
 import type { Project } from './project';
 
-/** Skein must reset a connection to the demoted leader. The control shows that nothing else does. */
+/** Skein must reset a connection to the demoted leader. In the control, it must stay open. */
 export const switchOver: FailOver = async (project, leader) => {
   const candidate = leader === 1 ? 'patroni2' : 'patroni1';
   await project.ask(`hold/patroni${leader}`);

@@ -1,5 +1,5 @@
-// Runs clustered databases and queues through faults on booted hosts, one system at a time. The same
-// files run on Docker's bridge meanwhile, as the control.
+// Runs clustered databases and queues through faults on booted hosts, one system at a time.
+// The same files run on Docker's bridge meanwhile, as the control.
 
 import { join } from 'node:path';
 import { secondsSince } from '../checks';

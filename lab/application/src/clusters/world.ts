@@ -28,7 +28,7 @@ export async function startHosts(hosts: Hosts, sources: Sources): Promise<void> 
   await hosts.onAll(joinCommandIn(await hosts.on(managerHost, 'skein init')));
 }
 
-/** The image has about 1 GiB, and disks are in memory. So the workers get hard links to one import. */
+/** The image has 1 GiB, and disks are in memory. So the workers get hard links to one import. */
 async function shareImage(hosts: Hosts, { home, image }: Sources): Promise<void> {
   await hosts.on(bridgeHost, 'systemctl start docker');
   const script = join(home, 'lab/application/hosts.sh');
