@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import {
   lackingForHosts,
+  programsForClusters,
   programsForKernels,
   programsForRelease,
   programsForUnderlays,
@@ -117,6 +118,7 @@ export const trials: readonly Trial[] = [
     command: `verify changes --only ${parts}`,
     lacking: toBoot(),
   })),
+  { name: 'clusters', command: 'verify clusters', lacking: toBoot(...programsForClusters) },
   ...[
     { name: 'release', parts: ['install', 'examples', 'upgrade'] },
     { name: 'arm64', parts: ['arm64'] },

@@ -68,6 +68,7 @@ export type Verifiable =
   | 'etcd-api'
   | 'application'
   | 'changes'
+  | 'clusters'
   | 'kernels'
   | 'underlays'
   | 'release';
@@ -82,6 +83,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   'etcd-api': ['requests', 'seed'],
   application: ['only', 'package', 'swarm', 'adopt', 'sites', 'separate', 'distribution'],
   changes: ['only', 'package', 'seed', 'seeds', 'steps'],
+  clusters: ['only', 'package'],
   kernels: ['only', 'package', 'kernel'],
   underlays: ['only', 'package'],
   release: ['only'],
@@ -113,6 +115,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   if (what === 'changes') {
     const { verifyChanges } = await import('./verify-changes');
     return verifyChanges({ ...options, json });
+  }
+  if (what === 'clusters') {
+    const { verifyClusters } = await import('./verify-clusters');
+    return verifyClusters({ ...options, json });
   }
   if (what === 'kernels') {
     const { verifyKernels } = await import('./verify-kernels');
