@@ -49,6 +49,7 @@ export * from './services';
 export * from './published-ports';
 export * from './policies';
 export * from './own-endpoints';
+export * from './declared-difference';
 export * from './discovery';
 export * from './docker-swarm';
 export * from './access';

@@ -7,6 +7,7 @@ import {
   createNetworkContract,
   creationOf,
   deleteNetworkContract,
+  demandAsDeclared,
   demandOfManagers,
   dockerNetworkLabel,
   goesWithLastUser,
@@ -26,7 +27,6 @@ import { demandEnrolled } from '../hosts/enrolments';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { demandAsDeclared } from './declared-difference';
 import { hasAdditions } from './operator-additions';
 
 export interface DeclaredNetworksOptions {

@@ -18,6 +18,7 @@ export class DockerHost extends Host {
   names = new AnnouncedNames();
   runtimes = new Runtimes();
   private readonly pluginDisk = new PluginDisk();
+  private readonly notes = new Map<string, object>();
   private readonly logger: Logger;
   private endpointIds = 0;
 
@@ -52,6 +53,10 @@ export class DockerHost extends Host {
       }),
       connectToEngine: () => connectTo(engine, place),
       file: this.pluginDisk.open(),
+      noteFile: (name) => ({
+        read: () => this.notes.get(name),
+        write: (value) => void this.notes.set(name, value),
+      }),
       sandboxes: {
         isNamespace: (path) => kernel.sandboxes.has(path),
         routesField: async () => ({}),

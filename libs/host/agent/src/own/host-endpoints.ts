@@ -146,6 +146,10 @@ export class HostEndpoints {
       .endpoints.filter(({ host, id }) => host === hostId && id.startsWith(idPrefix));
   }
 
+  hasAddressIn(networkId: string): boolean {
+    return this.#options.own.records.some((own) => own.networkId === networkId && !isGivenUp(own));
+  }
+
   /** A network on which this host has or keeps an endpoint, by id or name. */
   network(reference: string): ShareNetwork | undefined {
     const { networks } = this.side.share();

@@ -27,6 +27,7 @@ import { interfaceFault } from './sandbox-checks';
 export interface CniPluginOptions extends ContainerInterfacesOptions {
   /** The folder through which the plugin's script calls. */
   readonly path: string;
+  readonly bootId: string;
   readonly stateDir: string;
 }
 
@@ -37,7 +38,7 @@ const netavarkCommands: ReadonlySet<string> = new Set(['create', 'setup', 'teard
 
 /** Undefined if the agent has no folder for the calls. */
 export function openCniPlugin(
-  { hostId, cniDir: path, resolvConf, podmanSocket, stateDir }: RuntimeSettings,
+  { hostId, bootId, cniDir: path, resolvConf, podmanSocket, stateDir }: RuntimeSettings,
   endpoints: HostEndpoints,
   logger: Logger,
 ): CniPlugin | undefined {
@@ -46,6 +47,7 @@ export function openCniPlugin(
   const searchDomains = (): readonly string[] => file.searchDomains();
   const plugin = new CniPlugin({
     hostId,
+    bootId,
     path,
     endpoints,
     searchDomains,
@@ -210,7 +212,8 @@ export class CniPlugin implements RuntimePlugin {
       // First, because the host knows its containers only from its share.
       if (isAwaited()) await endpoints.cluster.demandConnected();
       const networkId = endpoints.network(spec.network)?.id ?? '';
-      const isNew = !endpoints.hasRun(networkId, [this.#interfaces.containerOf(spec)]);
+      // Only the id counts: after `compose down`, the same name may come from a changed file (P13).
+      const isNew = !endpoints.hasRun(networkId, [{ name: '', id: spec.containerId }]);
       if (declaration !== undefined && isNew && isAwaited())
         await this.#networks.declare(declaration, {
           remainingMs: () => (isAwaited() ? lookupMs : 0),

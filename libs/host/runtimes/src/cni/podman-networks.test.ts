@@ -36,7 +36,8 @@ beforeEach(() => {
   mkdirSync(folder);
   [enrolled, joined, sent] = [[network('web')], [], []];
   const request = async ({ verb }: { verb: string }, body: object): Promise<object> => {
-    if (verb !== 'enrolment') return (sent.push({ verb, ...body }), onSent(), {});
+    if (verb !== 'enrolment')
+      return (sent.push({ verb, ...body }), onSent(), { network: ofCompose });
     if (enrolled instanceof SkeinError) throw enrolled;
     return { networks: enrolled, mark: 'm' };
   };
@@ -44,7 +45,7 @@ beforeEach(() => {
   const common = { hostId: 'h1', time, logger: silentLogger };
   const { endpoints } = withGivenRegistry({ time, request, share: () => ({ networks: joined }) });
   endpoints.cluster.connect();
-  networks = new PodmanNetworks({ ...common, stateDir, endpoints });
+  networks = new PodmanNetworks({ ...common, bootId: 'b1', stateDir, endpoints });
   networks.connect(endpoints.side);
 });
 afterEach(() => {
@@ -109,6 +110,7 @@ it('lists a network of podman-compose as used until Podman has removed it, even 
   connect('netavark');
   const options = { 'io.skein.declares': 'true' };
   put('shop_default.json', { name: 'shop_default', driver: 'skein', options });
+  enrolled = [ofCompose];
   await networks.declare({ name: 'shop-default' }, noLimit);
   await filesWith([ofCompose]);
   writeFileSync(join(folder, 'shop_default.json'), '');

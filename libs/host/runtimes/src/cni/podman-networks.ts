@@ -7,14 +7,10 @@ import { join } from 'node:path';
 import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { Mutex, Rounds, type Time } from '@skein/basics';
 import {
-  creationOf,
-  declareNetworkContract,
-  dockerNetworkLabel,
   goesWithLastUser,
   podmanSetupName,
   podmanSetupSchema,
   SkeinError,
-  useNetworksContract,
   type EnrolledNetwork,
   type PodmanSetup,
 } from '@skein/contracts';
@@ -22,13 +18,16 @@ import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { Enrolment } from '../enrolment';
 import type { Declaration } from '../docker/plugin-core';
+import { noteFile } from '../note-file';
+import { UsedNetworks } from '../used-networks';
 import { PodmanFolder, type PodmanNetwork } from './podman-folder';
 
 export interface PodmanNetworksOptions {
   readonly hostId: string;
+  readonly bootId: string;
   readonly stateDir: string;
   readonly podmanSocket?: string | undefined;
-  readonly endpoints: Pick<HostEndpoints, 'cluster'>;
+  readonly endpoints: HostEndpoints;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -39,12 +38,12 @@ const usualSetup: PodmanSetup = { backend: 'netavark', folder: '/etc/containers/
 
 export class PodmanNetworks {
   readonly #options: PodmanNetworksOptions;
-  #cluster: { readonly side: ClusterSide; readonly enrolment: Enrolment } | undefined;
+  #cluster:
+    | { readonly side: ClusterSide; readonly enrolment: Enrolment; readonly used: UsedNetworks }
+    | undefined;
   #isOutdated = true;
   /** Compose's `down` and `up` may follow each other within a second. If the removal is missed, the network keeps its former options. */
   #watcher: FSWatcher | undefined;
-  /** The last list of used networks that the registry has confirmed. */
-  #reported: string | undefined;
   /** One task at a time: a list from before a declaration would delete the new network. */
   readonly #mutex = new Mutex();
   readonly #passes: Rounds;
@@ -62,7 +61,7 @@ export class PodmanNetworks {
   }
 
   connect(side: ClusterSide): void {
-    const { hostId, logger } = this.#options;
+    const { hostId, stateDir, logger } = this.#options;
     const enrolment = new Enrolment({
       hostId,
       logger,
@@ -70,7 +69,9 @@ export class PodmanNetworks {
       joined: () => [],
       onChange: () => undefined,
     });
-    this.#cluster = { side, enrolment };
+    const file = noteFile(stateDir, 'podman-networks', logger);
+    const used = new UsedNetworks({ ...this.#options, engine: 'podman', enrolment, file });
+    this.#cluster = { side, enrolment, used };
     this.#passes.every(passEveryMs);
     void this.#passes.run();
   }
@@ -87,7 +88,7 @@ export class PodmanNetworks {
   }
 
   sendAgain(): void {
-    this.#reported = undefined;
+    this.#cluster?.used.reportAgain();
   }
 
   /** Resolves when Podman has the network, or at once if the agent does not keep Podman's networks. */
@@ -106,15 +107,7 @@ export class PodmanNetworks {
 
   /** Creates the network unless it exists. To be called for each container, since another host may have removed the network last. */
   async declare(declaration: Declaration, limit: TimeLimit): Promise<void> {
-    const { hostId: host, endpoints } = this.#options;
-    const body = { host, engine: 'podman', network: creationOf(declaration) } as const;
-    const send = ({ messenger }: ClusterSide, timeoutMs: number) =>
-      this.#mutex.pass(() => {
-        this.#isOutdated = true;
-        this.#reported = undefined;
-        return messenger.request(declareNetworkContract, body, { timeoutMs });
-      });
-    await endpoints.cluster.ask(send, limit);
+    await this.#mutex.pass(async () => this.#cluster?.used.declare(declaration, limit));
   }
 
   async #tryPass(): Promise<void> {
@@ -126,21 +119,26 @@ export class PodmanNetworks {
 
   async #pass(): Promise<void> {
     if (this.#cluster === undefined) return;
-    const { side, enrolment } = this.#cluster;
+    const { side, enrolment, used } = this.#cluster;
     const setup = this.#readSetup();
     const folder = new PodmanFolder(setup ?? usualSetup);
     if (setup === undefined && (this.#options.podmanSocket === undefined || !folder.exists)) return;
     this.#watcher ??= folder.watch(() => void this.#passes.run());
-    if (this.#isOutdated) {
+    if (this.#isOutdated && this.#options.endpoints.cluster.untilOutageMs > 0) {
       this.#isOutdated = false;
       await enrolment.refresh().catch((thrown: unknown) => {
         this.#isOutdated = true;
         throw thrown;
       });
     }
-    const networks = enrolment.networks ?? [];
-    if (setup !== undefined) this.#update(folder, networks, side);
-    await this.#report(folder, networks.filter(goesWithLastUser));
+    const { networks } = enrolment;
+    if (setup !== undefined && networks !== null) this.#update(folder, networks, side);
+    let found: PodmanNetwork[] | undefined;
+    await used.report(
+      (network) =>
+        (found ??= folder.list()).some((each) => standsFor(each, network)) ||
+        folder.isDamaged(network.engineName),
+    );
   }
 
   #update(folder: PodmanFolder, networks: readonly EnrolledNetwork[], side: ClusterSide): void {
@@ -169,23 +167,6 @@ export class PodmanNetworks {
     if (faults.length > 0) throw faults[0];
   }
 
-  async #report(folder: PodmanFolder, shared: readonly EnrolledNetwork[]): Promise<void> {
-    if (shared.length === 0) return;
-    const { hostId: host, endpoints } = this.#options;
-    const found = folder.list();
-    const used = shared.filter(
-      (network) =>
-        found.some((each) => standsFor(each, network)) ||
-        folder.isDamaged(network.labels[dockerNetworkLabel] ?? ''),
-    );
-    const networks = used.map(({ id }) => id).toSorted();
-    if (networks.join() === this.#reported) return;
-    await endpoints.cluster.ask(({ messenger }, timeoutMs) =>
-      messenger.request(useNetworksContract, { host, engine: 'podman', networks }, { timeoutMs }),
-    );
-    this.#reported = networks.join();
-  }
-
   /** Read each time, since `init` and `join` write it after they have started the agent. */
   #readSetup(): PodmanSetup | undefined {
     const path = join(this.#options.stateDir, podmanSetupName);
@@ -195,6 +176,9 @@ export class PodmanNetworks {
 
 const nameOf = ({ name }: { readonly name: string }): string => name;
 
-function standsFor({ network }: PodmanNetwork, { id, name }: EnrolledNetwork): boolean {
+function standsFor(
+  { network }: PodmanNetwork,
+  { id, name }: Pick<EnrolledNetwork, 'id' | 'name'>,
+): boolean {
   return network === id || network?.toLowerCase() === name;
 }

@@ -4,11 +4,7 @@ import { expect, it } from '@jest/globals';
 import { DeclaredObjects } from './declared-objects';
 import type { EngineNetwork } from './plugin-core';
 
-const network = {
-  id: 'n1',
-  name: 'shop-default',
-  labels: { 'skein.docker-network': 'shop_default' },
-};
+const network = { id: 'n1', engineName: 'shop_default' };
 const objectOf = (id: string): EngineNetwork => ({
   id,
   name: 'shop_default',
@@ -21,18 +17,13 @@ const objectOf = (id: string): EngineNetwork => ({
 });
 
 it('keeps a network whose object it has found without saved state, until that object is gone', async () => {
-  const reports: string[][] = [];
-  const messenger = {
-    request: async (_: unknown, body: { networks: string[] }) => reports.push(body.networks),
-  };
+  const reports: boolean[] = [];
   const declared = new DeclaredObjects({
-    hostId: 'h1',
-    enrolment: { networks: [network] },
-    ask: (work: (link: object) => unknown) => work({ messenger }),
+    usedNetworks: { report: (isUsed: (asked: object) => boolean) => reports.push(isUsed(network)) },
     pluginState: { bindings: new Map(), replacements: new Map(), placeholders: new Map() },
   } as never);
   await declared.report([objectOf('found')]);
   // After `down` and `up`, the new object may declare the network otherwise.
   await declared.report([objectOf('new')]);
-  expect(reports).toEqual([['n1'], []]);
+  expect(reports).toEqual([true, false]);
 });

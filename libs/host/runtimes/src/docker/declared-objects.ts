@@ -1,17 +1,10 @@
-// Declares the networks that the engine's objects stand for, and tells the registry which of them this engine still uses: it deletes a
-// network of Compose that no engine uses.
+// Finds the networks that the engine's objects stand for, and binds late-bound objects to them.
 
-import type { ClusterAccess, TimeLimit } from '@skein/agent';
+import { mayPass, type TimeLimit } from '@skein/agent';
 import { Mutex } from '@skein/basics';
-import {
-  creationOf,
-  declareNetworkContract,
-  dockerNetworkLabel,
-  goesWithLastUser,
-  SkeinError,
-  useNetworksContract,
-} from '@skein/contracts';
+import { SkeinError } from '@skein/contracts';
 import type { Enrolment } from '../enrolment';
+import type { UsedNetworks } from '../used-networks';
 import type { ContainerSummary, EngineApi, EngineInfo } from './engine-api';
 import {
   declarationFor,
@@ -19,16 +12,14 @@ import {
   isLateBound,
   namedNetwork,
   objectsOfPool,
-  type Declaration,
   type EngineNetwork,
   type PluginState,
   type WantedNetwork,
 } from './plugin-core';
 
 export interface DeclaredObjectsOptions {
-  readonly hostId: string;
   readonly api: EngineApi;
-  readonly ask: ClusterAccess['ask'];
+  readonly usedNetworks: UsedNetworks;
   readonly enrolment: Enrolment;
   readonly pluginState: PluginState;
 }
@@ -42,8 +33,6 @@ export class DeclaredObjects {
   readonly #mutex = new Mutex();
   /** The networks that were declared for placeholders, by the ids of those. */
   readonly #ofPlaceholders = new Map<string, string>();
-  /** The last list of used networks that the registry has confirmed. */
-  #reported: string | undefined;
   /** The ids of the objects that are older than this agent. */
   #found: ReadonlySet<string> | undefined;
 
@@ -51,24 +40,13 @@ export class DeclaredObjects {
     this.#options = options;
   }
 
-  reportAgain(): void {
-    this.#reported = undefined;
-  }
-
   report(objects: readonly EngineNetwork[], deadline?: TimeLimit): Promise<void> {
-    const { hostId: host, enrolment, ask } = this.#options;
-    return this.#mutex.pass(async () => {
-      const shared = (enrolment.networks ?? []).filter(goesWithLastUser).map(({ id }) => id);
-      const used = this.#used(objects);
-      const networks = shared.filter((id) => used.has(id)).toSorted();
-      const text = networks.join();
-      if (shared.length === 0 || text === this.#reported) return;
-      await ask(
-        ({ messenger }, timeoutMs) =>
-          messenger.request(useNetworksContract, { host, networks }, { timeoutMs }),
+    return this.#mutex.pass(() => {
+      const { ids, names } = this.#used(objects);
+      return this.#options.usedNetworks.report(
+        ({ id, engineName }) => ids.has(id) || names.has(engineName),
         deadline,
       );
-      this.#reported = text;
     });
   }
 
@@ -108,7 +86,10 @@ export class DeclaredObjects {
     const found = objectsOfPool(poolId, lateBound, pluginState.bindings);
     if ('kind' in found) throw new SkeinError(found.code, found.message);
     // First, so that a network that was removed and is now declared otherwise is gone.
-    if (found.some(({ id }) => !pluginState.bindings.has(id))) await this.report(objects, deadline);
+    if (found.some(({ id }) => !pluginState.bindings.has(id)))
+      await this.report(objects, deadline).catch((thrown: unknown) => {
+        if (!mayPass(SkeinError.from(thrown))) throw thrown;
+      });
     for (const object of found) await this.bind(object, deadline, poolId);
   }
 
@@ -116,22 +97,18 @@ export class DeclaredObjects {
    * The plugin's state is newer than the list of objects, but may have been lost. So an older object without a binding keeps the network
    * that is named after it.
    */
-  #used(objects: readonly EngineNetwork[]): Set<string | undefined> {
+  #used(objects: readonly EngineNetwork[]): Record<'ids' | 'names', Set<string | undefined>> {
     const { bindings, replacements, placeholders } = this.#options.pluginState;
     for (const id of this.#ofPlaceholders.keys())
       if (!placeholders.has(id)) this.#ofPlaceholders.delete(id);
     const found = (this.#found ??= new Set(objects.map(({ id }) => id)));
     const unknown = objects.filter(({ id }) => found.has(id) && !bindings.has(id));
-    const names = new Set(unknown.map(({ name }) => name));
-    const named = (this.#options.enrolment.networks ?? []).filter(({ labels }) =>
-      names.has(labels[dockerNetworkLabel] ?? ''),
-    );
-    return new Set([
-      ...named.map(({ id }) => id),
+    const ids = new Set([
       ...objects.map(namedNetwork),
       ...[...bindings.values(), ...replacements.values()].map(({ network }) => network),
       ...this.#ofPlaceholders.values(),
     ]);
+    return { ids, names: new Set(unknown.map(({ name }) => name)) };
   }
 
   async #declare(
@@ -139,14 +116,13 @@ export class DeclaredObjects {
     fixedAddresses: readonly string[],
     deadline: TimeLimit,
   ): Promise<WantedNetwork> {
-    const { api, enrolment } = this.#options;
+    const { api, enrolment, usedNetworks } = this.#options;
     this.engine ??= await api.info();
     const declaration = declarationFor(object, this.engine, fixedAddresses);
     if ('kind' in declaration) throw new SkeinError(declaration.code, declaration.message);
     // The option may give the network's id.
     const { name } = enrolment.find(declaration.name) ?? declaration;
-    this.#reported = undefined;
-    return declareNetwork(this.#options, { ...declaration, name }, deadline);
+    return usedNetworks.declare({ ...declaration, name }, deadline);
   }
 }
 
@@ -156,26 +132,4 @@ export function fixedAddressesOf(containers: readonly ContainerSummary[]): strin
     .flatMap(({ IPAMConfig: given }) =>
       [given?.IPv4Address || [], given?.IPv6Address || []].flat(),
     );
-}
-
-/** Creates the network unless it exists, and waits until this host knows it. */
-export async function declareNetwork(
-  { hostId: host, ask, enrolment }: Pick<DeclaredObjectsOptions, 'hostId' | 'ask' | 'enrolment'>,
-  network: Declaration,
-  deadline: TimeLimit,
-): Promise<WantedNetwork> {
-  const { network: declared } = await ask(
-    ({ messenger }, timeoutMs) =>
-      messenger.request(
-        declareNetworkContract,
-        { host, network: creationOf(network) },
-        { timeoutMs },
-      ),
-    deadline,
-  );
-  const isKnown = () => enrolment.networks?.some(({ id }) => id === declared.id) === true;
-  // The first time, this may share a request that was sent before the network existed.
-  for (let time = 0; time < 2 && !isKnown(); time += 1)
-    await ask(() => enrolment.refresh(), deadline);
-  return declared;
 }

@@ -20,15 +20,14 @@ import {
   type Attached,
   type AttachOrder,
   type Call,
-  type Declaration,
   type KnownNetwork,
 } from './plugin-core';
 import { callHandler } from './call-handler';
 import type { DockerPorts } from './docker-ports';
 import type { JoiningEndpoint } from './early-labels';
 import { EngineLink } from './engine-link';
-import { declareNetwork } from './declared-objects';
 import { Enrolment } from '../enrolment';
+import { UsedNetworks } from '../used-networks';
 import { FailedStarts } from './failed-starts';
 
 export interface DockerPluginOptions extends DockerPorts {
@@ -43,6 +42,7 @@ export interface DockerPluginOptions extends DockerPorts {
 
 interface ReachedCluster {
   readonly enrolment: Enrolment;
+  readonly usedNetworks: UsedNetworks;
   readonly share: ClusterSide['share'];
   readonly engine: EngineLink | undefined;
 }
@@ -128,7 +128,10 @@ export class DockerPlugin implements RuntimePlugin {
       joined: () => side.share().networks,
       onChange: () => this.#cluster?.engine?.compare(),
     });
-    this.#cluster = { enrolment, share: side.share, engine: this.#linkTo(side, enrolment) };
+    const file = this.#options.noteFile('docker-networks');
+    const usedNetworks = new UsedNetworks({ ...this.#options, enrolment, file });
+    const engine = this.#linkTo(side, enrolment, usedNetworks);
+    this.#cluster = { enrolment, usedNetworks, share: side.share, engine };
     // First, because the waiting calls may request the same addresses.
     await this.#detachPostponed();
     this.#resolveReached(this.#cluster);
@@ -183,7 +186,11 @@ export class DockerPlugin implements RuntimePlugin {
     this.#file.close(this.#plugin.pluginState);
   }
 
-  #linkTo({ describe, share, isShareKnown, committed }: ClusterSide, enrolment: Enrolment) {
+  #linkTo(
+    { describe, share, isShareKnown, committed }: ClusterSide,
+    enrolment: Enrolment,
+    usedNetworks: UsedNetworks,
+  ) {
     const { hostId, logger, connectToEngine, sandboxes, time } = this.#options;
     if (connectToEngine === undefined) return undefined;
     return new EngineLink({
@@ -195,7 +202,7 @@ export class DockerPlugin implements RuntimePlugin {
       enrolment,
       committed,
       pluginState: this.#plugin.pluginState,
-      ask: (send, limit) => this.#options.endpoints.cluster.ask(send, limit),
+      usedNetworks,
       endpoints: this.#options.endpoints,
       share: () => (isShareKnown() ? share() : undefined),
       time,
@@ -255,6 +262,8 @@ export class DockerPlugin implements RuntimePlugin {
   async #execute(call: Call, deadline: TimeLimit): Promise<object> {
     if (call.method === 'IpamDriver.RequestAddress')
       await (await this.#demandCluster()).engine?.orphans.recover();
+    // The agent must follow the engine's events before Compose creates containers on a placeholder.
+    if (call.method === 'NetworkDriver.CreateNetwork') await this.#demandCluster();
     let isFresh = false;
     for (let round = 0; round < maxRounds; round += 1) {
       const action = this.#plugin.handle(call, {
@@ -324,7 +333,7 @@ export class DockerPlugin implements RuntimePlugin {
         await Promise.all([this.#tellSandboxes(), this.#plug(action.id, deadline)]);
         return null;
       case 'declare':
-        await this.#declare(action.network, deadline);
+        await (await this.#demandCluster()).usedNetworks.declare(action.network, deadline);
         return null;
       case 'declareFor':
         await (
@@ -431,12 +440,5 @@ export class DockerPlugin implements RuntimePlugin {
       'network_not_found',
       "The agent does not use Docker's socket, so it needs the network's name: use --ipam-opt net=NAME",
     );
-  }
-
-  async #declare(network: Declaration, deadline: TimeLimit): Promise<void> {
-    const { hostId, endpoints } = this.#options;
-    const { enrolment } = await this.#demandCluster();
-    const ask = endpoints.cluster.ask.bind(endpoints.cluster);
-    await declareNetwork({ hostId, ask, enrolment }, network, deadline);
   }
 }

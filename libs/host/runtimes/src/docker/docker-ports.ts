@@ -2,6 +2,7 @@
 
 import type { Time } from '@skein/basics';
 import type { routesField } from '../default-routes';
+import type { NoteFile } from '../note-file';
 import type { EngineConnection } from './engine-api';
 import type { PluginStateFile } from './plugin-state-file';
 
@@ -19,6 +20,7 @@ export interface DockerPorts {
   /** Undefined if the engine's API is not used. */
   readonly connectToEngine: ConnectToEngine | undefined;
   readonly file: Pick<PluginStateFile, 'read' | 'write' | 'close'>;
+  readonly noteFile: (name: string) => NoteFile;
   readonly sandboxes: {
     readonly isNamespace: (path: string) => boolean;
     readonly routesField: typeof routesField;

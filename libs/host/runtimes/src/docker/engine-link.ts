@@ -167,7 +167,7 @@ export class EngineLink {
   /** Sends the names of all containers again. */
   describeAgain(): void {
     this.#reporter.forgetSent();
-    this.objects.declared.reportAgain();
+    this.#options.usedNetworks.reportAgain();
     this.compare();
   }
 

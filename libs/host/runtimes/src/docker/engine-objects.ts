@@ -83,7 +83,6 @@ export class EngineObjects {
     const objects = await this.#replacer.whileContainersWait((handled) =>
       this.#replaceAll(handled),
     );
-    if (objects === null) return;
     const { pluginState, mustSave } = this.#options;
     for (const object of objects) {
       if (!isLateBound(object) || pluginState.bindings.has(object.id)) continue;
@@ -96,10 +95,9 @@ export class EngineObjects {
     await this.#attempt('used networks', () => this.declared.report(objects));
   }
 
-  /** Returns the engine's objects afterwards. Null until the registry has answered, since it is unknown which objects should exist. */
-  async #replaceAll(handled: string[]): Promise<EngineNetwork[] | null> {
-    const { api, enrolment, pluginState } = this.#options;
-    if (enrolment.networks === null) return null;
+  /** Returns the engine's objects afterwards. */
+  async #replaceAll(handled: string[]): Promise<EngineNetwork[]> {
+    const { api, pluginState } = this.#options;
     const objects = await api.networks(...objectDrivers);
     // First, so that a network that was removed and is now declared otherwise is gone.
     await this.#attempt('used networks', () => this.declared.report(objects));

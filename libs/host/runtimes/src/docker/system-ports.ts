@@ -5,6 +5,7 @@ import { systemTime } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { isNamespace } from '@skein/netlink';
 import { routesField } from '../default-routes';
+import { noteFile } from '../note-file';
 import type { DockerPorts } from './docker-ports';
 import { EngineSocket } from './engine-socket';
 import { PluginServer } from './plugin-server';
@@ -29,6 +30,7 @@ export function systemPorts(
         ? undefined
         : (connections) => new EngineSocket(dockerSocket, connections),
     file: new PluginStateFile(stateDir),
+    noteFile: (name) => noteFile(stateDir, name, logger),
     sandboxes: { isNamespace, routesField },
     newEndpointId: () => `d${randomBytes(10).toString('hex')}`,
     time: systemTime,

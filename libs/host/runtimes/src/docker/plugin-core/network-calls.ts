@@ -39,6 +39,7 @@ export function createNetwork(body: Create, known: CallContext): Action {
     return placeholder(body, known);
   }
   const network = known.find(reference);
+  if (network === undefined && !known.isFresh) return { kind: 'ask' };
   const difference = network === undefined ? null : differenceOf(network, data);
   const isUndecided =
     options.subnet !== undefined || data.some(({ Pool }) => isOfEnginePools(Pool));
@@ -52,7 +53,6 @@ export function createNetwork(body: Create, known: CallContext): Action {
   const settings = { internal: body.Options[internalOption] === true, subnets };
   const declared = declarationOf(network?.name ?? reference, options, settings);
   if (network === undefined) {
-    if (!known.isFresh) return { kind: 'ask' };
     // If the object used our address driver, the request for its pool would have found the network.
     if (data.length === 0 || data.some(isOwnPool)) return notKnown(reference, known);
     return { kind: 'declare', network: declared };
@@ -78,16 +78,12 @@ function bind(body: Create, network: KnownNetwork, { pluginState }: CallContext)
   return reply();
 }
 
-/** Asks the cluster first, so that the user learns of an outage now. */
 function placeholder(body: Create, known: CallContext): Action {
-  if (!known.isFresh) return { kind: 'ask' };
   known.pluginState.placeholders.add(body.NetworkID);
   return reply();
 }
 
-/** Asks the cluster first, as for a placeholder. */
 function lateBound(body: Create, known: CallContext): Action {
-  if (!known.isFresh) return { kind: 'ask' };
   for (const { Pool } of [...body.IPv4Data, ...body.IPv6Data]) known.lateSubnets.delete(Pool);
   return reply();
 }

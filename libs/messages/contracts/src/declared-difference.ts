@@ -1,19 +1,16 @@
 // Compares an existing network with what an engine declares. What the engine leaves out may have any value. Pure.
 
-import {
-  dockerNetworkLabel,
-  SkeinError,
-  type NetworkRecord,
-  type NetworkSpec,
-} from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { address, cidr, cidrText, formatAddress } from '@skein/ip';
-import { optionsOff, updateFlagOf } from '@skein/share';
+import { dockerNetworkLabel, optionsOff, updateFlagOf } from '@skein/share';
+import type { NetworkSpec } from './ipam';
+import type { EnrolledNetwork } from './own-endpoints';
 
 const compared = [...Object.keys(optionsOff), 'mtu', 'vni'] as (keyof typeof optionsOff)[];
 
 /** Throws `network_differs`, or `network_name_taken` if two names of Docker give the same name. */
 export function demandAsDeclared(
-  network: NetworkRecord,
+  network: EnrolledNetwork,
   spec: NetworkSpec,
   hasPorts: boolean,
 ): void {

@@ -1,0 +1,31 @@
+// A small JSON file in the agent's folder. A plugin goes on if the file is lost or the disk is full.
+
+import { join } from 'node:path';
+import { readOwnFile, replaceFile } from '@skein/machine';
+import type { Logger } from '@skein/messaging';
+
+export interface NoteFile {
+  /** Returns undefined if the file is missing or damaged. */
+  read(): unknown;
+  write(value: object): void;
+}
+
+export function noteFile(stateDir: string, name: string, logger: Logger): NoteFile {
+  const path = join(stateDir, `${name}.json`);
+  return {
+    read: () => {
+      try {
+        return JSON.parse(readOwnFile(path));
+      } catch {
+        return undefined;
+      }
+    },
+    write: (value) => {
+      try {
+        replaceFile(path, JSON.stringify(value));
+      } catch (thrown) {
+        logger.warn({ path, fault: String(thrown) }, 'failed to save a file');
+      }
+    },
+  };
+}
