@@ -44,6 +44,11 @@ describeWherePossible(lacking, 'while no manager answers', () => {
       .catch(() => undefined);
     await control().call('start', { process: `engine-${host}` });
   };
+  const untilNamed = (text: string): Promise<void> =>
+    eventually(async () => {
+      const { body } = await docker.stack.call('GET', '/v1/hosts/h2');
+      expect(JSON.stringify(body.faults)).toContain(text);
+    }, 60_000);
 
   beforeAll(async () => {
     docker = await DockerStack.start(path);
@@ -95,9 +100,7 @@ describeWherePossible(lacking, 'while no manager answers', () => {
   it('a new container is refused with the reason', async () => {
     const { code, stderr } = await docker.engines.h2.try(...runArgs('new', 'front'));
     expect(code).not.toBe(0);
-    expect(stderr).toContain(
-      'a container that this host has not run before needs an address from a manager',
-    );
+    expect(stderr).toContain('this host has no spare address for a new container');
   });
 
   it('all hosts lose power, and their containers serve again', async () => {
@@ -109,9 +112,11 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     expect(await outcomes('h1', 'job', 'one')).toEqual(['failed']);
   });
 
-  it('when a manager is back, the store agrees, and the refused container starts', async () => {
+  it('when a manager is back, the store agrees, and the refused container is named', async () => {
     const before = await backendAddresses();
     await control().call('start', { process: 'nats' });
+    await untilNamed('new (its first start has failed)');
+    await docker.engines.h2.run('start', 'new');
     await eventually(async () => {
       expect(await outcomes('h1', 'front', 'api')).toEqual(['one', 'two']);
       const names = (await docker.endpoints('shop')).map(({ name }) => name);
@@ -135,5 +140,24 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     expect(await docker.stack.skein('endpoint list shop --stopped')).toMatch(/new +shop +h2/);
     await docker.engines.h2.run('rm', 'new');
     await eventually(async () => expect(await stopped()).toEqual([]));
+  });
+
+  it('`undrain` lists what it starts, and leaves a container alone that has moved', async () => {
+    const { h2, h3 } = docker.engines;
+    await h2.run(...runArgs('db', 'back'));
+    await eventually(async () => expect(await outcomes('h1', 'front', 'db')).toEqual(['db']));
+    await docker.stack.skein('host drain h2');
+    await control().call('stop', { process: 'engine-h2' });
+    await control().call('start', { process: 'engine-h2' });
+    await untilNamed('when the drain ends: db, one');
+    await h2.run('stop', 'db');
+    await h3.run(...runArgs('db', 'back'));
+    expect(await docker.stack.skein('host undrain h2')).toMatch(
+      /again\nstarted one\n.* db \(it was started on h3 meanwhile\)/,
+    );
+    expect(await h2.run('ps', '--format={{.Names}}')).toBe('one');
+    await eventually(async () =>
+      expect(await docker.stack.skein('events')).toMatch(/host.container-started.*one/),
+    );
   });
 });

@@ -19,6 +19,7 @@ import { Explainer } from './explain/explainer';
 import { Feeds } from './feeds/feeds';
 import type { Program } from './feeds/agent-programs';
 import { ForwardOpener } from './forwards/forward-opener';
+import { StartReports } from './hosts/start-reports';
 import { Enrolments } from './hosts/enrolments';
 import { DownSightings } from './hosts/down-sightings';
 import { FenceReclaim } from './hosts/fence-reclaim';
@@ -249,6 +250,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     hostBackends: (host: string, context: RequestContext) =>
       hostBackends({ view, feeds, messenger }, host, context),
     forwards: new ForwardOpener({ view, store, messenger, fence }),
+    startReports: new StartReports({ store, fence }),
     traffic: new TrafficQuery({ view, messenger, time }),
     queries: new Queries({ view, allowances, roster, feeds, time, leaseMs, registry, restore }),
     services,

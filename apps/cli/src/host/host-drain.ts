@@ -1,7 +1,7 @@
 // skein host drain and undrain.
 
 import { counted, formatDuration, parseDuration } from '@skein/cli-output';
-import type { HostBackends, HostView } from '@skein/contracts';
+import type { HostBackends, HostFault, HostView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { NotYet, poll, within } from '../client/poll';
 import { invalidField } from '../framework/invalid-field';
@@ -105,9 +105,18 @@ export async function undrain({ api, out }: Session, host: string): Promise<void
     });
   };
   const now = await out.progress('starting the containers that have waited', untilStarted());
-  const started = `; no container waits any more, and it has ${counted(now.endpoints, 'endpoint')}`;
-  out.show(
-    { ...done, host: now },
-    () => `${now.name} accepts new endpoints again${hasWaiting(done.host) ? started : ''}`,
-  );
+  const failures = (now.faults ?? []).filter(({ code }) => code === 'start_failed');
+  const down = containersOf(failures);
+  const waited = (done.host.faults ?? []).filter(({ code }) => code === 'host_draining');
+  const started = containersOf(waited).filter((name) => !down.includes(name));
+  const lines = [
+    `${now.name} accepts new endpoints again`,
+    ...started.map((name) => `started ${name}`),
+    ...failures.map(({ message }) => message),
+  ];
+  out.show({ ...done, host: now, started }, () => lines.join('\n'));
+}
+
+function containersOf(faults: readonly HostFault[]): string[] {
+  return faults.flatMap(({ containers = [] }) => containers);
 }

@@ -20,6 +20,7 @@ import {
   revokeJoinTokenContract,
   setRelayContract,
   updateHostContract,
+  reportStartContract,
   useNetworksContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -97,6 +98,11 @@ export class RegistryHostsController {
   @Serve(useNetworksContract, { role: 'active' })
   useNetworks(request: ParsedRequestOf<typeof useNetworksContract>, context: RequestContext) {
     return this.current.domain.declaredNetworks.use(request, context);
+  }
+
+  @Serve(reportStartContract, { role: 'active' })
+  reportStart(request: ParsedRequestOf<typeof reportStartContract>, context: RequestContext) {
+    return this.current.domain.startReports.record(request, context);
   }
 
   @Serve(publishKeysContract, { role: 'active' })

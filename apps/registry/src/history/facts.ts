@@ -7,6 +7,7 @@ import {
   endpointUpdatedEvent,
   forwardOpenedEvent,
   forwardRecordSchema,
+  hostContainerStartedEvent,
   hostDownEvent,
   hostKeyRotatedEvent,
   hostRemovedEvent,
@@ -18,6 +19,7 @@ import {
   parseStateKey,
   policyChangedEvent,
   type PolicyRecord,
+  reportStartContract,
   servicePublishedEvent,
   serviceUnpublishedEvent,
   type PortsRecord,
@@ -76,6 +78,7 @@ function factOf(event: StoreEvent): FactContent | FactContent[] | null {
   if (event.kv.key.startsWith(keys.allServices)) return serviceFact(read<ServiceRecord>(event));
   if (event.kv.key.startsWith(keys.policies)) return policyFacts(read<PolicyRecord>(event));
   if (event.kv.key === keys.lastForward) return forwardFact(event);
+  if (event.kv.key === keys.lastStart) return startFact(event);
   switch (parseStateKey(event.kv.key).kind) {
     case 'network':
       return networkFact(read<NetworkRecord>(event));
@@ -205,6 +208,15 @@ function forwardFact({ kv }: StoreEvent): FactContent | null {
     return { event: forwardOpenedEvent, subject: facts.endpointId, facts };
   } catch {
     // The key was deleted, or its value is invalid.
+    return null;
+  }
+}
+
+function startFact({ kv }: StoreEvent): FactContent | null {
+  try {
+    const { host, name } = reportStartContract.request.parse(JSON.parse(kv.value));
+    return { event: hostContainerStartedEvent, subject: host, facts: { hostId: host, name } };
+  } catch {
     return null;
   }
 }

@@ -134,9 +134,9 @@ export const brokenStates: readonly BrokenState[] = [
   {
     title: 'a container waits on a drained worker',
     cause: async (operator) => {
+      await operator.run(worker, 'waiting', `--restart always --network ${network}`);
       await operator.skein(`host drain ${worker}`);
-      const options = `--name waiting --restart always --network ${network}`;
-      await operator.hosts.on(worker, `! docker run -d --init ${options} shop sleep infinity`);
+      await operator.hosts.on(worker, '! docker restart waiting');
       await soon(async () => {
         const status = await operator.skein('status', worker);
         demand(/waiting[^]*skein host undrain h4/.test(status), `status says: ${status}`);

@@ -121,16 +121,35 @@ it('drains the traffic of a host that cannot reach NATS and has restarted a back
   expect(new Set(slots.map(({ value }) => value))).toEqual(new Set(['10.1.0.2']));
 });
 
-it('names a container that stays down, until it runs', async () => {
+it('names a container whose first start has failed, and leaves its start to its user', async () => {
   cluster.turnManagersOff();
-  await cluster.run(worker, { name: 'new' });
+  const refused = await cluster.run(worker, { name: 'new' });
   await cluster.wait();
   expect(worker.runtimes.faults()).toMatchObject([
     { code: 'start_failed', message: expect.stringMatching(/\bnew\b/) },
   ]);
   await cluster.endOutage();
+  expect(refused.run).toBeUndefined();
+  await cluster.finish(worker.engine.start(refused));
   await cluster.wait();
   expect([...unreachable(), ...worker.runtimes.faults()]).toEqual([]);
+});
+
+it('starts a replica after a drain, but no container that has moved to another host', async () => {
+  await cluster.run(cluster.host('h1'), { name: 'web' });
+  const web = await cluster.run(worker, { name: 'web' });
+  await cluster.ask(drainHostContract, { host: worker.id, isDraining: true });
+  await cluster.wait();
+  for (const container of [db, web]) await cluster.finish(worker.engine.crash(container));
+  await cluster.finish(worker.engine.stop(db));
+  await cluster.wait();
+  worker.killAgent();
+  await cluster.run(cluster.host('h1'), { name: 'db' });
+  await cluster.ask(drainHostContract, { host: worker.id, isDraining: false });
+  worker.startAgent();
+  await cluster.wait();
+  expect([web.run !== undefined, db.run]).toEqual([true, undefined]);
+  expect(worker.runtimes.faults()).toMatchObject([{ code: 'start_failed', containers: ['db'] }]);
 });
 
 it('keeps the address of a restarting container from a stopped one that the host has forgotten', async () => {

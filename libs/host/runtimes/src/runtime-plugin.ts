@@ -4,6 +4,14 @@
 import type { ClusterSide, ShareChanges } from '@skein/agent';
 import type { Deadline } from '@skein/messaging';
 
+/** A container with a restart policy that got no network. */
+export interface DownContainer {
+  readonly name: string;
+  /** `waiting`: it starts when the drain ends. `left`: the agent does not start it. */
+  readonly state: 'waiting' | 'failed' | 'left';
+  readonly reason?: string;
+}
+
 export interface RuntimePlugin {
   /** Called once, when the registry has registered or refused this boot of the host, or the host runs from its saved state. */
   connect(side: ClusterSide): Promise<void> | void;
@@ -14,10 +22,7 @@ export interface RuntimePlugin {
   resume?(): void;
   /** Docker is about to stop. Resolves when no host sends new connections to the containers that will end. */
   withdraw?(): Promise<void>;
-  /** The containers whose start was refused, and is tried again when the host is no longer drained. */
-  readonly waiting?: readonly string[] | undefined;
-  /** The errors of the other containers that are down for lack of a network, by their names. */
-  readonly failed?: ReadonlyMap<string, string> | undefined;
+  readonly down?: readonly DownContainer[] | undefined;
   /** Called after a restore of the store, which may lack what the plugin has sent. */
   sendAgain?(): void;
   /** For a plugin that lists the networks that this host may attach to. The mark identifies its list, and is sent with heartbeats. */

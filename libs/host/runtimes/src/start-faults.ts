@@ -1,31 +1,41 @@
 // The faults by which `doctor` and `status` name the containers that could not start. Pure.
 
 import { noNetwork, type AgentFault } from '@skein/contracts';
-import type { RuntimePlugin } from './runtime-plugin';
+import type { DownContainer, RuntimePlugin } from './runtime-plugin';
 
 /** A fault is shown in one line. */
 const maxNamed = 10;
 const maxErrorLength = 200;
+/** Each heartbeat carries the list. */
+const maxListed = 500;
 
 export function startFaults(plugins: readonly RuntimePlugin[]): AgentFault[] {
-  const waiting = plugins.flatMap((plugin) => plugin.waiting ?? []).sort();
-  const errors = new Map(plugins.flatMap((plugin) => [...(plugin.failed ?? [])]));
-  const failed = [...errors.keys()].sort();
-  const [first] = failed;
-  const faults: AgentFault[] = [];
-  if (waiting.length > 0) {
-    const message = `These containers start when the drain ends: ${listOf(waiting)}`;
-    faults.push({ vni: noNetwork, code: 'host_draining', message });
+  const down = plugins.flatMap((plugin) => plugin.down ?? []);
+  down.sort((one, other) => (one.name < other.name ? -1 : 1));
+  return (['waiting', 'left', 'failed'] as const).flatMap((state) => {
+    const found = down.filter((container) => container.state === state);
+    const [first] = found;
+    if (first === undefined) return [];
+    return {
+      vni: noNetwork,
+      code: state === 'waiting' ? 'host_draining' : 'start_failed',
+      message: messageOf(first, found),
+      containers: found.slice(0, maxListed).map(({ name }) => name),
+    };
+  });
+}
+
+function messageOf(first: DownContainer, all: readonly DownContainer[]): string {
+  if (first.state === 'left') {
+    const reasons = listOf(all.map(({ name, reason }) => `${name} (${reason})`));
+    return `Skein does not start these containers, so start or remove them yourself: ${reasons}`;
   }
-  if (first !== undefined) {
-    const error = errors
-      .get(first)
-      ?.replace(/^.*\bremote: |: see 'skein doctor'.*/g, '')
-      .slice(0, maxErrorLength);
-    const message = `These containers are down, since they got no network: ${listOf(failed)}. The error of ${first}: ${error}`;
-    faults.push({ vni: noNetwork, code: 'start_failed', message });
-  }
-  return faults;
+  const names = listOf(all.map(({ name }) => name));
+  if (first.state === 'waiting') return `These containers start when the drain ends: ${names}`;
+  const error = first.reason
+    ?.replace(/^.*\bremote: |: see 'skein doctor'.*/g, '')
+    .slice(0, maxErrorLength);
+  return `These containers are down, since they got no network: ${names}. The error of ${first.name}: ${error}`;
 }
 
 function listOf(names: readonly string[]): string {

@@ -156,6 +156,12 @@ export const hostKeyRotatedEvent = defineEvent({
   verb: 'key-rotated',
   body: hostBody.extend({ publicKey: z.string() }),
 });
+/** Its agent has repeated a start that had got no network. */
+export const hostContainerStartedEvent = defineEvent({
+  noun: 'host',
+  verb: 'container-started',
+  body: hostBody.extend({ name: z.string() }),
+});
 
 /** Not committed: an agent reports that its kernel state had drifted and was repaired. */
 export const kernelRepairedEvent = defineEvent({

@@ -17,6 +17,8 @@ export const agentFaultSchema = z.object({
   code: z.string(),
   /** The kernel's error message. */
   message: z.string(),
+  /** The names of the containers that are down. */
+  containers: z.array(z.string()).optional(),
 });
 export type AgentFault = z.output<typeof agentFaultSchema>;
 
@@ -33,6 +35,8 @@ export const hostFaultSchema = z.object({
   endpoint: z.string().optional(),
   code: z.string(),
   message: z.string(),
+  /** The names of the containers that are down. */
+  containers: z.array(z.string()).optional(),
 });
 export type HostFault = z.output<typeof hostFaultSchema>;
 

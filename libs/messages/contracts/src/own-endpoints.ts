@@ -252,3 +252,13 @@ export const useNetworksContract = defineContract({
   reply: z.object({}),
   idempotent: true,
 });
+
+export const reportStartContract = defineContract({
+  service,
+  verb: 'report-start',
+  description: 'Records that the agent of the requesting host has started a container by itself.',
+  request: z.strictObject({ host: idSchema, name: z.string().max(1_024) }),
+  speaker,
+  reply: z.object({}),
+  idempotent: false,
+});

@@ -66,6 +66,8 @@ export const keys = {
   managers: `${stateRoot}managers`,
   /** The last connection of `skein forward`. */
   lastForward: `${stateRoot}last-forward`,
+  /** The last container that an agent has started by itself. */
+  lastStart: `${stateRoot}last-start`,
   backupSchedule: `${stateRoot}backup-schedule`,
   /** The public half, to which managers encrypt the cluster's keys in backups. */
   recoveryKey: `${stateRoot}recovery-key`,

@@ -190,7 +190,7 @@ export class Queries {
     return this.#options.feeds.feed(hostId)?.faults ?? [];
   }
 
-  #named({ endpointId, vni, code, message }: AgentFault): HostFault {
+  #named({ endpointId, vni, code, message, containers }: AgentFault): HostFault {
     const { state } = this.#view;
     const endpoint = endpointId === undefined ? undefined : state.endpoint(endpointId);
     const network =
@@ -202,6 +202,7 @@ export class Queries {
       ...(endpoint === undefined ? {} : { endpoint: endpoint.name }),
       code,
       message,
+      ...(containers && { containers }),
     };
   }
 

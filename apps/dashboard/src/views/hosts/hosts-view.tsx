@@ -228,11 +228,11 @@ function HostEvents({ heard }: { readonly heard: readonly Heard[] }) {
       {shown.map(({ key, type, at, body, subject }) => (
         <li key={key}>
           <StateMark
-            tone={type === 'host.up' ? 'good' : type === 'kernel.repaired' ? 'warn' : 'bad'}
+            tone={type === 'host.up' ? 'good' : /repaired|started/.test(type) ? 'warn' : 'bad'}
           >
             {subject ?? String(body['hostId'] ?? '')} {type.split('.')[1]}
           </StateMark>
-          <span className="soft what">{String(body['reason'] ?? '')}</span>
+          <span className="soft what">{String(body['reason'] ?? body['name'] ?? '')}</span>
           <time className="soft">{agoText(at, now)}</time>
         </li>
       ))}

@@ -151,12 +151,14 @@ export class ClusterAccess {
 function noManager(reason: string): SkeinError {
   return new SkeinError(
     'unavailable',
-    `Skein's cluster does not answer, and ${reason}: see 'skein doctor'. Containers with a restart policy start when it is back`,
+    `Skein's cluster does not answer, and ${reason}: see 'skein doctor'`,
   );
 }
 
 export function newContainerRefused(): SkeinError {
-  return noManager('a container that this host has not run before needs an address from a manager');
+  return noManager(
+    'this host has no spare address for a new container. Start it again when a manager is back',
+  );
 }
 
 function networkNotFound(network: string): SkeinError {

@@ -9,7 +9,9 @@ import { interfacesOf } from '@skein/netlink';
 import { NameserversFile } from '@skein/resolver';
 import { passingCodes } from '../docker/failed-starts';
 import type { Declaration } from '../docker/plugin-core';
-import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
+import { noteFile } from '../note-file';
+import { RefusedStarts } from '../refused-starts';
+import type { DownContainer, RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { CallFolder, type Answered, type FolderCall } from './call-folder';
 import { addressesIn, CniError, cniCodes, readCall, resultOf, type CniCall } from './cni-call';
 import { demandReady } from './cni-status';
@@ -66,6 +68,7 @@ export class CniPlugin implements RuntimePlugin {
   readonly #interfaces: ContainerInterfaces;
   readonly #sweep: LeftoverSweep;
   readonly #networks: PodmanNetworks;
+  readonly #refusedStarts: RefusedStarts;
   readonly #restarts: PodmanRestarts;
 
   constructor(options: CniPluginOptions) {
@@ -75,9 +78,12 @@ export class CniPlugin implements RuntimePlugin {
     this.#sweep = new LeftoverSweep(options);
     this.#networks = new PodmanNetworks(options);
     const isClusterUp = (): boolean =>
-      endpoints.cluster.isConnected && endpoints.cluster.untilOutageMs > 0;
+      endpoints.side.isShareKnown() && endpoints.cluster.untilOutageMs > 0;
     const isDrained = (): boolean => endpoints.cluster.isDrained;
-    this.#restarts = new PodmanRestarts({ ...options, isClusterUp, isDrained });
+    const file = noteFile(options.stateDir, 'podman-refusals', logger);
+    const refused = new RefusedStarts({ ...options, file });
+    this.#refusedStarts = refused;
+    this.#restarts = new PodmanRestarts({ ...options, refused, isClusterUp, isDrained });
     this.#folder = new CallFolder({
       path,
       logger,
@@ -90,8 +96,12 @@ export class CniPlugin implements RuntimePlugin {
     return this.#networks.enrolmentMark;
   }
 
-  get waiting(): readonly string[] {
-    return this.#restarts.waiting;
+  get down(): readonly DownContainer[] {
+    return this.#restarts.down;
+  }
+
+  shareChanged(): void {
+    this.#refusedStarts.report();
   }
 
   start(): void {

@@ -15,6 +15,7 @@ interface Container {
   readonly name: string;
   readonly policy: string;
   readonly state?: string;
+  readonly startedAt?: string;
   readonly needs?: string;
   readonly isStoppedByUser?: boolean;
 }
@@ -41,6 +42,12 @@ function newAgent(): PodmanRestarts {
   return new PodmanRestarts({
     podmanSocket,
     stateDir,
+    refused: {
+      noteRefusal: () => undefined,
+      obstacleOf: (_id, _name, hasRun) => (hasRun ? undefined : 'new'),
+      keepOnly: () => undefined,
+      started: () => undefined,
+    },
     isClusterUp,
     isDrained: () => false,
     time,
@@ -57,7 +64,10 @@ function answer(method: string, url: string): unknown {
     Id: idOf(found.name),
     Name: found.name,
     Dependencies: found.needs === undefined ? [] : [idOf(found.needs)],
-    State: { StoppedByUser: found.isStoppedByUser },
+    State: {
+      StoppedByUser: found.isStoppedByUser,
+      StartedAt: found.startedAt ?? '2026-01-01T00:00:00Z',
+    },
     HostConfig: { RestartPolicy: { Name: found.policy } },
   };
 }
@@ -111,6 +121,19 @@ it('starts a container that was refused by an earlier agent, and then forgets it
   newAgent();
   await eventually(() => expect(readdirSync(join(stateDir, 'podman-waiting'))).toEqual([]));
   expect(started).toEqual(['db']);
+});
+
+it('leaves a container alone that its user has stopped, and names one that has never run', async () => {
+  containers = [
+    { name: 'db', policy: 'unless-stopped', isStoppedByUser: true },
+    { name: 'web', policy: 'always', startedAt: '0001-01-01T00:00:00Z' },
+  ];
+  const restarts = newAgent();
+  const ended = Promise.all(containers.map(({ name }) => restarts.failed(idOf(name))));
+  await eventually(() => expect(restarts.down).toMatchObject([{ name: 'web', state: 'left' }]));
+  containers = [];
+  await ended;
+  expect([...started, ...restarts.down]).toEqual([]);
 });
 
 it('repeats a start that was refused again', async () => {

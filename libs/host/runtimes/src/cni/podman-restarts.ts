@@ -9,37 +9,48 @@ import { writeMarker } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { Client } from 'undici';
 import * as z from 'zod';
+import type { RefusedStarts } from '../refused-starts';
+import type { DownContainer } from '../runtime-plugin';
 
 export interface PodmanRestartsOptions {
   readonly podmanSocket?: string | undefined;
   readonly stateDir: string;
+  readonly refused: Pick<RefusedStarts, 'noteRefusal' | 'obstacleOf' | 'keepOnly' | 'started'>;
   readonly isClusterUp: () => boolean;
   readonly isDrained: () => boolean;
   readonly time: Time;
   readonly logger: Logger;
 }
 
-const listSchema = z.array(z.object({ Id: z.string(), State: z.string() }));
+const listSchema = z.array(
+  z.object({ Id: z.string(), State: z.string(), PodName: z.string().optional() }),
+);
 const containerSchema = z.object({
   Id: z.string(),
   Name: z.string(),
   /** The containers whose namespaces it shares. In a pod, that is the infra container. */
   Dependencies: z.array(z.string()).nullish(),
-  State: z.object({ StoppedByUser: z.boolean().default(false) }),
+  State: z.object({ StoppedByUser: z.boolean().default(false), StartedAt: z.string() }),
   HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }) }),
 });
-type Container = z.output<typeof containerSchema>;
+type Container = z.output<typeof containerSchema> & { readonly pod: string | undefined };
 
 /** Other runtimes may have ids of any other form. */
 const podmanId = /^[0-9a-f]{64}$/;
 const idleStates = ['configured', 'created', 'exited', 'initialized', 'stopped'];
 const retryMs = 5_000;
+/** For containers that are only named. Each call starts Podman's service. */
+const calmRounds = 12;
 
 export class PodmanRestarts {
+  down: readonly DownContainer[] = [];
   readonly #options: PodmanRestartsOptions;
   readonly #folder: string;
   /** Ids of the containers that were refused. */
   readonly #waiting: Set<string>;
+  /** The errors of starts that have failed for another reason, by the container's id. */
+  readonly #errors = new Map<string, string>();
+  #roundsToSkip = 0;
   #retrying: Promise<void> | undefined;
   #isStopped = false;
 
@@ -49,11 +60,6 @@ export class PodmanRestarts {
     this.#folder = join(options.stateDir, 'podman-waiting');
     this.#waiting = new Set(existsSync(this.#folder) ? readdirSync(this.#folder) : []);
     if (this.#waiting.size > 0) this.#retrying = this.#retry();
-  }
-
-  /** The short ids of the containers that wait for the end of a drain. */
-  get waiting(): string[] {
-    return this.#options.isDrained() ? [...this.#waiting].map((id) => id.slice(0, 12)) : [];
   }
 
   stop(): void {
@@ -68,6 +74,9 @@ export class PodmanRestarts {
     const { podmanSocket, logger } = this.#options;
     if (podmanSocket === undefined || !existsSync(podmanSocket) || !podmanId.test(containerId))
       return;
+    this.#options.refused.noteRefusal();
+    this.#roundsToSkip = 0;
+    this.#errors.delete(containerId);
     this.#waiting.add(containerId);
     try {
       mkdirSync(this.#folder, { recursive: true });
@@ -80,11 +89,12 @@ export class PodmanRestarts {
   }
 
   async #retry(): Promise<void> {
-    const { podmanSocket, isClusterUp, isDrained, time, logger } = this.#options;
+    const { podmanSocket, isClusterUp, time, logger } = this.#options;
     do {
       await elapsed(time, retryMs);
       if (this.#isStopped || podmanSocket === undefined) return;
-      if (!isClusterUp() || isDrained() || !existsSync(podmanSocket)) continue;
+      this.#roundsToSkip -= 1;
+      if (this.#roundsToSkip > 0 || !isClusterUp() || !existsSync(podmanSocket)) continue;
       const client = new Client('http://podman', { socketPath: podmanSocket });
       try {
         await this.#startWaiting(client);
@@ -98,41 +108,63 @@ export class PodmanRestarts {
   }
 
   async #startWaiting(client: Client): Promise<void> {
-    const { logger } = this.#options;
+    const { refused: starts, isDrained, logger } = this.#options;
     const refused = [...this.#waiting];
-    const due = (await idleContainers(client)).filter((each) => isDue(each, refused));
+    const idle = await idleContainers(client);
+    const due = new Set<Container>();
+    const down: DownContainer[] = [];
     // This comes before the starts, because one that is refused again adds its container again.
     for (const id of refused) this.#waiting.delete(id);
-    for (const { Id, Name: container } of due) {
+    for (const { Id, Name, pod, State } of idle.filter((each) => refused.includes(each.Id))) {
+      const reason =
+        this.#errors.get(Id) ?? starts.obstacleOf(Id, pod || Name, Date.parse(State.StartedAt) > 0);
+      for (const container of idle.filter((each) => waitsFor(each, Id))) {
+        const { Name: name } = container;
+        if (reason === undefined && !isDrained()) due.add(container);
+        else {
+          down.push(reason ? { name, state: 'left', reason } : { name, state: 'waiting' });
+          this.#waiting.add(Id);
+        }
+      }
+    }
+    const isCalm = due.size === 0 && down.every(({ state }) => state === 'left');
+    if (isCalm && [...this.#waiting].every((id) => refused.includes(id)))
+      this.#roundsToSkip = calmRounds;
+    for (const { Id, Name: container, Dependencies } of due) {
       try {
         // Podman first starts the containers that this one depends on.
         await call(client, 'POST', `${Id}/start`);
-        logger.info({ container }, 'started a container that had waited for the cluster');
+        starts.started(container);
       } catch (thrown) {
         logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
+        down.push({ name: container, state: 'failed', reason: String(thrown) });
+        if ([Id, ...(Dependencies ?? [])].some((id) => this.#waiting.has(id))) continue;
+        this.#errors.set(Id, String(thrown));
+        this.#waiting.add(Id);
       }
     }
+    this.down = down;
+    starts.keepOnly([...this.#waiting]);
     for (const id of refused.filter((each) => !this.#waiting.has(each)))
       rmSync(join(this.#folder, id), { force: true });
   }
 }
 
-function isDue(container: Container, refused: readonly string[]): boolean {
+function waitsFor(container: Container, refusedId: string): boolean {
   const { Id, Dependencies, State, HostConfig } = container;
   const policy = HostConfig.RestartPolicy.Name;
   if (!['always', 'unless-stopped'].includes(policy)) return false;
-  if (refused.includes(Id)) return true;
   // A shutdown also marks the containers with `always` as stopped by a user.
   if (policy === 'unless-stopped' && State.StoppedByUser) return false;
-  return (Dependencies ?? []).some((id) => refused.includes(id));
+  return [Id, ...(Dependencies ?? [])].includes(refusedId);
 }
 
 async function idleContainers(client: Client): Promise<Container[]> {
   const listed = listSchema.parse(JSON.parse((await call(client, 'GET', 'json?all=true')) ?? ''));
   const containers: Container[] = [];
-  for (const { Id } of listed.filter(({ State }) => idleStates.includes(State))) {
+  for (const { Id, PodName: pod } of listed.filter(({ State }) => idleStates.includes(State))) {
     const found = await call(client, 'GET', `${Id}/json`);
-    if (found !== undefined) containers.push(containerSchema.parse(JSON.parse(found)));
+    if (found !== undefined) containers.push({ ...containerSchema.parse(JSON.parse(found)), pod });
   }
   return containers;
 }

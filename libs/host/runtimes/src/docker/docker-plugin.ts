@@ -13,7 +13,8 @@ import { SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
 import type { Sandbox } from '@skein/resolver';
-import type { RuntimePlugin } from '../runtime-plugin';
+import { RefusedStarts } from '../refused-starts';
+import type { DownContainer, RuntimePlugin } from '../runtime-plugin';
 import {
   PluginCore,
   type Action,
@@ -67,6 +68,7 @@ export class DockerPlugin implements RuntimePlugin {
   #cluster: ReachedCluster | undefined;
   /** The networks with discovery and their variables, as last seen. */
   #discoveryOptions = '';
+  readonly #refused: RefusedStarts;
   readonly #failedStarts: FailedStarts | undefined;
   /** Who has asked for the addresses of each endpoint that is not joined yet, as far as that is known. */
   readonly #askers = new Map<string, Pick<AttachRequest, 'containers' | 'isGuess' | 'addresses'>>();
@@ -79,18 +81,10 @@ export class DockerPlugin implements RuntimePlugin {
     this.#file = options.file;
     this.#plugin = new PluginCore(this.#file.read(logger));
     this.#plugin.pluginState.enterBoot(options.bootId);
+    const refused = new RefusedStarts({ ...options, file: options.noteFile('docker-refusals') });
+    this.#refused = refused;
     this.#failedStarts =
-      connectToEngine === undefined
-        ? undefined
-        : new FailedStarts({
-            connectToEngine,
-            isClusterUp: () => endpoints.cluster.untilOutageMs > 0,
-            keepsAddressOf: (name) =>
-              endpoints.stopped.some(({ container }) => container?.name === name),
-            isDrained: () => endpoints.cluster.isDrained,
-            time,
-            logger,
-          });
+      connectToEngine && new FailedStarts({ connectToEngine, endpoints, refused, time, logger });
     this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
     const handler = callHandler({
       time,
@@ -147,6 +141,7 @@ export class DockerPlugin implements RuntimePlugin {
   /** Running containers are reported at once when a network turns discovery on or off, or names other variables. */
   shareChanged(changes?: ShareChanges | null): void {
     this.#cluster?.engine?.noteActivity();
+    this.#refused.report();
     if (changes) return;
     const listed = (this.#cluster?.share().networks ?? []).filter(({ discovery }) => discovery);
     const options = listed.map(({ id, discoveryEnv }) => `${id} ${discoveryEnv}`).join();
@@ -154,12 +149,8 @@ export class DockerPlugin implements RuntimePlugin {
     this.#discoveryOptions = options;
   }
 
-  get waiting(): readonly string[] | undefined {
-    return this.#failedStarts?.waiting;
-  }
-
-  get failed(): ReadonlyMap<string, string> | undefined {
-    return this.#failedStarts?.failed;
+  get down(): readonly DownContainer[] | undefined {
+    return this.#failedStarts?.down;
   }
 
   async withdraw(): Promise<void> {

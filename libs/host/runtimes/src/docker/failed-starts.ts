@@ -1,21 +1,26 @@
-// Starts containers with a restart policy that got no address because the agent or the cluster was
-// away or the host was drained, and then those that have waited for them. The engine tries such a
-// start only once. It keeps the error with the container, so the agent needs no list of its own.
+// Repeats the restarts that got no address because the agent or the cluster was away or the host
+// was drained, and starts the containers that share the networks of those. The engine tries each
+// start only once, and keeps the error with the container.
 
+import type { HostEndpoints } from '@skein/agent';
 import { errorCodes } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { elapsed, type Time } from '@skein/basics';
+import type { RefusedStarts } from '../refused-starts';
+import type { DownContainer } from '../runtime-plugin';
 import type { ConnectToEngine } from './docker-ports';
-import { EngineApi, type ContainerSummary, type LastStart } from './engine-api';
+import { EngineApi, type LastStart } from './engine-api';
 
 export interface FailedStartsOptions {
   readonly connectToEngine: ConnectToEngine;
-  readonly isClusterUp: () => boolean;
-  /** Whether the host can start this container without a manager. */
-  readonly keepsAddressOf: (name: string) => boolean;
-  readonly isDrained: () => boolean;
+  readonly endpoints: HostEndpoints;
+  readonly refused: RefusedStarts;
   readonly time: Time;
   readonly logger: Logger;
+}
+
+interface IdleContainer extends LastStart {
+  readonly id: string;
 }
 
 const checkEveryMs = 2_000;
@@ -29,16 +34,11 @@ const startsAtOnce = 4;
 const idleStates = ['created', 'exited'];
 
 export class FailedStarts {
-  /** The names of the containers that the last check has left alone, since the host is drained. */
-  waiting: readonly string[] = [];
-  /** The errors of the other containers that are down for lack of a network, by their names. */
-  failed: ReadonlyMap<string, string> = new Map();
+  down: readonly DownContainer[] = [];
   /** When a start last failed, by the container's id. */
   readonly #failedAtMs = new Map<string, number>();
   readonly #options: FailedStartsOptions;
   readonly #api: EngineApi;
-  /** Containers that it has started. They stay here until a whole check has looked for those that depend on them. */
-  readonly #started = new Set<ContainerSummary>();
   /** Checks continue until one after this time has found nothing. */
   #dueUntil = 0;
   #state: 'new' | 'checking' | 'idle' | 'stopped' = 'new';
@@ -55,13 +55,14 @@ export class FailedStarts {
 
   /** To be called when a call of the engine has failed. */
   expect(): void {
+    this.#options.refused.noteRefusal();
     this.#dueUntil = this.#options.time.monotonicMs() + savedWithinMs;
     if (this.#state === 'idle') void this.#checkWhileDue();
   }
 
-  /** To be called when a container of `failed` may have been started or removed. */
+  /** To be called when a container of `down` may have been started or removed. */
   refresh(): void {
-    if (this.failed.size === 0) return;
+    if (this.down.length === 0) return;
     this.#dueUntil = Math.max(this.#dueUntil, this.#options.time.monotonicMs());
     if (this.#state === 'idle') void this.#checkWhileDue();
   }
@@ -78,7 +79,7 @@ export class FailedStarts {
       const beganAt = time.monotonicMs();
       // An engine that does not answer may be starting.
       const found = await this.#startFailed().catch(() => undefined);
-      const isDone = found === 0 && this.#started.size === 0;
+      const isDone = found === 0;
       if (isDone && beganAt > this.#dueUntil && this.#state === 'checking') this.#state = 'idle';
       else await elapsed(time, checkEveryMs);
     }
@@ -86,59 +87,78 @@ export class FailedStarts {
 
   /** Returns the number of containers that it has tried to start, or that must wait. */
   async #startFailed(): Promise<number> {
-    const needed = [...this.#started];
-    const all = await this.#api.containers();
-    // A restart that has failed before this agent ran may not have ended yet.
-    const idle = all.filter(({ State }) => idleStates.includes(State) || State === 'restarting');
-    const failed = new Map<string, string>();
-    const waiting: string[] = [];
+    const { endpoints, refused } = this.#options;
+    const idle = await this.#idleContainers();
+    refused.keepOnly(idle.filter(awaitsCluster).map(({ id }) => id));
+    const down: DownContainer[] = [];
     let tried = 0;
-    const lane = async (): Promise<void> => {
-      for (let next = idle.pop(); next !== undefined; next = idle.pop()) {
-        const container = next;
-        const last = await this.#api.lastStart(container.Id);
-        if (last === null) continue;
-        const isDependent = needed.some((each) => awaitsContainer(container, last, each, all));
-        if (!isDependent && !awaitsCluster(last)) {
-          if (staysDown(last)) failed.set(last.name, last.error);
-          continue;
-        }
-        tried += 1;
-        if (this.#options.isDrained()) waiting.push(last.name);
-        else {
-          const mayStart = isDependent || this.#maySucceed(container, last);
-          if (!mayStart || !(await this.#start(container, last.name)))
-            failed.set(last.name, last.error);
-        }
+    await inLanes(idle, async (container) => {
+      const { id, name, status, error } = container;
+      const failed: DownContainer = { name, state: 'failed', reason: error };
+      if (!awaitsCluster(container)) {
+        if (staysDown(container) || (this.#failedAtMs.has(id) && error !== '')) down.push(failed);
+        return;
       }
-    };
-    await Promise.all(Array.from({ length: startsAtOnce }, lane));
-    this.waiting = waiting;
-    this.failed = failed;
-    if (tried === 0) this.#failedAtMs.clear();
-    for (const each of needed) this.#started.delete(each);
+      // Only the share tells whether the container has moved.
+      const hasShare = endpoints.side.isShareKnown();
+      const reason = refused.obstacleOf(id, name, status === 'exited');
+      if (reason !== undefined) return void down.push({ name, state: 'left', reason });
+      tried += 1;
+      const guests = idle.filter((guest) => awaitsContainer(guest, container));
+      if (endpoints.cluster.isDrained) {
+        for (const each of [container, ...guests]) down.push({ name: each.name, state: 'waiting' });
+      } else if (hasShare && this.#isDue(id) && (await this.#start(container))) {
+        for (const guest of guests)
+          if (!(await this.#start(guest))) down.push({ ...failed, name: guest.name });
+      } else down.push(failed);
+    });
+    this.down = down;
+    if (down.length === 0) this.#failedAtMs.clear();
     return tried;
   }
 
-  #maySucceed({ Id }: ContainerSummary, { name }: LastStart): boolean {
-    const { isClusterUp, keepsAddressOf, time } = this.#options;
-    const sinceFailureMs = time.monotonicMs() - (this.#failedAtMs.get(Id) ?? -Infinity);
-    return isClusterUp() || (keepsAddressOf(name) && sinceFailureMs >= repeatAloneMs);
+  async #idleContainers(): Promise<IdleContainer[]> {
+    const idle: IdleContainer[] = [];
+    await inLanes(await this.#api.containers(), async ({ Id: id, State: state }) => {
+      // A restart that has failed before this agent ran may not have ended yet.
+      if (!idleStates.includes(state) && state !== 'restarting') return;
+      const last = await this.#api.lastStart(id);
+      if (last !== null) idle.push({ id, ...last });
+    });
+    return idle;
   }
 
-  async #start(summary: ContainerSummary, container: string): Promise<boolean> {
-    const { logger, time } = this.#options;
+  #isDue(id: string): boolean {
+    const { endpoints, time } = this.#options;
+    const sinceFailureMs = time.monotonicMs() - (this.#failedAtMs.get(id) ?? -Infinity);
+    return endpoints.cluster.untilOutageMs > 0 || sinceFailureMs >= repeatAloneMs;
+  }
+
+  async #start({ id, name: container, error }: IdleContainer): Promise<boolean> {
+    const { refused, logger, time } = this.#options;
     try {
-      await this.#api.startContainer(summary.Id);
-      this.#started.add(summary);
-      logger.info({ container }, 'started a container that had waited for the cluster');
+      // Its user may have started and stopped it while other containers were started.
+      if ((await this.#api.lastStart(id))?.error !== error) return false;
+      await this.#api.startContainer(id);
+      refused.started(container);
       return true;
     } catch (thrown) {
       logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
-      this.#failedAtMs.set(summary.Id, time.monotonicMs());
+      this.#failedAtMs.set(id, time.monotonicMs());
       return false;
     }
   }
+}
+
+async function inLanes<Item>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<void>,
+): Promise<void> {
+  const left = items.toReversed().values();
+  const lane = async (): Promise<void> => {
+    for (const item of left) await work(item);
+  };
+  await Promise.all(Array.from({ length: startsAtOnce }, lane));
 }
 
 /** The host is down for a moment when the cluster returns. */
@@ -165,37 +185,12 @@ function staysDown(last: LastStart): boolean {
   return isMeantToRun(last) && last.status === 'exited' && codeIn(last.error) in errorCodes;
 }
 
-/** Whether the container does not run only because `needed` did not. `all` are the engine's containers now. */
-export function awaitsContainer(
-  container: ContainerSummary,
-  last: LastStart,
-  needed: ContainerSummary,
-  all: readonly ContainerSummary[],
-): boolean {
-  if (!isMeantToRun(last)) return false;
-  if (last.error.includes('cannot join network')) {
-    // Older engines give the id of the container whose network it shares, and newer ones its name.
-    const names = [needed.Id, ...(needed.Names ?? []).map((name) => name.slice(1))];
-    const [, other = ''] = /container: (?:container )?(\S+)/.exec(last.error) ?? [];
-    return names.includes(other);
-  }
-  // Compose creates all containers first, and does not try to start those whose dependencies have failed. Its label lists them as
-  // `SERVICE:CONDITION:RESTART`, and includes the service of `network_mode`.
-  if (last.status !== 'created' || last.error !== '') return false;
-  const isOfService = ({ Labels }: ContainerSummary, service: string | undefined): boolean =>
-    Labels['com.docker.compose.project'] === container.Labels['com.docker.compose.project'] &&
-    Labels['com.docker.compose.service'] === service;
-  const dependencies = (container.Labels['com.docker.compose.depends_on'] ?? '')
-    .split(',')
-    .map((dependency) => dependency.split(':'));
-  return (
-    dependencies.some(([service]) => isOfService(needed, service)) &&
-    dependencies.every(
-      ([service, condition]) =>
-        condition === 'service_started' &&
-        all.some((each) => each.State === 'running' && isOfService(each, service)),
-    )
-  );
+/** Whether the restart of `guest` has failed because it shares the network of `owner`. */
+export function awaitsContainer(guest: LastStart, owner: { id: string; name: string }): boolean {
+  if (!isMeantToRun(guest) || guest.status !== 'exited') return false;
+  // Older engines give the owner's id, and newer ones its name.
+  const [, other] = /cannot join network.*container: (?:container )?(\S+)/.exec(guest.error) ?? [];
+  return other === owner.id || other === owner.name;
 }
 
 function isMeantToRun({ status, restartPolicy }: LastStart): boolean {
