@@ -38,11 +38,12 @@ import { newAddress, punchHole, relay, slowLinks } from './site-steps';
 import { Operator, type Findings, type Step, type Variant } from './step';
 import { besideSwarm } from './swarm';
 import { demandMachine, provided, system, withPackage, type RunOptions } from './systems';
-import { withoutManagers } from './without-managers/step';
+import { spares, withoutManagers } from './without-managers/step';
 
 /** Until `promote`, h1 is the only manager. The last one leaves no cluster. */
 const steps = [
   withoutManagers,
+  spares,
   keepsNetwork,
   workerAddress,
   managerAddress,

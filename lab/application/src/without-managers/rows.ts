@@ -2,7 +2,6 @@
 
 import { demand, demandEqual, soon, within } from '../checks';
 import type { HostId } from '../hosts';
-import { distributions } from '../systems';
 import { manager, returnMs, serveFiles, sideNetwork, startPod, workers, type Scene } from './scene';
 
 export interface Row {
@@ -255,18 +254,11 @@ async function refusalOf({ operator }: Scene, script: string): Promise<string> {
 const unknownContainer: Row = {
   title: 'a container that the store has never known',
   isHarmless: true,
-  run: async (scene) => {
-    const run = 'docker run -d --init --restart always';
-    try {
-      return await refusalOf(scene, `${run} --name unknown --network ${sideNetwork} ${serveFiles}`);
-    } finally {
-      // Docker refuses this one itself, because the container whose network it shares does not run.
-      await scene.hosts.try(
-        'h2',
-        `${run} --name unknown-sidecar --network container:unknown shop python3 -m http.server 8000`,
-      );
-    }
-  },
+  run: (scene) =>
+    refusalOf(
+      scene,
+      `docker run -d --init --restart always --name unknown --network ${sideNetwork} ${serveFiles}`,
+    ),
 };
 
 const unknownProject: Row = {
@@ -316,7 +308,7 @@ const bridgedPod: Row = {
   },
 };
 
-const managerReturns: Row = {
+export const managerReturns: Row = {
   title: 'the manager returns',
   run: (scene) =>
     scene.withoutFailedRequests(async () => {
@@ -339,20 +331,26 @@ const refusedStart: Row = {
   isSequel: true,
   isHarmless: true,
   run: async (scene) => {
-    const { hosts } = scene;
+    const { hosts, operator, hasPodman } = scene;
+    const names = ['unknown', 'unknown.owner.1', ...(hasPodman ? ['unknown-pod-server'] : [])];
     await soon(async () => {
-      await hosts.on('h3', 'docker exec probe-h3 curl -fsS -m 2 http://unknown/');
-      await hosts.on('h2', 'docker exec unknown curl -fsS -m 2 http://localhost:8000/');
-      // Compose 1 does not record what a container depends on.
-      if (distributions[scene.operator.variant.distribution].compose === 2)
-        await hosts.on('h3', 'docker exec probe-h3 curl -fsS -m 2 http://owner/');
-      if (scene.hasPodman) await scene.demandPod('unknown-pod');
+      const shown = await operator.skein('host show h2');
+      const isNamed = (name: string): boolean => new RegExp(`${name} \\(its first`).test(shown);
+      demand(names.every(isNamed), `not all of them are named: ${shown}`);
     }, returnMs);
-    return 'they serve, and so do those that share their networks';
+    demandEqual('those that run', await hosts.on('h2', 'docker ps -q --filter name=unknown'), '');
+    await hosts.on('h2', 'docker start unknown; cd /root/unknown; docker-compose up -d');
+    if (hasPodman) await hosts.on('h2', 'podman pod start unknown-pod');
+    await soon(async () => {
+      for (const name of ['unknown', 'owner'])
+        await hosts.on('h3', `docker exec probe-h3 curl -fsS -m 2 http://${name}/`);
+      if (hasPodman) await scene.demandPod('unknown-pod');
+    }, returnMs);
+    return 'they were named and left alone, and serve after their user has started them';
   },
 };
 
-const audit: Row = {
+export const audit: Row = {
   title: '`address audit`',
   isSequel: true,
   isHarmless: true,

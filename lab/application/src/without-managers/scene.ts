@@ -206,11 +206,11 @@ export class Scene {
     return (await this.operator.replicas(host)).map((name) => `${name} on ${host}`);
   }
 
-  /** Waits until the three replicas serve both workers, and proxies on both see them. */
-  untilReplicasServe(limitMs = returnMs): Promise<void> {
+  /** Waits until all replicas serve both workers, and proxies on both see them. */
+  untilReplicasServe(limitMs = returnMs, count = 3): Promise<void> {
     return soon(async () => {
       const ids = (await Promise.all(workers.map((host) => this.replicaIds(host)))).flat();
-      demandEqual('the number of running replicas', String(ids.length), '3');
+      demandEqual('the number of running replicas', String(ids.length), String(count));
       await Promise.all(workers.map((host) => this.demandAnswers(host, ids)));
       const names = (await Promise.all(workers.map((host) => this.replicaNames(host)))).flat();
       await Promise.all(workers.map((host) => this.demandListed(host, names)));

@@ -3,22 +3,17 @@
 import { SkeinError } from '@skein/contracts';
 import { secondsSince } from '../checks';
 import type { Step } from '../step';
-import { rows } from './rows';
-import { manager, Scene } from './scene';
+import { rows, type Row } from './rows';
+import { manager, Scene, sideNetwork } from './scene';
+import { sparesRows } from './spares-rows';
+import { addUnits, removeUnits } from './spares-scene';
 
-export const withoutManagers: Step = {
-  name: 'without-managers',
-  title: 'switch the only manager off, and crash, replace and reboot what runs on the workers',
-  // An adopted cluster has three managers from the start, and a swarm has its own manager on h1.
-  isFor: ({ adopt, swarm }) => !adopt && !swarm,
-  // Each row says itself whether requests may fail.
-  interrupts: true,
-  prepare: (operator) => new Scene(operator).setUp(),
-  run: async (operator, { saw, failed }) => {
+function runRows(chosen: readonly Row[]): Step['run'] {
+  return async (operator, { saw, failed }) => {
     const scene = new Scene(operator);
     await scene.hosts.cutPower(manager);
     let isBroken = false;
-    for (const row of rows) {
+    for (const row of chosen) {
       if (row.needsPodman && !scene.hasPodman) continue;
       if (isBroken && !row.isSequel) {
         await scene.repair();
@@ -37,6 +32,38 @@ export const withoutManagers: Step = {
       }
     }
     return [];
+  };
+}
+
+export const withoutManagers: Step = {
+  name: 'without-managers',
+  title: 'switch the only manager off, and crash, replace and reboot what runs on the workers',
+  // An adopted cluster has three managers from the start, and a swarm has its own manager on h1.
+  isFor: ({ adopt, swarm }) => !adopt && !swarm,
+  // Each row says itself whether requests may fail.
+  interrupts: true,
+  prepare: async (operator) => {
+    await new Scene(operator).setUp();
+    // As in a network of an earlier release, new containers then need a manager.
+    await operator.skein(`network update ${sideNetwork} --spares 0`);
   },
+  run: runRows(rows),
   tidy: (operator) => new Scene(operator).remove(),
+};
+
+export const spares: Step = {
+  ...withoutManagers,
+  name: 'spares',
+  title: 'switch the only manager off, and deploy, scale, run jobs and reboot on the workers',
+  prepare: async (operator) => {
+    const scene = new Scene(operator);
+    await scene.setUp();
+    await addUnits(scene);
+    await scene.hosts.shutDown('h2');
+  },
+  run: runRows(sparesRows),
+  tidy: async (operator) => {
+    const scene = new Scene(operator);
+    await removeUnits(scene).finally(() => scene.remove());
+  },
 };
