@@ -49,6 +49,16 @@ describeWherePossible(lacking, 'while no manager answers', () => {
       const { body } = await docker.stack.call('GET', '/v1/hosts/h2');
       expect(JSON.stringify(body.faults)).toContain(text);
     }, 60_000);
+  /** The two ways to declare a network of Compose. */
+  const projects = { late: ['--ipam-driver=skein'], plain: [] };
+  const up = async (name: keyof typeof projects): Promise<string> => {
+    await docker.engines.h1.run('network', 'create', '--driver=skein', ...projects[name], name);
+    const ipam = () => docker.engines.h1.run('network', 'inspect', '-f', '{{.IPAM.Driver}}', name);
+    await eventually(async () => expect(await ipam()).toBe('skein'), 60_000);
+    await docker.run('h1', name, '--network', name);
+    return docker.addressOf('h1', name, name);
+  };
+  let projectAddresses: string[];
 
   beforeAll(async () => {
     docker = await DockerStack.start(path);
@@ -61,6 +71,7 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     await docker.stack.call('POST', '/v1/networks/shop/policy', { rules });
     await docker.engines.h1.run(...runArgs('front', 'front'));
     await docker.engines.h1.run(...runArgs('job', 'front'));
+    projectAddresses = [await up('late'), await up('plain')];
     await runBackend('h2', 'one');
     await runBackend('h3', 'two');
     await balancedTo('one', 'two');
@@ -110,6 +121,12 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     await boot('h3');
     await balancedTo('one', 'two');
     expect(await outcomes('h1', 'job', 'one')).toEqual(['failed']);
+  });
+
+  it('networks are removed and declared again, as by `compose down` and `up`', async () => {
+    await docker.engines.h1.run('rm', '--force', 'late', 'plain');
+    await docker.engines.h1.run('network', 'rm', 'late', 'plain');
+    expect([await up('late'), await up('plain')]).toEqual(projectAddresses);
   });
 
   it('when a manager is back, the store agrees, and the refused container is named', async () => {

@@ -11,6 +11,7 @@ import {
   networkSpecSchema,
   SkeinError,
   useNetworksContract,
+  type EnrolledNetwork,
 } from '@skein/contracts';
 import { canonicalJson } from '@skein/share';
 import * as z from 'zod';
@@ -119,9 +120,9 @@ export class UsedNetworks {
     // A host that only publishes a port does not get all options of the network.
     if (shared === undefined || !endpoints.hasAddressIn(shared.id)) return undefined;
     const { engineName } = this.#saved.networks.find(({ id }) => id === shared.id) ?? {};
-    const network = {
+    const network: EnrolledNetwork = {
       ...shared,
-      ...(shared.hasAutoServices && { services: 'auto' as const }),
+      ...(shared.hasAutoServices && { services: 'auto' }),
       labels: engineName === undefined ? {} : { [dockerNetworkLabel]: engineName },
     };
     const hasPorts = (shared.entryHosts ?? []).length > 0;
