@@ -10,6 +10,8 @@ import { runtimesOf, startApi, untilUnitsServe, type Runtime } from './spares-sc
 /** More than a host has spares, so the addresses of removed containers must be used again. */
 const replacements = 5;
 const jobs = 200;
+/** As many as a host has spares. */
+const jobsAtOnce = 4;
 /** One command on a host has a time limit. */
 const jobsOfCommand = 20;
 
@@ -98,12 +100,9 @@ function jobsRow(runtime: Runtime, job: string): Row {
     ...(runtime === 'podman' && { needsPodman: true }),
     isHarmless: true,
     run: async ({ hosts }) => {
-      const run = `${runtime} run --rm --label role=probe ${job} || { echo "job $job" >&2; exit 1; }`;
+      const run = `xargs -P ${jobsAtOnce} -I JOB ${runtime} run --rm --label role=probe ${job}`;
       for (let done = 0; done < jobs; done += jobsOfCommand)
-        await hosts.on(
-          'h3',
-          `for job in $(seq ${done + 1} ${done + jobsOfCommand}); do ${run}; done`,
-        );
+        await hosts.on('h3', `seq ${jobsOfCommand} | ${run} >/dev/null`);
       const { stderr } = await hosts.try('h3', `${runtime} run --rm ${job}`);
       demand(/connect|timed out/i.test(stderr), `a job without the label was let in: ${stderr}`);
       return 'each fetched a page, and the rules kept one without their label out';
@@ -167,12 +166,12 @@ const rebootWithManager: Row = {
 
 export const sparesRows: readonly Row[] = [
   boot,
-  deploy,
   podmanDeploy,
+  changedOptions,
+  downAndUp,
+  deploy,
   jobsRow('docker', `--network ${networks.front} shop curl -fsS -m 5 http://web:8000/`),
   jobsRow('podman', `--network ${sideNetwork} busybox wget -qO- http://site/`),
-  downAndUp,
-  changedOptions,
   reboot,
   managerReturns,
   audit,
