@@ -42,8 +42,8 @@ import { spares, withoutManagers } from './without-managers/step';
 
 /** Until `promote`, h1 is the only manager. The last one leaves no cluster. */
 const steps = [
-  withoutManagers,
   spares,
+  withoutManagers,
   keepsNetwork,
   workerAddress,
   managerAddress,
