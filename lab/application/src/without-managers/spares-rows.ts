@@ -93,22 +93,31 @@ const podmanDeploy: Row = {
   },
 };
 
-/** `job`: the arguments of `run` for a container that fetches a page with its first try. */
-function jobsRow(runtime: Runtime, job: string): Row {
-  return {
-    title: `${jobs} jobs with \`${runtime} run --rm\``,
-    ...(runtime === 'podman' && { needsPodman: true }),
-    isHarmless: true,
-    run: async ({ hosts }) => {
-      const run = `xargs -P ${jobsAtOnce} -I JOB ${runtime} run --rm --label role=probe ${job}`;
-      for (let done = 0; done < jobs; done += jobsOfCommand)
-        await hosts.on('h3', `seq ${jobsOfCommand} | ${run} >/dev/null`);
-      const { stderr } = await hosts.try('h3', `${runtime} run --rm ${job}`);
-      demand(/connect|timed out/i.test(stderr), `a job without the label was let in: ${stderr}`);
-      return 'each fetched a page, and the rules kept one without their label out';
-    },
-  };
+/** Each job fetches a page with its first try. On h3, Podman has no other container. */
+const jobOf = {
+  docker: { host: 'h2', job: `--network ${networks.front} shop curl -fsS -m 5 http://web:8000/` },
+  podman: { host: 'h3', job: `--network ${sideNetwork} busybox wget -qO- http://site/` },
+} as const;
+
+async function runJobs({ hosts }: Scene, runtime: Runtime): Promise<void> {
+  const { host, job } = jobOf[runtime];
+  const run = `xargs -P ${jobsAtOnce} -I JOB ${runtime} run --rm --label role=probe ${job}`;
+  for (let done = 0; done < jobs; done += jobsOfCommand)
+    await hosts.on(host, `seq ${jobsOfCommand} | ${run} >/dev/null`);
+  const { stderr } = await hosts.try(host, `${runtime} run --rm ${job}`);
+  demand(/n't connect/.test(stderr), `a job without the label was not kept out: ${stderr}`);
 }
+
+const manyJobs: Row = {
+  title: `${jobs} jobs with \`run --rm\` for each runtime`,
+  isHarmless: true,
+  run: async (scene) => {
+    const runs = runtimesOf(scene).map((runtime) => runJobs(scene, runtime));
+    for (const run of await Promise.allSettled(runs))
+      if (run.status === 'rejected') throw run.reason;
+    return 'each fetched a page, and the rules kept out a job without their label';
+  },
+};
 
 const downAndUp: Row = {
   title: '`compose down` and `up`',
@@ -170,8 +179,7 @@ export const sparesRows: readonly Row[] = [
   changedOptions,
   downAndUp,
   deploy,
-  jobsRow('docker', `--network ${networks.front} shop curl -fsS -m 5 http://web:8000/`),
-  jobsRow('podman', `--network ${sideNetwork} busybox wget -qO- http://site/`),
+  manyJobs,
   reboot,
   managerReturns,
   audit,
