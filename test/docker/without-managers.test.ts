@@ -46,6 +46,21 @@ describeWherePossible(lacking, 'while no manager answers', () => {
       .catch(() => undefined);
     await control().call('start', { process: `engine-${host}` });
   };
+  const untilNamed = (text: string): Promise<void> =>
+    eventually(async () => {
+      const { body } = await docker.stack.call('GET', '/v1/hosts/h2');
+      expect(JSON.stringify(body.faults)).toContain(text);
+    }, 60_000);
+  /** The two ways to declare a network of Compose. */
+  const projects = { late: ['--ipam-driver=skein'], plain: [] };
+  const up = async (name: keyof typeof projects): Promise<string> => {
+    await docker.engines.h1.run('network', 'create', '--driver=skein', ...projects[name], name);
+    const ipam = () => docker.engines.h1.run('network', 'inspect', '-f', '{{.IPAM.Driver}}', name);
+    await eventually(async () => expect(await ipam()).toBe('skein'), 60_000);
+    await docker.run('h1', name, '--network', name);
+    return docker.addressOf('h1', name, name);
+  };
+  let projectAddresses: string[];
 
   beforeAll(async () => {
     docker = await DockerStack.start(path);
@@ -58,6 +73,7 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     await docker.stack.call('POST', '/v1/networks/shop/policy', { rules });
     await docker.engines.h1.run(...runArgs('front', 'front'));
     await docker.engines.h1.run(...runArgs('job', 'front'));
+    projectAddresses = [await up('late'), await up('plain')];
     await runBackend('h2', 'one');
     await runBackend('h3', 'two');
     await balancedTo('one', 'two');
@@ -99,9 +115,7 @@ describeWherePossible(lacking, 'while no manager answers', () => {
   it('a new container is refused with the reason', async () => {
     const { code, stderr } = await docker.engines.h2.try(...runArgs('new', 'front'));
     expect(code).not.toBe(0);
-    expect(stderr).toContain(
-      'a container that this host has not run before needs an address from a manager',
-    );
+    expect(stderr).toContain('this host has no spare address for a new container');
   });
 
   it('all hosts lose power, and their containers serve again', async () => {
@@ -113,9 +127,17 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     expect(await outcomes('h1', 'job', 'one')).toEqual(['failed']);
   });
 
-  it('when a manager is back, the store agrees, and the refused container starts', async () => {
+  it('networks are removed and declared again, as by `compose down` and `up`', async () => {
+    await docker.engines.h1.run('rm', '--force', 'late', 'plain');
+    await docker.engines.h1.run('network', 'rm', 'late', 'plain');
+    expect([await up('late'), await up('plain')]).toEqual(projectAddresses);
+  });
+
+  it('when a manager is back, the store agrees, and the refused container is named', async () => {
     const before = await backendAddresses();
     await control().call('start', { process: 'nats' });
+    await untilNamed('new (its first start has failed)');
+    await docker.engines.h2.run('start', 'new');
     await eventually(async () => {
       expect(await outcomes('h1', 'front', 'api')).toEqual(['one', 'two']);
       const names = (await docker.endpoints('shop')).map(({ name }) => name);
@@ -151,5 +173,24 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     );
     await docker.engines.h2.run('rm', 'new');
     await eventually(async () => expect(await stopped()).toEqual([]));
+  });
+
+  it('`undrain` lists what it starts, and leaves a container alone that has moved', async () => {
+    const { h2, h3 } = docker.engines;
+    await h2.run(...runArgs('db', 'back'));
+    await eventually(async () => expect(await outcomes('h1', 'front', 'db')).toEqual(['db']));
+    await docker.stack.skein('host drain h2');
+    await control().call('stop', { process: 'engine-h2' });
+    await control().call('start', { process: 'engine-h2' });
+    await untilNamed('when the drain ends: db, one');
+    await h2.run('stop', 'db');
+    await h3.run(...runArgs('db', 'back'));
+    expect(await docker.stack.skein('host undrain h2')).toMatch(
+      /again\nstarted one\n.* db \(it was started on h3 meanwhile\)/,
+    );
+    expect(await h2.run('ps', '--format={{.Names}}')).toBe('one');
+    await eventually(async () =>
+      expect(await docker.stack.skein('events')).toMatch(/host.container-started.*one/),
+    );
   });
 });

@@ -68,6 +68,8 @@ export const keys = {
   lastForward: `${stateRoot}last-forward`,
   /** The last report of containers that a host ran without a manager. */
   lastRuns: `${stateRoot}last-runs`,
+  /** The last container that an agent has started by itself. */
+  lastStart: `${stateRoot}last-start`,
   backupSchedule: `${stateRoot}backup-schedule`,
   /** The public half, to which managers encrypt the cluster's keys in backups. */
   recoveryKey: `${stateRoot}recovery-key`,

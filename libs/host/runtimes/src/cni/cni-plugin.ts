@@ -10,7 +10,9 @@ import { interfacesOf } from '@skein/netlink';
 import { NameserversFile, type NameFeed } from '@skein/resolver';
 import { passingCodes } from '../docker/failed-starts';
 import type { Declaration } from '../docker/plugin-core';
-import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
+import { noteFile } from '../note-file';
+import { RefusedStarts } from '../refused-starts';
+import type { DownContainer, RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { CallFolder, type Answered, type FolderCall } from './call-folder';
 import { addressesIn, CniError, cniCodes, readCall, resultOf, type CniCall } from './cni-call';
 import { demandReady } from './cni-status';
@@ -29,6 +31,7 @@ import { interfaceFault } from './sandbox-checks';
 export interface CniPluginOptions extends ContainerInterfacesOptions {
   /** The folder through which the plugin's script calls. */
   readonly path: string;
+  readonly bootId: string;
   readonly stateDir: string;
   readonly names: Pick<NameFeed, 'expectServers' | 'useServers'>;
 }
@@ -40,7 +43,7 @@ const netavarkCommands: ReadonlySet<string> = new Set(['create', 'setup', 'teard
 
 /** Undefined if the agent has no folder for the calls. */
 export function openCniPlugin(
-  { hostId, cniDir: path, resolvConf, podmanSocket, stateDir }: RuntimeSettings,
+  { hostId, bootId, cniDir: path, resolvConf, podmanSocket, stateDir }: RuntimeSettings,
   endpoints: HostEndpoints,
   logger: Logger,
   names: NameFeed,
@@ -50,6 +53,7 @@ export function openCniPlugin(
   const searchDomains = (): readonly string[] => file.searchDomains();
   const plugin = new CniPlugin({
     hostId,
+    bootId,
     path,
     endpoints,
     names,
@@ -69,6 +73,7 @@ export class CniPlugin implements RuntimePlugin {
   readonly #interfaces: ContainerInterfaces;
   readonly #sweep: LeftoverSweep;
   readonly #networks: PodmanNetworks;
+  readonly #refusedStarts: RefusedStarts;
   readonly #restarts: PodmanRestarts;
 
   constructor(options: CniPluginOptions) {
@@ -78,9 +83,12 @@ export class CniPlugin implements RuntimePlugin {
     this.#sweep = new LeftoverSweep(options);
     this.#networks = new PodmanNetworks(options);
     const isClusterUp = (): boolean =>
-      endpoints.cluster.isConnected && endpoints.cluster.untilOutageMs > 0;
+      endpoints.side.isShareKnown() && endpoints.cluster.untilOutageMs > 0;
     const isDrained = (): boolean => endpoints.cluster.isDrained;
-    this.#restarts = new PodmanRestarts({ ...options, isClusterUp, isDrained });
+    const file = noteFile(options.stateDir, 'podman-refusals', logger);
+    const refused = new RefusedStarts({ ...options, file });
+    this.#refusedStarts = refused;
+    this.#restarts = new PodmanRestarts({ ...options, refused, isClusterUp, isDrained });
     this.#folder = new CallFolder({
       path,
       logger,
@@ -93,8 +101,12 @@ export class CniPlugin implements RuntimePlugin {
     return this.#networks.enrolmentMark;
   }
 
-  get waiting(): readonly string[] {
-    return this.#restarts.waiting;
+  get down(): readonly DownContainer[] {
+    return this.#restarts.down;
+  }
+
+  shareChanged(): void {
+    this.#refusedStarts.report();
   }
 
   start(): void {
@@ -215,7 +227,8 @@ export class CniPlugin implements RuntimePlugin {
       // First, because the host knows its containers only from its share.
       if (isAwaited()) await endpoints.cluster.demandConnected();
       const networkId = endpoints.network(spec.network)?.id ?? '';
-      const isNew = !endpoints.hasRun(networkId, [this.#interfaces.containerOf(spec)]);
+      // Only the id counts: after `compose down`, the same name may come from a changed file (P13).
+      const isNew = !endpoints.hasRun(networkId, [{ name: '', id: spec.containerId }]);
       if (declaration !== undefined && isNew && isAwaited())
         await this.#networks.declare(declaration, {
           remainingMs: () => (isAwaited() ? lookupMs : 0),

@@ -13,22 +13,22 @@ import { SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
 import type { Sandbox } from '@skein/resolver';
-import type { RuntimePlugin } from '../runtime-plugin';
+import { RefusedStarts } from '../refused-starts';
+import type { DownContainer, RuntimePlugin } from '../runtime-plugin';
 import {
   PluginCore,
   type Action,
   type Attached,
   type AttachOrder,
   type Call,
-  type Declaration,
   type KnownNetwork,
 } from './plugin-core';
 import { callHandler } from './call-handler';
 import type { DockerPorts } from './docker-ports';
 import type { JoiningEndpoint } from './early-labels';
 import { EngineLink } from './engine-link';
-import { declareNetwork } from './declared-objects';
 import { Enrolment } from '../enrolment';
+import { UsedNetworks } from '../used-networks';
 import { FailedStarts } from './failed-starts';
 
 export interface DockerPluginOptions extends DockerPorts {
@@ -43,6 +43,7 @@ export interface DockerPluginOptions extends DockerPorts {
 
 interface ReachedCluster {
   readonly enrolment: Enrolment;
+  readonly usedNetworks: UsedNetworks;
   readonly share: ClusterSide['share'];
   readonly engine: EngineLink | undefined;
 }
@@ -67,6 +68,7 @@ export class DockerPlugin implements RuntimePlugin {
   #cluster: ReachedCluster | undefined;
   /** The networks with discovery and their variables, as last seen. */
   #discoveryOptions = '';
+  readonly #refused: RefusedStarts;
   readonly #failedStarts: FailedStarts | undefined;
   /** Who has asked for the addresses of each endpoint that is not joined yet, as far as that is known. */
   readonly #askers = new Map<string, Pick<AttachRequest, 'containers' | 'isGuess' | 'addresses'>>();
@@ -79,18 +81,10 @@ export class DockerPlugin implements RuntimePlugin {
     this.#file = options.file;
     this.#plugin = new PluginCore(this.#file.read(logger));
     this.#plugin.pluginState.enterBoot(options.bootId);
+    const refused = new RefusedStarts({ ...options, file: options.noteFile('docker-refusals') });
+    this.#refused = refused;
     this.#failedStarts =
-      connectToEngine === undefined
-        ? undefined
-        : new FailedStarts({
-            connectToEngine,
-            isClusterUp: () => endpoints.cluster.untilOutageMs > 0,
-            keepsAddressOf: (name) =>
-              endpoints.stopped.some(({ container }) => container?.name === name),
-            isDrained: () => endpoints.cluster.isDrained,
-            time,
-            logger,
-          });
+      connectToEngine && new FailedStarts({ connectToEngine, endpoints, refused, time, logger });
     this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
     const handler = callHandler({
       time,
@@ -132,7 +126,10 @@ export class DockerPlugin implements RuntimePlugin {
       joined: () => side.share().networks,
       onChange: () => this.#cluster?.engine?.compare(),
     });
-    this.#cluster = { enrolment, share: side.share, engine: this.#linkTo(side, enrolment) };
+    const file = this.#options.noteFile('docker-networks');
+    const usedNetworks = new UsedNetworks({ ...this.#options, enrolment, file });
+    const engine = this.#linkTo(side, enrolment, usedNetworks);
+    this.#cluster = { enrolment, usedNetworks, share: side.share, engine };
     // First, because the waiting calls may request the same addresses.
     await this.#detachPostponed();
     this.#resolveReached(this.#cluster);
@@ -148,6 +145,7 @@ export class DockerPlugin implements RuntimePlugin {
   /** Running containers are reported at once when a network turns discovery on or off, or names other variables. */
   shareChanged(changes?: ShareChanges | null): void {
     this.#cluster?.engine?.noteActivity();
+    this.#refused.report();
     if (changes) return;
     const listed = (this.#cluster?.share().networks ?? []).filter(({ discovery }) => discovery);
     const options = listed.map(({ id, discoveryEnv }) => `${id} ${discoveryEnv}`).join();
@@ -155,12 +153,8 @@ export class DockerPlugin implements RuntimePlugin {
     this.#discoveryOptions = options;
   }
 
-  get waiting(): readonly string[] | undefined {
-    return this.#failedStarts?.waiting;
-  }
-
-  get failed(): ReadonlyMap<string, string> | undefined {
-    return this.#failedStarts?.failed;
+  get down(): readonly DownContainer[] | undefined {
+    return this.#failedStarts?.down;
   }
 
   async withdraw(): Promise<void> {
@@ -187,7 +181,11 @@ export class DockerPlugin implements RuntimePlugin {
     this.#file.close(this.#plugin.pluginState);
   }
 
-  #linkTo({ describe, share, isShareKnown, committed }: ClusterSide, enrolment: Enrolment) {
+  #linkTo(
+    { describe, share, isShareKnown, committed }: ClusterSide,
+    enrolment: Enrolment,
+    usedNetworks: UsedNetworks,
+  ) {
     const { hostId, logger, connectToEngine, sandboxes, time } = this.#options;
     if (connectToEngine === undefined) return undefined;
     return new EngineLink({
@@ -199,7 +197,7 @@ export class DockerPlugin implements RuntimePlugin {
       enrolment,
       committed,
       pluginState: this.#plugin.pluginState,
-      ask: (send, limit) => this.#options.endpoints.cluster.ask(send, limit),
+      usedNetworks,
       endpoints: this.#options.endpoints,
       share: () => (isShareKnown() ? share() : undefined),
       time,
@@ -259,6 +257,8 @@ export class DockerPlugin implements RuntimePlugin {
   async #execute(call: Call, deadline: TimeLimit): Promise<object> {
     if (call.method === 'IpamDriver.RequestAddress')
       await (await this.#demandCluster()).engine?.orphans.recover();
+    // The agent must follow the engine's events before Compose creates containers on a placeholder.
+    if (call.method === 'NetworkDriver.CreateNetwork') await this.#demandCluster();
     let isFresh = false;
     for (let round = 0; round < maxRounds; round += 1) {
       const action = this.#plugin.handle(call, {
@@ -328,7 +328,7 @@ export class DockerPlugin implements RuntimePlugin {
         await Promise.all([this.#tellSandboxes(), this.#plug(action.id, deadline)]);
         return null;
       case 'declare':
-        await this.#declare(action.network, deadline);
+        await (await this.#demandCluster()).usedNetworks.declare(action.network, deadline);
         return null;
       case 'declareFor':
         await (
@@ -435,12 +435,5 @@ export class DockerPlugin implements RuntimePlugin {
       'network_not_found',
       "The agent does not use Docker's socket, so it needs the network's name: use --ipam-opt net=NAME",
     );
-  }
-
-  async #declare(network: Declaration, deadline: TimeLimit): Promise<void> {
-    const { hostId, endpoints } = this.#options;
-    const { enrolment } = await this.#demandCluster();
-    const ask = endpoints.cluster.ask.bind(endpoints.cluster);
-    await declareNetwork({ hostId, ask, enrolment }, network, deadline);
   }
 }
