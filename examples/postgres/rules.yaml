@@ -2,4 +2,9 @@
 rules:
   - { name: etcd-peers, from: 'label:part=etcd', to: 'label:part=etcd', ports: [2380] }
   - { name: patroni-to-etcd, from: 'label:part=patroni', to: 'label:part=etcd', ports: [2379] }
-  - { name: patroni-peers, from: 'label:part=patroni', to: 'label:part=patroni', ports: [5432, 8008] }
+  - {
+      name: patroni-peers,
+      from: 'label:part=patroni',
+      to: 'label:part=patroni',
+      ports: [5432, 8008],
+    }

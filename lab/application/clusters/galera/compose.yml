@@ -4,7 +4,8 @@ x-galera: &galera
   restart: unless-stopped
   stop_grace_period: 1m
   init: true
-  healthcheck: { test: [CMD, mariadb-admin, ping], interval: 20s, start_period: 5m, start_interval: 4s }
+  healthcheck:
+    { test: [CMD, mariadb-admin, ping], interval: 20s, start_period: 5m, start_interval: 4s }
 services:
   galera1:
     <<: *galera

@@ -5,7 +5,13 @@ x-rabbit: &rabbit
   stop_grace_period: 1m
   user: rabbitmq
   init: true
-  healthcheck: { test: [CMD, bash, -c, '</dev/tcp/127.0.0.1/5672'], interval: 20s, start_period: 5m, start_interval: 4s }
+  healthcheck:
+    {
+      test: [CMD, bash, -c, '</dev/tcp/127.0.0.1/5672'],
+      interval: 20s,
+      start_period: 5m,
+      start_interval: 4s,
+    }
 services:
   rabbit1:
     <<: *rabbit

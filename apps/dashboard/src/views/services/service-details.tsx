@@ -10,7 +10,11 @@ import { Headings, Table } from '../../parts/table';
 
 export function ServiceDetails(props: { readonly service: ServiceView; readonly world: World }) {
   const { service, world } = props;
-  const { name, backends, options: { affinity, prefersLocal, check, resetsOnFailure } = {} } = service;
+  const {
+    name,
+    backends,
+    options: { affinity, prefersLocal, check, resetsOnFailure } = {},
+  } = service;
   const options = [
     affinity && 'affinity by client address',
     prefersLocal && 'prefers backends on the same host',
