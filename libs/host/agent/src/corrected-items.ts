@@ -73,9 +73,9 @@ function withLabeledOptions(
   service: ShareService,
   corrections: readonly Correction[],
 ): ShareService {
-  const labels = corrections.flatMap((correction) =>
-    correction.services?.includes(service.name) ? (correction.labels ?? []) : [],
-  );
+  const labels = corrections
+    .filter((correction) => correction.labels && correction.services?.includes(service.name))
+    .map((correction) => correction.labels);
   if (labels.length === 0 || service.backends.length > 0) return service;
   const labeled = labeledService(labels, service.onlyOf?.service ?? service.name);
   const { hasAddress: _, resetsOnFailure, ...options } = { ...labeled.options, ...service.options };
