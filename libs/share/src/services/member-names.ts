@@ -1,7 +1,6 @@
 // Tells the names that identify one container from those that a user has chosen for its role.
 
 import type { EndpointFact } from '../facts';
-import { append } from '../policy/policy-match';
 import { isOneOff } from './compose-labels';
 import { hostnameLabel, optionsOfLabels } from './service-labels';
 
@@ -94,13 +93,14 @@ export function unreadyRemedy(
 export function hostnameWarnings(
   endpoints: readonly (Named & Pick<EndpointFact, 'host' | 'unready'>)[],
 ): string[] {
-  const hostsByName = new Map<string, string[]>();
+  const hostsByName = new Map<string, Set<string>>();
   for (const endpoint of endpoints) {
     const hostname = hostnameOf(endpoint);
-    if (hostname !== undefined && !isEnding(endpoint)) append(hostsByName, hostname, endpoint.host);
+    if (hostname === undefined || isEnding(endpoint)) continue;
+    hostsByName.set(hostname, (hostsByName.get(hostname) ?? new Set<string>()).add(endpoint.host));
   }
   return [...hostsByName].flatMap(([hostname, hosts]) => {
-    const [first, second] = [...new Set(hosts)].sort();
+    const [first, second] = [...hosts].sort();
     if (second === undefined) return [];
     return `The hostname ${hostname} runs on both ${first} and ${second}, so its peers may reach either container. If one has replaced the other, remove the old one. If they are replicas, give them no hostname`;
   });
