@@ -39,7 +39,9 @@ export function abilitiesOf(cluster: DockerCluster): string[] {
 export function storeOf(cluster: DockerCluster): string[] {
   const kvs = cluster.store
     .read(stateRoot)
-    .kvs.filter(({ key }) => !key.startsWith(keys.actors) && !key.startsWith(keys.allDetachments));
+    // The history must tell what ran during an outage (P8).
+    .kvs.filter(({ key }) => key !== keys.lastRuns)
+    .filter(({ key }) => !key.startsWith(keys.actors) && !key.startsWith(keys.allDetachments));
   const kept = [...cluster.committed.state.allKept()].flatMap(({ revision: _, ...record }) =>
     fieldsOf(`kept ${record.id}`, record),
   );
