@@ -21,7 +21,8 @@ function unitsOf(scene: Scene): string[] {
 
 export function startApi(number: number): string {
   const names = `--name api-${number} --hostname api-${number} --network-alias api`;
-  return `podman run -d ${names} --network ${sideNetwork} busybox ${server}`;
+  // Without a check, a container of Podman gets connections before its program listens.
+  return `podman run -d ${names} --label skein.alias.api.check=tcp:80 --network ${sideNetwork} busybox ${server}`;
 }
 
 /** No unit has `Restart=`, so its first try must succeed. */
@@ -62,8 +63,6 @@ export async function addUnits(scene: Scene): Promise<void> {
      systemctl -q enable --now ${unitsOf(scene).join(' ')}`,
   );
   if (hasPodman) {
-    // Without a check, a container of Podman gets connections before its program listens.
-    await scene.operator.skein(`service create ${sideNetwork} api --check tcp:80`);
     await hosts.on('h2', `${startApi(1)}; ${startApi(2)}`);
     await hosts.on('h3', `${busyboxArchive} | podman import -q - busybox`);
   }
