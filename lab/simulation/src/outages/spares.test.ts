@@ -190,3 +190,11 @@ it('an alias has the check of its label again when its first container starts al
   const primary = services.find(({ name }) => name === 'primary');
   expect(primary).toMatchObject({ isRole: true, backends: [{ state: 'draining' }] });
 });
+
+it('a start without a manager waits for a host that is busy for a moment', async () => {
+  await begin(29);
+  await loseManager();
+  cluster.overlay.cut('h2', 'h1');
+  cluster.simulation.queue.after(1_500, () => cluster.overlay.heal('h2', 'h1'));
+  expect(lossTo(await cluster.run(worker, { name: 'web' }))).toBeNull();
+});

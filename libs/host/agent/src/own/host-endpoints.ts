@@ -60,7 +60,7 @@ export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly isShareSaved: () => boolean;
   readonly own: OwnUses;
   readonly reports: UseReports;
-  /** `told` resolves when the other hosts of the network have programmed what this host has told them, or after `waitMs`. */
+  /** `told` resolves when the other hosts of the network have programmed this host's statement. */
   readonly exchange: { told(networkId: string, waitMs: number): Promise<void> };
   /** Called before an endpoint is detached. */
   readonly onDetach: (endpointId: string) => void;
@@ -71,7 +71,7 @@ const sharePollMs = 200;
 const descriptionWaitMs = 3_000;
 /** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
 const storeWaitMs = 1_500;
-/** How long it then waits for the other hosts. One of them may be the manager that has just failed. */
+/** How long it then waits for a silent host, which may be the manager that has just failed. */
 const peersWaitMs = 300;
 
 export class HostEndpoints {

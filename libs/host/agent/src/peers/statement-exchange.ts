@@ -66,6 +66,7 @@ interface Peer extends Receiver {
   has?: string;
   askedAtMs: number;
   greetedAtMs: number;
+  heardAtMs?: number;
   /** The parts of its statement that have arrived, in order. */
   begun?: { readonly version: string; readonly parts: string[] } | undefined;
 }
@@ -85,6 +86,8 @@ const askedForMs = 3_000;
 const windowParts = 32;
 /** While a container waits for the other hosts, lost frames are repeated this often. */
 const hurriedMs = 100;
+/** A start waits this long for a host that answers, as it does with a manager. */
+const busyPeerWaitMs = 3_000;
 
 export class StatementExchange {
   readonly #options: StatementExchangeOptions;
@@ -126,7 +129,10 @@ export class StatementExchange {
     }
   }
 
-  /** Resolves when the live hosts of the network have programmed this host's statement, or after `waitMs` (P6). */
+  /**
+   * Resolves when the live hosts of the network have programmed this host's statement (P6). Silent
+   * hosts get `waitMs`. One that was just heard is only busy, and gets longer.
+   */
   async told(networkId: string, waitMs: number): Promise<void> {
     const { current, time } = this.#options;
     const behind = (): Peer[] => {
@@ -135,7 +141,10 @@ export class StatementExchange {
       return all.filter((peer) => live.has(peer.host) && !this.#isTold(peer));
     };
     const isDone = (): boolean => behind().length === 0;
-    for (let leftMs = waitMs; leftMs > 0 && !isDone(); leftMs -= hurriedMs) {
+    const isBusy = ({ heardAtMs = -Infinity }: Peer): boolean =>
+      time.monotonicMs() - heardAtMs < busyPeerWaitMs;
+    for (let waitedMs = 0; waitedMs < busyPeerWaitMs && !isDone(); waitedMs += hurriedMs) {
+      if (waitedMs >= waitMs && !behind().some(isBusy)) return;
       const dueBeforeMs = time.monotonicMs() - hurriedMs / 2;
       for (const peer of behind()) if (peer.greetedAtMs < dueBeforeMs) this.#greet(peer, 'hello');
       await this.#waiters.until(isDone, hurriedMs);
@@ -147,6 +156,7 @@ export class StatementExchange {
     const frame = decodeFrame(bytes);
     const peer = frame && this.#allPeers().get(`${networkId} ${address}`);
     if (!frame || !peer || this.#isStopped || !this.#isProgrammed) return;
+    peer.heardAtMs = this.#options.time.monotonicMs();
     if (frame.kind === 'part') this.#takePart(peer, frame);
     else this.#takeHello(peer, frame);
   }
