@@ -36,7 +36,7 @@ const directives: Readonly<Record<number, string>> = {
   229: 'RandomizedDelaySec',
   187: 'KillMode KillSignal NoNewPrivileges PartOf SyslogIdentifier SystemCallFilter',
   188: 'TimeoutStartSec TimeoutStopSec',
-  189: 'SuccessExitStatus',
+  189: 'RestartPreventExitStatus SuccessExitStatus',
   201: 'After Before Description Documentation StopWhenUnneeded WantedBy Wants',
   208: 'Slice',
   209: 'PrivateDevices SystemCallArchitectures SystemCallErrorNumber',

@@ -29,7 +29,7 @@ describeWherePossible(lacking, 'an agent’s underlay on a kernel with BIG TCP',
   it('stays as it is without the setting', () => {
     expect(observed['untouched']).toEqual({
       mtu: 9_000,
-      features: ['big-tcp-capable', ...usual],
+      features: ['big-tcp-capable', ...usual].sort(),
       gsoMaxBytes: 65_536,
       limits: ['card 65536', 'joined 65536'],
     });
@@ -37,7 +37,7 @@ describeWherePossible(lacking, 'an agent’s underlay on a kernel with BIG TCP',
 
   it('is tuned with the setting, together with the cards below it', () => {
     expect(observed['tuned']).toMatchObject({
-      features: ['big-tcp', 'big-tcp-capable', ...usual],
+      features: ['big-tcp', 'big-tcp-capable', ...usual].sort(),
       gsoMaxBytes: 196_608,
       limits: ['card 196608', 'joined 196608'],
     });
