@@ -15,6 +15,7 @@ export const connectMeasures = (goalMs: number | null): readonly Measure[] => [
     ...(goalMs === null ? {} : { goal: { of: 'value', atMost: goalMs } as const }),
   },
   { name: 'first ping after it', unit: 'ms', goal: { of: 'value', atMost: 10 } },
+  { name: 'connect with --ip', unit: 'ms' },
 ];
 export const worstMeasures: readonly Measure[] = [
   { name: 'first ping after it, worst', unit: 'ms', goal: { of: 'value', atMost: 50 } },
@@ -75,35 +76,52 @@ export class ConnectBench {
     this.#stages.push({ kind, overlay, host, target, observer, nextAddress });
   }
 
-  /** Measures one connect for each overlay. */
+  /** Measures a connect without `--ip` and one with it, for each overlay. */
   async round(
     keep: (name: Overlay['name'], sample: Sample) => void,
     signal: AbortSignal,
   ): Promise<void> {
     if (this.#stages.some(({ kind }) => kind === 'quiet')) await delay(quietMs, null, { signal });
-    for (const stage of this.#stages) keep(stage.overlay.name, await this.#connect(stage));
+    for (const stage of this.#stages) {
+      const connect = await this.#connect(stage);
+      await this.#disconnect(stage);
+      keep(stage.overlay.name, { connect, ...(await this.#connectObserved(stage)) });
+    }
   }
 
-  async #connect(stage: Stage): Promise<Sample> {
-    const { overlay, host, target } = stage;
-    const engine = this.stack.engines[host];
+  /** Returns the milliseconds that the command took. */
+  async #connect({ overlay, host, target }: Stage, ...options: string[]): Promise<number> {
+    // This pause lets the observer start, and the work of the last disconnect end.
+    await delay(100);
+    const command = ['network', 'connect', ...options, overlay.network, target];
+    const { code, stderr, tookMs } = await this.stack.engines[host].try(...command);
+    if (code !== 0)
+      throw new SkeinError('internal', `docker network connect, ${overlay.name}: ${stderr.trim()}`);
+    return tookMs;
+  }
+
+  async #disconnect({ overlay, host, target }: Stage): Promise<void> {
+    await this.stack.engines[host].run('network', 'disconnect', overlay.network, target);
+  }
+
+  /** The observer must know the address beforehand, so this connect names it with `--ip`. */
+  async #connectObserved(stage: Stage): Promise<Sample> {
+    const { overlay } = stage;
     const address = `${overlay.prefix}.${(stage.nextAddress += 1)}`;
     const watch = this.#watch(stage.observer, address);
-    // Let the observer start before the command.
-    await delay(100);
-    const { code, stderr, tookMs } = await engine.try(
-      ...['network', 'connect', '--ip', address, overlay.network, target],
-    );
-    const connectedAt = Date.now();
-    if (code !== 0) {
+    const tookMs = await this.#connect(stage, '--ip', address).catch(async (thrown: unknown) => {
       await watch.end();
-      throw new SkeinError('internal', `docker network connect, ${overlay.name}: ${stderr.trim()}`);
-    }
+      throw thrown;
+    });
+    const connectedAt = Date.now();
     // Pings separately, since the observer's output is only available at its end.
     await answered(this.stack.places, { client: { at: 'process', pid: stage.observer }, address });
     const firstAt = firstAnswer(await watch.end());
-    await engine.run('network', 'disconnect', overlay.network, target);
-    return { connect: tookMs, 'first ping after it': Math.max(0, firstAt - connectedAt) };
+    await this.#disconnect(stage);
+    return {
+      'connect with --ip': tookMs,
+      'first ping after it': Math.max(0, firstAt - connectedAt),
+    };
   }
 
   #watch(observer: number, address: string): { end: () => Promise<string> } {
