@@ -1,6 +1,6 @@
-// The file that keeps a ledger of this host's endpoints, services or late runs. The first line names
-// its owner, and each further line is an entry or the id of a deleted one. Changes are appended, so
-// that an attach costs the same among many endpoints.
+// The file that keeps a ledger of this host's endpoints, services or late runs. The first line
+// names its owner, and each further line is an entry or the id of a deleted one. Changes are
+// appended, so that an attach costs the same among many endpoints.
 
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';

@@ -16,7 +16,9 @@ const route = '/v1/hosts/{host}/forwards/{forward}';
 const { idleMs } = forwardLimits;
 /** The gateway is of an earlier release, or the token may only send small bodies. */
 const refusalsOfBytes: readonly string[] = ['route_not_found', 'payload_too_large'];
-/** A client that reads nothing sends no request either, so empty chunks keep its connection open. */
+/**
+ * A client that reads nothing sends no request either, so empty chunks keep its connection open.
+ */
 export const keepAliveMs = idleMs / 6;
 /** Retrying for longer would be useless, because the host closes an idle connection. */
 const retryForMs = idleMs - keepAliveMs;
@@ -24,7 +26,8 @@ const pauses = { from: 100, to: 1_000 };
 
 export function patiently<Reply>(send: () => Promise<Reply>, signal: AbortSignal): Promise<Reply> {
   const endMs = performance.now() + retryForMs;
-  // A truncated answer causes an error that is not a `SkeinError`. It is converted so that the request is repeated.
+  // A truncated answer causes an error that is not a `SkeinError`. It is converted so that the
+  // request is repeated.
   const attempt = (): Promise<Reply> =>
     send().catch((cause: unknown) => {
       if (cause instanceof SkeinError) throw cause;

@@ -1,5 +1,5 @@
-// What the step `spares` adds to the scene on h2: systemd units that create their containers at each
-// boot, and a service `api` of Podman.
+// What the step `spares` adds to the scene on h2: systemd units that create their containers at
+// each boot, and a service `api` of Podman.
 
 import { soon } from '../checks';
 import { busyboxArchive } from '../host-setup';

@@ -1,4 +1,5 @@
-// Counts the holders of this host's addresses for `skein status`, which also works without a manager.
+// Counts the holders of this host's addresses for `skein status`, which also works without a
+// manager.
 
 import type { Share } from '@skein/contracts';
 import { idleHolder, nothingHeld, type Held } from '@skein/share';

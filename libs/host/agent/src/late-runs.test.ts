@@ -1,4 +1,5 @@
-// Which starts and stops reach the journal and the registry. The test answers instead of a registry.
+// Which starts and stops reach the journal and the registry. The test answers instead of a
+// registry.
 
 import { beforeEach, expect, it } from '@jest/globals';
 import { SkeinError, type Run, type ShareEndpoint } from '@skein/contracts';

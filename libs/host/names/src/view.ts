@@ -1,7 +1,8 @@
 // Which names a client can resolve, depending on where its query came from. A container sees the zones of all its
 // networks.
 //
-// - An endpoint finds `name`, `alias`, `name.network`, `service` and `tasks.service` of all its networks.
+// - An endpoint finds `name`, `alias`, `name.network`, `service` and `tasks.service` of all its
+//   networks.
 // - A name that leads to no container in one network does not hide the same name in another.
 // - The host itself finds `name.network`.
 // - Each name also exists below `skein.internal`. Nothing below that domain is forwarded.

@@ -351,7 +351,9 @@ function remove<Endpoint>(names: Map<string, Endpoint[]>, name: string, endpoint
 
 const tasksPrefix = 'tasks.';
 
-/** Returns the endpoints that can serve. If none can, a container is still found by its own name. */
+/**
+ * Returns the endpoints that can serve. If none can, a container is still found by its own name.
+ */
 function serving<Endpoint extends NamedEndpoint>(
   endpoints: readonly Endpoint[],
   name: string,

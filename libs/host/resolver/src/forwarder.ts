@@ -13,7 +13,9 @@ export interface ForwarderOptions {
   readonly port?: number;
   /** For the whole query. */
   readonly timeoutMs?: number;
-  /** Returns the descriptor of a socket for the server, or throws. Default: one of this namespace. */
+  /**
+   * Returns the descriptor of a socket for the server, or throws. Default: one of this namespace.
+   */
   readonly open?: (via: Via, server: string) => number | undefined;
 }
 

@@ -260,7 +260,10 @@ export class NameFeed implements Names {
     return `${this.#config.netnsPrefix}${vni}`;
   }
 
-  /** The networks by namespace, with their named endpoints by id, and their services with addresses by name. */
+  /**
+   * The networks by namespace, with their named endpoints by id, and their services with addresses
+   * by name.
+   */
   #namesOf(share: Share) {
     const live = liveHosts(share, this.#config.hostId);
     const networks = new Map(

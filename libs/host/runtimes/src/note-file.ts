@@ -1,4 +1,5 @@
-// A small JSON file in the agent's folder. A plugin goes on if the file is lost or the disk is full.
+// A small JSON file in the agent's folder. A plugin goes on if the file is lost or the disk is
+// full.
 
 import { join } from 'node:path';
 import { readOwnFile, replaceFile } from '@skein/machine';

@@ -15,7 +15,9 @@ export interface LocalStatus {
   readonly awaitsRestore?: true;
   /** No manager answers, and the host runs from its saved state. Milliseconds since the epoch. */
   readonly withoutManagerSince?: number | undefined;
-  /** The holders of this host's addresses, by the name of the network. Absent in earlier releases. */
+  /**
+   * The holders of this host's addresses, by the name of the network. Absent in earlier releases.
+   */
   readonly addresses?: Readonly<Record<string, Held>>;
   readonly faults: readonly HostFault[];
   /** The worst path to each host, with the name of its network. */

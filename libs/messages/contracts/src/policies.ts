@@ -115,7 +115,9 @@ export const suggestPolicyContract = defineContract({
     added: z.array(z.string()),
     /** The flows that `deny` would refuse in spite of these rules. Older registries don't tell. */
     leftOut: z.array(leftOutFlowSchema).optional(),
-    /** Groups of names that differ only in a number, and to which the rules allow different things. */
+    /**
+     * Groups of names that differ only in a number, and to which the rules allow different things.
+     */
     unevenMembers: z.array(z.array(z.string())).optional(),
   }),
   idempotent: true,

@@ -24,7 +24,10 @@ export class SendWindow {
     this.#sizeBytes = leastBytes;
   }
 
-  /** How much of the waiting data may be sent now. A small rest of the window stays unused, since each chunk has a cost on every hop. */
+  /**
+   * How much of the waiting data may be sent now. A small rest of the window stays unused, since
+   * each chunk has a cost on every hop.
+   */
   roomFor(waitingBytes: number): number {
     const roomBytes = this.#sizeBytes - this.#sentBytes;
     if (waitingBytes <= roomBytes) return waitingBytes;

@@ -1,4 +1,5 @@
-// Services whose containers are the members of a cluster, with the real actor and a store in memory.
+// Services whose containers are the members of a cluster, with the real actor and a store in
+// memory.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import {

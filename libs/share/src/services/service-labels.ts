@@ -64,8 +64,8 @@ export function optionsOfLabels(labels: Labels = {}, alias?: string): ServiceOpt
 }
 
 /**
- * Returns a sentence for each label `skein.*` that is unknown or has a wrong value. With the `names`
- * of the container, also for each label of an alias that it lacks.
+ * Returns a sentence for each label `skein.*` that is unknown or has a wrong value. With the
+ * `names` of the container, also for each label of an alias that it lacks.
  */
 export function faultsOfLabels(labels: Labels, names?: readonly string[]): string[] {
   return Object.entries(labels).flatMap(([key, value]) => {

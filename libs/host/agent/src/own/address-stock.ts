@@ -1,5 +1,6 @@
 // The addresses that this host holds without a running container: which of them a new container
-// gets, and how they go back to the stock or to the store. The registry refills and trims the stock.
+// gets, and how they go back to the stock or to the store. The registry refills and trims the
+// stock.
 
 import type { ShareNetwork } from '@skein/contracts';
 import { address, macFromAddress } from '@skein/ip';

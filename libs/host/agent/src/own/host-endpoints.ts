@@ -121,7 +121,9 @@ export class HostEndpoints {
     );
   }
 
-  /** Whether a guess may have given the endpoint the only addresses that another container can get. */
+  /**
+   * Whether a guess may have given the endpoint the only addresses that another container can get.
+   */
   mayDisplace(endpointId: string): boolean {
     const use = this.#options.own.running(endpointId);
     if (use?.isGuessed !== true || use.container === undefined) return false;
