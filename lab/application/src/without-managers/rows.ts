@@ -196,9 +196,12 @@ const agentRestart: Row = {
       await scene.untilReplicasServe();
       return pids;
     });
+    // Beside the scene's encrypted networks, the host has a clear one in which it holds spares.
     await hosts.on(
       'h2',
-      'for name in $(ls /run/netns | grep ^skein-[0-9]); do ip -n $name link delete vxlan1; done; [ -n "$name" ]',
+      `for name in $(ls /run/netns | grep ^skein-[0-9]); do
+         ip -n $name link delete vxlan1 || ip -n $name link delete vxlan0
+       done; [ -n "$name" ]`,
     );
     await scene.untilAllServe();
     demandEqual("the agents' processes", await agents(), started);
