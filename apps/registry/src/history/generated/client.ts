@@ -48,7 +48,8 @@ export { Prisma }
 export type Holding = Prisma.HoldingModel
 /**
  * Model Run
- * The start or end of a container, or both, which its host has reported late. The times are those of the host.
+ * The start or end of a container, or both, which its host has reported late.
+ * The times are those of the host.
  */
 export type Run = Prisma.RunModel
 /**

@@ -14,7 +14,8 @@ import type * as Prisma from "../internal/prismaNamespace"
 
 /**
  * Model Run
- * The start or end of a container, or both, which its host has reported late. The times are those of the host.
+ * The start or end of a container, or both, which its host has reported late.
+ * The times are those of the host.
  */
 export type RunModel = runtime.Types.Result.DefaultSelection<Prisma.$RunPayload>
 
