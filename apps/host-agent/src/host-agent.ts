@@ -21,7 +21,8 @@ import { buildInfo, systemTime as time } from '@skein/machine';
 import { tunnelMtuOf } from '@skein/share';
 import { isNamespace, tcpSocketIn } from '@skein/netlink';
 import { NameFeed } from '@skein/resolver';
-import { Runtimes } from '@skein/runtimes';
+import { DockerBridge, Runtimes, SystemBridgeLinks } from '@skein/runtimes';
+import { bridgeGuardIn } from '@skein/dataplane';
 import { agentFiles, type AgentFiles } from './agent-files';
 import { AgentReport } from './agent-report';
 import { Forwards } from './forwards/forwards';
@@ -43,6 +44,8 @@ import { Sites } from './tunnel/sites';
 import { tunnelCheck, Underlay } from './underlay';
 import { UnsavedFiles } from './unsaved-files';
 import { HostServices } from './uplink/host-services';
+import { ContainerLinks } from './policy/container-links';
+import { domainLimitFaults } from './policy/domain-limit';
 
 export class HostAgent {
   readonly agent: Agent;
@@ -51,6 +54,9 @@ export class HostAgent {
   readonly flows: FlowCollector;
   readonly report: AgentReport;
   readonly forwards: Forwards;
+  readonly links: ContainerLinks;
+  readonly #bridgeLinks: SystemBridgeLinks;
+  readonly #dockerBridge: DockerBridge;
   readonly #messenger = new LateMessenger(() => this.#stopActingAsHost());
   readonly #files: AgentFiles;
   readonly #kernel: AnnouncingKernel;
@@ -86,7 +92,10 @@ export class HostAgent {
     this.#underlay = this.#makeUnderlay();
     this.#hostServices = this.#makeHostServices();
     this.#publicAddress = new PublicAddress(config, () => this.#messenger.current?.seenAddress);
-    this.flows = new FlowCollector({ hostId, netnsPrefix, kernel, time, logger, share });
+    this.flows = this.#makeFlows();
+    this.links = this.#makeLinks();
+    this.#bridgeLinks = new SystemBridgeLinks(config.dockerSocket, logger);
+    this.#dockerBridge = this.#makeDockerBridge();
     if (discoveryDir !== undefined) {
       const server = new DiscoveryProcess(discoveryDir, config.hostName, logger);
       const checkSuspects = () => this.#gossip.checkSuspects();
@@ -125,8 +134,9 @@ export class HostAgent {
   async openPlugins(): Promise<void> {
     const { config, logger } = this;
     const names = this.#names;
+    await this.#bridgeLinks.load();
     await Promise.all([
-      this.runtimes.start(config, this.agent.endpoints, logger, names),
+      this.runtimes.start(config, this.agent.endpoints, logger, names, this.#dockerBridge),
       names.start(),
     ]);
     if (config.discoveryDir !== undefined) makeDiscoveryFolder(config.discoveryDir, logger);
@@ -189,6 +199,7 @@ export class HostAgent {
     await Promise.all([this.runtimes.stop(), this.agent.heartbeats.announceStop()]);
     const parts = [this.agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.#names]) part.stop();
+    this.#dockerBridge.stop();
     this.#sites.sockets.close();
     this.#discovery?.stop();
     this.#files.tunnel.flush();
@@ -232,6 +243,7 @@ export class HostAgent {
       watch: this.#watch,
       files: this.#files,
       names: this.#namesAndProbes(),
+      dockerBridge: this.#dockerBridge,
       peers: this.#prober,
       followers: this.#followers(),
       sealing: sealingWith(() => this.#gossip.keys),
@@ -276,6 +288,13 @@ export class HostAgent {
       { faults: () => this.unsaved.faults },
       { connect: (peers) => (peers ? this.#gossip.join(peers) : void this.#gossip.search()) },
       this.runtimes,
+      this.#dockerBridge,
+      {
+        faults: () =>
+          domainLimitFaults(
+            this.#names.process.limited.flatMap((id) => this.agent.current.endpoint(id) ?? []),
+          ),
+      },
       { share: (changes) => this.flows.follow(changes) },
       { share: () => this.forwards.closeForbidden() },
       {
@@ -302,6 +321,8 @@ export class HostAgent {
       withdrawEndpoints: (endpoints) => names.withdrawEndpoints(endpoints),
       announceEndpoints: (endpoints) => names.announceEndpoints(endpoints),
       changeServices: (changes) => names.changeServices(changes),
+      addDomains: (domains) => names.addDomains(domains),
+      keepDomains: (domains) => names.keepDomains(domains),
       open: (netns) => names.open(netns),
       openAll: () => names.openAll(),
       release: (netns) => {
@@ -309,6 +330,39 @@ export class HostAgent {
         prober.release(netns);
       },
     };
+  }
+
+  #makeFlows(): FlowCollector {
+    return new FlowCollector({
+      ...this.config,
+      kernel: this.#kernel,
+      share: () => this.agent.current.share,
+      namesOf: (netns, pairs) => this.#names.process.ask('namesOf', netns, pairs),
+      time,
+      logger: this.logger,
+    });
+  }
+
+  #makeLinks(): ContainerLinks {
+    return new ContainerLinks({
+      netnsPrefix: this.config.netnsPrefix,
+      share: () => this.agent.current.share,
+      closedPorts: async () => bridgeGuardIn(await this.agent.reconciler.read(hostNetns)).closed,
+      resolver: this.#names.process,
+    });
+  }
+
+  #makeDockerBridge(): DockerBridge {
+    return new DockerBridge({
+      links: this.#bridgeLinks,
+      networks: () => this.agent.current.share.networks,
+      endpoint: (id) => this.agent.current.endpoint(id),
+      program: async () => {
+        await this.agent.programmer.refresh();
+        return this.agent.reconciler.bridgeGuardFault;
+      },
+      time,
+    });
   }
 
   #makeProber(): Prober {

@@ -6,6 +6,7 @@ import {
   agentStatusContract,
   agentTrafficContract,
   countConnectionsContract,
+  inspectLinksContract,
   reportEndpointsContract,
   reportServicesContract,
   type ParsedRequestOf,
@@ -31,6 +32,11 @@ export class AgentStatusController {
   @Serve(agentFlowsContract)
   flows({ networkId }: ParsedRequestOf<typeof agentFlowsContract>) {
     return this.host.flows.report(networkId);
+  }
+
+  @Serve(inspectLinksContract)
+  async links({ endpointIds, target }: ParsedRequestOf<typeof inspectLinksContract>) {
+    return { containers: await this.host.links.inspect(endpointIds, target) };
   }
 
   @Serve(countConnectionsContract)

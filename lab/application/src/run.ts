@@ -9,6 +9,7 @@ import { secondsSince } from './checks';
 import { bearableRate, Client, rates, type Requests } from './client';
 import { clusterTest } from './cluster-test-step';
 import { doctor } from './doctor/step';
+import { domains } from './domains/step';
 import { engine } from './engine-step';
 import { warningsOf } from './host-setup';
 import { powerCut, uninstall } from './host-steps';
@@ -47,6 +48,7 @@ const steps = [
   withoutManagers,
   keepsNetwork,
   engine,
+  domains,
   workerAddress,
   managerAddress,
   lostManagers,

@@ -58,6 +58,7 @@ import { Queries } from './views/queries';
 import { ReachabilityMatrix } from './views/reachability-matrix';
 import { TrafficQuery } from './views/traffic-query';
 import { SpareStocks } from './spares/spare-stocks';
+import { WaysOut } from './policy/ways-out';
 
 export interface DomainParts {
   readonly config: {
@@ -206,6 +207,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     restore,
   });
   const { serviceKeepMs: keepMs = defaultKeepMs } = config;
+  const waysOut = new WaysOut({ view, messenger });
   const flows = new FlowQuery({ view, messenger });
   const unready = new UnreadyServices(time);
   const services = new ServiceCatalog({ ports, unready, store, view, time, send, keepMs });
@@ -249,6 +251,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
     flows,
+    waysOut,
     hostBackends: (host: string, context: RequestContext) =>
       hostBackends({ view, feeds, messenger }, host, context),
     forwards: new ForwardOpener({ view, store, messenger, fence }),
@@ -272,7 +275,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       logger,
     }),
     serviceUpkeep: new ServiceUpkeep({ view, unready, send, keepMs, time, logger }),
-    explainer: new Explainer({ store, view, feeds, services, messenger }),
+    explainer: new Explainer({ store, view, feeds, services, waysOut, messenger }),
     liveness: new LivenessLoop({
       view,
       roster,

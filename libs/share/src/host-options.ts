@@ -28,6 +28,11 @@ export const hostOptionsSchema = z.object({
   encrypted: z.boolean().default(false),
   /** What happens to a connection that no rule allows. `audit`: it is accepted and counted. */
   policy: z.enum(['allow', 'audit', 'deny']).optional(),
+  /**
+   * The policy also applies to the connections that containers open through Docker's own bridge.
+   * It has no row in `featureNeeds`, since a policy turns it on and must work on older agents too.
+   */
+  confined: z.boolean().optional(),
   /** Hosts count the connections that are allowed. */
   flows: z.boolean().optional(),
   /** Its hosts list its containers for proxies. It has no row in `featureNeeds`: the containers of older agents are left out. */

@@ -21,6 +21,7 @@ export * from './declared-options';
 export * from './facts';
 export * from './held-addresses';
 export * from './stamp';
+export * from './policy/domains';
 export * from './policy/flows';
 export type { ServiceState } from './services/service-state';
 export { labelOf, withGivenNames, withLabels } from './overlay/given-names';

@@ -31,12 +31,13 @@ export function registerAddressCommands(program: SkeinCommand): void {
   program
     .command('explain <network> <from> <to>')
     .description(
-      'trace the path between endpoints, services, addresses inside and outside, and the host',
+      'trace the path between endpoints, services, addresses inside and outside, domain names, and the host',
     )
     .option('--port <port>', 'name the rule that allows this port, such as 5432, 53/udp or icmp')
     .examples(
       'skein explain web a b',
       'skein explain shop web db --port 5432',
+      'skein explain shop web api.stripe.com --port 443',
       'skein explain web 203.0.113.9 api',
     )
     .runs(load, 'explain');

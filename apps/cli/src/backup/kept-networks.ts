@@ -59,6 +59,7 @@ function closedOptions(before: HostOptions, now: HostOptions): Closing<HostOptio
   }
   if (now.policy === 'deny' && before.policy !== 'deny')
     closings.push([{ policy: 'deny' }, 'without the policy deny']);
+  if (now.confined && !before.confined) closings.push([{ confined: true }, 'without --confined']);
   if (now.encrypted && !before.encrypted)
     closings.push([{ encrypted: true }, 'without encryption']);
   // Fewer variables could open a route, and more would show secrets. So the cluster's current list is kept.

@@ -45,6 +45,7 @@ import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-check
 import { checkServices } from './unit-checks';
 import { versionFindings } from './version-checks';
 import { hostOfUrl } from './probes';
+import { wayOutWarnings } from '../client/ways-out';
 
 export async function doctor({ api: { address }, out }: Session): Promise<void> {
   // With a context or SKEIN_URL, the cluster may be another one than that of this host.
@@ -167,6 +168,7 @@ async function examineCluster(api: Api, host?: HostDescription): Promise<Finding
     examined('restore', () => reopenedFindings(api)),
     examined('networks', () => networks(api, known)),
     pools(api),
+    policies(api),
     examined('overlay', () => overlay(api, known, host?.ports.vxlan)),
   ]);
   const findings = [...authorityFindings(api.address.ca, Date.now()), ...ofGateway];
@@ -293,6 +295,18 @@ async function pools(api: Api): Promise<Finding[]> {
     findings.push(...poolFindings(name, subnets));
   }
   return findings;
+}
+
+/** The other checks report a service that does not answer. */
+async function policies(api: Api): Promise<Finding[]> {
+  const known = await api.list('/v1/networks', 'networks').catch(() => []);
+  const checks = known
+    .filter(({ policy, endpoints }) => policy === 'deny' && endpoints > 0)
+    .map(async ({ name }) => {
+      const warnings = await wayOutWarnings(api, name);
+      return warnings.map((detail) => finding(`policy of ${name}`, 'warning', detail));
+    });
+  return (await Promise.all(checks)).flat();
 }
 
 async function registry(api: Api): Promise<Finding[]> {

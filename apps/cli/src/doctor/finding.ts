@@ -73,6 +73,7 @@ export const startSkein = 'systemctl start skein.target';
 
 /** With these faults the host works as configured, but the operator should know of them. */
 const warningCodes = [
+  'domain_limit_reached',
   'firewall_opened',
   'firewall_may_block',
   'firewall_closes_port',

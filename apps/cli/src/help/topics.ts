@@ -69,8 +69,8 @@ export const helpTopics: readonly HelpTopic[] = [
     name: 'names',
     summary: 'DNS names of containers and services',
     text: [
-      'Containers of a network find each other by name. A resolver on each host answers their DNS queries, also while the agent is stopped. Names on a host that is down do not resolve.',
-      'A service is a name for several endpoints: it resolves to the addresses of all that can serve. So does an alias that several containers share.',
+      'Containers of a network find each other by name. A resolver on each host answers their DNS queries, also while the agent is stopped.',
+      'A service is a name for several endpoints, and so is an alias that several containers share. It resolves to one address that spreads the connections, or with --services dns to the addresses of all that can serve.',
     ],
     commands: ['service create web api', 'service list web', 'service show web api'],
     page: 'docs/guides/services.md',

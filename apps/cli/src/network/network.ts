@@ -10,6 +10,7 @@ import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
 import { optionLines } from './network-options';
 import { demandConsent, type Session } from '../framework/session';
+import { wayOutWarnings } from '../client/ways-out';
 
 export interface CreateOptions extends HostOptions {
   readonly subnet?: string[];
@@ -102,6 +103,19 @@ export async function update(session: Session, network: string, options: UpdateO
     throw new SkeinError('deadline_exceeded', message, { facts: { hint, hosts: made.behind } });
   }
   session.out.show(made, () => describe(made, made.behind));
+  if ((options.policy ?? options.confined) !== undefined) await warnOfPolicy(session, made);
+}
+
+async function warnOfPolicy({ api, out }: Session, network: NetworkView): Promise<void> {
+  const { name, policy, confined, outbound, internal } = network;
+  if (confined && !outbound && !internal) {
+    warn(
+      out,
+      `Under deny, no container of ${name} reaches the outside, not even through Docker's bridge. To audit and allow outbound traffic, run \`skein network update ${name} --outbound\``,
+    );
+  }
+  for (const warning of policy === 'deny' ? await wayOutWarnings(api, name) : [])
+    warn(out, warning);
 }
 
 export async function change({ api, out }: Session, network: string, body: object, wait?: number) {
@@ -118,7 +132,7 @@ export async function defaults({ api, out }: Session, options: HostOptions) {
   const found = await (Object.keys(options).length > 0
     ? api.patch(place, options)
     : api.get(place));
-  out.show(found, () => fields(optionLines(found)));
+  out.show(found, () => fields(optionLines(found, 'defaults')));
 }
 
 export async function list({ api, out }: Session) {

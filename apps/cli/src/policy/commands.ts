@@ -29,7 +29,11 @@ export function registerPolicyCommands(program: SkeinCommand): void {
         'service=NAME, name=NAME, label:KEY=VALUE, any, host, outside, a prefix or via=forward',
         repeat,
       )
-      .requiredOption('--to <selector>', 'as --from', repeat)
+      .requiredOption(
+        '--to <selector>',
+        'as --from, or domain=NAME or domain=*.NAME for outside servers',
+        repeat,
+      )
       .option(
         '--port <ports>',
         'such as 5432, 53/udp, 8000-8009 or icmp; can be repeated (default: all)',
@@ -40,6 +44,7 @@ export function registerPolicyCommands(program: SkeinCommand): void {
     .examples(
       'skein policy allow shop --from service=web --to service=db --port 5432',
       'skein policy allow shop --from label:tier=front --to outside --port 443',
+      'skein policy allow shop --from web --to domain=api.stripe.com --port 443',
     )
     .runs(load, 'allow');
   changing(policy.command('delete <network> <rules...>'))

@@ -80,7 +80,7 @@ function only(field: 'from' | 'to' | 'file', [first = '', ...others]: readonly s
 
 async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promise<Changed>) {
   const changed = await out.progress('changing the rules', changing);
-  const { added, removed, rule, refused, hostFaults = [] } = changed;
+  const { added, removed, rule, refused, hostFaults = [], olderHosts = [] } = changed;
   const lines = [
     ...removed.map((each) => ({ name: each.name, text: colors.red(`- ${ruleLine(each)}`) })),
     ...added.map((each) => ({ name: each.name, text: colors.green(`+ ${ruleLine(each)}`) })),
@@ -97,6 +97,11 @@ async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promi
   for (const { host, message, code } of hostFaults) {
     warn(out, `${host} failed to program it: ${message} (${code})`);
   }
+  if (olderHosts.length > 0)
+    warn(
+      out,
+      `An older release runs on ${olderHosts.join(', ')}. Domain rules allow nothing for containers that start there, until you upgrade Skein`,
+    );
   for (const note of notesOf(changed)) out.note(note);
   for (const note of refused ? coverageNotes(refused, changed.network) : []) out.note(note);
 }
@@ -132,7 +137,10 @@ function notesOf({
   policy,
   unmatched,
 }: Pick<Changed, 'network' | 'policy' | 'unmatched'>): string[] {
-  const notes = unmatched.map((key) => `${key} matches no endpoint now`);
+  const notes = unmatched.map((key) => {
+    const dotted = /^service=([^,]+\.[a-z]+)$/.exec(key)?.[1];
+    return `${key} matches no endpoint now${dotted ? `; for a domain name, write domain=${dotted}` : ''}`;
+  });
   if (policy !== 'deny') {
     notes.push(
       `the policy is ${policy}, so nothing is refused until \`skein network update ${network} --policy deny\``,

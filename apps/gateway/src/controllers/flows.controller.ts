@@ -1,7 +1,7 @@
-// Routes for the flows of a network, and for the rules that they suggest.
+// Routes for the flows of a network, the rules that they suggest, and the ways past the rules.
 
 import { Controller } from '@nestjs/common';
-import { flowsContract, suggestPolicyContract } from '@skein/contracts';
+import { flowsContract, suggestPolicyContract, waysOutContract } from '@skein/contracts';
 import * as z from 'zod';
 import type { Query, RouteContext } from '../routes/route';
 import { Route, Tag } from '../routes/route.decorator';
@@ -46,6 +46,34 @@ export class FlowsController {
   })
   listFlows({ params, query }: InNetwork & Query<typeof flowsQuery>, { ask }: RouteContext) {
     return ask(flowsContract, { ...params, ...query });
+  }
+
+  @Route('GET', '/v1/networks/{network}/policy/ways-out', {
+    summary:
+      'Lists the ways by which containers of a network can get past its policy. Read from the hosts on request.',
+    role: 'viewer',
+    params: networkParams,
+    returns: 'Each way with its containers, and the hosts whose containers are missing.',
+    reply: waysOutContract.reply,
+    example: {
+      network: 'shop',
+      ways: [
+        {
+          kind: 'link',
+          through: 'docker0',
+          containers: [{ name: 'web-1', host: 'h1' }],
+          containerCount: 1,
+          detail:
+            "web-1 on h1 can get past the rules of shop through the bridge docker0, which is not Skein's. Disconnect them from that network",
+        },
+      ],
+      silent: [],
+      olderHosts: [],
+    },
+    errors: ['network_not_found'],
+  })
+  listWaysOut({ params }: InNetwork, { ask }: RouteContext) {
+    return ask(waysOutContract, params);
   }
 
   @Route('GET', '/v1/networks/{network}/policy/suggestion', {

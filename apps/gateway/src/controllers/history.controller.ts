@@ -108,7 +108,7 @@ export class HistoryController {
 
   @Route('GET', '/v1/explain', {
     summary:
-      'Traces the path between two endpoints, services or addresses, or from an outside address to a published service: checks the committed state and what the hosts have programmed.',
+      'Traces the path between two endpoints, services or addresses, to a domain name, or from an outside address to a published service: checks the committed state and what the hosts have programmed.',
     role: 'viewer',
     query: explainQuery,
     returns: 'The checks in order. `ok` is true if all of them passed.',

@@ -87,6 +87,7 @@ describe('route table', () => {
       'GET /v1/networks/{network}/flows',
       'GET /v1/networks/{network}/policy',
       'GET /v1/networks/{network}/policy/suggestion',
+      'GET /v1/networks/{network}/policy/ways-out',
       'GET /v1/networks/{network}/runtimes',
       'GET /v1/networks/{network}/services',
       'GET /v1/networks/{network}/services/{service}',

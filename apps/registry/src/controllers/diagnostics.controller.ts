@@ -11,6 +11,7 @@ import {
   startTestContract,
   suggestPolicyContract,
   trafficContract,
+  waysOutContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { beliefDigests, entriesOfBucket, type BeliefEntry } from '@skein/ipam';
@@ -55,6 +56,11 @@ export class DiagnosticsController {
   @Serve(flowsContract, { role: 'active' })
   flows(request: ParsedRequestOf<typeof flowsContract>, context: RequestContext) {
     return this.current.domain.flows.list(request, context);
+  }
+
+  @Serve(waysOutContract, { role: 'active' })
+  waysOut({ network }: ParsedRequestOf<typeof waysOutContract>, context: RequestContext) {
+    return this.current.domain.waysOut.list(network, context);
   }
 
   @Serve(suggestPolicyContract, { role: 'active' })

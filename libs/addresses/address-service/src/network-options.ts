@@ -18,6 +18,7 @@ import {
   canonicalJson,
   demandOutsideReserved,
   demandRoutable,
+  hasPolicy,
   needsReservedRange,
   optionsOff,
   routePrefixOf,
@@ -35,13 +36,13 @@ export async function readDefaults({ store, options }: Reading): Promise<Version
   return { record: kv ? parseValue<HostOptions>(kv) : {}, modRevision: kv?.modRevision ?? 0 };
 }
 
-/** The reply has every option. */
+/** The reply has every option. `confined` has no default, since it follows a network's policy. */
 export function planDefaults(
   { record, modRevision }: Versioned<HostOptions>,
   { change, ifRevisions }: ParsedRequestOf<typeof networkDefaultsContract>,
 ): Plan<HostOptions> {
   demandRevision(modRevision, ifRevisions);
-  const after = sharedOptionsOf({ ...record, ...change });
+  const after = sharedOptionsOf({ ...record, ...change, confined: undefined });
   const plan = replacing(keys.networkDefaults, { record, modRevision }, after);
   return { ...plan, reply: { ...optionsOff, ...after } };
 }
@@ -49,7 +50,8 @@ export function planDefaults(
 /** A given option wins over the default, also one that is off. */
 export function optionsOfNew(spec: NetworkSpec, defaults: HostOptions): HostOptions {
   demandCompatible(spec);
-  return { ...defaults, ...(spec.internal && { outbound: false }), ...spec };
+  const options = { ...defaults, ...(spec.internal && { outbound: false }), ...spec };
+  return { ...options, confined: spec.confined ?? hasPolicy(options) };
 }
 
 export function planChange(
@@ -61,7 +63,15 @@ export function planChange(
   const { mtu = formerMtu, onHostLoss = wasPending ? 'fence' : before.onHostLoss } = change;
   // Invariant (P1): addresses of a lost host are freed only in a network whose hosts all have the guard.
   const isPending = onHostLoss === 'fence' && before.onHostLoss !== 'fence' && !isFenceProgrammed;
-  const options = { ...before, ...change, onHostLoss: isPending ? 'keep' : onHostLoss } as const;
+  // A network that got its policy in an older release stays as it is until that policy changes.
+  const isPolicyNew = change.policy !== undefined && change.policy !== before.policy;
+  const { confined = isPolicyNew ? hasPolicy(change) : before.confined } = change;
+  const options = {
+    ...before,
+    ...change,
+    confined,
+    onHostLoss: isPending ? 'keep' : onHostLoss,
+  } as const;
   const routes = changedRoutes(network.record, change.routes);
   const after: NetworkRecord = {
     ...withOptions(before, options),

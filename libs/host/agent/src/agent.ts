@@ -31,7 +31,7 @@ import { OwnUses } from './own/own-uses';
 import { UseReports } from './own/use-reports';
 import { HeardUses } from './peers/heard-uses';
 import { StatementExchange, type PeerLink, type Sealing } from './peers/statement-exchange';
-import type { ChangeWatch, Names } from './ports';
+import type { BridgeGuardSource, ChangeWatch, Names } from './ports';
 import { Programmer } from './programmer';
 import { Reconciler } from './reconciler';
 import { withRegistryProtocol } from './registry-protocol';
@@ -72,6 +72,7 @@ export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | '
   readonly kernel: Kernel;
   readonly watch: ChangeWatch;
   readonly names: Names;
+  readonly dockerBridge?: BridgeGuardSource;
   readonly peers: PeerLink;
   readonly sealing: Sealing;
   readonly gsoMaxBytes: () => number | undefined;
@@ -161,6 +162,7 @@ export function assembleAgent(ports: AgentPorts) {
     settings,
     watch: ports.watch,
     names: ports.names,
+    dockerBridge: ports.dockerBridge,
     gsoMaxBytes: ports.gsoMaxBytes,
     renewGuards: () => guard.reopen(),
   });

@@ -57,6 +57,7 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     spares: true,
     outbound: facts.canMasquerade,
     'host-access': facts.canReturn,
+    domains: facts.canFilter,
     flows: facts.canFilter,
     policy: facts.canFilter,
     ports: facts.canPublish && facts.canReturn,

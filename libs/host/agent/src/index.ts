@@ -29,7 +29,7 @@ export { limitReports, type HostReports } from './host-reports';
 export { assumedAbilities, tryKernel, type KernelAbilities } from './kernel-abilities';
 export { HostLease, type Moment } from './overlay/lease';
 export { LeaseGuard, type LeaseGuardOptions } from './overlay/lease-guard';
-export type { ChangeWatch, Names } from './ports';
+export type { BridgeGuardSource, Domains, ChangeWatch, Names } from './ports';
 export {
   Prober,
   unusedProbeEveryMs,

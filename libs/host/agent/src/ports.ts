@@ -1,6 +1,7 @@
 // The agent's ports to its host besides the kernel itself: announcements of the kernel's changes, and the DNS resolvers.
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
+import type { BridgeGuard } from '@skein/dataplane';
 import type { HostShare } from './current-share';
 import type { ServiceChange } from './share-intake';
 
@@ -11,6 +12,17 @@ export interface ChangeWatch {
   /** Closes the socket in a namespace that will be deleted or created again. */
   release(netns: string): void;
 }
+
+/** Decides which ports of Docker's own bridge may only reply. */
+export interface BridgeGuardSource {
+  /** Gets what the kernel has, before the first change. */
+  adopt(found: BridgeGuard): void;
+  /** It is another object after each change. */
+  readonly guard: BridgeGuard;
+}
+
+/** The patterns of the domain rules, by the namespace of each network with a policy. */
+export type Domains = ReadonlyMap<string, readonly string[]>;
 
 export interface Names {
   /** Call before forwarding entries are removed: deletes the names that `share` no longer has. */
@@ -24,6 +36,10 @@ export interface Names {
   announceEndpoints(endpoints: readonly ShareEndpoint[]): void;
   /** Call after the kernel has the changes. */
   changeServices(changes: readonly ServiceChange[]): void;
+  /** Call before the kernel gets new rules. Resolves when it has the known addresses for them. */
+  addDomains?(domains: Domains): Promise<void>;
+  /** Call after the kernel has lost the former rules. */
+  keepDomains?(domains: Domains): void;
   /** Opens the resolver of a network whose namespace exists. Never rejects. */
   open(netns: string): Promise<void>;
   openAll(): Promise<void>;

@@ -16,6 +16,8 @@ import {
 } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import {
+  bridgeGuardIn,
+  bridgeGuardPurpose,
   DesiredState,
   guardedNetworks,
   isFormerGuard,
@@ -35,7 +37,7 @@ import { agentFaults, isReported, type FailedChange } from './faults';
 import { endForbidden } from './policy/forbidden-connections';
 import { withoutHosts } from './services/lost-hosts';
 import { mappedPortsOf, withoutMappedPorts } from './services/mapped-ports';
-import type { ChangeWatch, Names } from './ports';
+import type { BridgeGuardSource, ChangeWatch, Names } from './ports';
 import { repairsOf, type Repair } from './drift/repairs';
 import type { ShareChanges } from './share-intake';
 
@@ -58,6 +60,7 @@ export interface ReconcilerOptions {
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;
   readonly names: Names;
+  readonly dockerBridge?: BridgeGuardSource | undefined;
   /** Opens the guards of the fenced networks, if the host has a lease. */
   readonly renewGuards?: () => Promise<void>;
   readonly time: Pick<Time, 'after'>;
@@ -114,6 +117,13 @@ export class Reconciler {
       kind === 'fdb' || (kind === 'route' && isTunnelNetns(netns));
     const failed = [...this.#failed.values()].flat();
     return failed.some(({ change }) => change.found !== undefined && isRow(change.object));
+  }
+
+  /** The kernel's reason if it has refused a part of the guard of Docker's bridge. */
+  get bridgeGuardFault(): string | undefined {
+    return this.#failed
+      .get(hostNetns)
+      ?.find(({ change }) => change.object.purpose === bridgeGuardPurpose)?.message;
   }
 
   /** The counts of dropped frames from the last time that each namespace was read. */
@@ -284,6 +294,7 @@ export class Reconciler {
   /** Reads all that an earlier process has left. */
   async #takeOver(): Promise<Look> {
     const look = await this.#readAll(this.#namespaces());
+    this.#options.dockerBridge?.adopt(bridgeGuardIn(look.get(hostNetns) ?? []));
     if (![...look.values()].some((found) => found.some(isFormerGuard))) return look;
     await this.#options.renewGuards?.();
     return this.#readAll(this.#namespaces());
@@ -310,7 +321,12 @@ export class Reconciler {
    */
   async #converge(): Promise<Change[]> {
     const failing = this.#underlays().filter((netns) => this.#failed.has(netns));
+    const { names } = this.#options;
+    const { domains } = this.#desired.policies;
+    // A connection that a new rule allows in place of a former one must pass at every moment.
+    if (domains.size > 0) await names.addDomains?.(domains);
     const first = await this.#pass();
+    if (domains.size > 0) names.keepDomains?.(domains);
     const made = [...first.made.values()];
     if (first.newlyFailed.length > 0 || failing.some((netns) => !this.#failed.has(netns))) {
       this.#observe(await this.#readAll(this.#failed.keys()));
@@ -321,7 +337,8 @@ export class Reconciler {
   }
 
   async #pass(): Promise<Pass> {
-    const { kernel, settings, logger } = this.#options;
+    const { kernel, settings, dockerBridge, logger } = this.#options;
+    if (dockerBridge !== undefined) this.#desired.setBridgeGuard(dockerBridge.guard);
     const narrowed = this.#desired.policies.settle();
     const byNetns = this.#desired.kernel.takeChanges();
     const changes = [...byNetns.values()].flat();

@@ -24,6 +24,7 @@ import type {
 import type { TunnelPlan } from './tunnel/tunnel-plan';
 import { TunnelState } from './tunnel/tunnel-state';
 import { hasUplink } from './uplink-plan';
+import { bridgeGuardObjects, type BridgeGuard } from './policy/bridge-guard';
 
 /** An endpoint before and after a change. Absent where it did not exist. */
 export interface EndpointChange {
@@ -61,6 +62,7 @@ export class DesiredState {
   #isTunnelDue = false;
   #vnis: readonly number[] = [];
   #members: readonly Member[] = [];
+  #bridgeGuard: BridgeGuard = { closed: [] };
   /** All by id. */
   readonly #networks = new Map<string, KnownNetwork>();
   readonly #endpoints = new Map<string, OverlayEndpoint>();
@@ -148,6 +150,15 @@ export class DesiredState {
     if (paths.size > 0) this.#changePaths(paths);
     this.#isTunnelDue = true;
     this.#followTunnel();
+  }
+
+  setBridgeGuard(guard: BridgeGuard): void {
+    if (guard === this.#bridgeGuard) return;
+    const { netnsPrefix } = this.#settings;
+    for (const object of bridgeGuardObjects(this.#bridgeGuard, netnsPrefix))
+      this.kernel.drop(object);
+    for (const object of bridgeGuardObjects(guard, netnsPrefix)) this.kernel.want(object);
+    this.#bridgeGuard = guard;
   }
 
   /** For the settings that change while the agent runs. Returns whether they differ from those before. */

@@ -13,7 +13,13 @@ export {
 } from './overlay/fencing';
 export { receivedIn, strangersIn } from './overlay/member-filter';
 export { policyPurpose, policyTable } from './policy/policy';
-export { addressKindsIn } from './policy/policy-lookup';
+export {
+  bridgeGuardIn,
+  bridgeGuardPurpose,
+  dockerBridge,
+  type BridgeGuard,
+} from './policy/bridge-guard';
+export { addressKindsIn, domainNumber } from './policy/policy-lookup';
 export type { Narrowed } from './policy/policies';
 export {
   probeDevice,

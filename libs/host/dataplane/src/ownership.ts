@@ -7,6 +7,7 @@ import { portsTable } from './services/published-ports';
 import { uplinkTable } from './uplink/uplink-host';
 import { bridgeName, isVethName, isVxlanName } from './names';
 import { uplinkName } from './uplink-plan';
+import { bridgeGuardPurpose, bridgeGuardTables } from './policy/bridge-guard';
 
 /** The start of the names of Skein's tables in a namespace. */
 export function tablePrefixIn(netns: string, netnsPrefix: string): string {
@@ -20,6 +21,7 @@ export function ownershipOf(netnsPrefix: string): Ownership {
       if (isTunnelNetns(object.netns)) return 'tunnel';
       if (object.netns !== hostNetns) return object.kind === 'chain' ? 'source' : 'filter';
       if (object.table === portsTable(netnsPrefix)) return 'published';
+      if (bridgeGuardTables(netnsPrefix).includes(object.table)) return bridgeGuardPurpose;
       if (!hostTables.includes(object.table)) return null;
       if (object.table !== memberTable(netnsPrefix)) return 'uplink';
       return object.kind === 'element' || object.kind === 'counter' ? 'member' : 'underlay';

@@ -91,8 +91,14 @@ export const sampleShare: OverlayShare = {
   endpoints,
   services,
   rules: networks.flatMap(({ id: networkId }) =>
-    ['app', 'outside=203.0.113.0/24', 'outside=2001:db8::/64'].map((from) => ({
-      ...parseRule({ from, to: 'app', ports: ['80-96', 'icmp'] }),
+    [
+      ...['app', 'outside=203.0.113.0/24', 'outside=2001:db8::/64'].map((from) => ({
+        from,
+        to: 'app',
+      })),
+      { from: 'any', to: 'domain=example.com' },
+    ].map(({ from, to }) => ({
+      ...parseRule({ from, to, ports: ['80-96', 'icmp'] }),
       id: `${networkId}/${from}`,
       networkId,
       name: from,
@@ -122,6 +128,7 @@ export function sampleChanges(): [programming: Change[], renewal: Change[]] {
   desired.setShare(sampleShare);
   desired.policies.setRules(sampleShare.rules);
   desired.policies.settle();
+  desired.setBridgeGuard({ closed: [1_000], earlier: [1] });
   const renewal = guardedNetworks(desired.networks).flatMap((guard) =>
     guardRenewal({ ...guard, leftMs: 1_000, endWallMs: 1_000 }),
   );

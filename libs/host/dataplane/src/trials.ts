@@ -83,7 +83,7 @@ export function trialsOf(settings: OverlaySettings): Trials {
   };
   const checking = [
     ...policy({ ...denying, type: 'network' }, settings),
-    ...lookupObjects(denying, { depth: 1, lengths }),
+    ...lookupObjects(denying, { depth: 1, lengths, hasDomains: false }),
     ...addressElements(netns, '192.0.2.1', []),
     ...ruleElements(netns, [1, 1], [{ protocol: 'tcp', from: 1 }]),
   ];

@@ -1,6 +1,6 @@
 // Open connections of a network, for ending those that its policy forbids.
 
-import type { Protocol } from './objects';
+import type { Family, Protocol } from './objects';
 
 /** Linux takes the ports of clients from here on. */
 export const firstClientPort = 32_768;
@@ -16,13 +16,28 @@ export interface Opening {
   readonly protocol: Protocol;
   /** The server's. */
   readonly port: number;
+  /** The numbers of the domain patterns under which the server is open for the client. */
+  readonly learned?: readonly number[] | undefined;
 }
 
 export interface ConnectionScope {
   readonly netns: string;
+  /** The table with the learned addresses. */
+  readonly table: string;
   /** TCP sockets at these addresses count too, even if they are not tracked. */
   readonly sandboxes: readonly { readonly path: string; readonly addresses: readonly string[] }[];
 }
+
+/** An outside address that answers to a client's DNS queries have opened. */
+export interface LearnedAddress {
+  readonly client: string;
+  readonly server: string;
+  /** The numbers of the domain patterns that those answers match. */
+  readonly numbers: readonly number[];
+}
+
+/** The map from a client, a server and a slot to the number in that slot. */
+export const learnedMap = (family: Family): string => `sk-learned-${family}`;
 
 export interface Connections {
   /** Without repetitions. */

@@ -1,7 +1,15 @@
 // Name resolution for containers: zones of networks, and parsing and writing DNS messages. The host agent has the
 // sockets.
 
-export { addressesIn, readMessage, replyTo, type Question } from './dns-message';
+export {
+  addressesIn,
+  addressesOfName,
+  queryFor,
+  readMessage,
+  replyTo,
+  type AnsweredAddress,
+  type Question,
+} from './dns-message';
 export { nameserversOf, searchDomainsOf } from './nameservers';
 export {
   nameserversFor,

@@ -103,10 +103,10 @@ describe('zone', () => {
     const changing = new Zone(network, [own]);
     expect(changing.holderOf('fd00::9')).toBe(own);
     expect(changing.holderOf('10.1.0.8')).toBeUndefined();
-    expect(changing.hasSandbox('/run/netns/e')).toBe(true);
+    expect(changing.endpointsIn('/run/netns/e')).toHaveLength(1);
     changing.remove(own);
     expect(changing.holderOf('10.1.0.9')).toBeUndefined();
-    expect(changing.hasSandbox('/run/netns/e')).toBe(false);
+    expect(changing.endpointsIn('/run/netns/e')).toEqual([]);
   });
 
   describe('with endpoints that cannot serve', () => {

@@ -177,9 +177,9 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     return this.#network.subnets.some((subnet) => contains(cidr(subnet.cidr), own));
   }
 
-  /** Whether the sandbox has an endpoint on this network. */
-  hasSandbox(netns: string): boolean {
-    return this.#sandboxes.has(netns);
+  /** Returns the sandbox's endpoints on this network. */
+  endpointsIn(netns: string): readonly Endpoint[] {
+    return this.#sandboxes.get(netns) ?? [];
   }
 
   answer(

@@ -7,6 +7,7 @@ export {
   acceptedConnections,
   changeLoopbackAddress,
   forwardChains,
+  inspect,
   interfacesOf,
   tcpSocketIn,
   type SandboxInterface,
@@ -23,6 +24,10 @@ export {
 export { isNamespace, NamespaceFiles } from './namespace-files';
 export { NetlinkKernel } from './netlink-kernel';
 export { NETLINK, NetlinkSocket } from './netlink-socket';
-export { NFNL_SUBSYS_NFTABLES, nftRequest } from './nftables-messages';
+export { nftCommit, nftRequest } from './nftables-messages';
+export { LearnedMaps, pairKey, type LearnedChange } from './learned-maps';
+export { OpenNamespace } from './open-namespace';
+export { bridgePortsOf, linksOfSandbox, outgoingLinkOf } from './sandbox-links';
+export { defaultLinksOf, setDetour, type Detour } from './sandbox-detour';
 export { wireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

@@ -5,7 +5,8 @@ import { constants } from 'node:os';
 import { Attributes, text, type Request } from './codec';
 import type { NetlinkSocket } from './netlink-socket';
 
-export const NFNL_SUBSYS_NFTABLES = 10;
+const NFNL_SUBSYS_NFTABLES = 10;
+const NFNL_MSG_BATCH = { BEGIN: 16, END: 17 };
 const NFT_MSG = { GETTABLE: 1, GETCHAIN: 4, GETRULE: 7, GETSET: 10 };
 const NFTA_TABLE = { NAME: 1, FLAGS: 2 };
 const NFTA_CHAIN = { TABLE: 1, NAME: 3, HOOK: 4, POLICY: 5 };
@@ -31,6 +32,18 @@ export function nftRequest(verb: number, family: number, ...attributes: Buffer[]
     type: (NFNL_SUBSYS_NFTABLES << 8) | verb,
     parts: [Buffer.of(family, 0, 0, 0), ...attributes],
   };
+}
+
+/** Makes all changes or none, and returns the kernel's first error. They must fit into one send. */
+export function nftCommit(socket: NetlinkSocket, changes: readonly Request[]): Error | undefined {
+  const mark = (type: number): Request => ({
+    type,
+    parts: [Buffer.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)],
+  });
+  const [refusal] = socket
+    .tryAll([mark(NFNL_MSG_BATCH.BEGIN), ...changes, mark(NFNL_MSG_BATCH.END)])
+    .values();
+  return refusal;
 }
 
 export function familyAndName(table: string): [family: number, name: string] {

@@ -9,6 +9,7 @@ import type { OpenNamespace } from './open-namespace';
 import { pause } from './pause';
 import { socketsOf, TCP } from './socket-messages';
 import { wakeClients, type Waking } from './wake-clients';
+import { LearnedMaps, pairKey } from './learned-maps';
 
 interface OpenConnection {
   readonly openings: readonly Opening[];
@@ -36,7 +37,16 @@ function openingsByPorts(one: SocketAddress, other: SocketAddress): Opening[] {
 export async function listOpenings(machine: Machine, scope: ConnectionScope): Promise<Opening[]> {
   const found = await inside(machine, scope.netns, (at) => connectionsIn(machine, at, scope));
   const all = found?.flatMap(({ openings }) => openings) ?? [];
-  return [...new Map(all.map((each) => [textOf(each), each])).values()];
+  // The maps are read last, since an address is learned before its first connection.
+  const learned = await inside(machine, scope.netns, (namespace) =>
+    namespace.withSocket(NETLINK.NETFILTER, async (socket) =>
+      new LearnedMaps(socket, scope.table).read(),
+    ),
+  );
+  return [...new Map(all.map((each) => [textOf(each), each])).values()].map((each) => ({
+    ...each,
+    learned: learned?.get(pairKey(each))?.numbers,
+  }));
 }
 
 export async function endConnections(

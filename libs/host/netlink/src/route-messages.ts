@@ -16,8 +16,15 @@ import {
   type Request,
 } from './codec';
 
-const RTM = { NEWROUTE: 24, DELROUTE: 25, GETROUTE: 26, NEWRULE: 32, DELRULE: 33, GETRULE: 34 };
-const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6, PREFSRC: 7, TABLE: 15 };
+export const RTM = {
+  NEWROUTE: 24,
+  DELROUTE: 25,
+  GETROUTE: 26,
+  NEWRULE: 32,
+  DELRULE: 33,
+  GETRULE: 34,
+};
+export const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6, PREFSRC: 7, TABLE: 15 };
 const FRA = { PRIORITY: 6, FWMARK: 10, FWMASK: 16, PROTOCOL: 21 };
 const RT_SCOPE = { UNIVERSE: 0, LINK: 253, NOWHERE: 255 };
 export const RT_TABLE_MAIN = 254;
@@ -29,7 +36,7 @@ const RTNH_F_ONLINK = 4;
 const FR_ACT_TO_TBL = 1;
 const allBits = 0xffff_ffff;
 /** Also the size of `fib_rule_hdr`. */
-const rtmsgBytes = 12;
+export const rtmsgBytes = 12;
 /** That of the kernel's own IPv6 route for the subnet of an address, so that only one of the two exists. */
 const ipv6Metric = 256;
 const { EEXIST, ENODEV, ENOENT, ESRCH } = constants.errno;

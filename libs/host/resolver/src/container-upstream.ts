@@ -1,4 +1,4 @@
-// Answers the outside names of one Podman container through the servers of its option `--dns`.
+// Answers the outside names of one container through the servers of its option `--dns`.
 // Podman tells them only after it has started the container's program, so the first queries wait.
 
 import { isIPv6 } from 'node:net';
@@ -10,12 +10,14 @@ import { NamesWait } from './names-wait';
 import { resolverPort } from './resolver';
 import type { Upstream } from './responder';
 
+/** `resolver`: Skein's own. `network`: the container reaches it, and the host does not. */
+export type ServerPlace = 'resolver' | 'network' | 'outside';
+
 export interface ContainerUpstreamOptions {
   readonly libc: Libc;
   readonly netns: string;
   readonly ofHost: Upstream;
-  /** `resolver`: Skein's own. `network`: it is in one of the container's Skein networks. */
-  readonly placeOf: (server: string) => 'resolver' | 'network' | 'outside';
+  readonly placeOf: (server: string) => ServerPlace;
 }
 
 export class ContainerUpstream implements Upstream {
@@ -26,6 +28,7 @@ export class ContainerUpstream implements Upstream {
     servers: () => this.#otherServers(),
     open: (via, server) => this.#open(via, server),
   });
+  readonly #fromHost = new Forwarder({ servers: () => this.#serversIn('outside') });
 
   constructor(private readonly options: ContainerUpstreamOptions) {
     this.#wait.expectNames();
@@ -35,6 +38,21 @@ export class ContainerUpstream implements Upstream {
     await this.#wait.untilNamed();
     const upstream = this.#otherServers().length === 0 ? this.options.ofHost : this.#forwarder;
     return upstream.ask(question, via);
+  }
+
+  get isAskedFromHost(): boolean {
+    return this.#serversIn('network').length === 0;
+  }
+
+  /** Leaves out the servers that are containers, or whose answers pass through one. */
+  async askFromHost(question: Buffer, via: Via): Promise<Buffer | null> {
+    await this.#wait.untilNamed();
+    const upstream = this.#serversIn('outside').length === 0 ? this.options.ofHost : this.#fromHost;
+    return upstream.ask(question, via);
+  }
+
+  #serversIn(place: ServerPlace): string[] {
+    return (this.servers ?? []).filter((server) => this.options.placeOf(server) === place);
   }
 
   #otherServers(): string[] {

@@ -8,6 +8,7 @@ export {
   sendByDevice,
   type BoundSockets,
 } from './bind-sockets';
+export { sandboxMount } from './docker-files';
 export { NameFeed } from './name-feed';
 export { NameserversFile } from './nameservers-file';
 export { resolverPort } from './resolver';

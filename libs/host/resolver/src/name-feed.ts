@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Names, ServiceChange } from '@skein/agent';
+import type { Domains, Names, ServiceChange } from '@skein/agent';
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { resolverSocket, type NamedEndpoint, type NamedService } from '@skein/names';
@@ -34,6 +34,8 @@ interface Entry {
   /** Those with addresses, by name. */
   services: Map<string, ShareService>;
   isOpen: boolean;
+  /** The patterns of its domain rules. Undefined until the agent has told them. */
+  patterns?: readonly string[];
 }
 
 export class NameFeed implements Names {
@@ -58,6 +60,11 @@ export class NameFeed implements Names {
       isStateWhole: () => this.#isAnnounced,
       logger,
     });
+  }
+
+  /** For questions to the process. */
+  get process(): Pick<ResolverLink, 'ask' | 'limited'> {
+    return this.#link;
   }
 
   async start(): Promise<void> {
@@ -146,6 +153,18 @@ export class NameFeed implements Names {
     }
   }
 
+  async addDomains(domains: Domains): Promise<void> {
+    const changed = [...domains].filter(([netns, patterns]) =>
+      this.#setPatterns(netns, [...(this.#entries.get(netns)?.patterns ?? []), ...patterns]),
+    );
+    if (changed.some(([, patterns]) => patterns.length > 0))
+      await atMost(systemTime, waitLimitMs, this.#link.applied());
+  }
+
+  keepDomains(domains: Domains): void {
+    for (const [netns, patterns] of domains) this.#setPatterns(netns, patterns);
+  }
+
   open(netns: string): Promise<void> {
     this.#setOpen(netns, true);
     return this.#link.applied();
@@ -199,9 +218,10 @@ export class NameFeed implements Names {
     for (const [netns, servers] of this.#servers) changes.push({ kind: 'servers', netns, servers });
     if (this.#isAnnounced) changes.push({ kind: 'keepNetworks', kept: [...this.#entries.keys()] });
     for (const entry of this.#entries.values()) {
-      const { netns, network, endpoints, isOpen } = entry;
+      const { netns, network, endpoints, isOpen, patterns } = entry;
       changes.push(this.#networkChange(netns, network));
       if (endpoints !== null) changes.push(wholeServices(entry), wholeNames(netns, endpoints));
+      if (patterns !== undefined) changes.push({ kind: 'domains', netns, patterns });
       if (isOpen) changes.push({ kind: 'sockets', netns, isOpen });
     }
     if (this.#sandboxes === null) return changes;
@@ -239,6 +259,16 @@ export class NameFeed implements Names {
     for (const name of removed) services.delete(name);
     for (const service of put) services.set(service.name, service);
     this.#link.send({ kind: 'services', netns, put: put.map(namedService), removed });
+  }
+
+  /** Returns whether they have changed. */
+  #setPatterns(netns: string, given: readonly string[]): boolean {
+    const entry = this.#entries.get(netns);
+    const patterns = [...new Set(given)].sort();
+    if (entry === undefined || entry.patterns?.join() === patterns.join()) return false;
+    entry.patterns = patterns;
+    this.#link.send({ kind: 'domains', netns, patterns });
+    return true;
   }
 
   #setOpen(netns: string, isOpen: boolean): void {

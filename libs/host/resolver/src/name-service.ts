@@ -14,14 +14,22 @@ import {
 } from '@skein/names';
 import { changeLoopbackAddress, type Libc } from '@skein/netlink';
 import { isUplinkAddress } from '@skein/dataplane';
-import { ContainerUpstream } from './container-upstream';
+import { ContainerUpstream, type ServerPlace } from './container-upstream';
 import { FormerNames } from './former-names';
 import { Forwarder, type Via } from './forwarder';
 import { NameserversFile } from './nameservers-file';
 import { Resolver, resolverPort } from './resolver';
-import type { ResolverChange, ResolverSettings, Sandbox } from './resolver-protocol';
+import type {
+  ResolverChange,
+  ResolverQuestions,
+  ResolverSettings,
+  Sandbox,
+} from './resolver-protocol';
 import { Responder, type Upstream } from './responder';
-import { SandboxResolver } from './sandbox-resolver';
+import { SandboxResolver, type SandboxUpstreams } from './sandbox-resolver';
+import { HostDomains, isBehindRoute, type KnownNetwork } from './domains/host-domains';
+import { PolicyUpstream, type Learner } from './policy-upstream';
+import { engineResolver } from './query-redirect';
 
 export interface NameServiceOptions {
   readonly settings: ResolverSettings;
@@ -41,24 +49,21 @@ interface Place {
   fault: string | null;
 }
 
-interface Entry extends Place {
-  network: ShareNetwork;
-  zone: Zone<ShareEndpoint>;
-  /** By id. */
-  readonly endpoints: Map<string, ShareEndpoint>;
+interface Entry extends Place, KnownNetwork {
   isWanted: boolean;
   /** Of the namespace that has the sockets. */
   inode: number | undefined;
 }
 
-/** A Docker container in one of its networks. */
+/** A container in one of its networks. */
 interface Attachment {
   readonly entry: Entry;
   readonly endpoint: ShareEndpoint | undefined;
-  readonly names: LocalNames | undefined;
+  readonly names?: LocalNames | undefined;
+  readonly isInternal?: true | undefined;
 }
 
-export class NameService {
+export class NameService implements ResolverQuestions {
   readonly #options: NameServiceOptions;
   /** By namespace. */
   readonly #entries = new Map<string, Entry>();
@@ -69,6 +74,7 @@ export class NameService {
   readonly #host: Place = { path: ownNetns, resolver: null, fault: null };
   readonly #responder = new Responder();
   readonly #formerNames = new FormerNames();
+  readonly #domains: HostDomains;
   /** The host's own name servers. */
   readonly #upstream: Upstream;
   /** For queries through an uplink. They come from systemd-resolved, which would send them here again. */
@@ -76,6 +82,7 @@ export class NameService {
 
   constructor(options: NameServiceOptions) {
     this.#options = options;
+    this.#domains = new HostDomains({ ...options, networks: () => this.#entries.values() });
     const file = new NameserversFile(options.settings.resolvConf);
     this.#upstream = new Forwarder({ servers: () => file.servers() });
     const beyond = new NameserversFile(resolvedServers);
@@ -86,6 +93,34 @@ export class NameService {
   get isIdle(): boolean {
     const all = [...this.#entries.values(), this.#host, ...this.#sandboxes.values()];
     return all.every(({ resolver }) => resolver === null);
+  }
+
+  get limited(): string[] {
+    return this.#domains.limited;
+  }
+
+  namesOf(netns: string, pairs: readonly (readonly [string, string])[]): string[][] {
+    const domains = this.#domains.of(this.#entries.get(netns));
+    return pairs.map(([client, server]) => domains?.namesOf(client, server) ?? []);
+  }
+
+  patternsAt(
+    netns: string,
+    endpointId: string,
+    target: { address: string; name?: string | undefined },
+  ): string[] {
+    const domains = this.#domains.of(this.#entries.get(netns));
+    return domains?.patternsAt(endpointId, target.address, target.name) ?? [];
+  }
+
+  addressesOf(netns: string, endpointId: string, name: string): Promise<string[] | null> {
+    const sandbox = this.#entries.get(netns)?.endpoints.get(endpointId)?.sandbox?.netns ?? '';
+    const ofDocker = [...this.#sandboxes.values()].find((resolver) =>
+      resolver.sandbox.endpoints.some(({ id }) => id === endpointId),
+    );
+    const own = ofDocker?.upstreams?.own ?? this.#containerUpstreams.get(sandbox);
+    const learners = this.#learnersAmong(this.#attachmentsIn(sandbox));
+    return new PolicyUpstream({ learners, ofHost: this.#upstream, own }).addressesOf(name);
   }
 
   status(): Pick<ResolverStatus, 'faults' | 'engineEndpoints'> {
@@ -103,17 +138,21 @@ export class NameService {
     if (change.kind === 'network') this.#putNetwork(change);
     else if (change.kind === 'names') this.#changeNames(change);
     else if (change.kind === 'services') this.#changeServices(change);
+    else if (change.kind === 'domains') this.#putPatterns(change.netns, change.patterns);
     else if (change.kind === 'sockets') this.#setWanted(change.netns, change.isOpen);
     else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
     else if (change.kind === 'servers') this.#putServers(change.netns, change.servers);
-    else if (change.kind === 'keepNetworks') keepOnly(this.#entries, change.kept, closePlace);
+    else if (change.kind === 'keepNetworks')
+      keepOnly(this.#entries, change.kept, (entry) => this.#leave(entry));
     else keepOnly(this.#sandboxes, change.kept, (sandbox) => sandbox.close());
+    if ('netns' in change) this.#domains.follow(this.#entries.get(change.netns));
   }
 
   /** Opens resolvers after a failure, and closes those in deleted namespaces, which their sockets would keep alive. */
   check(): void {
     for (const entry of this.#entries.values()) this.#checkNetwork(entry);
     for (const sandbox of this.#sandboxes.values()) sandbox.check();
+    this.#domains.check();
     this.openHost();
   }
 
@@ -155,6 +194,16 @@ export class NameService {
     this.#checkNetwork(entry);
   }
 
+  #leave(entry: Entry): void {
+    closePlace(entry);
+    this.#domains.forget(entry);
+  }
+
+  #putPatterns(netns: string, patterns: readonly string[]): void {
+    const entry = this.#entries.get(netns);
+    if (entry !== undefined) entry.patterns = patterns;
+  }
+
   #changeNames({ netns, put, removed }: Extract<ResolverChange, { kind: 'names' }>): void {
     const entry = this.#entries.get(netns);
     if (entry === undefined) return;
@@ -165,6 +214,7 @@ export class NameService {
     }
     if (removed === 'others') {
       endpoints.clear();
+      entry.isWhole = true;
       entry.zone = new Zone<ShareEndpoint>(entry.network, [], entry.zone.services);
     }
     for (const id of removed === 'others' ? [] : [...removed, ...put.map((each) => each.id)]) {
@@ -227,11 +277,37 @@ export class NameService {
           via,
           () => view(from),
           ({ asker = '' }) =>
-            isUplinkAddress(from)
-              ? this.#beyondResolved
-              : (this.#containerUpstreams.get(asker) ?? this.#upstream),
+            isUplinkAddress(from) ? this.#beyondResolved : this.#upstreamOf(asker),
         ),
     );
+  }
+
+  /** For a container that asks the resolver of a network. */
+  #upstreamOf(sandbox: string): Upstream {
+    const own = this.#containerUpstreams.get(sandbox);
+    const learners = this.#learnersAmong(this.#attachmentsIn(sandbox));
+    if (learners.length === 0) return own ?? this.#upstream;
+    return new PolicyUpstream({ learners, ofHost: this.#upstream, own });
+  }
+
+  #upstreamOfDocker(sandbox: Sandbox, upstreams: SandboxUpstreams): Upstream {
+    const engine = this.#formerNames.without(upstreams.engine);
+    const learners = this.#learnersAmong(this.#attachmentsOf(sandbox));
+    if (learners.length === 0) return engine;
+    const needsEngine = sandbox.settings?.hasOtherNetworks !== false;
+    return new PolicyUpstream({
+      learners,
+      ofHost: this.#upstream,
+      own: upstreams.own,
+      ...(needsEngine && { engine }),
+    });
+  }
+
+  #learnersAmong(attachments: readonly Attachment[]): Learner[] {
+    return attachments.flatMap(({ entry, endpoint, isInternal }) => {
+      const domains = isInternal || entry.network.internal ? undefined : this.#domains.of(entry);
+      return domains && endpoint ? { domains, endpoint } : [];
+    });
   }
 
   #putServers(netns: string, servers: readonly string[] | null): void {
@@ -243,14 +319,7 @@ export class NameService {
         libc: this.#options.libc,
         netns,
         ofHost: this.#upstream,
-        placeOf: (server) => {
-          const own = [...this.#entries.values()].filter(({ zone }) => zone.hasSandbox(netns));
-          if (own.some(({ network }) => addressesOf(network).includes(server))) return 'resolver';
-          const parsed = parseAddress(server);
-          return parsed.ok && own.some(({ zone }) => zone.contains(parsed.value))
-            ? 'network'
-            : 'outside';
-        },
+        placeOf: (server) => placeOf(server, this.#attachmentsIn(netns)),
       });
     upstream.servers = servers ?? upstream.servers;
     upstreams.set(netns, upstream);
@@ -269,12 +338,20 @@ export class NameService {
           this.#attachmentsOf(resolver.sandbox).every(
             ({ endpoint }) => endpoint?.sandbox !== undefined,
           ),
-        respond: (message, via, engine) =>
+        upstreamIn: (netns) =>
+          new ContainerUpstream({
+            libc,
+            netns,
+            ofHost: this.#upstream,
+            placeOf: (server) =>
+              loopbackPlaceOf(server) ?? placeOf(server, this.#attachmentsOf(resolver.sandbox)),
+          }),
+        respond: (message, via, upstreams) =>
           this.#respond(
             message,
             via,
             () => this.#viewOfSandbox(resolver.sandbox),
-            () => this.#formerNames.without(engine),
+            () => this.#upstreamOfDocker(resolver.sandbox, upstreams),
           ),
       });
     this.#sandboxes.set(sandbox.key, resolver);
@@ -305,9 +382,14 @@ export class NameService {
   #viewOf(home: Entry, from: string): View {
     if (isUplinkAddress(from)) return { home: null, others: [home.zone], forwards: true };
     const netns = home.zone.holderOf(from)?.sandbox?.netns;
-    const all = netns === undefined ? [] : [...this.#entries.values()];
-    const others = all.filter((entry) => entry !== home && entry.zone.hasSandbox(netns ?? ''));
-    return { ...viewOf([home, ...others]), asker: netns };
+    const own = this.#attachmentsIn(netns ?? '').map(({ entry }) => entry);
+    return { ...viewOf([...new Set([home, ...own])]), asker: netns };
+  }
+
+  #attachmentsIn(sandbox: string): Attachment[] {
+    return [...this.#entries.values()].flatMap((entry) =>
+      entry.zone.endpointsIn(sandbox).map((endpoint) => ({ entry, endpoint })),
+    );
   }
 
   /** The socket is inside the container, so no address is needed to know who asks. */
@@ -320,10 +402,10 @@ export class NameService {
 
   #attachmentsOf({ endpoints }: Sandbox): Attachment[] {
     const all = [...this.#entries.values()];
-    return endpoints.flatMap(({ id, networkId, localNames: names }) =>
+    return endpoints.flatMap(({ id, networkId, localNames: names, isInternal }) =>
       all
         .filter(({ network }) => network.id === networkId)
-        .map((entry) => ({ entry, endpoint: entry.endpoints.get(id), names })),
+        .map((entry) => ({ entry, endpoint: entry.endpoints.get(id), names, isInternal })),
     );
   }
 
@@ -340,6 +422,22 @@ function viewOf(entries: readonly Entry[]): View {
   const [home = null, ...others] = sorted.map(({ zone }) => zone);
   const forwards = home === null || entries.some(({ network }) => !network.internal);
   return { home, others, forwards };
+}
+
+function placeOf(server: string, attachments: readonly Attachment[]): ServerPlace {
+  const own = attachments.map(({ entry }) => entry);
+  if (own.some(({ network }) => addressesOf(network).includes(server))) return 'resolver';
+  const parsed = parseAddress(server);
+  const isInside =
+    parsed.ok &&
+    own.some(({ zone, network }) => zone.contains(parsed.value) || isBehindRoute(network, server));
+  return isInside ? 'network' : 'outside';
+}
+
+/** To Docker, a loopback address in `--dns` is a server inside the container. */
+function loopbackPlaceOf(server: string): ServerPlace | undefined {
+  if (server === engineResolver) return 'resolver';
+  return server.startsWith('127.') || server === '::1' ? 'network' : undefined;
 }
 
 function addressesOf({ subnets }: ShareNetwork): string[] {

@@ -16,7 +16,7 @@ import {
   nested,
   NETLINK,
   NetlinkSocket,
-  NFNL_SUBSYS_NFTABLES,
+  nftCommit,
   nftRequest,
   NLM_F,
   text,
@@ -37,7 +37,6 @@ const NFT_TABLE_F_OWNER = 2;
 const NF_INET_LOCAL_OUT = 3;
 const NF_IP_PRI_RAW = -300;
 const verbs = { newTable: 0, deleteTable: 2, newChain: 3, newRule: 6 };
-const batch = { begin: 16, end: 17 };
 const operators = { equal: 0, unequal: 1 };
 
 const chain = 'output';
@@ -64,15 +63,16 @@ export function redirectQueries(libc: Libc, netns: string): () => void {
     // Named after the process, since the previous one still has its table during an upgrade.
     const owned = table(`skein-names-${process.pid}`, NFT_TABLE_F_OWNER);
     // Closing waits for the kernel, so another thread does it.
-    if (commit(socket, owned) === undefined) return () => close(socket.descriptor, () => undefined);
+    if (nftCommit(socket, owned) === undefined)
+      return () => close(socket.descriptor, () => undefined);
     // Before Linux 5.12 tables have no owner, and an earlier process may have left one.
     const name = text(1, 'skein-names');
     const removal = [message(verbs.newTable, name), message(verbs.deleteTable, name)];
-    const refusal = commit(socket, [...removal, ...table('skein-names', 0)]);
+    const refusal = nftCommit(socket, [...removal, ...table('skein-names', 0)]);
     if (refusal !== undefined)
       throw new Error(`the kernel refuses the nftables rules: ${refusal.message}`);
     return () => {
-      commit(socket, removal);
+      nftCommit(socket, removal);
       close(socket.descriptor, () => undefined);
     };
   } catch (thrown) {
@@ -122,16 +122,6 @@ function setPort([base, offset]: Field, port: number, checksumOffset: number): B
     expression('payload', be32(5, register), ...position, ...checksum),
     expression('notrack'),
   ];
-}
-
-/** All messages or none. Returns the kernel's first error. */
-function commit(socket: NetlinkSocket, messages: readonly Request[]): Error | undefined {
-  const mark = (type: number): Request => ({
-    type,
-    parts: [Buffer.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)],
-  });
-  const [refusal] = socket.tryAll([mark(batch.begin), ...messages, mark(batch.end)]).values();
-  return refusal;
 }
 
 function message(verb: number, ...attributes: Buffer[]): Request {

@@ -10,7 +10,13 @@ import { fileURLToPath } from 'node:url';
 import { builtFile, connected, readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import type { ResolverStatus } from '@skein/names';
-import type { ResolverChange, ResolverMessage, ResolverSettings } from './resolver-protocol';
+import type {
+  ResolverChange,
+  ResolverMessage,
+  ResolverQuestion,
+  ResolverQuestions,
+  ResolverSettings,
+} from './resolver-protocol';
 
 export interface ResolverLinkOptions {
   readonly settings: Omit<ResolverSettings, 'version'>;
@@ -24,12 +30,16 @@ export interface ResolverLinkOptions {
 const retryMs = 20;
 /** A process that does not start or answer in this time is replaced. */
 const answerLimitMs = 10_000;
+/** The registry waits a little longer for the agent. */
+const questionLimitMs = 2_500;
 /** After a change that nobody waits for. An answer to each would wake the agent once more for each attach. */
 const confirmAfterMs = 1_000;
 /** A small heap, since the process runs on every host. */
 const nodeFlags = ['--no-warnings', '--v8-pool-size=1', '--max-semi-space-size=1'];
 
 export class ResolverLink {
+  /** The ids of the endpoints that have suffered from the limit of learned addresses lately. */
+  limited: readonly string[] = [];
   readonly #options: ResolverLinkOptions;
   readonly #program = fileURLToPath(builtFile('resolver.js'));
   readonly #version: string;
@@ -41,6 +51,9 @@ export class ResolverLink {
   #unconfirmed: NodeJS.Timeout | undefined;
   /** One for each question whether the changes so far are applied. */
   #unanswered: (() => void)[] = [];
+  /** By the id of each open question. */
+  readonly #asking = new Map<number, (value: unknown) => void>();
+  #questionCount = 0;
   #applied: Promise<void> = Promise.resolve();
   #connecting: Promise<void> | null = null;
   #startedAt = -Infinity;
@@ -71,6 +84,25 @@ export class ResolverLink {
     this.#flush();
     this.#confirm();
     await this.#applied;
+  }
+
+  /** Resolves with null if the process gives no answer in time. */
+  async ask<Method extends keyof ResolverQuestions>(
+    method: Method,
+    ...values: Parameters<ResolverQuestions[Method]>
+  ): Promise<Awaited<ReturnType<ResolverQuestions[Method]>> | null> {
+    if (this.#connection === null) return null;
+    const id = (this.#questionCount += 1);
+    const answered = new Promise((resolve) => this.#asking.set(id, resolve));
+    const limit = setTimeout(() => this.#asking.get(id)?.(null), questionLimitMs);
+    this.#flush();
+    this.#connection.write(
+      `${JSON.stringify({ id, method, values } satisfies ResolverQuestion)}\n`,
+    );
+    const value = await answered;
+    clearTimeout(limit);
+    this.#asking.delete(id);
+    return value as Awaited<ReturnType<ResolverQuestions[Method]>> | null;
   }
 
   /** The process keeps serving. */
@@ -120,6 +152,7 @@ export class ResolverLink {
     socket.once('close', () => {
       this.#connection = null;
       this.#unsent = [];
+      this.limited = [];
       for (const resolve of this.#unanswered.splice(0)) resolve();
       if (this.#isStopped) return;
       this.#options.logger.warn({}, 'lost the connection to the resolver process');
@@ -138,6 +171,8 @@ export class ResolverLink {
   #receive(line: string): void {
     const message = JSON.parse(line) as ResolverMessage;
     if (message.kind === 'warning') this.#options.logger.warn(message.facts, message.message);
+    else if (message.kind === 'answer') this.#asking.get(message.id)?.(message.value);
+    else if (message.kind === 'limited') this.limited = message.endpointIds;
     else this.#unanswered.shift()?.();
   }
 

@@ -14,7 +14,12 @@ import { moveFile } from '@skein/machine';
 import type { ResolverStatus } from '@skein/names';
 import { loadLibc } from '@skein/netlink';
 import { NameService } from './name-service';
-import type { ResolverChange, ResolverMessage, ResolverSettings } from './resolver-protocol';
+import type {
+  ResolverChange,
+  ResolverMessage,
+  ResolverQuestion,
+  ResolverSettings,
+} from './resolver-protocol';
 
 const checkEveryMs = 1_000;
 /** Time for the agent that has started the process to connect. */
@@ -31,6 +36,7 @@ class ResolverProcess {
   readonly #clients = new Set<Socket>();
   #inode = 0;
   #wasUsed = false;
+  #wasLimited = false;
   #installedAt = performance.now();
   #isEnding = false;
 
@@ -71,11 +77,24 @@ class ResolverProcess {
     lines.on('line', (line) => {
       if (isEnded || this.#isEnding) return;
       this.#wasUsed = true;
-      const changes = JSON.parse(line) as ResolverChange[];
+      const changes = JSON.parse(line) as ResolverChange[] | ResolverQuestion;
+      if (!Array.isArray(changes)) return void this.#answer(client, changes);
       for (const change of changes) this.names.apply(change);
       if (changes.length > 0) return;
       client.write(`${JSON.stringify({ kind: 'applied' } satisfies ResolverMessage)}\n`);
     });
+  }
+
+  async #answer(client: Socket, { id, method, values }: ResolverQuestion): Promise<void> {
+    const value: unknown = await Reflect.apply(this.names[method], this.names, values);
+    client.write(`${JSON.stringify({ kind: 'answer', id, value } satisfies ResolverMessage)}\n`);
+  }
+
+  /** The list is repeated while it is not empty, so that a restarted agent gets it too. */
+  #tellLimited(): void {
+    const endpointIds = this.names.limited;
+    if (endpointIds.length > 0 || this.#wasLimited) this.tell({ kind: 'limited', endpointIds });
+    this.#wasLimited = endpointIds.length > 0;
   }
 
   #check(): void {
@@ -83,6 +102,7 @@ class ResolverProcess {
     const inode = inodeOfSocket();
     if (inode === undefined) this.#end();
     this.names.check();
+    this.#tellLimited();
     if (!isRolledBack()) this.#installedAt = performance.now();
     if (this.#clients.size > 0) return;
     const isAwaited = !this.#wasUsed && performance.now() < connectLimitMs;

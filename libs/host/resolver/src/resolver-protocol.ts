@@ -23,7 +23,20 @@ export interface Sandbox {
     readonly networkId: string;
     /** Absent until the container has been inspected. */
     readonly localNames?: LocalNames | undefined;
+    /** Docker's object for the network was created with `--internal`. */
+    readonly isInternal?: true | undefined;
   }[];
+  /** Absent until the container has been inspected. */
+  readonly settings?:
+    | {
+        /** The servers of its option `--dns`. */
+        readonly dns: readonly string[];
+        /** It is also on networks of other drivers, whose names only Docker knows. */
+        readonly hasOtherNetworks: boolean;
+        /** Its UDP ports that Docker publishes. */
+        readonly udpPorts: readonly (readonly [first: number, last: number])[];
+      }
+    | undefined;
 }
 
 export type ResolverChange =
@@ -48,6 +61,8 @@ export type ResolverChange =
       readonly put: readonly NamedService[];
       readonly removed: readonly string[] | 'others';
     }
+  /** The patterns of the network's domain rules. */
+  | { readonly kind: 'domains'; readonly netns: string; readonly patterns: readonly string[] }
   | { readonly kind: 'sockets'; readonly netns: string; readonly isOpen: boolean }
   /** `isJoining`: the engine is about to create the namespace, if it does not exist yet. */
   | { readonly kind: 'sandbox'; readonly sandbox: Sandbox; readonly isJoining: boolean }
@@ -56,7 +71,30 @@ export type ResolverChange =
   /** Removes all others. Networks are named by their namespace, sandboxes by their key. */
   | { readonly kind: 'keepNetworks' | 'keepSandboxes'; readonly kept: readonly string[] };
 
+/** What the agent can ask about the endpoints of a network. */
+export interface ResolverQuestions {
+  /** Returns for each connection the names that its client has looked up to get the address. */
+  namesOf(netns: string, pairs: readonly (readonly [client: string, server: string])[]): string[][];
+  /** Looks a name up as the endpoint would. Null: no server answers. */
+  addressesOf(netns: string, endpointId: string, name: string): Promise<string[] | null>;
+  /** Returns the patterns under which an address is open, or would be after a lookup of `name`. */
+  patternsAt(
+    netns: string,
+    endpointId: string,
+    target: { address: string; name?: string | undefined },
+  ): string[];
+}
+
+export interface ResolverQuestion {
+  readonly id: number;
+  readonly method: keyof ResolverQuestions;
+  readonly values: readonly unknown[];
+}
+
 /** The agent sends lists of changes. Each is applied between two queries. An empty list is answered with `applied`. */
 export type ResolverMessage =
   | { readonly kind: 'applied' }
+  | { readonly kind: 'answer'; readonly id: number; readonly value: unknown }
+  /** The endpoints that have suffered from the limit of learned addresses lately. */
+  | { readonly kind: 'limited'; readonly endpointIds: readonly string[] }
   | { readonly kind: 'warning'; readonly facts: object; readonly message: string };

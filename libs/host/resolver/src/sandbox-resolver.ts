@@ -2,10 +2,12 @@
 // host. So rules in the container's namespace send those queries to sockets of this process, and it passes on to Docker's resolver what
 // Skein does not know: names of other Docker networks, and outside names.
 
-import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
-import { isActivationSocket, systemTime } from '@skein/machine';
-import { inNamespace, isNamespace, type Libc } from '@skein/netlink';
-import { clientSocket, peerProcess } from './bind-sockets';
+import { closeSync, existsSync, openSync } from 'node:fs';
+import { systemTime } from '@skein/machine';
+import { inNamespace, type Libc } from '@skein/netlink';
+import { clientSocket } from './bind-sockets';
+import type { ContainerUpstream } from './container-upstream';
+import { daemonServers, sandboxMount } from './docker-files';
 import { Forwarder, type Via } from './forwarder';
 import { NamesWait } from './names-wait';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
@@ -13,12 +15,23 @@ import { Resolver, resolverPort } from './resolver';
 import type { Sandbox } from './resolver-protocol';
 import type { Upstream } from './responder';
 
+export interface SandboxUpstreams {
+  readonly engine: Upstream;
+  readonly own: ContainerUpstream;
+}
+
 export interface SandboxResolverOptions {
   readonly libc: Libc;
   readonly dockerSocket: string | undefined;
   /** Whether the container's own names are known. */
   readonly isNamed: () => boolean;
-  readonly respond: (message: Buffer, via: Via, engine: Upstream) => Promise<Buffer | null>;
+  /** Returns what asks the container's name servers in Docker's place. */
+  readonly upstreamIn: (netns: string) => ContainerUpstream;
+  readonly respond: (
+    message: Buffer,
+    via: Via,
+    upstreams: SandboxUpstreams,
+  ) => Promise<Buffer | null>;
   readonly warn: (facts: object, message: string) => void;
 }
 
@@ -37,6 +50,7 @@ export class SandboxResolver {
   readonly #wait: NamesWait;
   sandbox: Sandbox;
   resolver: Resolver | null = null;
+  upstreams: SandboxUpstreams | undefined;
   /** Null while it is open. */
   fault: string | null = null;
   /** Each undoes a step of opening. */
@@ -51,6 +65,7 @@ export class SandboxResolver {
 
   update(sandbox: Sandbox, isJoining: boolean): void {
     this.sandbox = sandbox;
+    this.#followServers();
     if (isJoining) this.#wait.expectNames();
     clearTimeout(this.#looking);
     const endMs = performance.now() + (isJoining ? joinLimitMs : 0);
@@ -63,11 +78,10 @@ export class SandboxResolver {
   /** Opens it if the namespace exists, and closes it if not. Returns whether it exists. */
   check(): boolean {
     const { key } = this.sandbox;
-    const isListed = existsSync(key);
-    if (isListed && this.resolver?.isOpen === true) return true;
+    if (existsSync(key) && this.resolver?.isOpen === true) return true;
     this.#undo();
     try {
-      const path = isListed ? this.#mountOf(key) : null;
+      const path = sandboxMount(this.#options.libc, this.#options.dockerSocket, key);
       if (path !== null) this.#open(path);
       this.fault = path === null ? `its network namespace is not mounted at ${key}` : null;
       return path !== null;
@@ -90,10 +104,16 @@ export class SandboxResolver {
   #undo(): void {
     for (const close of this.#closers.splice(0).reverse()) close();
     this.resolver = null;
+    this.upstreams = undefined;
+  }
+
+  #followServers(): void {
+    const { dns = [] } = this.sandbox.settings ?? {};
+    if (this.upstreams) this.upstreams.own.servers = dns.length > 0 ? dns : daemonServers();
   }
 
   #open(path: string): void {
-    const { libc, respond } = this.#options;
+    const { libc, respond, upstreamIn } = this.#options;
     // Stays valid when the engine ends and its containers keep running.
     const namespace = openSync(path, 'r');
     this.#closers.push(() => closeSync(namespace));
@@ -104,25 +124,16 @@ export class SandboxResolver {
       timeoutMs: engineTimeoutMs,
       open: (via) => inNamespace(libc, netns, () => clientSocket(libc, via, exemptSource, to)),
     });
+    const upstreams = { engine, own: upstreamIn(netns) };
+    this.upstreams = upstreams;
+    this.#followServers();
     const place = { netns, addresses: [engineResolver], port: redirectedPort };
     const resolver = new Resolver(libc, place, async (message, via) => {
       await this.#wait.untilNamed();
-      return respond(message, via, engine);
+      return respond(message, via, upstreams);
     });
     this.#closers.push(() => resolver.close());
     this.#closers.push(redirectQueries(libc, netns));
     this.resolver = resolver;
-  }
-
-  /** An engine with mounts of its own has the namespace only there. Null if it is not mounted yet. */
-  #mountOf(key: string): string | null {
-    const { libc, dockerSocket } = this.#options;
-    if (isNamespace(key)) return key;
-    // Its peer would be systemd, and a connection would start a stopped engine.
-    if (dockerSocket === undefined || isActivationSocket(dockerSocket)) return null;
-    const pid = peerProcess(libc, dockerSocket);
-    if (pid === null) return null;
-    const path = `/proc/${pid}/root${realpathSync(key)}`;
-    return isNamespace(path) ? path : null;
   }
 }

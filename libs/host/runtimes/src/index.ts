@@ -1,4 +1,6 @@
 // The plugins through which Docker, Podman and CNI runtimes attach containers, and what all of them share.
 
+export { DockerBridge } from './docker/bridge/docker-bridge';
+export { SystemBridgeLinks } from './docker/bridge/bridge-links';
 export { Runtimes } from './runtimes';
 export { runCheck } from './services/run-check';

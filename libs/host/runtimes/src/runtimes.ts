@@ -10,6 +10,7 @@ import { runCheck } from './services/run-check';
 import { ServiceChecks } from './services/service-checks';
 import { openCniPlugin } from './cni/cni-plugin';
 import { openPodmanReporter } from './cni/podman-reporter';
+import type { DockerBridge } from './docker/bridge/docker-bridge';
 import { openDockerPlugin } from './docker/open-docker-plugin';
 import { DefaultRoutes } from './default-routes';
 import { DisabledIpv6 } from './disabled-ipv6';
@@ -22,6 +23,7 @@ type OpenPlugin = (
   endpoints: HostEndpoints,
   logger: Logger,
   names: NameFeed,
+  bridge: DockerBridge,
 ) => Promise<RuntimePlugin | undefined> | RuntimePlugin | undefined;
 
 const pluginTable: readonly OpenPlugin[] = [
@@ -47,9 +49,10 @@ export class Runtimes implements Follower {
     endpoints: HostEndpoints,
     logger: Logger,
     names: NameFeed,
+    bridge: DockerBridge,
   ): Promise<void> {
     for (const open of pluginTable) {
-      const plugin = await open(config, endpoints, logger, names);
+      const plugin = await open(config, endpoints, logger, names, bridge);
       if (plugin !== undefined) this.#plugins.push(plugin);
     }
     this.#unconnected = endpoints;

@@ -195,6 +195,7 @@ const readingRequests = {
     'policy',
     'reachability',
     'suggest-policy',
+    'ways-out',
     'traffic',
   ],
   store: ['alarms', 'lease-time-to-live', 'leases', 'settings'],

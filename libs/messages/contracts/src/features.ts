@@ -91,6 +91,14 @@ export const featureNeeds = [
     remedy: 'upgrade the agent; the kernel needs the module br_netfilter, and connection tracking',
   },
   {
+    feature: 'domains',
+    option: 'rules by domain name',
+    // Rules need it, not their network.
+    isNeededBy: () => false,
+    remedy:
+      'upgrade the agent first, since an older one refuses the connections that such a rule allows',
+  },
+  {
     feature: 'flows',
     option: '--flows',
     isNeededBy: ({ flows }) => flows === true,

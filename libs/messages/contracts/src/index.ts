@@ -23,6 +23,7 @@ export * from './state';
 export * from './features';
 export * from './manager-features';
 export * from './flows';
+export * from './ways-out';
 export * from './forwards';
 export * from './restore';
 export * from './runtimes';

@@ -12,7 +12,7 @@ const service = 'registry';
 
 const selectorText = z.string().max(16_384).meta({
   description:
-    '`service=NAME`, `name=NAME` and `label:KEY=VALUE`, joined by commas; or `any`, `host`, `outside`, `outside=PREFIX`.',
+    '`service=NAME`, `name=NAME` and `label:KEY=VALUE`, joined by commas; or `any`, `host`, `outside`, `outside=PREFIX`, `domain=NAME`.',
 });
 
 export const givenRuleSchema = z.strictObject({
@@ -79,6 +79,8 @@ export const changePolicyContract = defineContract({
     added: z.array(ruleTextSchema),
     removed: z.array(ruleTextSchema),
     ruleCount: z.int(),
+    /** The hosts of older releases, which would refuse what the added domain rules allow. */
+    olderHosts: z.array(z.string()).optional(),
     /** In a dry run: the flows that have passed lately, and that `deny` would refuse with these rules. */
     refused: flowListSchema.optional(),
     /** Hosts that have not confirmed the rules. Those that are down count too, since their containers may still run. */

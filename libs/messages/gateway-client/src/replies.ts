@@ -67,6 +67,7 @@ import type {
   ServiceView,
   settingsContract,
   suggestPolicyContract,
+  waysOutContract,
   TestReport,
   Traffic,
   transactionContract,
@@ -124,6 +125,7 @@ export interface GetReplies {
   '/v1/networks/{network}/endpoints/{endpoint}': EndpointView;
   '/v1/networks/{network}/flows': FlowList;
   '/v1/networks/{network}/policy/suggestion': ReplyOf<typeof suggestPolicyContract>;
+  '/v1/networks/{network}/policy/ways-out': ReplyOf<typeof waysOutContract>;
   '/v1/networks/{network}/policy': ReplyOf<typeof policyContract>;
   '/v1/networks/{network}/runtimes': NetworkInRuntimes;
   '/v1/networks/{network}/services': ReplyOf<typeof listServicesContract>;

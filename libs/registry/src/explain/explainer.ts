@@ -14,22 +14,16 @@ import {
 } from '@skein/contracts';
 import { cidr, contains, formatAddress, parseAddress, sortableAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { formatPort, hasPolicy, networkMtu } from '@skein/share';
+import { formatPort, hasPolicy, networkMtu, parseDomain } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import { entriesOf, familyOfAddress, slotsOf } from '@skein/dataplane';
 import type { Feeds } from '../feeds/feeds';
+import type { WaysOut } from '../policy/ways-out';
 import type { ServiceCatalog } from '../services/service-catalog';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { entrySteps, rowKeysOf, stepsOf, verdictOf } from './explain-steps';
-import {
-  askedPort,
-  policySteps,
-  targetPorts,
-  uplinkStep,
-  type AskedPort,
-  type Party,
-} from './policy-step';
+import { askedPort, publishedAt, targetPorts, type AskedPort } from './policy-step';
 import {
   adviceFor,
   balancerStep,
@@ -40,12 +34,14 @@ import {
   type Balanced,
 } from './service-step';
 import type { End, HostEnd, Step } from './step';
+import { OtherLinks, type Containers, type Question } from './other-links';
 
 export interface ExplainerOptions {
   readonly store: Store;
   readonly view: FreshView;
   readonly feeds: Feeds;
   readonly services: ServiceCatalog;
+  readonly waysOut: WaysOut;
   readonly messenger: Pick<Messenger, 'request'>;
 }
 
@@ -65,9 +61,11 @@ const agentTimeoutMs = 2_000;
 
 export class Explainer {
   readonly #options: ExplainerOptions;
+  readonly #links: OtherLinks;
 
   constructor(options: ExplainerOptions) {
     this.#options = options;
+    this.#links = new OtherLinks(options.view, options.waysOut);
   }
 
   async explain(
@@ -84,57 +82,42 @@ export class Explainer {
   }
 
   async #steps(network: NetworkEntry, request: Request, context: RequestContext): Promise<Step[]> {
-    const [from, to] = [request.from, request.to].map((text) => this.#beyond(network, text));
-    if (from !== undefined && 'outside' in from) {
-      return this.#fromOutside(network, { client: from.outside, request }, context);
-    }
-    const beyond = from ?? to;
-    if (beyond === undefined) return this.#inside(network, request, context);
-    const own = this.#party(await this.#side(network.id, from ? 'to' : 'from', request, context));
-    const parties = from ? { from, to: own } : { from: own, to: beyond };
-    return [
-      uplinkStep(network, from !== undefined),
-      ...this.#policySteps(network, parties, portOf(request)),
-    ];
+    const question = { network, port: portOf(request), context };
+    const client = outsideAddress(network, request.from);
+    if (client !== undefined) return this.#fromOutside(question, client, request);
+    const sideAt = (field: 'from' | 'to') => this.#side(network.id, field, request, context);
+    if (this.#isHost(network, request.from))
+      return this.#links.withHost(question, this.#containers(await sideAt('to')), true);
+    const sources = await sideAt('from');
+    const own = this.#containers(sources);
+    if (this.#isHost(network, request.to)) return this.#links.withHost(question, own, false);
+    const outside = outsideAddress(network, request.to);
+    if (outside !== undefined) return this.#links.toOutside(question, own, { outside });
+    const targets = await sideAt('to').catch((thrown: unknown) => domainIn(request.to, thrown));
+    if (typeof targets === 'string')
+      return this.#links.toOutside(question, own, { domain: targets });
+    return this.#inside(question, sources, targets);
   }
 
-  /** The outside address or the host that the text names. Undefined if it names something inside the network. */
-  #beyond(network: NetworkEntry, text: string): Party | undefined {
+  #isHost({ id }: NetworkEntry, text: string): boolean {
     const { view } = this.#options;
-    const outside = outsideAddress(network, text);
-    if (outside !== undefined) return { outside };
-    const isTaken =
-      view.endpoint(network.id, 'host') ?? view.state.servicesOf(network.id).get('host');
-    return text.toLowerCase() === 'host' && isTaken === undefined ? { host: true } : undefined;
+    const isTaken = view.endpoint(id, 'host') ?? view.state.servicesOf(id).get('host');
+    return text.toLowerCase() === 'host' && isTaken === undefined;
   }
 
   /** Includes all backends of a service, not only the traced ones. A service without backends is judged as if it had one. */
-  #party({ endpoints, service }: Side): Party {
-    if (service === undefined) return { endpoints };
+  #containers({ endpoints, service }: Side): Containers {
+    if (service === undefined) return { party: { endpoints }, endpoints };
+    const { state } = this.#options.view;
     const { networkId, name } = service;
-    const { backends = [] } =
-      this.#options.view.state.servicesOf(networkId).get(name)?.describe() ?? {};
-    const all = backends.map(({ endpoint }) => endpoint);
-    return {
-      service: name,
-      endpoints: all.length > 0 ? all : [{ name, aliases: [], service: name }],
-    };
+    const { backends = [] } = state.servicesOf(networkId).get(name)?.describe() ?? {};
+    const all = backends.flatMap(({ endpoint }) => state.endpoint(endpoint.id) ?? []);
+    const judged = all.length > 0 ? all : [{ name, aliases: [], service: name }];
+    return { party: { service: name, endpoints: judged }, endpoints: all };
   }
 
-  #policySteps(
-    network: NetworkEntry,
-    parties: { from: Party; to: Party },
-    port?: AskedPort,
-  ): Step[] {
-    const { rules = [] } = this.#options.view.state.policyOf(network.id) ?? {};
-    return policySteps({ network, rules, ...parties, port });
-  }
-
-  async #inside(network: NetworkEntry, request: Request, context: RequestContext): Promise<Step[]> {
-    const sources = await this.#side(network.id, 'from', request, context);
-    const targets = await this.#side(network.id, 'to', request, context);
-    const parties = { from: this.#party(sources), to: this.#party(targets) };
-    const policy = this.#policySteps(network, parties, portOf(request));
+  async #inside(question: Question, sources: Side, targets: Side): Promise<Step[]> {
+    const { network, context } = question;
     const { service } = targets;
     const balancing = service === undefined || targets.isDirect ? [] : sources.endpoints;
     const steps = await Promise.all([
@@ -146,27 +129,32 @@ export class Explainer {
       ...pairsOf(sources.endpoints, targets.endpoints).map((pair) =>
         this.#trace(network, pair, context),
       ),
+      this.#links.between(question, this.#containers(sources), this.#containers(targets)),
     ]);
     const services = [sources.service, service].flatMap((each) =>
       each ? serviceStep(each, adviceFor(network, each)) : [],
     );
-    return [...services, ...steps.flat(), ...policy];
+    return [...services, ...steps.flat()];
   }
 
-  async #fromOutside(
-    network: NetworkEntry,
-    { client, request }: { readonly client: string; readonly request: Request },
-    context: RequestContext,
-  ): Promise<Step[]> {
+  async #fromOutside(question: Question, client: string, request: Request): Promise<Step[]> {
+    const { network, context } = question;
     const { state } = this.#options.view;
     const side = await this.#side(network.id, 'to', request, context, true);
     const { service, endpoints } = side;
+    const targets = this.#containers(side);
+    const published = service?.publishing?.ports ?? [];
+    const isOfService = question.port
+      ? publishedAt(published, question.port) !== undefined
+      : published.length > 0;
+    const mapped = isOfService ? [] : this.#links.toMappedPort(question, client, targets);
+    if (mapped.length > 0) return mapped;
     if (service === undefined) {
       const message = `${client} is outside of network ${network.name}, so it reaches only the published ports of services, and ${request.to} is no service`;
       throw new SkeinError('service_not_found', message, { field: 'to' });
     }
     const isAsked = hasPolicy(network) || request.port !== undefined;
-    const ports = isAsked ? targetPorts(service.publishing?.ports ?? [], portOf(request)) : [];
+    const ports = isAsked ? targetPorts(published, question.port) : [];
     const accepting = state.servicesOf(network.id).get(service.name)?.accepted.keys() ?? [];
     const up = [...accepting].filter((id) => state.host(id)?.state === 'up').sort();
     const entries = await Promise.all(
@@ -184,7 +172,7 @@ export class Explainer {
       ...entries.flatMap(({ steps }) => steps),
       ...entries.flatMap(({ end }) => backends.flatMap((each) => entrySteps(network, end, each))),
       ...ports.flatMap((port) =>
-        this.#policySteps(network, { from: { outside: client }, to: this.#party(side) }, port),
+        this.#links.rules({ ...question, port }, { outside: client }, targets.party),
       ),
     ];
   }
@@ -344,6 +332,18 @@ export class Explainer {
 
 function portOf({ port }: Request): AskedPort | undefined {
   return port === undefined ? undefined : askedPort(port);
+}
+
+/** A text with a dot is a domain name if the network has no such endpoint or service. */
+function domainIn(text: string, notFound: unknown): string {
+  const isName =
+    text.includes('.') && !text.includes('@') && !parseAddress(text.replace(/\/\d+$/, '')).ok;
+  if (!isName || SkeinError.from(notFound).code !== 'endpoint_not_found') throw notFound;
+  const fail = (reason: string): never => {
+    throw new SkeinError('invalid_request', `Invalid name '${text}': ${reason}`, { field: 'to' });
+  };
+  const name = parseDomain(text.replace(/^\s*domain\s*=/i, ''), fail);
+  return name.includes('*') ? fail('expected one name, without a star') : name;
 }
 
 /** The text in canonical form, if it is an address outside of the network's subnets. */

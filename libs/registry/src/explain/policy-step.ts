@@ -3,6 +3,7 @@
 import { SkeinError } from '@skein/errors';
 import {
   allowCommand,
+  domainSelector,
   formatRulePort,
   hasPolicy,
   parseRulePorts,
@@ -18,7 +19,12 @@ export type AskedPort = Pick<Connection, 'protocol' | 'port'>;
 /** One end of the question. */
 export type Party =
   | { readonly endpoints: readonly SelectedFacts[]; readonly service?: string | undefined }
-  | { readonly outside: string }
+  | {
+      readonly outside: string;
+      /** The name that a new rule should have, and the patterns under which the address is open. */
+      readonly domain?: string | undefined;
+      readonly domains?: readonly string[];
+    }
   | { readonly host: true };
 
 export interface PolicyQuestion {
@@ -53,11 +59,18 @@ export function targetPorts(
       .map(({ protocol, targetPort: port }) => ({ protocol, port }));
   }
   const { protocol, port = 0 } = asked;
-  const found = published.find(
+  const found = publishedAt(published, asked);
+  return [found ? { protocol, port: found.targetPort + port - found.port } : asked];
+}
+
+export function publishedAt(
+  published: readonly PublishedPort[],
+  { protocol, port = 0 }: AskedPort,
+): PublishedPort | undefined {
+  return published.find(
     (each) =>
       each.protocol === protocol && port >= each.port && port < each.port + (each.count ?? 1),
   );
-  return [found ? { protocol, port: found.targetPort + port - found.port } : asked];
 }
 
 export function policySteps({ network, rules, from, to, port }: PolicyQuestion): Step[] {
@@ -123,7 +136,10 @@ function groupsOf(
 /** A rule for a service also holds for the next replica. */
 function selectorOf(party: Party): string {
   if ('host' in party) return 'host';
-  if ('outside' in party) return selectorKey(parseSelector(party.outside, 'from'));
+  if ('outside' in party)
+    return selectorKey(
+      party.domain ? domainSelector(party.domain) : parseSelector(party.outside, 'from'),
+    );
   const [first] = party.endpoints;
   const service = party.service ?? first?.service;
   return selectorKey(service === undefined ? { name: first?.name } : { service });
@@ -141,6 +157,6 @@ export function uplinkStep(
 ): Step {
   const [flag, isOn] = isFromHost ? ['host-access', hostAccess] : ['outbound', outbound];
   if (isOn === true) return step('uplink', true, `Network ${name} has --${flag}`, {});
-  const detail = `Network ${name} carries no such traffic: run \`skein network update ${name} --${flag}\`. Its rules do not apply to other networks of a container`;
+  const detail = `Network ${name} carries no such traffic: run \`skein network update ${name} --${flag}\``;
   return step('uplink', false, detail, {});
 }

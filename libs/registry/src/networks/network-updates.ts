@@ -54,7 +54,7 @@ export class NetworkUpdates {
       ({ network } = staged);
     }
     const { revision } = network;
-    const isOfPolicy = request.change.policy !== undefined;
+    const isOfPolicy = (request.change.policy ?? request.change.confined) !== undefined;
     const hosts = () => hostsOf(view, network.id);
     const { faults: _, ...programmed } = await feeds.programmed(
       network.id,

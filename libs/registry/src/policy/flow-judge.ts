@@ -1,7 +1,14 @@
 // Which rules allow flows that hosts have seen. A flow has only names, and its endpoints may be gone: a replica then counts as one of those
 // that its service has now, since rules are for the next connection.
 
-import { append, floatingAddressesOf, matches, peerKey } from '@skein/share';
+import {
+  append,
+  floatingAddressesOf,
+  matches,
+  openingDomainOf,
+  patternsOf,
+  peerKey,
+} from '@skein/share';
 import { RuleIndex, selectorOfPeer } from '@skein/share';
 import type { Connection, EndpointFact, Flow, FlowPeer, Peer, PolicyRule } from '@skein/share';
 import type { SelectedFacts, Selector } from '@skein/share';
@@ -80,8 +87,10 @@ export class FlowJudge {
         return [{ host: true }];
       case 'multicast':
         return [{ selectors: [] }];
-      case 'outside':
-        return [{ outside: peer.name }];
+      case 'outside': {
+        const domain = openingDomainOf(peer);
+        return [{ outside: peer.name, domains: domain === undefined ? [] : patternsOf(domain) }];
+      }
       default: {
         const holders = this.#byFloatingAddress.get(peer.floating ?? '');
         if (holders !== undefined) return [{ selectors: this.#commonSelectors(holders) }];

@@ -8,8 +8,9 @@ import {
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { cidr, containsCidr } from '@skein/ip';
-import { byRuleName, effectOf, newRuleName, parseRule, parseRules } from '@skein/share';
+import { byRuleName, domainsOf, effectOf, newRuleName, parseRule, parseRules } from '@skein/share';
 import { policyLimits, type GivenRule, type PolicyRule } from '@skein/share';
+import { domainNumber } from '@skein/dataplane';
 
 type Request = Pick<ParsedRequestOf<typeof changePolicyContract>, 'allow' | 'delete' | 'rules'>;
 type Network = Pick<NetworkRecord, 'name' | 'subnets'>;
@@ -38,6 +39,7 @@ export function planRules(
     ? withRule(network, before, allow)
     : { rules: parseRules(rules ?? [], before) };
   demandSmall(network, planned.rules);
+  demandDistinct(planned.rules);
   return planned;
 }
 
@@ -74,6 +76,18 @@ function demandOutside({ name, subnets }: Network, given: GivenRule, at: string)
     if (!subnets.some((each) => containsCidr(cidr(each.cidr), cidr(selector.outside)))) continue;
     const message = `${selector.outside} is inside network ${name}: select its endpoints by service, name or label, or with any`;
     throw new SkeinError('invalid_request', message, { field: `${at}${side}` });
+  }
+}
+
+/** Kernels know a pattern by its hash. Two with the same one would open each other's addresses. */
+function demandDistinct(rules: readonly PolicyRule[]): void {
+  const byNumber = new Map<number, string>();
+  for (const pattern of domainsOf(rules)) {
+    const other = byNumber.get(domainNumber(pattern));
+    byNumber.set(domainNumber(pattern), pattern);
+    if (other === undefined) continue;
+    const message = `The domains ${other} and ${pattern} happen to have the same hash, so one network cannot have both: write a wider or narrower pattern for one`;
+    throw new SkeinError('invalid_request', message, { field: 'rules' });
   }
 }
 

@@ -1,11 +1,20 @@
 // The fewest rules that allow the given flows and little else: one for each pair of services, with the ports that were used. Pure.
 
-import { byRuleName, newRuleName, policyLimits, selectorKey, selectsEndpoints } from '@skein/share';
+import {
+  byRuleName,
+  domainOf,
+  newRuleName,
+  policyLimits,
+  selectorKey,
+  selectsEndpoints,
+} from '@skein/share';
 import type { Flow, PolicyRule, RulePort, Selector } from '@skein/share';
 import { FlowJudge, type JudgedEndpoint } from './flow-judge';
 
 /** A service that reaches more outside addresses at one port uses a name, whose addresses change. */
 const maxDestinations = 3;
+/** A service that reaches more names at one port calls those of its users, as for webhooks. */
+const maxDomains = 100;
 
 interface Pair {
   readonly from: Selector;
@@ -39,16 +48,21 @@ function pairsOf(flows: readonly Flow[], judge: FlowJudge): Pair[] {
   const sided = flows.flatMap((flow) => {
     const [from, to] = [judge.selectorOf(flow.from, 'from'), judge.selectorOf(flow.to, 'to')];
     if (from === undefined || to === undefined || ![from, to].some(selectsEndpoints)) return [];
-    return { flow, from, to, way: `${selectorKey(from)} ${flow.protocol} ${flow.port}` };
+    const most = domainOf(to) ? maxDomains : 'outside' in to ? maxDestinations : Infinity;
+    return {
+      flow,
+      from,
+      to,
+      most,
+      way: `${selectorKey(from)} ${flow.protocol} ${flow.port} ${most}`,
+    };
   });
   const destinations = new Map<string, Set<string>>();
-  for (const { to, way } of sided) {
-    if ('outside' in to)
-      destinations.set(way, (destinations.get(way) ?? new Set()).add(to.outside));
-  }
+  for (const { to, way } of sided)
+    destinations.set(way, (destinations.get(way) ?? new Set()).add(selectorKey(to)));
   const pairs = new Map<string, Pair>();
-  for (const { flow, from, to: seen, way } of sided) {
-    const isMany = 'outside' in seen && (destinations.get(way)?.size ?? 0) > maxDestinations;
+  for (const { flow, from, to: seen, most, way } of sided) {
+    const isMany = (destinations.get(way)?.size ?? 0) > most;
     const to = isMany ? { outside: 'any' } : seen;
     const key = `${selectorKey(from)} ${selectorKey(to)}`;
     if (!pairs.get(key)?.flows.push(flow)) pairs.set(key, { from, to, flows: [flow] });

@@ -3,7 +3,9 @@
 
 import * as z from 'zod';
 import { cidr, cidrAround, cidrText, containsCidr, networkAddress } from '@skein/ip';
-import type { Selector } from './policy';
+import { isDomainPattern, isPublicAddress } from './domains';
+import { domainSelector, type Selector } from './policy';
+import { append } from './policy-match';
 
 export const flowPeerSchema = z.object({
   /** `service`: some of its endpoints. `unknown`: a link-local address, or one of the network that no endpoint held. `multicast` includes broadcast. */
@@ -14,6 +16,8 @@ export const flowPeerSchema = z.object({
   service: z.string().optional(),
   /** The floating address that was used. `name` is then one of the endpoints that may hold it. */
   floating: z.string().optional(),
+  /** The name that the client has looked up to get this outside address. */
+  domain: z.string().optional(),
 });
 export type FlowPeer = z.output<typeof flowPeerSchema>;
 
@@ -44,14 +48,28 @@ export function collectedFlows(network: {
   return network.policy === 'deny' ? 'denied' : undefined;
 }
 
-export const peerKey = ({ kind, name, service = '', floating = '' }: FlowPeer): string =>
-  `${kind}/${name}/${service}/${floating}`;
+export const peerKey = ({
+  kind,
+  name,
+  service = '',
+  floating = '',
+  domain = '',
+}: FlowPeer): string => `${kind}/${name}/${service}/${floating}/${domain}`;
+
+/** Returns the peer's domain name if a rule for that name opens the peer's address. */
+export function openingDomainOf({ name, domain }: FlowPeer): string | undefined {
+  if (domain === undefined || !isDomainPattern(domain)) return undefined;
+  // A prefix keeps its domain only if all the addresses that it was merged from were public.
+  return name.includes('/') || isPublicAddress(name) ? domain : undefined;
+}
 
 export function flowKey({ from, to, protocol, port, verdict, rule }: Flow): string {
   return [peerKey(from), peerKey(to), protocol, port, verdict, rule].join(' ');
 }
 
-export function peerText({ kind, name, floating }: FlowPeer): string {
+export function peerText(peer: FlowPeer): string {
+  const { kind, name, floating, domain } = peer;
+  if (domain !== undefined) return `outside ${openingDomainOf(peer) ?? `${domain} at ${name}`}`;
   if (floating !== undefined) return `${name} at ${floating}`;
   return ['outside', 'multicast', 'unknown'].includes(kind) ? `${kind} ${name}` : name;
 }
@@ -91,6 +109,8 @@ export function prefixOfPeer({ name }: Pick<FlowPeer, 'name'>): string {
 /** What a rule for the peer selects: its whole service, and for an outside client all others too. Undefined: no rule can select it. */
 export function selectorOfPeer(peer: FlowPeer, end: 'from' | 'to'): Selector | undefined {
   const { kind, name, service } = peer;
+  const domain = end === 'to' ? openingDomainOf(peer) : undefined;
+  if (domain !== undefined) return domainSelector(domain);
   switch (kind) {
     case 'endpoint':
       return service === undefined ? { name } : { service };
@@ -108,7 +128,7 @@ export function selectorOfPeer(peer: FlowPeer, end: 'from' | 'to'): Selector | u
 }
 
 function around(one: FlowPeer, other: FlowPeer): FlowPeer {
-  if (one.name === other.name) return one;
+  if (one.name === other.name) return { kind: 'outside', name: one.name };
   const inner = cidr(prefixOfPeer(other));
   let outer = cidr(prefixOfPeer(one));
   while (!containsCidr(outer, inner))
@@ -116,22 +136,34 @@ function around(one: FlowPeer, other: FlowPeer): FlowPeer {
   return { kind: 'outside', name: cidrText(outer) };
 }
 
+/** Makes one flow of those to the addresses of one domain name, for each family. */
+export function flowsByDomain(flows: readonly Flow[]): Flow[] {
+  const byDomain = new Map<string, Flow[]>();
+  for (const flow of flows) append(byDomain, openingDomainOf(flow.to) ?? '', flow);
+  return [...byDomain].flatMap(([domain, own]) =>
+    domain === ''
+      ? own
+      : mergeFlows(own, 'to').map((flow) => ({ ...flow, to: { ...flow.to, domain } })),
+  );
+}
+
 const serviceOf = ({ service, ...peer }: FlowPeer): FlowPeer =>
   service === undefined ? peer : { ...peer, kind: 'service', name: service };
 
-/** The replicas of a service are one peer, and so are the outside clients of a port. */
+/** Makes one peer of a service's replicas, a port's outside clients, and a name's addresses. */
 export function flowsByService(flows: readonly Flow[]): Flow[] {
   const coarse = flows.map((flow) => ({
     ...flow,
     from: serviceOf(flow.from),
     to: serviceOf(flow.to),
   }));
-  return mergeFlows(coarse, 'from');
+  return flowsByDomain(mergeFlows(coarse, 'from'));
 }
 
 const mergeSteps: readonly ((flows: readonly Flow[]) => Flow[])[] = [
   (flows) => mergeFlows(flows),
   (flows) => mergeFlows(flows, 'from'),
+  flowsByDomain,
   flowsByService,
   (flows) => mergeFlows(flows, 'to'),
 ];

@@ -5,6 +5,7 @@ import {
   isForward,
   isGroup,
   selectorKey,
+  selectsEndpoints,
   type GroupSelector,
   type PolicyRule,
   type Selector,
@@ -49,7 +50,8 @@ export function groupsOf(rules: Iterable<PolicyRule>): Map<string, GroupSelector
   const groups = new Map<string, GroupSelector>();
   for (const { from, to } of rules) {
     for (const side of [from, to])
-      if (isGroup(side) && !isForward(side)) groups.set(selectorKey(side), side);
+      if (isGroup(side) && selectsEndpoints(side) && !isForward(side))
+        groups.set(selectorKey(side), side);
   }
   return groups;
 }

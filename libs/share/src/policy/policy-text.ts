@@ -5,10 +5,11 @@ import { plainValue } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { cidrText, parseCidr } from '@skein/ip';
 import { canonicalJson } from '../digest';
-import { forwardKey, forwardSelector, isForward } from './policy';
+import { domainOf, domainSelector, forwardKey, forwardSelector, isForward } from './policy';
 import { policyLimits, selectorKey, selectsEndpoints } from './policy';
 import type { GroupSelector, PolicyRule, RulePort, Selector } from './policy';
 import { composeLabelPrefix } from '../services/compose-labels';
+import { parseDomain } from './domains';
 
 export interface RuleText {
   name: string;
@@ -37,7 +38,7 @@ function failing(kind: string, text: string, field: string): Fail {
 }
 
 const selectorForms =
-  'service=NAME, name=NAME, label:KEY=VALUE, any, host, outside, a prefix or via=forward';
+  'service=NAME, name=NAME, label:KEY=VALUE, any, host, outside, a prefix, domain=NAME or via=forward';
 const words: ReadonlyMap<string, Selector> = new Map<string, Selector>([
   ['any', { any: true }],
   ['*', { any: true }],
@@ -62,12 +63,16 @@ function parseTerm(term: string, fail: Fail): Selector {
   const word = words.get(term.toLowerCase());
   if (word !== undefined) return word;
   if (/^(\d+(\.\d+)+|[\da-f]*:[\da-f]*:[\da-f:.]*)(\/.*)?$/i.test(term)) return outside(term, fail);
+  if (/^[a-z]+:\/\/|^\*\./i.test(term))
+    fail(`for a domain name, write domain=${parseDomain(term, fail)}`);
   const [, kind = 'service', value = term] = /^([^=:]*)[=:](.*)$/s.exec(term) ?? [];
   switch (kind.trim().toLowerCase()) {
     case 'service':
       return { service: endpointName(value, fail) };
     case 'name':
       return { name: endpointName(value, fail) };
+    case 'domain':
+      return domainSelector(parseDomain(value, fail));
     case 'via':
       return plainValue(value).toLowerCase() === 'forward'
         ? forwardSelector
@@ -125,7 +130,7 @@ function combined(one: Selector, other: Selector, fail: Fail): GroupSelector {
   const single = kinds.filter((kind) => kind !== 'labels');
   const isRepeated = (all: string[]): boolean => new Set(all).size < all.length;
   if (
-    [one, other].some(isForward) ||
+    [one, other].some((term) => isForward(term) || !selectsEndpoints(term)) ||
     single.some((kind) => kind !== 'service' && kind !== 'name') ||
     [single, keys].some(isRepeated)
   ) {
@@ -234,6 +239,8 @@ export function parseRule(given: GivenRule, at = ''): UnnamedRule & { name?: str
   const [from, to] = [parseSelector(given.from, `${at}from`), parseSelector(given.to, `${at}to`)];
   if (isForward(to))
     failing('selector', given.to, `${at}to`)('it can only be the source of a rule');
+  if (domainOf(from) !== undefined)
+    failing('selector', given.from, `${at}from`)('a domain can only be the target of a rule');
   if ((isForward(from) || !selectsEndpoints(from)) && !selectsEndpoints(to)) {
     failing('selector', given.to, `${at}to`)('one side of a rule must select endpoints');
   }
@@ -292,7 +299,11 @@ export function newRuleName(rule: UnnamedRule, taken: { has(name: string): boole
   const short = (text: string, length: number): string =>
     (text.toLowerCase().match(/[a-z0-9]+([_.][a-z0-9]+)*/g) ?? ['x']).join('-').slice(0, length);
   const side = (selector: Selector): string =>
-    short(selectorKey(selector).replace(/(^|,)(service=|name=|label:|outside=|via=)/g, ' '), 48);
+    short(
+      domainOf(selector)?.replace('*', 'any') ??
+        selectorKey(selector).replace(/(^|,)(service=|name=|label:|outside=|via=)/g, ' '),
+      48,
+    );
   const ports = (rule.ports ?? []).slice(0, 2).map((port) => short(formatRulePort(port), 10));
   const name = [side(rule.from), 'to', side(rule.to), ...ports].join('-').slice(0, 120);
   if (!taken.has(name)) return name;

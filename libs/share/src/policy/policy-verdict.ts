@@ -3,6 +3,7 @@
 import { cidr, containsCidr, parseCidr } from '@skein/ip';
 import { prefixOfPeer } from './flows';
 import {
+  domainSelector,
   forwardKey,
   isForward,
   prefixesOf,
@@ -17,7 +18,11 @@ import { append, groupsOf, SelectorIndex, type SelectedFacts } from './policy-ma
 export type Peer =
   | { readonly selectors?: readonly string[] | undefined }
   /** An address, or a prefix, which one rule must allow as a whole. */
-  | { readonly outside: string }
+  | {
+      readonly outside: string;
+      /** The patterns under which the client's host has opened the address. */
+      readonly domains?: readonly string[] | undefined;
+    }
   | { readonly host: true }
   | { readonly forward: true };
 
@@ -90,7 +95,8 @@ function sideKey(selector: Selector): string {
 }
 
 function keysOf(peer: Peer): readonly string[] {
-  if ('outside' in peer) return ['outside'];
+  if ('outside' in peer)
+    return ['outside', ...(peer.domains ?? []).map(domainSelector).map(selectorKey)];
   if ('forward' in peer) return [forwardKey];
   // An endpoint of a share has the id of its host in this field.
   if ('host' in peer && peer.host === true) return ['host'];

@@ -11,6 +11,10 @@ export const policyLimits = {
   labelsOfSelector: 8,
   /** As JSON. The rules of a network are one value of the store, so that they change at one revision. */
   bytesOfNetwork: 384 * 1_024,
+  /** A host remembers this many pairs of name and address for each endpoint, in about 2 MiB. */
+  learnedOfEndpoint: 4_096,
+  /** The kernel tries this many patterns for one address of one endpoint, each with a rule. */
+  patternsOfAddress: 32,
 } as const;
 
 /** Endpoints that have all of these. A label with an empty value matches any value. */
@@ -61,12 +65,30 @@ export function isForward(selector: Selector): boolean {
   return 'name' in selector && selector.name === forwardSelector.name;
 }
 
+const domainPrefix = 'domain:';
+
+/** Like `forwardSelector`, it matches nothing in older releases, whose hosts so fail closed. */
+export function domainSelector(pattern: string): Selector {
+  return { name: `${domainPrefix}${pattern}` };
+}
+
+/** Returns the pattern of a selector by domain name, and undefined for any other selector. */
+export function domainOf(selector: Selector): string | undefined {
+  const name = 'name' in selector ? selector.name : undefined;
+  return name?.startsWith(domainPrefix) ? name.slice(domainPrefix.length) : undefined;
+}
+
+/** Returns the patterns of the rules, sorted and without repetitions. */
+export function domainsOf(rules: Iterable<Pick<PolicyRule, 'to'>>): string[] {
+  return [...new Set([...rules].flatMap(({ to }) => domainOf(to) ?? []))].sort();
+}
+
 export function isGroup(selector: Selector): selector is GroupSelector {
   return !('any' in selector || 'outside' in selector || 'host' in selector);
 }
 
 export function selectsEndpoints(selector: Selector): boolean {
-  return !('outside' in selector || 'host' in selector);
+  return !('outside' in selector || 'host' in selector) && domainOf(selector) === undefined;
 }
 
 export function prefixesOf({ outside }: { readonly outside: string }): string[] {
@@ -78,6 +100,8 @@ export function selectorKey(selector: Selector): string {
   if ('any' in selector) return 'any';
   if ('host' in selector) return 'host';
   if (isForward(selector)) return forwardKey;
+  const domain = domainOf(selector);
+  if (domain !== undefined) return `domain=${domain}`;
   if ('outside' in selector) {
     return selector.outside === 'any' ? 'outside' : `outside=${selector.outside}`;
   }

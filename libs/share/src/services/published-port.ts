@@ -26,3 +26,15 @@ export const publishedPortSchema = sharedPortSchema.extend({
   ofService: z.string().optional(),
 });
 export type PublishedPort = z.output<typeof publishedPortSchema>;
+
+/** The agent lists the ports of a container's `-p` in this label, as in `53:53/udp,8080:80/tcp`. */
+export const runtimePortsLabel = 'skein.ports';
+
+export function runtimePortsOf(labels: Readonly<Record<string, string>> = {}): PublishedPort[] {
+  const listed = (labels[runtimePortsLabel] ?? '').matchAll(/(\d+):(\d+)\/(tcp|udp)/g);
+  return [...listed].map(([, port, targetPort, protocol]) => ({
+    protocol: protocol === 'udp' ? 'udp' : 'tcp',
+    port: Number(port),
+    targetPort: Number(targetPort),
+  }));
+}

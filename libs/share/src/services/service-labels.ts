@@ -7,6 +7,7 @@ import { allowAddressLabel, parseAllowedList } from '../overlay/allowed-addresse
 import { ignoredOptionsLabel } from './ignored-options';
 import { parseServiceCheck } from './service-check';
 import type { ServiceOptions } from './service-options';
+import { runtimePortsLabel } from './published-port';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -44,7 +45,7 @@ const otherLabels = new Map<string, (value: string) => unknown>([
   [differsLabel, demandSwitch],
 ]);
 /** The agent sets these. */
-const ofAgent = ['skein.ports', ignoredOptionsLabel, hostnameLabel];
+const ofAgent = [runtimePortsLabel, ignoredOptionsLabel, hostnameLabel];
 
 export const isOptionLabel = (key: string): boolean => optionLabel.test(key);
 

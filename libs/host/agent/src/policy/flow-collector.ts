@@ -9,12 +9,18 @@ import {
   type Share,
   type ShareNetwork,
 } from '@skein/contracts';
-import { calledFlows, type FlowElement, type FlowReader, type FlowRequest } from '@skein/kernel';
+import {
+  calledFlows,
+  type CountedFlow,
+  type FlowElement,
+  type FlowReader,
+  type FlowRequest,
+} from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import { collectedFlows, fewerFlows, flowsByService } from '@skein/share';
 import { bareAddress, policyTable } from '@skein/dataplane';
 import { FlowPeers } from './flow-peers';
-import { FlowTable, keepMs } from './flow-table';
+import { FlowTable, keepMs, type DomainsOf } from './flow-table';
 import type { ShareChanges } from '../share-intake';
 
 export interface FlowCollectorOptions {
@@ -22,6 +28,8 @@ export interface FlowCollectorOptions {
   readonly netnsPrefix: string;
   readonly kernel: FlowReader;
   readonly share: () => Share;
+  /** Returns for each pair of client and server the names that the client has looked up. */
+  readonly namesOf?: (netns: string, pairs: [string, string][]) => Promise<string[][] | null>;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -183,12 +191,31 @@ export class FlowCollector {
       const { elements, openAsCalled: open = [] } = found;
       const called = elements.filter(isCalled);
       const others = elements.filter((element) => !isCalled(element));
-      collecting.table.take({ ...found, elements: others }, time.wallMs());
+      const domainsOf = await this.#domainsIn(request.netns, peers, [...others, ...found.open]);
+      collecting.table.take({ ...found, elements: others }, time.wallMs(), domainsOf);
       collecting.called.take({ elements: called, counters: {}, open }, time.wallMs());
       done();
     });
     collecting.reading = reading.catch(() => (collecting.listedAt = undefined));
     return reading;
+  }
+
+  async #domainsIn(
+    netns: string,
+    peers: FlowPeers,
+    flows: readonly CountedFlow[],
+  ): Promise<DomainsOf> {
+    const keyOf = ({ source, destination }: CountedFlow): string => `${source} ${destination}`;
+    const outbound = [...new Map(flows.map((flow) => [keyOf(flow), flow])).values()].filter(
+      ({ destination }) => peers.holderOf(destination).peer.kind === 'outside',
+    );
+    const pairs = outbound.map(({ source, destination }): [string, string] => [
+      source,
+      destination,
+    ]);
+    const names = pairs.length === 0 ? [] : await this.#options.namesOf?.(netns, pairs);
+    const byPair = new Map(outbound.map((flow, at) => [keyOf(flow), names?.[at]]));
+    return (flow) => byPair.get(keyOf(flow)) ?? [];
   }
 
   /** Under `deny`, a socket may be what is left of a connection that was ended. */

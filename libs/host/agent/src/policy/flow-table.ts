@@ -20,6 +20,9 @@ const protocolNames: Readonly<Record<number, string>> = {
   58: 'icmp',
 };
 
+/** Returns the names that a flow's client has looked up to get the outside address. */
+export type DomainsOf = (flow: CountedFlow) => readonly string[];
+
 export class FlowTable {
   /** Packets that were denied, and connections that passed only because the network audits. */
   readonly refused = { denied: 0, audited: 0 };
@@ -38,7 +41,11 @@ export class FlowTable {
     return [...this.#flows.values()].filter(({ lastAt }) => now - lastAt < keepMs);
   }
 
-  take({ elements, counters, open }: FlowReading, now: number): void {
+  take(
+    { elements, counters, open }: FlowReading,
+    now: number,
+    domainsOf: DomainsOf = () => [],
+  ): void {
     const before = this.#elements;
     this.#elements = new Map(elements.map((element) => [elementKey(element), element]));
     for (const [key, element] of this.#elements) {
@@ -47,7 +54,7 @@ export class FlowTable {
       const flow = count > 0 && this.#named({ ...element, count }, verdict === 'denied', now);
       if (!flow) continue;
       if (verdict === 'denied' || verdict === 'audited') this.refused[verdict] += count;
-      this.#add(flow);
+      for (const part of byDomain(flow, domainsOf(element))) this.#add(part);
     }
     for (const [name, total] of Object.entries(counters)) {
       const earlier = this.#counters[name] ?? 0;
@@ -56,7 +63,7 @@ export class FlowTable {
       if (name.endsWith('-denied')) this.refused.denied += count;
     }
     this.#counters = counters;
-    for (const each of open) this.#addOpen(each, now);
+    for (const each of open) this.#addOpen(each, now, domainsOf(each));
     if (this.#flows.size > maxFlows) {
       const { flows, lost } = fewerFlows(this.flows(now), shrunkFlows);
       this.#flows = new Map(flows.map((flow) => [flowKey(flow), flow]));
@@ -71,14 +78,16 @@ export class FlowTable {
   }
 
   /** No rule applies to the namespace's own connections, for names and health checks. The gateway is an unknown peer. */
-  #addOpen(counted: CountedFlow, now: number): void {
+  #addOpen(counted: CountedFlow, now: number, domains: readonly string[]): void {
     const flow = this.#named(counted, false, now);
     if (flow === undefined || counted.destination === resolverAddress) return;
     const ends = [flow.from, flow.to];
     if (!ends.some(isEndpoint) || ends.some(({ kind }) => kind === 'unknown')) return;
-    const known = this.#flows.get(flowKey(flow))?.count ?? 0;
-    // Those that began while the kernel was counting are known already.
-    this.#add({ ...flow, count: Math.max(0, flow.count - known) });
+    for (const part of byDomain(flow, domains)) {
+      const known = this.#flows.get(flowKey(part))?.count ?? 0;
+      // Those that began while the kernel was counting are known already.
+      this.#add({ ...part, count: Math.max(0, part.count - known) });
+    }
   }
 
   /** Undefined if another host keeps it. */
@@ -98,6 +107,13 @@ export class FlowTable {
       lastAt: now,
     };
   }
+}
+
+/** The kernel counts by address. If several names lead there, they share the connections. */
+function byDomain(flow: Flow, domains: readonly string[]): Flow[] {
+  if (domains.length === 0) return [flow];
+  const count = Math.ceil(flow.count / domains.length);
+  return domains.map((domain) => ({ ...flow, to: { ...flow.to, domain }, count }));
 }
 
 const isEndpoint = ({ kind }: FlowPeer): boolean => kind === 'endpoint' || kind === 'service';

@@ -1,7 +1,7 @@
 // Ends the open connections that a network's policy forbids. The firewall already refuses their packets, but an idle end would wait for ever.
 
 import { hostNetns, type Connections, type ConnectionScope } from '@skein/kernel';
-import { bareAddress, type DesiredState, type Narrowed } from '@skein/dataplane';
+import { bareAddress, policyTable, type DesiredState, type Narrowed } from '@skein/dataplane';
 
 export async function endForbidden(
   connections: Connections,
@@ -14,7 +14,7 @@ export async function endForbidden(
     if (each.sandbox === null || each.sandbox === hostNetns) continue;
     sandboxes.push({ path: each.sandbox, addresses: each.addresses.map(bareAddress) });
   }
-  const scope = { netns, sandboxes };
+  const scope = { netns, table: policyTable, sandboxes };
   const refused = policies.refusedAmong(netns, await connections.openings(scope));
   if (refused.length > 0) await connections.end(scope, refused);
 }

@@ -4,6 +4,7 @@
 import { cidr } from '@skein/ip';
 import type { KernelObject, KernelState, Opening } from '@skein/kernel';
 import {
+  domainOf,
   prefixesOf,
   RuleIndex,
   selectorKey,
@@ -14,6 +15,7 @@ import {
 import {
   addressElements,
   addressKindsIn,
+  domainNumber,
   lookupObjects,
   prefixElement,
   routerElement,
@@ -56,6 +58,7 @@ export class NetworkPolicy {
   readonly #depths = new Uses<number>();
   /** Side, family and length of each prefix. */
   readonly #lengths = new Uses<string>();
+  readonly #domains = new Uses<string>();
   #lookup: readonly KernelObject[] = [];
   /** Since the last call of `settle`: the earlier selectors of changed addresses, and what else has changed. */
   readonly #before = new Map<string, Keys | undefined>();
@@ -66,6 +69,11 @@ export class NetworkPolicy {
     this.#kernel = kernel;
     this.#place = place;
     this.#kindOf = addressKindsIn(place.network);
+  }
+
+  /** The patterns of its rules. */
+  get domains(): string[] {
+    return [...this.#domains.keys()];
   }
 
   deriveEndpoint(verb: Verb, endpoint: OverlayEndpoint): void {
@@ -122,17 +130,26 @@ export class NetworkPolicy {
 
   refusedAmong(openings: readonly Opening[]): Opening[] {
     const index = new RuleIndex(this.#rules);
-    return openings.filter(({ client, server, protocol, port }) => {
-      const [from, to] = [this.#peerAt(client), this.#peerAt(server)];
+    const patterns = new Map(this.domains.map((pattern) => [domainNumber(pattern), pattern]));
+    return openings.filter(({ client, server, protocol, port, learned = [] }) => {
+      const from = this.#peerAt(client);
+      const to = this.#peerAt(
+        server,
+        learned.flatMap((number) => patterns.get(number) ?? []),
+      );
       return !(from && to && index.allowing({ from, to, protocol, port }));
     });
   }
 
-  #peerAt(address: string): Peer | undefined {
+  #peerAt(address: string, domains?: readonly string[]): Peer | undefined {
     const selectors = this.#keysOf(address);
     if (selectors !== undefined) return { selectors };
     const kind = this.#kindOf(address);
-    const peers = { group: {}, host: { host: true }, outside: { outside: address } } as const;
+    const peers = {
+      group: {},
+      host: { host: true },
+      outside: { outside: address, domains },
+    } as const;
     return kind && peers[kind];
   }
 
@@ -154,6 +171,11 @@ export class NetworkPolicy {
   #deriveSide(verb: Verb, side: Side, selector: Selector): number[] {
     if ('any' in selector) return [selectorNumbers.any];
     if ('host' in selector) return [selectorNumbers.host];
+    const domain = domainOf(selector);
+    if (domain !== undefined) {
+      if (this.#domains.count(verb, domain)) this.#hasNewShape = true;
+      return [domainNumber(domain)];
+    }
     if (!('outside' in selector)) return [this.#number(verb, selectorKey(selector))];
     return prefixesOf(selector).map((prefix) => {
       const number = this.#number(verb, selectorKey({ outside: prefix }));
@@ -190,6 +212,7 @@ export class NetworkPolicy {
       // In steps, so that few endpoints change the chains.
       depth: 4 * Math.ceil(Math.max(1, ...this.#depths.keys()) / 4),
       lengths: Object.fromEntries(names.map((name) => [name, of(name)])) as never,
+      hasDomains: this.#domains.size > 0,
     };
   }
 

@@ -75,6 +75,11 @@ export class Policies {
     return narrowed;
   }
 
+  /** The patterns of the domain rules, by the namespace of each network with a policy. */
+  get domains(): Map<string, readonly string[]> {
+    return new Map([...this.#known.values()].map(({ netns, policy }) => [netns, policy.domains]));
+  }
+
   isDenying(netns: string): boolean {
     return this.#denying.has(netns);
   }

@@ -3,17 +3,24 @@
 //
 // Each selector has a number. The selectors of an address form a linked list, (address, 0) → first, (address, first) → second, which ends
 // with `any`. The client's list is walked in the packet's mark and the server's in its priority, and each pair is looked up with the port.
+//
+// An outside server also has the numbers of the domain patterns under which this client has learned
+// its address. The resolver process writes those (libs/host/resolver/src/domains).
 
 import { address as parsedAddress, cidr, cidrText, contains, familyBits } from '@skein/ip';
 import { formatAddress, lastAddress, type Cidr } from '@skein/ip';
-import { markText, type Family, type KernelObject } from '@skein/kernel';
-import { prefixOfPeer, type RulePort } from '@skein/share';
+import { learnedMap, markText, type Family, type KernelObject } from '@skein/kernel';
+import { policyLimits, prefixOfPeer, type RulePort } from '@skein/share';
 import type { InNetwork, OverlayNetwork } from '../share';
 import { familyOfAddress, nftNames, uplinkName, uplinkRanges } from '../uplink-plan';
 import { policyChains, policyPurpose, policyTable } from './policy';
+import { hash32 } from '../names';
 
 /** Lower numbers stand for the lengths of prefixes. */
 export const selectorNumbers = { any: 0x100, host: 0x101, firstFree: 0x1000 } as const;
+
+/** The agent and the resolver both compute it. Other selectors have lower numbers. */
+export const domainNumber = (pattern: string): number => 0xc000_0000 + (hash32(pattern) >>> 2);
 
 const families = ['ipv4', 'ipv6'] as const;
 const sides = {
@@ -38,6 +45,7 @@ export interface LookupShape {
   readonly depth: number;
   /** The lengths of the rules' prefixes. */
   readonly lengths: Readonly<Record<`${Side} ${Family}`, readonly number[]>>;
+  readonly hasDomains: boolean;
 }
 
 export function lookupObjects(place: InNetwork, shape: LookupShape): KernelObject[] {
@@ -83,6 +91,13 @@ export function lookupObjects(place: InNetwork, shape: LookupShape): KernelObjec
   } as const;
   return [
     ...Object.entries(types).map(([name, type]) => ({ ...own, name, type })),
+    // These maps exist before the first domain rule, so that its addresses can be there in time.
+    // The agent leaves their elements alone, as in all sets with timeouts.
+    ...families.map((family): KernelObject => {
+      const address = nftNames[family].type;
+      const type = `${address} . ${address} . classid : classid`;
+      return { ...own, name: learnedMap(family), type, hasTimeouts: true };
+    }),
     ...policyChains(place.netns, chains),
   ];
 }
@@ -128,7 +143,16 @@ function walk(
     `${step(address)} jump ${next}`,
   ];
   const list = [`jump ${next}`, ...Array.from({ length: shape.depth }, () => further).flat()];
-  return { [name]: first, [`${name}-list`]: list };
+  if (side === 'clients' || !shape.hasDomains) return { [name]: first, [`${name}-list`]: list };
+  // Only the client's own host knows what it has learned, so no name leads through a router.
+  const toDomains = `${isOpening ? 'oifname' : 'iifname'} "${uplinkName}" goto ${name}-domains`;
+  const client = `${nftNames[family].header} ${isOpening ? 'saddr' : 'daddr'}`;
+  const domains = Array.from({ length: policyLimits.patternsOfAddress }, (_, slot) => [
+    `${set(slot)} ${variable} set ${client} . ${address} . ${variable} map @${learnedMap(family)} jump ${next}`,
+    // The slot was empty, and so are all later ones.
+    `${variable} ${markText(slot)} return`,
+  ]).flat();
+  return { [name]: [...first, toDomains], [`${name}-list`]: list, [`${name}-domains`]: domains };
 }
 
 function maskOf(family: Family, length: number): string {

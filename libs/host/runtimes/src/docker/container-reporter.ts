@@ -15,7 +15,7 @@ import type { Logger } from '@skein/messaging';
 import { hostnameLabels, ignoredOptionsLabels, isNamedByCompose } from '@skein/share';
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
-import { portLabels } from '../services/published-ports';
+import { portLabels, udpRangesOf } from '../services/published-ports';
 import type { DockerPorts } from './docker-ports';
 import {
   engineIdsOf,
@@ -172,7 +172,7 @@ export class ContainerReporter {
     }
     if (container?.State.Running !== true) return;
     // First, because the container's queries wait only for its description.
-    this.#noteLocalNames(container);
+    this.#noteSettings(container);
     this.#name(container);
     for (const attachment of container.NetworkSettings.Networks) {
       const { EndpointID: engineId } = attachment;
@@ -211,13 +211,20 @@ export class ContainerReporter {
     }
   }
 
-  #noteLocalNames({ NetworkSettings: settings }: Container): void {
+  #noteSettings({ NetworkSettings: { Networks, Ports }, HostConfig }: Container): void {
     const { pluginState, save } = this.#options;
-    for (const { EndpointID: engineId, network, Links } of settings.Networks) {
+    const settings = {
+      dns: HostConfig.dns ?? [],
+      hasOtherNetworks: Networks.some(({ EndpointID }) => this.#holdOf(EndpointID) === undefined),
+      udpPorts: udpRangesOf(Ports),
+    };
+    for (const { EndpointID: engineId, NetworkID, network, Links } of Networks) {
       const hold = this.#holdOf(engineId);
-      const names = localNames(network, Links ?? []);
-      if (hold === undefined || JSON.stringify(hold.localNames) === JSON.stringify(names)) continue;
-      pluginState.put({ ...hold, localNames: names });
+      if (hold === undefined) continue;
+      const { isInternal } = pluginState.bindings.get(NetworkID) ?? hold;
+      const next = { ...hold, localNames: localNames(network, Links ?? []), isInternal, settings };
+      if (JSON.stringify(next) === JSON.stringify(hold)) continue;
+      pluginState.put(next);
       save();
     }
   }

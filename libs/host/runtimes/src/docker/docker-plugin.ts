@@ -37,6 +37,8 @@ export interface DockerPluginOptions extends DockerPorts {
   readonly endpoints: HostEndpoints;
   /** Gets all containers on Skein's networks whenever they may have changed. The engine's call waits for it. */
   readonly onSandboxes?: (sandboxes: readonly Sandbox[]) => Promise<void>;
+  /** The engine may now add its own bridge to this sandbox. A rejection fails the start. */
+  readonly beforeBridge?: (sandbox: string) => Promise<void>;
   readonly onStop?: () => void;
   readonly logger: Logger;
 }
@@ -247,6 +249,11 @@ export class DockerPlugin implements RuntimePlugin {
       const told = this.#tellSandboxes();
       this.#file.write(this.#plugin.pluginState);
       await told;
+      if (
+        call.method === 'NetworkDriver.Join' &&
+        !('Gateway' in body || 'DisableGatewayService' in body)
+      )
+        await this.#options.beforeBridge?.(call.body.SandboxKey);
       return body;
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);

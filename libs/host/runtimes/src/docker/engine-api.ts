@@ -125,11 +125,13 @@ const hostConfigSchema = z
   .object({
     NetworkMode: z.string().default(''),
     RestartPolicy: z.object({ Name: z.string() }).nullish(),
+    Dns: z.array(z.string()).nullish(),
   })
   .nullish()
   .transform((given) => ({
     networkOwner: /^container:(.+)/.exec(given?.NetworkMode ?? '')?.[1],
     ...(given?.RestartPolicy && { restartPolicy: given.RestartPolicy.Name }),
+    ...(given?.Dns && { dns: given.Dns }),
   }));
 
 const containerSummarySchema = z.object({

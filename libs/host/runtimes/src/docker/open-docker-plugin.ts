@@ -7,6 +7,7 @@ import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import type { NameFeed } from '@skein/resolver';
 import type { RuntimeSettings } from '../runtime-plugin';
+import type { DockerBridge } from './bridge/docker-bridge';
 import type { DockerPlugin } from './docker-plugin';
 
 /** How long the agent waits for the proxy before it continues its start. */
@@ -18,6 +19,7 @@ export async function openDockerPlugin(
   endpoints: HostEndpoints,
   logger: Logger,
   names: NameFeed,
+  bridge: DockerBridge,
 ): Promise<DockerPlugin | undefined> {
   if (engineSocket === undefined) return undefined;
   // Imported here, so that their packages are loaded only on hosts with an engine.
@@ -35,7 +37,11 @@ export async function openDockerPlugin(
     ...systemPorts({ pluginSocket: agentSocket, dockerSocket, stateDir }, logger),
     endpoints,
     logger,
-    onSandboxes: (sandboxes) => names.serveSandboxes(sandboxes),
+    onSandboxes: (sandboxes) => {
+      bridge.follow(sandboxes);
+      return names.serveSandboxes(sandboxes);
+    },
+    beforeBridge: (sandbox) => bridge.expect(sandbox),
     onStop: () => proxy.stop(),
   });
   await plugin.start();

@@ -1,5 +1,7 @@
 // The ports that a container asks its runtime to publish, as a label of its endpoints.
 
+import { runtimePortsLabel } from '@skein/share';
+
 export interface PublishedPort {
   readonly hostPort: number;
   readonly containerPort: number;
@@ -8,7 +10,6 @@ export interface PublishedPort {
   readonly hostAddress?: string | undefined;
 }
 
-const portsLabel = 'skein.ports';
 /** A label has up to 1,024 characters, and a port takes up to 17. */
 const maxPorts = 60;
 
@@ -21,5 +22,19 @@ export function portLabels(ports: readonly PublishedPort[]): Record<string, stri
   const unique = [...new Set(texts)];
   if (unique.length === 0) return {};
   const shown = unique.length > maxPorts ? [...unique.slice(0, maxPorts), '...'] : unique;
-  return { [portsLabel]: shown.join(',').toLowerCase() };
+  return { [runtimePortsLabel]: shown.join(',').toLowerCase() };
+}
+
+/** Returns the container's own UDP ports among these, with consecutive ones joined. */
+export function udpRangesOf(ports: readonly PublishedPort[]): [first: number, last: number][] {
+  const numbers = ports.flatMap(({ protocol, containerPort }) =>
+    protocol === 'udp' ? containerPort : [],
+  );
+  const ranges: [number, number][] = [];
+  for (const port of numbers.sort((one, other) => one - other)) {
+    const range = ranges.at(-1);
+    if (range !== undefined && port <= range[1] + 1) range[1] = port;
+    else ranges.push([port, port]);
+  }
+  return ranges;
 }

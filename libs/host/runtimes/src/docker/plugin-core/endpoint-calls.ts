@@ -115,7 +115,13 @@ export function join(body: CallOf<'NetworkDriver.Join'>, known: CallContext): Ac
   const taken = new Set(others.map(({ resolverRoute: nth }) => nth));
   let nth = hold.resolverRoute ?? 0;
   while (taken.has(nth)) nth += 1;
-  known.pluginState.put({ ...hold, sandbox, resolverRoute: nth });
+  const { isInternal } = known.pluginState.bindings.get(body.NetworkID) ?? {};
+  known.pluginState.put({
+    ...hold,
+    sandbox,
+    resolverRoute: nth,
+    ...(isInternal && { isInternal }),
+  });
   // Otherwise the engine would not find the interface.
   if (!hold.isPlugged) return { kind: 'plug', id: hold.id };
   return reply({

@@ -61,6 +61,16 @@ export const holdSchema = z.object({
       links: z.array(z.object({ alias: z.string(), target: z.string() })),
     })
     .optional(),
+  /** It was joined through an object with `--internal`. */
+  isInternal: z.literal(true).optional(),
+  /** The container's settings that concern its outbound traffic. `Sandbox` describes them. */
+  settings: z
+    .object({
+      dns: z.array(z.string()),
+      hasOtherNetworks: z.boolean(),
+      udpPorts: z.array(z.tuple([z.int(), z.int()])),
+    })
+    .optional(),
   /** Set during the attach: the endpoint that this one replaces. */
   instead: z.string().optional(),
 });
@@ -126,13 +136,15 @@ export class PluginState {
 
   /** The sandboxes with a joined endpoint. */
   sandboxes(): Sandbox[] {
-    const found = new Map<string, Sandbox['endpoints']>();
+    const found = new Map<string, Sandbox>();
     for (const hold of this.holds.values()) {
-      const { id, sandbox: key = '', engineId, network: networkId, localNames } = hold;
+      const { id, sandbox: key = '', engineId, network: networkId, localNames, isInternal } = hold;
       if (key === '' || engineId === undefined) continue;
-      found.set(key, [...(found.get(key) ?? []), { id, engineId, networkId, localNames }]);
+      const { endpoints = [], settings = hold.settings } = found.get(key) ?? {};
+      const endpoint = { id, engineId, networkId, localNames, isInternal };
+      found.set(key, { key, endpoints: [...endpoints, endpoint], settings });
     }
-    return [...found].map(([key, endpoints]) => ({ key, endpoints }));
+    return [...found.values()];
   }
 
   #find(fits: (hold: Hold) => boolean): Hold | undefined {

@@ -1,0 +1,110 @@
+// Looks into this host's containers for `explain` and `doctor`: which links they have, and which
+// of them a connection to a target would take.
+
+import type { ContainerLink, InspectedContainer, Share, ShareEndpoint } from '@skein/contracts';
+import { parseAddress } from '@skein/ip';
+import {
+  inspect,
+  linksOfSandbox,
+  outgoingLinkOf,
+  ownNamespace,
+  type OpenNamespace,
+} from '@skein/netlink';
+import type { NameFeed } from '@skein/resolver';
+
+export interface ContainerLinksOptions {
+  readonly netnsPrefix: string;
+  readonly share: () => Share;
+  /** Returns the ports of Docker's bridge that the kernel has closed. */
+  readonly closedPorts: () => Promise<readonly number[]>;
+  readonly resolver: NameFeed['process'];
+}
+
+/** A privileged container can create any number of links, and the reply must fit into a message. */
+const maxLinks = 32;
+const maxAddresses = 64;
+
+export class ContainerLinks {
+  constructor(private readonly options: ContainerLinksOptions) {}
+
+  async inspect(endpointIds: readonly string[], target?: string): Promise<InspectedContainer[]> {
+    const closed = await this.options.closedPorts();
+    const local = this.options.share().endpoints.filter(({ sandbox }) => sandbox !== undefined);
+    const asked = local.filter(({ id }) => endpointIds.includes(id));
+    const found = await inspect(ownNamespace, (host) =>
+      Promise.all(
+        asked.map((endpoint) =>
+          inspect(endpoint.sandbox?.netns ?? '', async (sandbox) => {
+            const own = local.filter((other) => other.sandbox?.netns === endpoint.sandbox?.netns);
+            const links = linksByIndex(linksOfSandbox(host, sandbox), own, closed);
+            const routes =
+              target === undefined
+                ? undefined
+                : await this.#routes({ endpoint, own, sandbox, links }, target);
+            return {
+              endpointId: endpoint.id,
+              links: [...links.values()].slice(0, maxLinks),
+              routes,
+            };
+          }),
+        ),
+      ),
+    );
+    return found?.filter((container) => container !== null) ?? [];
+  }
+
+  async #routes(
+    { endpoint, own, sandbox, links }: Container,
+    target: string,
+  ): Promise<InspectedContainer['routes']> {
+    const { resolver } = this.options;
+    const name = parseAddress(target).ok ? undefined : target;
+    const addresses =
+      name === undefined
+        ? [target]
+        : await resolver.ask('addressesOf', this.#netnsOf(endpoint), endpoint.id, name);
+    if (addresses === null) return undefined;
+    const routes: InspectedContainer['routes'] = [];
+    for (const address of addresses.slice(0, maxAddresses)) {
+      const link = links.get(outgoingLinkOf(sandbox, address) ?? 0);
+      const through = own.find(({ id }) => id === link?.endpointId);
+      const domains = through
+        ? await resolver.ask('patternsAt', this.#netnsOf(through), through.id, { address, name })
+        : [];
+      if (domains === null) return undefined;
+      routes.push({ address, link, domains });
+    }
+    return routes;
+  }
+
+  #netnsOf({ networkId }: ShareEndpoint): string {
+    const { share, netnsPrefix } = this.options;
+    return `${netnsPrefix}${share().networks.find(({ id }) => id === networkId)?.vni}`;
+  }
+}
+
+interface Container {
+  readonly endpoint: ShareEndpoint;
+  /** All endpoints in its sandbox. */
+  readonly own: readonly ShareEndpoint[];
+  readonly sandbox: OpenNamespace;
+  readonly links: ReadonlyMap<number, ContainerLink>;
+}
+
+/** Leaves out links such as `sit0`, which the kernel puts into each namespace and nobody sets up. */
+function linksByIndex(
+  links: ReturnType<typeof linksOfSandbox>,
+  endpoints: readonly ShareEndpoint[],
+  closed: readonly number[],
+): Map<number, ContainerLink> {
+  return new Map(
+    links
+      .filter(({ isUp, port }) => isUp || port !== undefined)
+      .map(({ index, name, mac, port }) => {
+        const where = port
+          ? { bridge: port.bridge, isClosed: closed.includes(port.index) }
+          : { endpointId: endpoints.find((endpoint) => endpoint.mac === mac)?.id };
+        return [index, { interface: name, ...where }];
+      }),
+  );
+}

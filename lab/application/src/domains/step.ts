@@ -1,0 +1,39 @@
+// The outbound traffic of containers under `deny`, as docs/guides/outbound-rules.md describes it.
+
+import { SkeinError } from '@skein/contracts';
+import { secondsSince } from '../checks';
+import type { Step } from '../step';
+import { learn, rows } from './rows';
+import { Scene } from './scene';
+import { verdicts } from './verdicts';
+
+const allRows = { ...rows, verdicts };
+
+export const domains: Step = {
+  name: 'domains',
+  title: 'allow outbound traffic by domain name, with and without -p',
+  rowNames: Object.keys(allRows),
+  // One row stops the only manager.
+  isFor: ({ adopt }) => !adopt,
+  run: async (operator, { saw, failed, isChosen }) => {
+    const scene = new Scene(operator);
+    await scene.setUp();
+    try {
+      saw(await learn(scene));
+      for (const [name, row] of Object.entries(allRows).filter(([chosen]) => isChosen(chosen))) {
+        const startedAt = performance.now();
+        await row(scene).then(
+          (seen) => saw(`${name} (${secondsSince(startedAt)} s): ${seen}`),
+          (thrown: Error) => {
+            // The run was canceled.
+            if (thrown instanceof SkeinError) throw thrown;
+            failed(`${name}: ${thrown.message}`);
+          },
+        );
+      }
+    } finally {
+      await scene.remove();
+    }
+    return [];
+  },
+};

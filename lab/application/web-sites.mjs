@@ -1,0 +1,64 @@
+// Web sites for the rules by domain name: `node web-sites.mjs ADDRESS` is their name server at that
+// address, and their web server at port 8081 of all addresses. The path `/slow` never ends.
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer as createWebServer } from 'node:http';
+import { createServer } from 'node:net';
+import packet from 'dns-packet';
+
+const [own] = process.argv.slice(2);
+const nameError = 3;
+const aliases = { 'www.allowed.test': 'site.cdn.test', 'site.cdn.test': 'edge.cdn.test' };
+const fixed = {
+  'api.allowed.test': '198.18.0.1',
+  'neighbor.test': '198.18.0.1',
+  'other.test': '198.18.0.2',
+  'edge.cdn.test': '198.18.0.3',
+  'large.allowed.test': '198.18.0.4',
+  'private.allowed.test': '10.99.0.1',
+  'six.allowed.test': '2001:db8:5::1',
+};
+let freshCount = 0;
+const lastBytes = (number) => `${(number >> 8) & 255}.${number & 255}`;
+
+/** `moving` has another address each second, and `fresh` in each answer. */
+function addressOf(name) {
+  if (name === 'moving.allowed.test')
+    return `198.18.${lastBytes(256 + Math.floor(process.uptime()))}`;
+  return name.endsWith('fresh.allowed.test')
+    ? `198.19.${lastBytes((freshCount += 1))}`
+    : fixed[name];
+}
+
+function replyTo({ id, questions }, isDatagram) {
+  const [{ name: asked, type }] = questions;
+  const reply = { type: 'response', id, questions, flags: packet.RECURSION_AVAILABLE, answers: [] };
+  let name = asked.toLowerCase();
+  if (isDatagram && name.startsWith('large.'))
+    return { ...reply, flags: reply.flags | packet.TRUNCATED_RESPONSE };
+  for (; name in aliases; name = aliases[name])
+    reply.answers.push({ type: 'CNAME', name, ttl: 1, data: aliases[name] });
+  const data = addressOf(name);
+  if (data === undefined) reply.flags |= nameError;
+  else if (type === (data.includes(':') ? 'AAAA' : 'A'))
+    reply.answers.push({ type, name, ttl: 1, data });
+  return reply;
+}
+
+const datagrams = createSocket('udp4', (message, { port, address }) =>
+  datagrams.send(packet.encode(replyTo(packet.decode(message), true)), port, address),
+).bind(53, own);
+const streams = createServer((stream) =>
+  stream
+    .on('data', (message) =>
+      stream.end(packet.streamEncode(replyTo(packet.streamDecode(message), false))),
+    )
+    .on('error', () => stream.destroy()),
+).listen(53, own);
+const web = createWebServer(({ url }, response) => {
+  if (url !== '/slow') return void response.end('served\n');
+  const sending = setInterval(() => response.write('more\n'), 20);
+  response.on('close', () => clearInterval(sending));
+}).listen(8081);
+await Promise.all([datagrams, streams, web].map((server) => once(server, 'listening')));
+process.stdout.write('listening\n');

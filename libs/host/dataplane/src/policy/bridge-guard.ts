@@ -1,0 +1,92 @@
+// Refuses the connections that containers of a network with `deny` open through Docker's own
+// bridge, which they have for the ports of `docker run -p`. Replies pass. The guard knows a
+// container by its port on that bridge, since a program with raw sockets can use any address.
+
+import { hostNetns, markText, type KernelObject } from '@skein/kernel';
+import { priorities } from '../marks';
+import { tags } from '../overlay/underlay-rules';
+import { tableWith } from '../tables';
+
+export const dockerBridge = 'docker_gwbridge';
+export const bridgeGuardPurpose = 'confinement';
+
+/** Ports are named by the index of their link, which the kernel does not use again. */
+export interface BridgeGuard {
+  readonly closed: readonly number[];
+  /**
+   * Set while a container starts whose port is not known yet: the links that are older than that
+   * start. New connections from all other ports are dropped meanwhile. It is never empty.
+   */
+  readonly earlier?: readonly number[] | undefined;
+}
+
+export function bridgeGuardTables(netnsPrefix: string): [bridge: string, inet: string] {
+  return [`bridge ${netnsPrefix}confined`, `inet ${netnsPrefix}confined`];
+}
+
+const fromBridge = `iifname "${dockerBridge}"`;
+/** Forwarding overwrites a packet's priority, and before Linux 5.9 no earlier hook can reject. */
+const refused = markText(0x534b_0001);
+
+/** Only the family `bridge` sees the port, and only `inet` has connection tracking everywhere. */
+const tagging = `iif @sk-closed meta priority set ${tags.confined} accept`;
+const holding = `iif != @sk-earlier meta priority set ${tags.unclassified}`;
+const sorting = [
+  `iifname != "${dockerBridge}" accept`,
+  'ct direction reply accept',
+  'icmpv6 type 135-136 ip6 hoplimit 255 fib daddr type != unicast accept',
+  `meta priority ${tags.unclassified} drop`,
+  `meta priority ${tags.confined} meta mark set ${refused}`,
+];
+const refusing = [
+  `meta mark ${refused} ${fromBridge} meta l4proto tcp reject with tcp reset`,
+  `meta mark ${refused} ${fromBridge} reject with icmpx type admin-prohibited`,
+];
+
+export function bridgeGuardObjects(
+  { closed, earlier }: BridgeGuard,
+  netnsPrefix: string,
+): KernelObject[] {
+  if (closed.length === 0 && earlier === undefined) return [];
+  const [table, inet] = bridgeGuardTables(netnsPrefix);
+  const own = {
+    netns: hostNetns,
+    purpose: bridgeGuardPurpose,
+    protects: 'nothing',
+    table,
+  } as const;
+  const setOf = (set: string, ports: readonly number[] = []): KernelObject[] => [
+    { kind: 'set', ...own, name: set, type: 'iface_index' },
+    ...ports.map((port): KernelObject => ({ kind: 'element', ...own, set, key: String(port) })),
+  ];
+  return [
+    ...tableWith(own, {
+      prerouting: [
+        'filter',
+        'prerouting',
+        priorities.bridge,
+        earlier ? [tagging, holding] : [tagging],
+      ],
+    }),
+    ...setOf('sk-closed', closed),
+    ...setOf('sk-earlier', earlier),
+    ...tableWith(
+      { ...own, table: inet },
+      {
+        prerouting: ['filter', 'prerouting', priorities.afterNat, sorting],
+        input: ['filter', 'input', priorities.raw, refusing],
+        forward: ['filter', 'forward', priorities.raw, refusing],
+      },
+    ),
+  ];
+}
+
+/** Returns the guard that an earlier agent has left in the host's namespace. */
+export function bridgeGuardIn(found: readonly KernelObject[]): BridgeGuard {
+  const portsIn = (set: string): number[] =>
+    found.flatMap((object) =>
+      object.kind === 'element' && object.set === set ? Number(object.key) : [],
+    );
+  const earlier = portsIn('sk-earlier');
+  return { closed: portsIn('sk-closed'), earlier: earlier.length > 0 ? earlier : undefined };
+}

@@ -1,0 +1,178 @@
+// The ways by which containers get past the policy of their network. Their hosts list their links.
+
+import {
+  featuresOf,
+  hostNames,
+  inspectLinksContract,
+  maxInspectedEndpoints,
+  type ContainerLink,
+  type InspectedContainer,
+  type ReplyOf,
+  type WayOut,
+  type waysOutContract,
+} from '@skein/contracts';
+import { dockerBridge } from '@skein/dataplane';
+import type { Messenger, RequestContext } from '@skein/messaging';
+import { append, containerNameOf } from '@skein/share';
+import type { EndpointEntry, NetworkEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+
+export interface WaysOutOptions {
+  readonly view: FreshView;
+  readonly messenger: Pick<Messenger, 'request'>;
+}
+
+/** By id of the endpoint. One is missing if its host has not looked into its container. */
+export type Inspections = ReadonlyMap<string, InspectedContainer>;
+
+type Way = Pick<WayOut, 'kind' | 'through' | 'command'> & { readonly advice: string };
+
+/** `doctor` gives up soon after the first. The second leaves the host time to look a name up. */
+const timeoutsMs = { links: 2_000, routes: 4_000 };
+const maxListed = 100;
+const maxWays = 20;
+
+export class WaysOut {
+  constructor(private readonly options: WaysOutOptions) {}
+
+  async list(reference: string, context: RequestContext): Promise<ReplyOf<typeof waysOutContract>> {
+    const { view } = this.options;
+    const network = await view.findNetwork(reference, context.deadline);
+    const containers = [...view.state.endpointsOf(network.id).values()].filter(isRunning);
+    const inspections = await this.inspect(containers, context);
+    const unseen = [
+      ...new Set(containers.flatMap(({ id, host }) => (inspections.has(id) ? [] : host))),
+    ];
+    const namesOf = (ids: string[]): string[] => ids.map((id) => this.#hostName(id)).sort();
+    return {
+      network: network.name,
+      ways: this.waysOf(network, containers, inspections),
+      silent: namesOf(unseen.filter((id) => !this.#isOlder(id))),
+      olderHosts: namesOf(unseen.filter((id) => this.#isOlder(id))),
+    };
+  }
+
+  /** With a `target`, which is an address or a domain name, the hosts also tell its routes. */
+  async inspect(
+    endpoints: readonly EndpointEntry[],
+    { requestId }: RequestContext,
+    target?: string,
+  ): Promise<Inspections> {
+    const { view, messenger } = this.options;
+    const byHost = new Map<string, string[]>();
+    for (const { id, host } of endpoints.filter(isRunning)) append(byHost, host, id);
+    const timeoutMs = target === undefined ? timeoutsMs.links : timeoutsMs.routes;
+    const asking: Promise<InspectedContainer[]>[] = [];
+    for (const [instance, ids] of byHost) {
+      if (view.state.host(instance)?.state !== 'up') continue;
+      for (let at = 0; at < ids.length; at += maxInspectedEndpoints) {
+        const endpointIds = ids.slice(at, at + maxInspectedEndpoints);
+        const reply = messenger.request(
+          inspectLinksContract,
+          { endpointIds, target },
+          { instance, timeoutMs, requestId },
+        );
+        asking.push(
+          reply
+            .then(({ containers }) =>
+              containers.filter(({ endpointId }) => endpointIds.includes(endpointId)),
+            )
+            .catch(() => []),
+        );
+      }
+    }
+    return new Map((await Promise.all(asking)).flat().map((found) => [found.endpointId, found]));
+  }
+
+  waysOf(
+    network: NetworkEntry,
+    endpoints: readonly EndpointEntry[],
+    inspections: Inspections,
+  ): WayOut[] {
+    const groups = new Map<string, { way: Way; users: Set<EndpointEntry> }>();
+    for (const endpoint of endpoints) {
+      for (const link of inspections.get(endpoint.id)?.links ?? []) {
+        const way = this.#wayOf(network, link);
+        if (way === undefined) continue;
+        const key = `${way.kind} ${way.through}`;
+        groups.set(key, {
+          way,
+          users: (groups.get(key)?.users ?? new Set<EndpointEntry>()).add(endpoint),
+        });
+      }
+    }
+    const sorted = [...groups].sort(([one], [other]) => (one < other ? -1 : 1));
+    return sorted.slice(0, maxWays).map(
+      ([
+        ,
+        {
+          way: { advice, ...way },
+          users,
+        },
+      ]) => {
+        const containers = [...users]
+          .map((endpoint) => ({
+            name: containerNameOf(endpoint),
+            host: this.#hostName(endpoint.host),
+          }))
+          .sort((one, other) => (one.name < other.name ? -1 : 1));
+        const who = hostNames(containers.map(({ name, host }) => ({ name: `${name} on ${host}` })));
+        const detail = `${who} can get past the rules of ${network.name} through ${advice}`;
+        return {
+          ...way,
+          containers: containers.slice(0, maxListed),
+          containerCount: users.size,
+          detail,
+        };
+      },
+    );
+  }
+
+  /** Undefined if the link is no way out: it is closed, or a policy `deny` applies to it. */
+  #wayOf(network: NetworkEntry, link: ContainerLink): Way | undefined {
+    const { state } = this.options.view;
+    if (link.endpointId !== undefined) {
+      const other = state.network(state.endpoint(link.endpointId)?.networkId ?? '');
+      if (other === undefined || other.id === network.id || other.policy === 'deny')
+        return undefined;
+      const reach = other.outbound === true ? 'the outside' : 'its containers';
+      const advice = `network ${other.name}, which leads to ${reach} without a rule. Give it the policy deny too, or disconnect them`;
+      return { kind: 'network', through: other.name, advice };
+    }
+    if (link.isClosed === true) return undefined;
+    if (link.bridge === dockerBridge) return throughDockerBridge(network);
+    const through = link.bridge ?? link.interface;
+    const advice = `the ${link.bridge ? 'bridge' : 'interface'} ${through}, which is not Skein's. Disconnect them from that network`;
+    return { kind: 'link', through, advice };
+  }
+
+  #isOlder(hostId: string): boolean {
+    return !featuresOf(this.options.view.state.host(hostId) ?? {}).includes('domains');
+  }
+
+  #hostName(id: string): string {
+    return this.options.view.state.host(id)?.name ?? id;
+  }
+}
+
+export function isRunning({
+  sandbox,
+  unready,
+}: Pick<EndpointEntry, 'sandbox' | 'unready'>): boolean {
+  return sandbox !== undefined && unready !== 'stopped';
+}
+
+function throughDockerBridge({ name, confined, internal, outbound, policy }: NetworkEntry): Way {
+  const way = { kind: 'docker_bridge', through: dockerBridge };
+  const bridge = `Docker's bridge ${dockerBridge}`;
+  if (policy !== 'deny' && !internal)
+    return { ...way, advice: `${bridge}, until the policy is deny` };
+  if (confined || internal)
+    return { ...way, advice: `${bridge}, which another of their networks has given them` };
+  const command = `skein network update ${name} --confined${outbound ? '' : ' --outbound'}`;
+  return {
+    ...way,
+    command,
+    advice: `${bridge}. Add rules for their outbound traffic, and then run \`${command}\``,
+  };
+}
