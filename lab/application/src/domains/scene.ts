@@ -8,7 +8,7 @@ import { distributions } from '../systems';
 
 export const network = 'guarded';
 export const host = 'h2';
-export const nameServer = '192.0.2.253';
+export const nameServer = '192.0.2.249';
 /** The address of `other.test`, which no rule ever allows. */
 export const forbidden = '198.18.0.2';
 const sitePrefixes = ['198.18.0.0/15', '10.99.0.0/24', '2001:db8:5::/64'];
@@ -51,7 +51,7 @@ export class Scene {
     );
     await this.sh(`${hostSettings('add')}; echo nameserver ${nameServer} >/etc/resolv.conf`);
     if (this.runtimes.includes('podman')) await this.sh('docker save shop | podman load -q');
-    await this.operator.skein(`network create ${network} --ipv6 --outbound`);
+    await this.operator.skein(`network create ${network} --ipv4 --ipv6 --outbound`);
     for (const container of this.containers) await this.start(container);
     for (const container of this.containers)
       await soon(() => this.demandReached(container, ['other.test']));
