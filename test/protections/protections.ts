@@ -49,6 +49,17 @@ const setZone = ({ world }: Cluster, zone: string | null, host = 'h2'): Promise<
 const setRules = ({ world }: Cluster, ...rules: { from: string; to: string }[]): Promise<unknown> =>
   world.domain.policies.change({ network: 'shop', rules, waitMs: 0 }, context());
 
+const deletedRule = (to: string): Protection => ({
+  open: async (cluster) => {
+    await cluster.change({ policy: 'deny' });
+    await setRules(cluster, { from: 'any', to });
+  },
+  close: (cluster) => setRules(cluster),
+  isOpen: ({ world, shop }) =>
+    shop.policy !== 'deny' || (world.view.state.policyOf(shop.id)?.rules.length ?? 0) > 0,
+  warning: ofNetworks,
+});
+
 const hasEndpoint = ({ world }: Cluster, id: string): boolean =>
   world.view.state.endpoint(id) !== undefined;
 
@@ -121,20 +132,17 @@ export const protections: Readonly<Record<string, Protection>> = {
     warning: ofNetworks,
   },
   'the policy deny': option({}, { policy: 'deny' }, ({ policy }) => policy !== 'deny'),
+  'the way out of -p': option(
+    { policy: 'deny', confined: false },
+    { confined: true },
+    ({ policy, confined }) => policy !== 'deny' || !confined,
+  ),
   encryption: option({}, { encrypted: true }, ({ encrypted }) => !encrypted),
   'no outbound traffic': option({ outbound: true }, { outbound: false }, (it) => !!it.outbound),
   'no host access': option({ hostAccess: true }, { hostAccess: false }, (it) => !!it.hostAccess),
   'no discovery': option({ discovery: true }, { discovery: false }, (it) => !!it.discovery),
-  'a deleted rule': {
-    open: async (cluster) => {
-      await cluster.change({ policy: 'deny' });
-      await setRules(cluster, { from: 'any', to: 'service=db' });
-    },
-    close: (cluster) => setRules(cluster),
-    isOpen: ({ world, shop }) =>
-      shop.policy !== 'deny' || (world.view.state.policyOf(shop.id)?.rules.length ?? 0) > 0,
-    warning: ofNetworks,
-  },
+  'a deleted rule': deletedRule('service=db'),
+  'a deleted rule by domain name': deletedRule('domain=api.example.com'),
   internal: {
     close: async (cluster) => {
       await cluster.world.domain.declaredNetworks.use({ host: 'h1', networks: [] }, context());

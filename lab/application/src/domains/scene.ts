@@ -65,7 +65,7 @@ export class Scene {
     );
     await this.#stopSites?.();
     await this.operator.hosts.outside(internetSettings('delete'));
-    await soon(() => this.operator.skein(`network delete ${network}`));
+    await soon(() => this.operator.skein(`network delete ${network} --yes`));
   }
 
   sh(script: string): Promise<string> {

@@ -18,22 +18,20 @@ export const domains: Step = {
   run: async (operator, { saw, failed, isChosen }) => {
     const scene = new Scene(operator);
     await scene.setUp();
-    try {
-      saw(await learn(scene));
-      for (const [name, row] of Object.entries(allRows).filter(([chosen]) => isChosen(chosen))) {
-        const startedAt = performance.now();
-        await row(scene).then(
-          (seen) => saw(`${name} (${secondsSince(startedAt)} s): ${seen}`),
-          (thrown: Error) => {
-            // The run was canceled.
-            if (thrown instanceof SkeinError) throw thrown;
-            failed(`${name}: ${thrown.message}`);
-          },
-        );
+    const chosen = Object.entries(allRows).filter(([name]) => isChosen(name));
+    for (const [name, row] of [['learn', learn] as const, ...chosen]) {
+      const startedAt = performance.now();
+      try {
+        const seen = await row(scene);
+        saw(`${name} (${secondsSince(startedAt)} s): ${seen}`);
+      } catch (thrown) {
+        // The run was canceled.
+        if (thrown instanceof SkeinError || !(thrown instanceof Error)) throw thrown;
+        failed(`${name}: ${thrown.message}`);
+        if (row === learn) break;
       }
-    } finally {
-      await scene.remove();
     }
+    await scene.remove();
     return [];
   },
 };

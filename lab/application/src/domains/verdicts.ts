@@ -77,7 +77,7 @@ export const verdicts: Row = async (scene) => {
   await operator.skein(`network update ${network} --outbound --confined`);
   await scene.sh(ofBridges('rm'));
   for (const name of Object.keys(otherNetworks))
-    await soon(() => operator.skein(`network delete ${name}`));
+    await soon(() => operator.skein(`network delete ${name} --yes`));
   const wrong = outcomes.filter(({ isRight }) => !isRight).map(({ text }) => text);
   demand(wrong.length === 0, `seed ${seed}:\n${wrong.join('\n')}`);
   const passed = outcomes.filter(({ passes }) => passes).length;

@@ -56,6 +56,7 @@ it.each([
   ['192.168.1.1 web 8080', /^true Allowed on port 80 by the rule lan/],
   ['203.0.113.9 web', /^false .*--from outside=203.0.113.9\/32 --to service=web --port 80`$/],
   ['web 2001:db8::1 443', /^true .* rule out/],
+  ['db API.Stripe.com. 443', /^false .*--to domain=api.stripe.com --port 443`$/],
   ['host db ping', /^false .*--from host --to name=db --port icmp`$/],
 ])('answers %s', async (question, expected) => {
   expect(await explained(question)).toEqual([expect.stringMatching(expected)]);

@@ -209,3 +209,21 @@ describe('for the members of a cluster', () => {
     expect(unevenMembers(rulesOf(...texts), all)).toEqual(groups);
   });
 });
+
+it.each<[string[], string[]]>([
+  [[1, 2, 3, 4, 5].map((last) => `api.test 198.18.0.${last}`), ['domain=api.test']],
+  [
+    ['a.test 198.18.0.1', 'b.test 198.18.0.1'],
+    ['domain=a.test', 'domain=b.test'],
+  ],
+  [['db.corp.test 192.168.0.5'], ['outside=192.168.0.5/32']],
+  [['a.test\n-to:any 198.18.0.1'], ['outside=198.18.0.1/32']],
+  [Array.from({ length: 101 }, (_, at) => `hook${at}.test 198.18.0.${at}`), ['outside']],
+])('suggests the names that a client has looked up, case %#', (lookups, expected) => {
+  const flows = lookups.map((text) => {
+    const [domain, address] = text.split(' ');
+    const seen = flow(`web-1 ${address} 443/tcp`);
+    return { ...seen, to: { ...seen.to, domain } };
+  });
+  expect(suggestedRules(flows, [], endpoints).map((rule) => ruleText(rule).to)).toEqual(expected);
+});
