@@ -5,7 +5,7 @@
 import { maxFlows } from '@skein/contracts';
 import type { CountedFlow, FlowElement, FlowReading } from '@skein/kernel';
 import { resolverAddress } from '@skein/names';
-import { addFlow, fewerFlows, flowKey, type Flow, type FlowPeer } from '@skein/share';
+import { addFlow, fewerFlows, flowKey, flowPortText, type Flow, type FlowPeer } from '@skein/share';
 import type { FlowPeers } from './flow-peers';
 
 /** Long enough for a weekly job. */
@@ -81,6 +81,8 @@ export class FlowTable {
   #addOpen(counted: CountedFlow, now: number, domains: readonly string[]): void {
     const flow = this.#named(counted, false, now);
     if (flow === undefined || counted.destination === resolverAddress) return;
+    // Docker may have forwarded this query before the policy began, and needs no rule from now on.
+    if (flow.to.kind === 'outside' && flowPortText(flow) === '53/udp') return;
     const ends = [flow.from, flow.to];
     if (!ends.some(isEndpoint) || ends.some(({ kind }) => kind === 'unknown')) return;
     for (const part of byDomain(flow, domains)) {
