@@ -121,12 +121,6 @@ export function parseConnection(
   };
 }
 
-/** Returns the addresses of a tracked connection's first packet, for any protocol and state. */
-export function parseEnds(body: Buffer): { client: string; server: string } {
-  const original = new Attributes(body, nfgenmsgBytes).nested(CTA.TUPLE_ORIG);
-  return { client: endOf(original, 'SRC').address, server: endOf(original, 'DST').address };
-}
-
 /**
  * Replaces the entry of a connection by one in the zone that its mark should have, since the kernel can't change a zone. Undefined if it is
  * there already. Only for connections whose destination is not translated.

@@ -16,7 +16,7 @@ import {
   u32,
   type Request,
 } from './codec';
-import { getConnections, parseEnds } from './connection-messages';
+import { getConnections, parseConnection } from './connection-messages';
 import type { NetlinkSocket } from './netlink-socket';
 import { familyAndName, nfgenmsgBytes, nftCommit, nftRequest } from './nftables-messages';
 
@@ -76,9 +76,13 @@ export class LearnedMaps {
     }
   }
 
-  /** Returns the `pairKey` of each connection that the namespace tracks. */
+  /** Returns the `pairKey` of each open connection of TCP, and of each flow of UDP. */
   connectedPairs(): Set<string> {
-    return new Set(this.socket.listNow(getConnections, (body) => pairKey(parseEnds(body))));
+    const pairs = this.socket.listNow(getConnections, (body) => {
+      const open = parseConnection(body, () => true);
+      return open && pairKey({ client: open.client.address, server: open.destination.address });
+    });
+    return new Set(pairs);
   }
 
   #requestsFor({ before, numbers, ...pair }: LearnedChange): Request[] {
