@@ -213,7 +213,7 @@ export const rows: Readonly<Record<string, Row>> = {
     // A network that got its policy in an earlier release has these options.
     await scene.operator.skein(`network update ${network} --no-confined`);
     await scene.demandReached(withPorts, ['other.test']);
-    const line = demandText(await scene.printedBy('doctor'), /docker-ports on h2 can get past.*/);
+    const line = demandText(await scene.printedBy('doctor'), /docker-ports on h3 can get past.*/);
     await scene.operator.skein(demandText(line, /(?<=`skein ).*(?=`)/));
     await scene.demandEnforced();
     demand(!(await scene.printedBy('doctor')).includes('can get past'), 'doctor still warns');

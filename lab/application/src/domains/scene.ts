@@ -7,7 +7,8 @@ import type { Operator } from '../step';
 import { distributions } from '../systems';
 
 export const network = 'guarded';
-export const host = 'h2';
+/** A row kills this host's resolver, which no container of the application needs there. */
+export const host = 'h3';
 export const nameServer = '192.0.2.249';
 /** The address of `other.test`, which no rule ever allows. */
 export const forbidden = '198.18.0.2';

@@ -34,6 +34,10 @@ const targets = [
   'six.allowed.test',
 ];
 
+/** Docker's firewall drops the traffic of Podman's own bridges, with or without Skein. */
+const podmanRules = (verb: '-I' | '-D'): string =>
+  ['-i', '-o'].map((side) => `iptables ${verb} DOCKER-USER ${side} podman+ -j ACCEPT`).join('; ');
+
 interface Verdict {
   readonly ok: boolean;
   readonly isUnknown?: true;
@@ -51,7 +55,7 @@ export const verdicts: Row = async (scene) => {
     runtimes
       .flatMap((runtime) => bridges.map((name) => `${runtime} network ${verb} ${name}`))
       .join('; ');
-  await scene.sh(ofBridges('create'));
+  await scene.sh(`${ofBridges('create')}; ${podmanRules('-I')}`);
   const outcomes: Outcome[] = [];
   for (let at = 0; at < cases; at += 1) {
     const runtime = pick([...runtimes, 'docker'] as const);
@@ -75,7 +79,7 @@ export const verdicts: Row = async (scene) => {
     await scene.sh(`${runtime} rm -f ${container.name}`);
   }
   await operator.skein(`network update ${network} --outbound --confined`);
-  await scene.sh(ofBridges('rm'));
+  await scene.sh(`${ofBridges('rm')}; ${podmanRules('-D')}`);
   for (const name of Object.keys(otherNetworks))
     await soon(() => operator.skein(`network delete ${name} --yes`));
   const wrong = outcomes.filter(({ isRight }) => !isRight).map(({ text }) => text);

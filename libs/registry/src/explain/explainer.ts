@@ -147,7 +147,7 @@ export class Explainer {
     const isOfService = question.port
       ? publishedAt(published, question.port) !== undefined
       : published.length > 0;
-    const mapped = isOfService ? [] : this.#links.toMappedPort(question, client, targets);
+    const mapped = isOfService ? [] : await this.#links.toMappedPort(question, client, targets);
     if (mapped.length > 0) return mapped;
     if (service === undefined) {
       const message = `${client} is outside of network ${network.name}, so it reaches only the published ports of services, and ${request.to} is no service`;

@@ -9,12 +9,13 @@ import {
   isPublicAddress,
   patternsOf,
   runtimePortsOf,
+  type PublishedPort,
 } from '@skein/share';
 import { cidr, contains, parseAddress } from '@skein/ip';
 import { isRunning, type Inspections, type WaysOut } from '../policy/ways-out';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { policySteps, targetPorts, uplinkStep, type AskedPort, type Party } from './policy-step';
+import { policySteps, uplinkStep, type AskedPort, type Party } from './policy-step';
 import { step, unknownStep, type Step } from './step';
 
 export interface Question {
@@ -123,33 +124,45 @@ export class OtherLinks {
   }
 
   /** Returns the steps for a port of `-p`, and none if no container has published the asked one. */
-  toMappedPort(question: Question, client: string, { endpoints }: Containers): Step[] {
-    const { port: asked, network } = question;
-    for (const endpoint of endpoints) {
-      const mapped = runtimePortsOf(endpoint.labels).find(
-        ({ protocol, port, targetPort }) =>
-          asked === undefined ||
-          (protocol === asked.protocol && [port, targetPort].includes(asked.port ?? 0)),
-      );
-      if (mapped === undefined) continue;
-      const facts = { host: endpoint.host, port: mapped.port };
-      const published = `${containerNameOf(endpoint)} has port ${mapped.port}/${mapped.protocol} of host ${endpoint.host}`;
-      if (!endpoint.hostPorts?.length || !endpoint.defaultRoutes?.length)
-        return [
-          step(
-            'port',
-            true,
-            `${published}. Its runtime's bridge carries it, so the rules of ${network.name} do not apply`,
-            facts,
-          ),
-        ];
-      const [port] = targetPorts([mapped], undefined);
+  async toMappedPort(
+    question: Question,
+    client: string,
+    { endpoints }: Containers,
+  ): Promise<Step[]> {
+    const { port: asked, network, context } = question;
+    const isAsked = ({ protocol, port, targetPort }: PublishedPort): boolean =>
+      asked === undefined ||
+      (protocol === asked.protocol && [port, targetPort].includes(asked.port ?? 0));
+    const endpoint = endpoints.find(({ labels }) => runtimePortsOf(labels).some(isAsked));
+    const mapped = runtimePortsOf(endpoint?.labels).find(isAsked);
+    if (endpoint === undefined || mapped === undefined) return [];
+    const facts = { host: endpoint.host, port: mapped.port };
+    const published = `${containerNameOf(endpoint)} has port ${mapped.port}/${mapped.protocol} of host ${endpoint.host}`;
+    const inspections = await this.waysOut.inspect([endpoint], context);
+    const carrier = [endpoint, ...this.#siblingsOf([endpoint], inspections)].find(
+      ({ hostPorts, defaultRoutes }) => hostPorts?.length && defaultRoutes?.length,
+    );
+    const carrying = this.view.state.network(carrier?.networkId ?? '');
+    if (carrier !== undefined && carrying !== undefined) {
+      const port = { protocol: mapped.protocol, port: mapped.targetPort };
       return [
-        step('port', true, published, facts),
-        ...this.rules({ ...question, port }, { outside: client }, { endpoints: [endpoint] }),
+        step('port', true, `${published}, through network ${carrying.name}`, facts),
+        uplinkStep(carrying, false),
+        ...this.rules(
+          { network: carrying, port, context },
+          { outside: client },
+          { endpoints: [carrier] },
+        ),
       ];
     }
-    return [];
+    const links = inspections.get(endpoint.id)?.links;
+    if (links === undefined)
+      return [unknownStep('port', `${published}, and that host has not told its links`, facts)];
+    const hasBridge = links.some(({ bridge }) => bridge !== undefined);
+    const detail = hasBridge
+      ? `Its runtime's bridge carries it, so the rules of ${network.name} do not apply`
+      : 'It needs a bridge of its runtime for that, or must start in a network with --outbound';
+    return [step('port', hasBridge, `${published}. ${detail}`, facts)];
   }
 
   #along(
