@@ -1,7 +1,8 @@
 # One image for every service and the command line; which of them a container is, its first argument says (image/skein-service).
 # Built from a clone: `docker build -f deploy/Dockerfile .`. A folder `prepared` in the context, made by tools/program-folder.mjs, is taken
 # as it is; nothing is fetched then.
-ARG NODE_IMAGE=node:20-bookworm
+# The release of Node is that of the package (tools/setup/node-pins.json).
+ARG NODE_IMAGE=node:26-bookworm
 
 # Nothing of this stage is in the image but the folder /release.
 FROM ${NODE_IMAGE} AS build

@@ -1,7 +1,7 @@
 # A whole Skein: three NATS servers, three managers, the services twice, the gateway, and three hosts that are containers.
-#   docker-compose -f deploy/docker-compose.yml up -d              (Compose 1.29, or `docker compose` 2)
-#   docker-compose -f deploy/docker-compose.yml up -d --scale agent=5
-#   docker-compose -f deploy/docker-compose.yml run --rm skein host list
+# In the root of the clone, whose .env names this file:
+#   docker-compose up              (Compose 1.29, or `docker compose`)
+#   docker-compose run --rm skein host list
 # docs/guides/test-cluster.md has the rest.
 
 x-limits: &limits
@@ -19,7 +19,7 @@ x-service: &service
   image: ${SKEIN_IMAGE:-skein}
   tmpfs: ['/tmp:size=16m']
   stop_grace_period: 10s
-  healthcheck: { test: [CMD, skein-healthy], interval: 5s, timeout: 5s, retries: 6 }
+  healthcheck: { test: [CMD, skein-healthy], interval: 5s, timeout: 5s, retries: 6, start_period: 60s }
   depends_on:
     init: { condition: service_completed_successfully }
     nats-1: { condition: service_healthy }
@@ -191,6 +191,23 @@ services:
     # The namespaces of networks and of what is attached by hand are mounted below /run/netns.
     tmpfs: ['/run:size=16m', '/tmp:size=16m', '/etc/netns:size=1m']
     mem_limit: 192m
+
+  # Ends the output of `up` with the page's address, and hands the credentials to a user.
+  welcome:
+    <<: *limits
+    image: ${SKEIN_IMAGE:-skein}
+    entrypoint: [welcome]
+    command: []
+    network_mode: none
+    environment:
+      SKEIN_URL: http://127.0.0.1:${SKEIN_HTTP_PORT:-8480}
+      NATS_URL: tls://127.0.0.1:${SKEIN_NATS_PORT:-4222}
+    # The scripts are not in the image, because `up` keeps an image that an earlier release has built.
+    volumes: ['./welcome:/opt/skein/bin:ro', 'keys-client:/keys:ro']
+    mem_limit: 32m
+    depends_on:
+      gateway: { condition: service_healthy }
+      agent: { condition: service_healthy }
 
   # The command line, for one command: docker-compose run --rm skein network list
   skein:
