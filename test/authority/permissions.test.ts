@@ -13,6 +13,7 @@ import {
   signHost,
   userCredentials,
   viewerCredentials,
+  viewerPermissions,
   type UserName,
 } from '@skein/authority';
 import * as contracts from '@skein/contracts';
@@ -58,7 +59,7 @@ const hasToken = ({ speaker, perInstance }: Contract): boolean =>
   speaker !== undefined || perInstance === true;
 
 beforeAll(async () => {
-  server = await startNatsServer({ config: await serverConfiguration(keys) });
+  server = await startNatsServer({ config: await serverConfiguration(keys, hostPermissions) });
   h1 = await openHost('h1');
 });
 afterAll(async () => {
@@ -123,6 +124,10 @@ describe('the credential of a host', () => {
     '_INBOX.registry.>',
     '_INBOX.join.>',
     '$SRV.>',
+    '$SRV.*',
+    '$SRV.INFO',
+    '$SRV.PING',
+    '$SRV.STATS',
     '$SRV.PING.registry',
     '$SYS.>',
   ])('can’t subscribe to %s', async (subject) =>
@@ -210,7 +215,10 @@ describe('a host without a credential', () => {
 
 describe('the credential of a viewer', () => {
   const openViewer = async (expiresAt: number) =>
-    open(parseCredentials(await viewerCredentials(keys, expiresAt)), inboxPrefixOf('viewer'));
+    open(
+      parseCredentials(await viewerCredentials(keys, viewerPermissions, expiresAt)),
+      inboxPrefixOf('viewer'),
+    );
   let viewer: PermissionClient;
   beforeAll(async () => {
     viewer = await openViewer(Date.now() + 600_000);
@@ -238,7 +246,7 @@ describe('the credential of a viewer', () => {
       ...verbs.map((contract) => contract.subject('h1')),
     ];
     expect(subjects).toEqual(
-      expect.arrayContaining(['$SRV.PING', 'skein.v1.host-agent.h1.status']),
+      expect.arrayContaining(['$SRV.PING.host-agent', 'skein.v1.host-agent.h1.status']),
     );
     for (const subject of subjects)
       expect([subject, await viewer.canPublish(subject)]).toEqual([subject, false]);
@@ -265,7 +273,7 @@ describe('the credential of a viewer', () => {
     try {
       registry.serve(contracts.listHostsContract, () => ({ hosts: [], revision: 7 }));
       await registry.flush();
-      expect(await viewer.ask('$SRV.INFO.registry', {})).toMatchObject({ name: 'registry' });
+      expect(await viewer.ask('$SRV.INFO', {})).toMatchObject({ name: 'registry' });
       expect(await viewer.ask('skein.v1.registry.list-hosts', {})).toMatchObject({ revision: 7 });
       expect(await viewer.canSubscribe('skein.v1.event.>')).toBe(true);
       registry.publishBytes('skein.v1.event.host.up', new TextEncoder().encode('{"hostId":"h7"}'));

@@ -1,12 +1,12 @@
 // A program that was written for the first release runs unchanged. It uses the command line, REST, NATS and settings of that release, and
 // no code of Skein. `released.txt` lists what the release offered, except for subjects that only services use. COMPATIBILITY_BUILD selects
-// another build to test.
+// another build to test. The lines about roles are from 0.3.0.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
-import { commandLines, interfaceOf } from './interface';
+import { commandLines, interfaceOf, viewerLines } from './interface';
 import { RunningBuild, type Json } from './running-build';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -139,9 +139,11 @@ describe('the interface of the first release', () => {
       return names === '' ? [] : names.split(' ').map((name) => `${head} ${name}`);
     });
 
-  it('still exists, and no request has new required fields', async () => {
+  it('still exists for each role, and no request has new required fields', async () => {
     const settings = released.flatMap((line) => /^setting [\w-]+ (\w+)$/.exec(line)?.[1] ?? []);
+    const subjects = released.flatMap((line) => /^role viewer nats (.+)/.exec(line)?.[1] ?? []);
     const present = await interfaceOf(build, settings);
+    for (const line of await viewerLines(build, subjects)) present.add(line);
     const isThere = (line: string) => present.has(line) || present.has(line.replace('>!', '>'));
     const gone: string[] = [];
     for (const line of released.filter((each) => !isThere(each))) {

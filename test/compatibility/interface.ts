@@ -1,7 +1,16 @@
 // Lists everything that a running build offers to programs, one per line: `cli network create --subnet`, `rest POST /v1/networks > name`,
 // `nats skein.v1.ipam.create-network < revision`. `>` marks optional fields of requests, `>!` required ones, `<` fields of answers.
+// `role viewer GET /v1/hosts` and `role viewer nats $SRV.INFO` say what a role may do.
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { viewerCredentials, viewerPermissions } from '@skein/authority';
+import { parseCredentials } from '@skein/messaging';
+import { PermissionClient } from '../authority/permission-client';
 import type { Json, RunningBuild } from './running-build';
+
+/** Each may do all that those before it may. */
+const roles = ['none', 'viewer', 'operator', 'admin'];
 
 export async function interfaceOf(
   build: RunningBuild,
@@ -43,6 +52,9 @@ async function restLines(build: RunningBuild): Promise<string[]> {
     for (const [method, operation] of Object.entries<Json>(operations)) {
       const route = `rest ${method.toUpperCase()} ${path}`;
       lines.push(route);
+      const needed = /the role `(\w+)`\.$/.exec(operation.description)?.[1] ?? 'admin';
+      const allowed = roles.slice(operation.security?.length === 0 ? 0 : roles.indexOf(needed));
+      lines.push(...allowed.map((role) => `role ${role} ${method.toUpperCase()} ${path}`));
       for (const { name, in: place, required } of operation.parameters ?? []) {
         if (place !== 'path')
           lines.push(`${route} >${required === true ? '!' : ''} ${place} ${name}`);
@@ -88,6 +100,30 @@ async function natsLines({ nats }: RunningBuild): Promise<string[]> {
         lines.push(`${subject} < ${path}`);
     }
   }
+  return lines;
+}
+
+/**
+ * Those of the subjects on which NATS lets a viewer publish. `skein nats credentials` runs only on
+ * an installed manager, so the credentials are signed here, with the keys of the local cluster.
+ */
+export async function viewerLines(
+  build: RunningBuild,
+  subjects: readonly string[],
+): Promise<string[]> {
+  const { authority } = JSON.parse(readFileSync(join(build.dataDir, 'layout.json'), 'utf8'));
+  const file = await viewerCredentials(authority, viewerPermissions, Date.now() + 600_000);
+  const viewer = await PermissionClient.connect({
+    servers: build.nats.getServer(),
+    credentials: parseCredentials(file),
+    inboxPrefix: '_INBOX.viewer',
+  });
+  const lines: string[] = [];
+  for (const subject of subjects) {
+    if (await viewer.canPublish(subject.replace('*', 'm1')))
+      lines.push(`role viewer nats ${subject}`);
+  }
+  await viewer.close();
   return lines;
 }
 

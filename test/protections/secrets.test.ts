@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInbox } from '@nats-io/transport-node';
 import { viewerPermissions } from '@skein/authority';
 import { attachOwnContract, describeOwnContract, keys, roles, type Role } from '@skein/contracts';
 import { routes } from '../../apps/gateway/src/controllers/index';
@@ -21,8 +22,10 @@ const found = (text: string): string[] =>
     text.includes(marker) ? name : [],
   );
 
-const ask = async (subject: string, body: object): Promise<string> =>
-  (await stack.nats.request(subject, JSON.stringify(body), { timeout: 10_000 })).string();
+async function ask(subject: string, body: object, inbox = '_INBOX'): Promise<string> {
+  const options = { timeout: 10_000, noMux: true, reply: createInbox(inbox) };
+  return (await stack.nats.request(subject, JSON.stringify(body), options)).string();
+}
 
 beforeAll(async () => {
   stack = await Stack.start({ managers: 1, hosts: 1, etcdPort: 0, logLevel: 'debug' });
@@ -145,13 +148,25 @@ it('the subjects of `nats credentials` and the events have none', async () => {
   for (const subject of subjects) {
     for (const body of bodies) {
       // Only the managers have these ids.
-      const answer = await ask(subject.replace('*', 'm1'), body).catch(() => '');
+      const answer = await ask(subject.replace('*', 'm1'), body, '_INBOX.viewer').catch(() => '');
       expect([subject, found(answer)]).toEqual([subject, []]);
       answers.push(answer);
     }
   }
   expect(answers.join()).toContain('of-a-container');
   expect(found(answers.join())).toEqual([]);
+});
+
+it.each([
+  ['_INBOX.viewer', '(hidden)'],
+  ['_INBOX.join', '(hidden)'],
+  ['_INBOX.host.h1', '(hidden)'],
+  ['_INBOX', sensitive.label],
+])('endpoints that are sent to %s have the label %s', async (inbox, value) => {
+  const web = { network: 'web' };
+  const app = { ...web, endpoint: 'app' };
+  expect(await ask('skein.v1.registry.list-endpoints', web, inbox)).toContain(value);
+  expect(await ask('skein.v1.registry.get-endpoint', app, inbox)).toContain(value);
 });
 
 it('the metrics of the services have none', async () => {

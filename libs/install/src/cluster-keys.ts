@@ -5,11 +5,13 @@ import {
   createAuthorityKeys,
   createCertificateAuthority,
   createIssuer,
+  hostPermissions,
   serverConfiguration,
   userCredentials,
   userNames,
   type AuthorityKeys,
   type CertificateAndKey,
+  type Permissions,
 } from '@skein/authority';
 import type { Enrolment } from '@skein/contracts';
 
@@ -83,9 +85,10 @@ export async function makeKeys(
 export async function managerSecretsOf(
   all: Keys,
   issuer: CertificateAndKey,
+  ofHosts?: Permissions,
 ): Promise<ManagerSecrets> {
   const { operator: _operator, certificates: _certificates, ...keys } = all;
-  const configuration = { 'nats-authority.conf': await serverConfiguration(all) };
+  const configuration = { 'nats-authority.conf': await serverConfiguration(all, ofHosts) };
   return { keys, issuer, signed: { ...configuration, ...(await signedCredentials(keys)) } };
 }
 
@@ -102,7 +105,11 @@ export async function createCluster(nowMs: number) {
   const keys = await makeKeys({}, [], nowMs);
   const { operator, certificates } = keys;
   const rootKeys: RootKeys = { operator, certificates };
-  const secrets = await managerSecretsOf(keys, await createIssuer(certificates, nowMs));
+  const secrets = await managerSecretsOf(
+    keys,
+    await createIssuer(certificates, nowMs),
+    hostPermissions,
+  );
   const access: ClusterAccess = {
     ca: certificates.certificate,
     joinCredentials: secrets.signed['join.creds'] ?? '',

@@ -58,6 +58,7 @@ export function hostFiles({ host, access, manager }: HostSetup): Files {
     'join.creds': access.joinCredentials,
     'agent.env': {
       ...agentSettings({ hostId, vtep, natsUrls, hasAuthority: true, hasDocker: true, labels: {} }),
+      SKEIN_NATS_LISTED: 'false',
       SKEIN_GOSSIP_PORT: String(ports.gossip),
       SKEIN_VXLAN_PORT: String(ports.vxlan),
       ...(host.isBehindNat && { SKEIN_PUBLIC_ADDRESS: publicAddressOf(host) ?? 'auto' }),

@@ -6,9 +6,12 @@ import {
   createCluster,
   defaultPorts,
   managerCertificate,
+  managerSecretsOf,
   putFile,
   thisMachine,
+  withStages,
   writeHost,
+  type ManagerSecrets,
 } from '@skein/install';
 import { stderr, stdout } from '@skein/machine';
 import { parseCredentials } from '@skein/messaging';
@@ -17,9 +20,11 @@ import { credentials } from './nats';
 const root = mkdtempSync(join(tmpdir(), 'skein-nats-'));
 const output = join(root, 'my file.creds');
 
-beforeAll(async () => {
+let cluster: Awaited<ReturnType<typeof createCluster>>;
+
+async function writeManager(secrets: ManagerSecrets): Promise<void> {
   const h1 = { id: 'h1', address: '192.0.2.1' };
-  const { secrets, access } = await createCluster(Date.now());
+  const { access } = cluster;
   const certificate = await managerCertificate(secrets, access.ca, h1, Date.now());
   const host = {
     format: 1,
@@ -42,6 +47,16 @@ beforeAll(async () => {
       remove: () => undefined,
     },
   );
+}
+
+function writtenClaims(): { nats: { pub: { allow: string[] } } } {
+  const [, claims = ''] = parseCredentials(readFileSync(output, 'utf8')).jwt().split('.');
+  return JSON.parse(Buffer.from(claims, 'base64url').toString());
+}
+
+beforeAll(async () => {
+  cluster = await createCluster(Date.now());
+  await writeManager(cluster.secrets);
 }, 60_000);
 afterEach(() => void jest.restoreAllMocks());
 afterAll(() => rmSync(root, { recursive: true }));
@@ -53,8 +68,7 @@ it('writes credentials that end, for their owner only, and prints the command th
   jest.spyOn(Date, 'now').mockReturnValue(1_800_000_000_000);
   await credentials({ output, ttl: '1d' }, root);
   await credentials({ output, ttl: '2h' }, root);
-  const [, claims = ''] = parseCredentials(readFileSync(output, 'utf8')).jwt().split('.');
-  expect(JSON.parse(Buffer.from(claims, 'base64url').toString())).toMatchObject({
+  expect(writtenClaims()).toMatchObject({
     name: 'viewer',
     exp: 1_800_007_200,
   });
@@ -63,6 +77,23 @@ it('writes credentials that end, for their owner only, and prints the command th
     `nats context add skein --server nats://192.0.2.1:${defaultPorts.nats} --creds '${output}' --tlsca ${root}/etc/skein/ca.pem --inbox-prefix _INBOX.viewer --select`,
   );
 });
+
+it('allows a request to all services only when no server passes it on to hosts', async () => {
+  jest.spyOn(stdout, 'write').mockImplementation(() => undefined);
+  jest.spyOn(stderr, 'write').mockImplementation(() => undefined);
+  const mayAskAll = async (secrets: ManagerSecrets): Promise<boolean> => {
+    await writeManager(secrets);
+    await credentials({ output, ttl: '1d' }, root);
+    return writtenClaims().nats.pub.allow.includes('$SRV.INFO');
+  };
+  const { rootKeys, secrets, access } = cluster;
+  const withListedHosts = await managerSecretsOf({ ...secrets.keys, ...rootKeys }, secrets.issuer);
+  const { upcoming: stages = [] } = await withStages(withListedHosts, access, Date.now());
+  expect(await mayAskAll(withListedHosts)).toBe(false);
+  expect(await mayAskAll({ ...stages[0]!, upcoming: stages.slice(1) })).toBe(false);
+  expect(await mayAskAll({ ...stages[2]!, upcoming: [] })).toBe(true);
+  expect(await mayAskAll(secrets)).toBe(true);
+}, 60_000);
 
 it.each([
   [{ output: join(root, 'etc/skein/registry.creds') }, 'exists and has other content'],

@@ -2,10 +2,17 @@
 
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { inboxPrefixOf, viewerCredentials } from '@skein/authority';
+import {
+  accountIdOf,
+  inboxPrefixOf,
+  limitedViewerPermissions,
+  listsHosts,
+  viewerCredentials,
+  viewerPermissions,
+} from '@skein/authority';
 import { Output, parseDuration, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { authorityPath, natsUrlsOf, readSetup } from '@skein/install';
+import { authorityPath, natsUrlsOf, readSetup, type ManagerSecrets } from '@skein/install';
 import { fileError, readOwnFile, replaceFile } from '@skein/machine';
 import { invalidField } from '../framework/invalid-field';
 
@@ -25,7 +32,9 @@ export async function credentials(options: CredentialsOptions, root = '/'): Prom
   const { host, secrets } = readManager(root);
   const expiresAt = Date.now() + ttlMs;
   const file = resolve(options.output);
-  write(file, await viewerCredentials(secrets.keys, expiresAt));
+  const isLimited = mayListHosts(secrets);
+  const permissions = isLimited ? limitedViewerPermissions : viewerPermissions;
+  write(file, await viewerCredentials(secrets.keys, permissions, expiresAt));
   const servers = natsUrlsOf(host);
   const ca = join(root, authorityPath);
   const inboxPrefix = inboxPrefixOf('viewer');
@@ -38,6 +47,15 @@ export async function credentials(options: CredentialsOptions, root = '/'): Prom
   out.note(
     `\nwrote ${file}, valid until ${time(expiresAt)}; for another machine, copy it and ${ca}`,
   );
+  if (isLimited) out.note(limitedNote);
+}
+
+const limitedNote = `These credentials read no endpoints, and 'nats micro ls' needs the name of a service.
+To lift these limits, upgrade all hosts, finish 'skein cluster rotate-secrets --all', and repeat this command.`;
+
+/** During a rotation, the servers of other managers may still have an earlier configuration. */
+function mayListHosts({ keys, signed, upcoming = [] }: ManagerSecrets): boolean {
+  return upcoming.length > 0 || listsHosts(signed['nats-authority.conf'] ?? '', accountIdOf(keys));
 }
 
 function readManager(root: string) {

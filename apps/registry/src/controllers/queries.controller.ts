@@ -10,12 +10,14 @@ import {
   getServiceContract,
   hostBackendsContract,
   hostNetworksContract,
+  isTrustedInbox,
   listEndpointsContract,
   listHostsContract,
   listJoinTokensContract,
   listNetworksContract,
   listServicesContract,
   maxListedUnregistered,
+  withHiddenLabels,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
@@ -56,16 +58,19 @@ export class QueriesController {
   async endpoints(request: ParsedRequestOf<typeof listEndpointsContract>, context: RequestContext) {
     const { view, queries } = this.current.domain;
     const network = await view.findNetwork(request.network, context.deadline);
-    return queries.endpoints(network.id, request);
+    const page = queries.endpoints(network.id, request);
+    if (isTrustedInbox(context.replyTo)) return page;
+    return { ...page, endpoints: page.endpoints.map(withHiddenLabels) };
   }
 
   @Serve(getEndpointContract, { role: 'active' })
   async endpoint(request: ParsedRequestOf<typeof getEndpointContract>, context: RequestContext) {
     const { view, queries } = this.current.domain;
     const network = await view.findNetwork(request.network, context.deadline);
-    return queries.endpoint(
+    const endpoint = queries.endpoint(
       await view.findEndpoint(network.id, request.endpoint, context.deadline),
     );
+    return isTrustedInbox(context.replyTo) ? endpoint : withHiddenLabels(endpoint);
   }
 
   @Serve(listHostsContract, { role: 'active' })

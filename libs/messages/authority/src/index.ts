@@ -20,6 +20,7 @@ export {
 } from './keys';
 export {
   hostPermissions,
+  limitedViewerPermissions,
   userNames,
   userPermissions,
   viewerPermissions,
@@ -29,6 +30,7 @@ export {
 export {
   accountIdOf,
   hostSigningOf,
+  listsHosts,
   replacedConfiguration,
   serverConfiguration,
   signHost,

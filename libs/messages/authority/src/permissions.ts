@@ -29,18 +29,23 @@ const answerWithinMs = 60_000;
 const anyInbox = '_INBOX.>';
 const leaderEvent = `${subjectPrefix}.event.cluster.leader-changed`;
 
+const listingVerbs = ['PING', 'INFO', 'STATS'];
+/** The requests of NATS' services protocol that name no service, as from a plain `nats micro ls`. */
+export const toAllServices: readonly string[] = listingVerbs.map((verb) => `$SRV.${verb}`);
+
 /**
- * Subjects of NATS' services protocol, so that the instance is listed. All are written out, because a server treats a
- * subscription to `$SRV.>` as allowed by `$SRV.*`.
+ * The requests of that protocol that name the service. All are written out, because a server treats
+ * a subscription to `$SRV.>` as allowed by `$SRV.*`.
  */
-const listedAs = (services: readonly string[], instance: string): string[] =>
-  ['PING', 'INFO', 'STATS'].flatMap((verb) => [
-    `$SRV.${verb}`,
-    ...services.flatMap((service) => [
-      `$SRV.${verb}.${service}`,
-      `$SRV.${verb}.${service}.${instance}`,
-    ]),
+const toService = (service: string, instance: string): string[] =>
+  toAllServices.flatMap((subject) => [
+    `${subject}.${service}`,
+    `${subject}.${service}.${instance}`,
   ]);
+const listedAs = (services: readonly string[]): string[] => [
+  ...toAllServices,
+  ...services.flatMap((service) => toService(service, '*')),
+];
 const of = (service: string): string => `${subjectPrefix}.${service}.>`;
 
 /** A client of the store: requests, watches and the event of a new leader. */
@@ -64,10 +69,16 @@ export const hostPermissions: Permissions = {
     allow: [
       `${subjectPrefix}.host-agent.${self}.*`,
       `${hostInboxPrefix(self)}.>`,
-      ...listedAs(['host-agent'], self),
+      ...toService('host-agent', self),
     ],
   },
   answerWithinMs,
+};
+
+/** For the hosts of a cluster without viewers, where a plain `nats micro ls` lists hosts too. */
+export const listedHostPermissions: Permissions = {
+  ...hostPermissions,
+  subscribe: { allow: [...(hostPermissions.subscribe?.allow ?? []), ...toAllServices] },
 };
 
 export const userPermissions: Readonly<Record<UserName, Permissions>> = {
@@ -81,7 +92,7 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
         // For clients of the etcd API.
         ...storeClient.subscribe,
         `${inboxPrefixOf('consensus')}.>`,
-        ...listedAs(['store', 'consensus'], '*'),
+        ...listedAs(['store', 'consensus']),
       ],
     },
   },
@@ -105,7 +116,7 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
         of('ipam-actor'),
         ...storeClient.subscribe,
         `${inboxPrefixOf('ipam')}.>`,
-        ...listedAs(['ipam', 'ipam-actor'], '*'),
+        ...listedAs(['ipam', 'ipam-actor']),
       ],
     },
   },
@@ -124,7 +135,7 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
         of('registry'),
         ...storeClient.subscribe,
         `${inboxPrefixOf('registry')}.>`,
-        ...listedAs(['registry'], '*'),
+        ...listedAs(['registry']),
       ],
     },
   },
@@ -151,7 +162,7 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
         of('gateway'),
         ...storeClient.subscribe,
         `${inboxPrefixOf('gateway')}.>`,
-        ...listedAs(['gateway'], '*'),
+        ...listedAs(['gateway']),
       ],
     },
   },
@@ -200,18 +211,31 @@ const readingRequests = {
   store: ['alarms', 'lease-time-to-live', 'leases', 'settings'],
 };
 
+const viewerSubjects = Object.entries(readingRequests).flatMap(([service, verbs]) => [
+  `$SRV.*.${service}`,
+  `$SRV.*.${service}.*`,
+  ...verbs.map((verb) => `${subjectPrefix}.${service}.${verb}`),
+]);
+
 /** For a person with the NATS CLI, who may read most of what the role `viewer` of the gateway may. */
 export const viewerPermissions: Permissions = {
   publish: {
     allow: [
-      ...Object.keys(readingRequests).flatMap((service) => [
-        `$SRV.*.${service}`,
-        `$SRV.*.${service}.*`,
-      ]),
-      ...Object.entries(readingRequests).flatMap(([service, verbs]) =>
-        verbs.map((verb) => `${subjectPrefix}.${service}.${verb}`),
-      ),
+      ...viewerSubjects,
+      ...toAllServices,
+      // The registry hides the labels of containers in its answers to a viewer's inbox.
+      `${subjectPrefix}.registry.get-endpoint`,
+      `${subjectPrefix}.registry.list-endpoints`,
     ],
   },
   subscribe: { allow: [of('event'), `${inboxPrefixOf('viewer')}.>`] },
+};
+
+/**
+ * For a viewer of a cluster whose hosts are listed, as in all that earlier releases have set up. A
+ * request to all services would reach hosts there, and an older registry would not hide labels.
+ */
+export const limitedViewerPermissions: Permissions = {
+  ...viewerPermissions,
+  publish: { allow: viewerSubjects },
 };

@@ -2,11 +2,13 @@
 // scoped: the server gives its users a host's permissions, whatever their JWT says.
 
 import {
+  decode,
   encodeAccount,
   encodeOperator,
   encodeUser,
   fmtCreds,
   newScopedSigner,
+  type Account,
   type UserPermissionsLimits,
 } from '@nats-io/jwt';
 import {
@@ -19,8 +21,9 @@ import {
 import { pairOf, systemAccountOf, userKeyOf, type AuthorityKeys } from './keys';
 import {
   hostPermissions,
+  listedHostPermissions,
+  toAllServices,
   userPermissions,
-  viewerPermissions,
   type Permissions,
   type UserName,
 } from './permissions';
@@ -49,18 +52,21 @@ type SigningKeys = Pick<AuthorityKeys, 'account' | 'accountId'>;
 export const accountIdOf = ({ account, accountId }: SigningKeys): string =>
   accountId ?? pairOf(account).getPublicKey();
 
-const hostSignerOf = ({ hosts }: Pick<AuthorityKeys, 'hosts'>) =>
-  newScopedSigner(pairOf(hosts), 'host', limitsOf(hostPermissions));
+const hostSignerOf = ({ hosts }: Pick<AuthorityKeys, 'hosts'>, permissions: Permissions) =>
+  newScopedSigner(pairOf(hosts), 'host', limitsOf(permissions));
 
 /** The part of a nats-server's configuration with which it accepts credentials signed by these keys. */
-export async function serverConfiguration(keys: AuthorityKeys): Promise<string> {
+export async function serverConfiguration(
+  keys: AuthorityKeys,
+  ofHosts: Permissions = listedHostPermissions,
+): Promise<string> {
   const signer = pairOf(keys.operator);
   return configuration({
     operator: await encodeOperator('skein', signer),
     signer,
     accountId: accountIdOf(keys),
     systemId: systemAccountOf(keys.operator).getPublicKey(),
-    userSigners: [hostSignerOf(keys)],
+    userSigners: [hostSignerOf(keys, ofHosts)],
   });
 }
 
@@ -83,9 +89,19 @@ export async function replacedConfiguration(
     systemId: /^system_account: (\w+)/m.exec(before)?.[1] ?? createAccount().getPublicKey(),
     userSigners: accepted.flatMap((keys) => [
       pairOf(keys.account).getPublicKey(),
-      hostSignerOf(keys),
+      hostSignerOf(keys, hostPermissions),
     ]),
   });
+}
+
+/** Whether a server with this configuration may pass a request to all services on to a host. */
+export function listsHosts(configured: string, accountId: string): boolean {
+  const jwt = new RegExp(`${accountId}: ([\\w.-]+)`).exec(configured)?.[1];
+  if (jwt === undefined) return true;
+  const { signing_keys: signers = [] } = decode<Account>(jwt).nats;
+  return signers
+    .flatMap((signer) => (typeof signer === 'string' ? [] : (signer.template.sub?.allow ?? [])))
+    .some((subject) => toAllServices.includes(subject));
 }
 
 interface Trust {
@@ -151,10 +167,14 @@ export const userCredentials = (
   });
 
 /** A credentials file with a new key, for a person who only reads. It can't be revoked, so it ends at `expiresAt` (wall clock). */
-export const viewerCredentials = (keys: SigningKeys, expiresAt: number): Promise<string> =>
+export const viewerCredentials = (
+  keys: SigningKeys,
+  permissions: Permissions,
+  expiresAt: number,
+): Promise<string> =>
   credentialsFile(
     keys,
-    { name: 'viewer', key: createUser(), permissions: viewerPermissions },
+    { name: 'viewer', key: createUser(), permissions },
     { exp: Math.ceil(expiresAt / 1_000) },
   );
 

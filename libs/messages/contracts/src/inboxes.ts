@@ -13,6 +13,13 @@ const ownedInbox = /^_INBOX\.(consensus|ipam|registry|gateway|viewer|join|host)\
 export const isInbox = (subject: string): boolean => !/^(skein\.|\$)/.test(subject);
 
 /**
+ * Whether only services and administrators can read an answer in this inbox. A viewer can have its
+ * answer sent to any inbox, such as that of a host, or of `join`, whose credential is public.
+ */
+export const isTrustedInbox = (reply: string | undefined): boolean =>
+  reply !== undefined && !/^_INBOX\.(viewer|join|host)\./.test(reply);
+
+/**
  * NATS does not tell who has sent a request. But a host's subject names the host, and a public request comes from the user `join`.
  * These get no reply in the inbox of a service or of another host. An inbox without an owner is the random one of a client that
  * has no prefix, such as the NATS CLI or an agent without an identity.

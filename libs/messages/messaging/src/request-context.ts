@@ -7,6 +7,8 @@ import type { TracedContext } from './tracing';
 export interface RequestContext extends TracedContext {
   readonly deadline: Deadline;
   readonly subject: string;
+  /** The subject that the answer goes to. */
+  readonly replyTo?: string | undefined;
   /** True for a request of a user, through the gateway or the NATS CLI. False for a request that a service of Skein makes for itself. */
   readonly forUser?: boolean | undefined;
   /** True: an earlier attempt of the request may have been received, and may still take effect. */

@@ -34,7 +34,7 @@ export interface ReportedService {
 
 type Verb = 'PING' | 'INFO' | 'STATS';
 
-/** Subscribes to the nine subjects of the protocol. */
+/** Subscribes to the subjects of the protocol. */
 export function report(
   transport: Transport,
   service: ReportedService,
@@ -48,8 +48,9 @@ export function report(
   };
   return (Object.keys(answers) as Verb[]).flatMap((verb) => {
     const respond = (message: Message): void => void message.respond(answers[verb]());
-    const { name } = service.definition;
-    const subjects = [`$SRV.${verb}`, `$SRV.${verb}.${name}`, `$SRV.${verb}.${name}.${service.id}`];
+    const { name, isListed = true } = service.definition;
+    const byName = [`$SRV.${verb}.${name}`, `$SRV.${verb}.${name}.${service.id}`];
+    const subjects = isListed ? [`$SRV.${verb}`, ...byName] : byName;
     return subjects.map((subject) =>
       subscribeRequests(transport, subject, respond, { logger, mayReplyTo: isInbox }),
     );

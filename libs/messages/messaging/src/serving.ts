@@ -155,12 +155,12 @@ export class ServedSubject<C extends Contract> implements Serving {
     checkSender(contract, request, message.subject);
     const { transport, traced } = this.#options;
     const deadline = Deadline.after(timeoutMs, () => transport.time.monotonicMs());
-    const { subject } = message;
+    const { subject, reply: replyTo } = message;
     const tracing = traced.by;
     const forUser = isForUser(message);
     const isRepeated = message.headers?.has(repeatedHeader) ?? false;
     const about = { requestId, ...alsoForOf(message), deadline, subject };
-    const context = { ...about, forUser, isRepeated, tracing };
+    const context = { ...about, replyTo, forUser, isRepeated, tracing };
     return handler(request, context);
   }
 

@@ -29,6 +29,8 @@ export interface ServiceListing {
   readonly description: string;
   /** Identifies the replica of a service. Default: a random id. */
   readonly instanceId?: string | undefined;
+  /** False: the process answers only the requests that name its service. */
+  readonly isListed?: boolean | undefined;
 }
 
 export const defaultConnectTimeoutMs = 30_000;

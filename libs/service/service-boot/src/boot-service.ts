@@ -199,7 +199,12 @@ async function startAll<S extends z.ZodObject, Prepared>(
   const prepared = (await options.prepare?.(config, logger, atStop)) as Prepared;
   const { version } = buildInfo;
   const instanceId = options.instanceId?.(config);
-  const listing = { version, description: options.description, instanceId };
+  const listing = {
+    version,
+    description: options.description,
+    instanceId,
+    isListed: common.natsListed,
+  };
   let identity: Identity | undefined;
   let messenger: Messenger | undefined;
   while (messenger === undefined) {

@@ -127,6 +127,8 @@ export const commonSchema = z.object({
   /** File with the certificate authority of the NATS servers. If set, only TLS connections are made. */
   natsCa: z.string().optional(),
   natsInbox: z.string().optional(),
+  /** False for a host whose credential may not receive the requests to all services. */
+  natsListed: z.stringbool().default(true),
   /** Address of an external etcd. Absent: the managers keep the store. */
   store: z.string().superRefine(checkStore).optional(),
   storeCa: z.string().optional(),
