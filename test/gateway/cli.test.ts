@@ -134,6 +134,13 @@ describe('skein', () => {
     expect((await skein('kv get none')).code).toBe(3);
   });
 
+  it('warns a script whose transaction changes keys of Skein', async () => {
+    const stdin = JSON.stringify({ success: [{ type: 'delete', key: '/skein/none' }] });
+    const stderr = expect.stringContaining('internal state');
+    expect(await skein('kv txn', { stdin })).toMatchObject({ code: 0, stderr });
+    expect(await skein('kv txn --yes', { stdin })).toMatchObject({ code: 0, stderr: '' });
+  });
+
   it('reports the wrong part of a transaction, with examples', async () => {
     const stdin = JSON.stringify({ success: [{ type: 'get', key: 'k' }] });
     const { code, stderr } = await skein('kv txn', { stdin });

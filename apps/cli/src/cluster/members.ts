@@ -40,8 +40,11 @@ export async function add(session: Session, id: string, { promote: isToVote, wai
 }
 
 /** Instructions for the new manager's host. */
-export function joinText(id: string, cluster: { readonly clusterId: string }): string {
-  return `${id} was added to ${cluster.clusterId} as a learner. On its host, start it with an empty data directory:
+export function joinText(
+  id: string,
+  cluster: { readonly clusterId: string; readonly clusterName?: string | undefined },
+): string {
+  return `${id} was added to ${cluster.clusterName ?? cluster.clusterId} as a learner. On its host, start it with an empty data directory:
 
   SKEIN_CLUSTER_ID=${cluster.clusterId} SKEIN_REPLICA_ID=${id} SKEIN_JOIN=1 SKEIN_VOTERS=${id} \\
   SKEIN_DATA_DIR=/var/lib/skein/${id} SKEIN_NATS_URL=<as on the other managers> node dist/consensus.js

@@ -95,7 +95,8 @@ export function isAhead(one: LogEnd, other: LogEnd): boolean {
 function previewText(out: Session['out'], chosen: Preview, rivals: Rival[]): string {
   const { voters } = chosen.configuration;
   const facts = fields([
-    ['replica', `${chosen.replicaId} of ${chosen.clusterId}`],
+    ['replica', chosen.replicaId],
+    ['store id', chosen.clusterId],
     ['voters now', voters.join(', ')],
     ['voters after', chosen.replicaId],
     ['epoch', `${chosen.epoch} → ${chosen.nextEpoch}`],

@@ -74,7 +74,7 @@ export async function restore(json: boolean, home: string, file: string, options
         `${time(plan.takenAt)} from ${plan.fromClusterName ?? plan.fromCluster} at revision ${plan.backupRevision}`,
       ],
       ['keys', plan.keys],
-      ['cluster', plan.clusterId],
+      ['store id', plan.clusterId],
       ['members', plan.members.join(', ')],
       ['epoch', plan.epoch],
       ['revision', `${plan.revision} after the restore, so that revisions never decrease`],

@@ -18,7 +18,7 @@ export function openSession(json: boolean): Session {
 /** Asks for confirmation before a destructive operation. Without a terminal, `--yes` is required. */
 export async function demandConsent(question: string, yes = false): Promise<boolean> {
   if (yes) return true;
-  if (!process.stdin.isTTY || !stderr.isTerminal) {
+  if (!canAsk()) {
     const message = `Cannot ask for confirmation without a terminal; add --yes (${question})`;
     throw new SkeinError('invalid_request', message, { field: 'yes' });
   }
@@ -26,3 +26,6 @@ export async function demandConsent(question: string, yes = false): Promise<bool
   if (!agreed) stderr.write('canceled, nothing was changed\n');
   return agreed;
 }
+
+/** Whether a person at a terminal can answer a question. */
+export const canAsk = (): boolean => process.stdin.isTTY && stderr.isTerminal;

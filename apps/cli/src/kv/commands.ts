@@ -86,6 +86,7 @@ export function registerKvCommands(program: SkeinCommand): void {
     .option('--if <comparison>', 'condition, all of them must be true; can be repeated', repeat)
     .option('--then <operation>', 'operation if all conditions are true; can be repeated', repeat)
     .option('--else <operation>', 'operation if a condition is false; can be repeated', repeat)
+    .yesOption()
     .examples(
       `skein kv txn --if 'version(k) = 0' --then 'put k v' --else 'get k'`,
       `echo '{"compare":[{"key":"k","target":"version","operator":"=","value":0}],`,

@@ -1,6 +1,6 @@
 import { SkeinError } from '@skein/errors';
 import { describe, expect, it } from '@jest/globals';
-import { hasOwnKeys, valueText, hintOnShape, parseTransaction } from './kv-input';
+import { changesOwnKeys, hasOwnKeys, valueText, hintOnShape, parseTransaction } from './kv-input';
 
 function refusal(act: () => unknown): string {
   try {
@@ -74,4 +74,14 @@ it.each([
   [{ key: '/t', rangeEnd: '/z' }, false],
 ])('knows whether %j includes keys of Skein', (span, expected) => {
   expect(hasOwnKeys(span)).toBe(expected);
+});
+
+it.each([
+  [{ success: [{ type: 'put', key: '/skein/a' }] }, true],
+  [{ failure: [{ type: 'txn', success: [{ type: 'delete', key: '/', prefix: true }] }] }, true],
+  [{ compare: [{ key: '/skein/a' }], success: [{ type: 'range', key: '/skein/a' }] }, false],
+  [{ success: [{ type: 'put', key: 'a' }, { type: 'put', key: 7 }, null], failure: 7 }, false],
+  [null, false],
+])('knows whether the transaction %j changes keys of Skein', (transaction, expected) => {
+  expect(changesOwnKeys(transaction)).toBe(expected);
 });

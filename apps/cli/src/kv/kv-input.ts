@@ -64,3 +64,14 @@ export function hasOwnKeys({ key, prefix, rangeEnd }: KeySpan): boolean {
   if (prefix === true) return ownPrefix.startsWith(key);
   return rangeEnd !== undefined && key < ownPrefix && rangeEnd > ownPrefix;
 }
+
+/** Whether either branch may change keys of Skein. The gateway has not validated it yet. */
+export function changesOwnKeys(transaction: unknown): boolean {
+  const { success, failure } = Object(transaction) as Record<string, unknown>;
+  return [success, failure].flat().some((given) => {
+    const operation = Object(given) as KeySpan & { readonly type?: unknown };
+    if (operation.type === 'txn') return changesOwnKeys(operation);
+    const isWrite = operation.type === 'put' || operation.type === 'delete';
+    return isWrite && typeof operation.key === 'string' && hasOwnKeys(operation);
+  });
+}

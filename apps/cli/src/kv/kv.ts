@@ -4,8 +4,9 @@ import { unchanged } from '@skein/basics';
 import type { KeyValue, OperationResult, ReplyOf, transactionContract } from '@skein/contracts';
 import { readBytes } from '@skein/machine';
 import { counted, parseDuration } from '@skein/cli-output';
-import { demandConsent, type Session } from '../framework/session';
+import { canAsk, demandConsent, type Session } from '../framework/session';
 import {
+  changesOwnKeys,
   hasOwnKeys,
   hintOnShape,
   ownPrefix,
@@ -148,6 +149,7 @@ export interface TransactionOptions {
   readonly if?: string[];
   readonly then?: string[];
   readonly else?: string[];
+  readonly yes?: boolean;
 }
 
 /** The transaction is JSON from a file or standard input, or given as `--if`, `--then`, `--else`. Exit code 4 if the comparison failed. */
@@ -167,6 +169,11 @@ export async function txn(
         failure: (options.else ?? []).map((each) => parseOperation(each, 'else')),
       }
     : readTransaction(file);
+  if (options.yes !== true && changesOwnKeys(body)) {
+    // Earlier releases had no --yes here, so a script gets only a warning.
+    if (!canAsk()) out.note(`warning: keys under ${ownPrefix} are internal state of Skein`);
+    else if (!(await mayTouch({ key: ownPrefix }, false))) return;
+  }
   const reply = await api.post('/v1/kv/txn', body).catch((thrown: unknown) => {
     throw isTyped ? thrown : hintOnShape(thrown);
   });

@@ -20,7 +20,8 @@ interface Plan {
 
 export function planText({ from, to, clusterId, revision, keys, leases }: Plan): string {
   return fields([
-    ['cluster', `${clusterId} at revision ${revision}`],
+    ['store id', clusterId],
+    ['revision', revision],
     ['from', from],
     ['to', to],
     ['content', `${counted(keys, 'key')}, ${counted(leases, 'lease')}`],
