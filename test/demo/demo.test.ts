@@ -1,6 +1,10 @@
 // Runs alone: it checks the whole machine for leftovers.
 
 import { it } from '@jest/globals';
+import { readmeBlock, wordsOf } from '../docs/code-blocks';
 import { runDemos } from './demo-run';
 
-it('the demo runs on the real kernel, and leaves nothing behind', () => runDemos([]));
+const [demo] = readmeBlock('./skein demo');
+
+it('the demo of the README runs on the real kernel, and leaves nothing behind', () =>
+  runDemos(wordsOf(demo.text).slice(2)));

@@ -20,11 +20,9 @@ export interface Container {
 }
 
 export class ComposeProject {
-  #token = '';
-
   private constructor(
     readonly engine: LoneEngine,
-    private readonly file: string,
+    private readonly clone: string,
   ) {}
 
   /** Prepares everything before the first `up`: an engine, base images, and a copy of the clone with built bundles instead of sources. */
@@ -34,49 +32,41 @@ export class ComposeProject {
       const clone = join(engine.folder, 'clone');
       mkdirSync(clone);
       cpSync(join(home, 'deploy'), join(clone, 'deploy'), { recursive: true });
-      cpSync(join(home, '.dockerignore'), join(clone, '.dockerignore'));
+      for (const file of ['.dockerignore', '.env']) cpSync(join(home, file), join(clone, file));
       const prepared = join(clone, 'prepared');
       execFileSync(process.execPath, [join(home, 'tools/program-folder.mjs'), prepared]);
       await importBaseImages(engine.client);
-      return new ComposeProject(engine, join(clone, 'deploy/docker-compose.yml'));
+      return new ComposeProject(engine, clone);
     } catch (thrown) {
       await engine.stop();
       throw thrown;
     }
   }
 
-  /** Runs `docker-compose -f deploy/docker-compose.yml …` and returns its standard output. */
-  async compose(...args: readonly string[]): Promise<string> {
+  /** Types a line in the root of the clone, and returns its output. Exported variables stay set. */
+  async type(line: string, ...args: readonly string[]): Promise<string> {
     const env = {
-      PATH: process.env['PATH'] ?? '',
+      PATH: `${process.env['PATH'] ?? ''}:${join(import.meta.dirname, 'stand-ins')}`,
       HOME: this.engine.folder,
       DOCKER_HOST: `unix://${this.engine.socket}`,
       // Use the engine's classic builder: the newer one is a plugin that few machines have.
       DOCKER_BUILDKIT: '0',
       COMPOSE_HTTP_TIMEOUT: '200',
     };
-    const options = { env, timeout: limitMs, maxBuffer: 16 << 20 };
-    const { stdout } = await run('docker-compose', ['-f', this.file, ...args], options);
-    return stdout;
-  }
-
-  /** Runs the clone's own command line on the project's published port, with the token that the project created. */
-  async skein(...args: readonly string[]): Promise<string> {
-    this.#token ||= await this.readCreated('client.env');
+    const script = `exec </dev/null; touch ~/exports; . ~/exports; ${line}; export -p >~/exports`;
     const [nsenter = '', ...inside] = this.engine.inside;
-    const cli = [process.execPath, join(home, 'dist/cli.js')];
-    const env = {
-      PATH: process.env['PATH'] ?? '',
-      SKEIN_URL: 'http://127.0.0.1:8480',
-      SKEIN_TOKEN: this.#token.trim().replace('SKEIN_TOKEN=', ''),
-    };
-    const { stdout } = await run(nsenter, [...inside, ...cli, ...args], { env, timeout: limitMs });
-    return stdout;
+    const options = { cwd: this.clone, env, timeout: limitMs, maxBuffer: 16 << 20 };
+    return (await run(nsenter, [...inside, 'sh', '-ec', script, 'sh', ...args], options)).stdout;
   }
 
-  /** Reads a file that the init container created for users. */
-  readCreated(file: string): Promise<string> {
-    return this.compose('run', '--rm', '-T', '--entrypoint', 'cat', 'skein', `/keys/${file}`);
+  /** Names the file, which must give the same project as the README's commands without it. */
+  compose(...args: readonly string[]): Promise<string> {
+    return this.type('docker-compose -f deploy/docker-compose.yml "$@"', ...args);
+  }
+
+  /** Runs the clone's own command line, with the variables that the README's commands have set. */
+  skein(...args: readonly string[]): Promise<string> {
+    return this.type('"$@"', process.execPath, join(home, 'dist/cli.js'), ...args);
   }
 
   /** Runs a command in a container, faster than `docker-compose exec`. */

@@ -5,12 +5,13 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { lackingForEngines } from '@skein/docker-engines';
 import { eventually, lastingProblems } from '@skein/waiting';
+import { readmeBlock } from '../docs/code-blocks';
 import { machineSnapshot, type MachineSnapshot } from '../support/machine-snapshot';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 import { ComposeProject } from './compose-project';
 
-const lacking = lackingForEngines(undefined, ['docker-compose']);
+const lacking = lackingForEngines(undefined, ['docker-compose', 'curl']);
 const nameOfLeader = { m1: 'consensus-1', m2: 'consensus-2', m3: 'consensus-3' } as const;
 
 describeWherePossible(lacking, 'docker-compose up', () => {
@@ -22,7 +23,7 @@ describeWherePossible(lacking, 'docker-compose up', () => {
     (await project.containers())
       .filter(
         ({ service, health, state }) =>
-          service !== 'init' && `${state} ${health}` !== 'running healthy',
+          !['init', 'welcome'].includes(service) && `${state} ${health}` !== 'running healthy',
       )
       .map(({ name, health, state }) => `${name} is ${state} ${health}`);
 
@@ -47,12 +48,22 @@ describeWherePossible(lacking, 'docker-compose up', () => {
   });
   afterAll(() => project?.stop());
 
+  it('runs the commands of the README, and tells the user how to go on', async () => {
+    const commands = readmeBlock('docker-compose up');
+    for (const { text, shows } of commands) expect(await project.type(text)).toContain(shows);
+    await eventually(async () => {
+      const welcome = await project.compose('logs', 'welcome');
+      expect(welcome).toContain('http://127.0.0.1:8480');
+      expect(welcome).toContain(commands[1]?.text);
+    });
+    expect(await project.type('stat -c %a "$NATS_CREDS"')).toBe('600\n');
+  });
+
   it('starts all containers, which become healthy', async () => {
-    await project.compose('up', '-d');
     await eventually(async () => expect(await unhealthy()).toEqual([]), 180_000);
     const services = (await project.containers()).map(({ service }) => service);
     expect(services.filter((name) => name === 'agent')).toHaveLength(3);
-    expect(services).toHaveLength(15);
+    expect(services).toHaveLength(16);
     const { members } = await json('cluster', 'status');
     expect(members).toHaveLength(3);
   });

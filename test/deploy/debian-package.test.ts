@@ -16,6 +16,7 @@ import {
 } from '@skein/application';
 import { eventually } from '@skein/waiting';
 import { newLogFolder } from '../support/save-logs';
+import { readmeBlock } from '../docs/code-blocks';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
@@ -171,8 +172,9 @@ describeWherePossible(lacking, 'the Debian package', () => {
       await hosts.start();
       await Promise.all((['h1', 'h2'] as const).map((host) => addSmallHost(hosts, host, archive)));
 
-      await hosts.on('h2', joinCommandIn(await hosts.on('h1', 'skein init')));
-      await hosts.on('h1', 'skein network create web');
+      const [init, _join, ...others] = readmeBlock('skein init');
+      await hosts.on('h2', joinCommandIn(await hosts.on('h1', init.text)));
+      for (const { text } of others) await hosts.on('h1', text);
       const server = "sh -c 'echo hello >index.html; httpd; exec sleep infinity'";
       await hosts.on('h2', `docker run -d --name server --network web busybox ${server}`);
       const client =

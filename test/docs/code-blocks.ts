@@ -38,6 +38,14 @@ export function blocksOf(document: string, mark: Mark): Command[][] {
 
 export const runnableBlocks = (document: string): Command[][] => blocksOf(document, 'run');
 
+/** The block of the README whose first command begins with these words. */
+export function readmeBlock(start: string): [Command, ...Command[]] {
+  const blocks = blocksOf('README.md', '');
+  const [first, ...others] = blocks.find(([command]) => command?.text.startsWith(start)) ?? [];
+  if (first === undefined) throw new Error(`no block of the README begins with '${start}'`);
+  return [first, ...others];
+}
+
 function parseLine(line: string): Command {
   const [, typed = line, told = ''] = /^(.*?)\s+# (.*)$/.exec(line) ?? [];
   const [comment = '', shows = ''] = told.split('→').map((part) => part.trim());

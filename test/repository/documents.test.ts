@@ -36,9 +36,9 @@ const anchorsOf = (page: string): string[] =>
       .replaceAll(' ', '-'),
   );
 
-it('README.md links to every page but the decisions', () => {
-  const wanted = pages.filter((page) => /^docs\/(?!adr)/.test(page));
-  expect(wanted.filter((page) => !read('README.md').includes(`](${page})`))).toEqual([]);
+it('docs/README.md links to every page but the decisions', () => {
+  const wanted = pages.flatMap((page) => /^docs\/(?!adr|README)(.*)/.exec(page)?.[1] ?? []);
+  expect(wanted.filter((page) => !read('docs/README.md').includes(`](${page})`))).toEqual([]);
 });
 
 it('each short name of a source file in ARCHITECTURE.md lies near the full path before it', () => {
