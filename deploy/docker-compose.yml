@@ -17,6 +17,8 @@ x-limits: &limits
 x-service: &service
   <<: *limits
   image: ${SKEIN_IMAGE:-skein}
+  # Compose pulls or builds the image once, for `init`.
+  pull_policy: never
   tmpfs: ['/tmp:size=16m']
   stop_grace_period: 10s
   healthcheck: { test: [CMD, skein-healthy], interval: 5s, timeout: 5s, retries: 6, start_period: 60s }
@@ -196,6 +198,7 @@ services:
   welcome:
     <<: *limits
     image: ${SKEIN_IMAGE:-skein}
+    pull_policy: never
     entrypoint: [welcome]
     command: []
     network_mode: none
