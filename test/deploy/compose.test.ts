@@ -137,12 +137,10 @@ describeWherePossible(lacking, 'docker-compose up', () => {
     await eventually(async () => expect(await unhealthy()).toEqual([]), 180_000);
     const { hosts } = await json('host', 'list');
     const up = hosts.filter(({ state }: { state: string }) => state === 'up');
-    expect(up.map(({ name }: { name: string }) => name).sort()).toEqual([
-      'agent-1',
-      'agent-2',
-      'agent-3',
-      'agent-4',
-    ]);
+    // With Docker's addresses, hosts that start in another order would be refused for ever.
+    expect(up.map(({ name, vtep }: Record<string, string>) => `${name} ${vtep}`).sort()).toEqual(
+      [1, 2, 3, 4].map((number) => `agent-${number} 198.18.0.${number}`),
+    );
     await attach(4, 'dd');
     expect(await ping(4, 'dd', 'aa')).toContain(' 0% packet loss');
   });
