@@ -14,8 +14,8 @@ const longest = [
   'deploy/debian-package',
   'stack/recovery',
   'leases/leases',
-  'kernel/drift',
-  'kernel/closed',
+  'kernel/drift/drift',
+  'kernel/isolation/closed',
 ].map((name) => `/test/${name}.test.ts`);
 
 const placeOf = ({ path }) => {

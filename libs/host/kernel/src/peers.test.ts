@@ -1,4 +1,4 @@
-// The diff of WireGuard's peers. test/kernel/wireguard.test.ts has the kernel's side.
+// The diff of WireGuard's peers. test/kernel/tunnel/wireguard.test.ts has the kernel's side.
 
 import { expect, it } from '@jest/globals';
 import { commandOf } from './command-of';

@@ -1,4 +1,4 @@
-// What needs no kernel. test/kernel/netlink.test.ts has the rest.
+// What needs no kernel. test/kernel/netlink/netlink.test.ts has the rest.
 
 import { expect, it } from '@jest/globals';
 import { NetlinkKernel } from './netlink-kernel';

@@ -1,3 +1,0 @@
-// The unchanged agent program, bundled for the kernel tests.
-
-import '../../apps/host-agent/src/main';

@@ -1,0 +1,3 @@
+// The unchanged agent program, bundled for the kernel tests.
+
+import '../../../apps/host-agent/src/main';

@@ -1,3 +1,0 @@
-// The unchanged resolver program, bundled for the kernel tests.
-
-import '../../libs/host/resolver/src/resolver-main';

@@ -1,0 +1,173 @@
+// Service addresses on the real kernel. Prints the observations; services.test.ts checks them.
+
+import { tryKernel } from '@skein/agent';
+import { silentLogger } from '@skein/messaging';
+import { NetlinkKernel } from '@skein/netlink';
+import {
+  agentOf,
+  forEach,
+  observe,
+  peers,
+  program,
+  restartAgents,
+  service,
+  silence,
+  tcp,
+  udp,
+  vip4,
+  vip6,
+  type Observed,
+} from '../support/services-world';
+import { sh } from '../support/shell';
+
+const { one, two, a } = peers;
+const vip = { services: 'vip' } as const;
+const ways = { tcp4: tcp(vip4), tcp6: tcp(vip6), udp4: udp(vip4), udp6: udp(vip6) };
+const streams = { tcp4: ways.tcp4, tcp6: ways.tcp6 };
+const all = { a: 'serving', b: 'serving', c: 'serving' } as const;
+
+const ask = (times: number, peer = one) => forEach(ways, (to) => peer.run('ask', to, times));
+const say = () => forEach(ways, (_, id) => one.run('say', id));
+const open = () => forEach(ways, (to, id) => one.run('open', id, to)).then(say);
+const pings = (): string[] =>
+  [vip4, vip6].map((to) =>
+    sh(`nsenter --net=/run/netns/one ping -c1 -W5 ${to} | grep -o 'from [^ ]*' || true`),
+  );
+
+/** Containers talk directly while the option is turned on and off. */
+async function switching() {
+  await program({});
+  const direct = { local: udp('10.1.0.4'), remote: udp('fd00:1::5'), stream: tcp('10.1.0.5') };
+  await forEach(direct, (to, id) => one.run('open', id, to).then(() => one.run('say', id)));
+  const talking = forEach(direct, (_, id) => one.run('talk', id));
+  for (const options of [vip, {}, vip, {}]) await program(options, service(all));
+  await one.run('stopTalking');
+  const left = `nft list tables | grep services; ip neigh show nud permanent | grep 16:53; bridge -d link | grep 'hairpin on'
+    cat /proc/sys/net/bridge/bridge-nf-call-iptables`;
+  return { answers: await talking, left: sh(`nsenter --net=/run/netns/sk-h1-100 sh -c "${left}"`) };
+}
+
+async function withoutBackends() {
+  await program(vip, service({ b: 'draining' }));
+  const refused = await ask(200);
+  const flows = { udp4: ways.udp4, udp6: ways.udp6 };
+  await open();
+  const pinged = pings();
+  await program(vip, service({ b: 'serving' }));
+  return { refused, pinged, recovered: await forEach(flows, (_, id) => one.run('say', id)) };
+}
+
+async function balancing() {
+  await program(vip, service(all));
+  const spread = await ask(60);
+  const otherPort = await one.run('ask', tcp(vip4, 81), 60);
+  const fragments = await forEach({ vip4, vip6 }, (to) => one.run('ask', udp(to), 60, 5_000));
+  await program(vip, service({ a: 'serving' }));
+  return { spread, otherPort, fragments, pinged: pings(), own: await ask(1, a) };
+}
+
+/** Whether a container gets its own broadcast back. The answer of `one` shows that it has crossed the bridge. */
+function reflections(): string {
+  const inside = 'nsenter --net=/run/netns/a';
+  const rule =
+    'add chain netdev seen arriving { type filter hook ingress device eth0 priority 0; }; add rule netdev seen arriving ether saddr 02:42:0a:01:00:04 @ll,0,8 & 0x01 == 0x01 counter';
+  return sh(`${inside} nft 'add table netdev seen; ${rule}'; ip -n a neigh flush dev eth0
+    ${inside} ping -c1 -W5 10.1.0.2 >/dev/null; ${inside} nft list table netdev seen | grep -o 'packets [0-9]*'`);
+}
+
+async function changes() {
+  await program(vip, service({ b: 'serving' }));
+  await open();
+  await program(vip, service(all));
+  const othersAdded = await say();
+  await program(vip, service({ a: 'serving', b: 'draining' }));
+  return { othersAdded, drained: await say(), fresh: await ask(20) };
+}
+
+/** Clients that send nothing more: one waits for an answer, one has also closed its side, and one is still connecting. */
+async function losing(backend: 'a' | 'b', change: () => Promise<void>) {
+  await program(vip, service({ [backend]: 'serving' }));
+  await open();
+  await one.run('open', 'half', ways.tcp4);
+  await one.run('say', 'half');
+  await forEach(streams, (_, id) => one.run('send', id, 'wait'));
+  await one.run('end', 'half');
+  // Its answer comes after the acknowledgements of the others, so they have nothing to send again.
+  await one.run('ask', ways.tcp4);
+  silence(backend, true);
+  await one.run('open', 'connecting', ways.tcp4);
+  await one.run('send', 'connecting', 'who');
+  await change();
+  const waiting = await forEach({ ...streams, connecting: null }, (_, id) => one.run('next', id));
+  const flows = await forEach({ udp4: null, udp6: null }, (_, id) => one.run('say', id));
+  const half = await one.run('next', 'half');
+  silence(backend, false);
+  return { ...waiting, half, ...flows };
+}
+
+async function options() {
+  const affinity = { options: { affinity: 'client' } } as const;
+  await program(vip, service(all, affinity));
+  const sticky = await ask(20, two);
+  await program(vip, service(all, { options: { prefersLocal: true } }));
+  const local = await ask(20);
+  await program(vip, service({ a: 'draining', b: 'serving' }, { options: { prefersLocal: true } }));
+  return { sticky, local, noLocal: await ask(5) };
+}
+
+/** A flow that a damaged firewall has sent to a wrong backend. */
+async function strayFlow() {
+  await program(vip, service({ b: 'serving' }));
+  const element = `element inet skein-services sk-slots-ipv4 { ${vip4} . 0`;
+  sh(`nsenter --net=/run/netns/sk-h1-100 nft 'delete ${element} }; add ${element} : 10.1.0.6 }'`);
+  await one.run('open', 'stray', ways.udp4);
+  const before = await one.run('say', 'stray');
+  const { repairs } = await agentOf('h1').check();
+  const { changes: left } = await agentOf('h1').check();
+  return { before, repairs, after: await one.run('say', 'stray'), left };
+}
+
+/** The timeout of an idle connection, and what happens when the kernel has forgotten it. */
+async function idling() {
+  await program(vip, service({ b: 'serving' }));
+  await open();
+  const inside = 'nsenter --net=/run/netns/sk-h1-100';
+  const days =
+    Number(sh(`${inside} sysctl -n net.netfilter.nf_conntrack_tcp_timeout_established`)) / 86_400;
+  restartAgents();
+  await program(vip, service({ b: 'serving', c: 'serving' }));
+  return { days, afterRestart: await say() };
+}
+
+function abilities() {
+  const settings = { self: 'h9', vtep: '192.0.2.9', vxlanPort: 4_789, netnsPrefix: 'sk-h9-' };
+  return tryKernel(
+    new NetlinkKernel({ netnsDir: '/run/netns', ...settings }),
+    settings,
+    silentLogger,
+  );
+}
+
+const onlyC = service({ c: 'serving' });
+const steps = {
+  abilities,
+  switching,
+  withoutBackends,
+  balancing,
+  reflections,
+  changes,
+  gone: () => losing('b', () => program(vip, service({ b: 'gone', c: 'serving' }))),
+  removed: () => losing('a', () => program(vip, onlyC)),
+  restarted: () =>
+    losing('b', () => {
+      restartAgents();
+      return program(vip, onlyC);
+    }),
+  deleted: () => losing('b', () => program(vip)),
+  options,
+  strayFlow,
+  idling,
+};
+export type Observations = Observed<typeof steps>;
+
+await observe(steps);

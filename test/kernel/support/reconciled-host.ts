@@ -1,0 +1,101 @@
+// One host of the kernel tests: the agent's reconciler on the real kernel, without DNS names. It records the changes that it makes.
+
+import { Reconciler, type Names, type Repair } from '@skein/agent';
+import type { Share } from '@skein/contracts';
+import { keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel';
+import { systemTime } from '@skein/machine';
+import { silentLogger } from '@skein/messaging';
+import { NetlinkKernel } from '@skein/netlink';
+import { guardRenewal, type OverlaySettings, type OverlayShare } from '@skein/dataplane';
+import { namespacesPerCheck } from '../../../libs/host/agent/src/drift/drift-schedule';
+
+export interface Outcome {
+  /** Such as "put link br0". */
+  readonly changes: readonly string[];
+  /** Kind and count. */
+  readonly repairs: readonly string[];
+  readonly faults: readonly string[];
+  /** Number of dropped frames by the network's namespace, and under `port` for the VXLAN port. */
+  readonly dropped: Readonly<Record<string, number>>;
+  readonly tookMs: number;
+}
+
+const ignore = (): void => undefined;
+const noNames: Names = {
+  withdraw: ignore,
+  prepare: ignore,
+  announce: ignore,
+  release: ignore,
+  withdrawEndpoints: ignore,
+  announceEndpoints: ignore,
+  changeServices: ignore,
+  open: async () => undefined,
+  openAll: async () => undefined,
+};
+
+export class ReconciledHost {
+  readonly reconciler: Reconciler;
+  #made: Change[] = [];
+  #networks = 0;
+
+  constructor(
+    settings: OverlaySettings,
+    readonly kernel = new NetlinkKernel({ netnsDir: '/run/netns', ...settings }),
+  ) {
+    const recording: Kernel = {
+      connections: kernel.connections,
+      namespaces: () => kernel.namespaces(),
+      read: (request) => kernel.read(request),
+      peers: (netns) => kernel.peers(netns),
+      apply: (changes) => {
+        this.#made = this.#made.concat(changes);
+        return kernel.apply(changes);
+      },
+    };
+    const ports = { kernel: recording, names: noNames, time: systemTime, logger: silentLogger };
+    const renewGuards = async (): Promise<void> => void (await this.openGuards());
+    this.reconciler = new Reconciler({ settings, ...ports, renewGuards });
+  }
+
+  /** For ten minutes. */
+  openGuards(): Promise<KernelFault[]> {
+    const lease = { leftMs: 600_000, endWallMs: Date.now() + 600_000 };
+    const { guarded } = this.reconciler;
+    return this.kernel.apply(guarded.flatMap((guard) => guardRenewal({ ...guard, ...lease })));
+  }
+
+  program(share: OverlayShare): Promise<Outcome> {
+    this.#networks = share.networks.length;
+    return this.#record(() => this.reconciler.program(share as Share).then(() => []));
+  }
+
+  /** Checks each namespace for drift once, and repairs it. */
+  check(): Promise<Outcome> {
+    return this.#record(async () => {
+      const repairs: Repair[] = [];
+      for (let read = 0; read <= this.#networks; read += namespacesPerCheck) {
+        const look = await this.reconciler.look();
+        if (look === null) throw new Error('the reconciler has nothing to check');
+        repairs.push(...(await this.reconciler.repair(look)));
+      }
+      return repairs;
+    });
+  }
+
+  async #record(work: () => Promise<Repair[]>): Promise<Outcome> {
+    const startMs = performance.now();
+    this.#made = [];
+    const repairs = await work();
+    const { faults, dropped } = this.reconciler;
+    return {
+      tookMs: performance.now() - startMs,
+      changes: this.#made.map(({ action, object }) => `${action} ${keyOf(object)}`),
+      repairs: repairs.map(({ kind, count }) => `${kind} ${count}`),
+      faults: faults.map(
+        ({ endpointId, vni, code, message }) =>
+          `${endpointId ?? vni ?? 'host'} ${code}: ${message}`,
+      ),
+      dropped: { port: dropped.strangers, ...Object.fromEntries(dropped.spoofed) },
+    };
+  }
+}
