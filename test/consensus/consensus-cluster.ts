@@ -1,7 +1,7 @@
 // Three replicas as real processes with real disks and a real NATS server. Tests can kill, pause, disconnect and start them. `stop` removes
 // everything.
 
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -19,7 +19,7 @@ import { StoreClient } from '@skein/store-client';
 import { eventually } from '@skein/waiting';
 import { builtProgram, inherited } from '../support/built-program';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
-import { newLogFolder } from '../support/save-logs';
+import { saveLogs } from '../support/save-logs';
 import { Links } from './links';
 import { ReplicaDisk } from './replica-disk';
 import { ReplicaProcess, type Ended } from './replica-process';
@@ -40,7 +40,6 @@ export class ConsensusCluster {
   private readonly processes = new Map<string, ReplicaProcess>();
   private readonly disks = new Map<string, ReplicaDisk>();
   private readonly messengers: Messenger[] = [];
-  private readonly logs = newLogFolder();
   messenger!: Messenger;
 
   private constructor(
@@ -52,6 +51,7 @@ export class ConsensusCluster {
 
   static async start(options: ClusterOptions = {}): Promise<ConsensusCluster> {
     const folder = mkdtempSync(join(tmpdir(), 'skein-consensus-'));
+    mkdirSync(join(folder, 'logs'));
     const nats = await startNatsServer();
     const links = await Links.start(folder, nats.port);
     const cluster = new ConsensusCluster(folder, nats, links, options);
@@ -68,6 +68,7 @@ export class ConsensusCluster {
     await this.killAll();
     await this.links.stop();
     await this.nats.stop();
+    saveLogs(this.folder);
     rmSync(this.folder, { recursive: true, force: true });
   }
 
@@ -119,7 +120,9 @@ export class ConsensusCluster {
       },
     });
     this.processes.set(id, replica);
-    void replica.ended.then(() => appendFileSync(join(this.logs, `${id}.log`), replica.output));
+    void replica.ended.then(() =>
+      appendFileSync(join(this.folder, 'logs', `${id}.log`), replica.output),
+    );
     return replica;
   }
 

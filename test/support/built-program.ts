@@ -3,7 +3,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-const root = join(import.meta.dirname, '../..');
+/** Tests run in the root of the clone. The lab's commands run anywhere, and name the root. */
+export const defaultHome: string = process.cwd();
 
 /** All that a started program inherits from the tests. With the cache of `./skein test`, Node 22 and newer start faster. */
 export const inherited = {
@@ -13,7 +14,7 @@ export const inherited = {
 
 /** `name`: the name of an app, such as `gateway`. */
 export function builtProgram(name: string): string {
-  const program = join(root, 'dist', `${name}.js`);
+  const program = join(defaultHome, 'dist', `${name}.js`);
   if (!existsSync(program)) throw new Error(`${program} is missing: run ./skein setup`);
   return program;
 }

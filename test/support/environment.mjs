@@ -3,6 +3,7 @@
 
 import { runInContext } from 'node:vm';
 import { TestEnvironment } from 'jest-environment-node';
+import { logsOf } from './kept-logs.mjs';
 
 /** A test can't replace these. `Date` is missing because fake timers replace it. */
 const builtIns = `Array, ArrayBuffer, BigInt, Boolean, Buffer, DataView, Error, JSON, Map, Math, Number, Object, Promise, Reflect, Set,
@@ -10,6 +11,11 @@ const builtIns = `Array, ArrayBuffer, BigInt, Boolean, Buffer, DataView, Error, 
 
 export default class Environment extends TestEnvironment {
   #hasFailed = false;
+
+  constructor(config, context) {
+    super(config, context);
+    this.global.process.env.TEST_LOG_FOLDER = logsOf(context.testPath);
+  }
 
   async setup() {
     await super.setup();

@@ -2,17 +2,13 @@
 
 import { cpSync, existsSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from '@jest/globals';
-import { logsOf } from './kept-logs.mjs';
 
-/** A new folder, since a file may start several clusters. */
-export function newLogFolder(): string {
-  const folder = logsOf(expect.getState().testPath ?? '');
-  mkdirSync(folder, { recursive: true });
-  return mkdtempSync(join(folder, 'cluster-'));
-}
-
+/** Does nothing outside of tests: their environment.mjs names the folder. */
 export function saveLogs(dataDir: string): void {
+  const folder = process.env['TEST_LOG_FOLDER'];
   const logs = join(dataDir, 'logs');
-  if (existsSync(logs)) cpSync(logs, newLogFolder(), { recursive: true });
+  if (folder === undefined || !existsSync(logs)) return;
+  mkdirSync(folder, { recursive: true });
+  // A file may start several clusters.
+  cpSync(logs, mkdtempSync(join(folder, 'cluster-')), { recursive: true });
 }

@@ -6,10 +6,9 @@ import { tmpdir } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { demoPrefix, LocalCluster, type StartOptions } from '@skein/local-cluster';
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node';
-import { builtProgram, inherited } from './built-program';
+import { builtProgram, defaultHome as home, inherited } from './built-program';
 import { CommandHost } from './command-host';
 import { saveLogs } from './save-logs';
-import { home } from './skein-command';
 
 export interface Answer {
   readonly status: number;

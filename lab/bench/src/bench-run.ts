@@ -3,6 +3,7 @@
 import { SkeinError } from '@skein/contracts';
 import { findProgram } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
+import type { Place, Places } from './docker/places';
 import { describeMachine, type Machine } from './machine';
 
 export interface BenchRun {
@@ -44,4 +45,13 @@ export async function interruptible<Result>(
   } finally {
     for (const signal of signals) process.off(signal, stop);
   }
+}
+
+/** Resolves when the server answers the client; some overlays need some time. */
+export function answered(
+  places: Places,
+  { client, address }: { readonly client: Place; readonly address: string },
+): Promise<void> {
+  const ping = ['ping', '-n', '-c', '1', '-W', '1', address];
+  return waitFor(`an answer of ${address}`, () => places.run(client, ping));
 }

@@ -2,7 +2,7 @@
 // and Docker's local bridge show the upper limits. Its steps show what each layer between bare veth and Skein costs.
 
 import { seededRandom } from '@skein/swim';
-import { demandRoot, interruptible, machineOf, type BenchRun } from '../bench-run';
+import { answered, demandRoot, interruptible, machineOf, type BenchRun } from '../bench-run';
 import type { Sample } from '../figure';
 import { limitRows, spreadIn, type LimitRow } from '../limit-rows';
 import type { Machine } from '../machine';
@@ -10,7 +10,7 @@ import { ofPairs } from '../ratio';
 import type { Spread } from '../spread';
 import { BenchStack } from '../stack/bench-stack';
 import { EngineStack } from '../docker/engine-stack';
-import { answered, Places } from '../docker/places';
+import { Places } from '../docker/places';
 import { tuneUnderlay } from './big-tcp';
 import { buildEncryptedWays, handMade, type EncryptedWays } from './encrypted';
 import { cpu, encryptedMeasure, figures, type Figure } from './figures';

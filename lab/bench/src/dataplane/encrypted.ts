@@ -3,7 +3,8 @@
 
 import { netnsOfHost } from '@skein/local-cluster';
 import { wireguardSupport } from '@skein/netlink';
-import { answered, type Places } from '../docker/places';
+import { answered } from '../bench-run';
+import { type Places } from '../docker/places';
 import type { BenchStack } from '../stack/bench-stack';
 import type { Way } from './transfer';
 import { namespaceWay, type NamedWay } from './ways';

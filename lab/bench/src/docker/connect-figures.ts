@@ -3,10 +3,10 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
+import { answered } from '../bench-run';
 import type { Measure, Sample } from '../figure';
 import type { EngineHost, EngineStack } from './engine-stack';
 import { observerHostOf, type Overlay } from './overlay';
-import { answered } from './places';
 
 export const connectMeasures = (goalMs: number | null): readonly Measure[] => [
   {

@@ -1,8 +1,8 @@
-// Runs a benchmark's programs inside a local cluster: on a host, in a container of the cluster, or in the network of a Docker container.
+// Runs programs inside a local cluster: on a host, in a container of the cluster, or in the network of a Docker container.
 // Programs that are still running end with the cluster.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import {
   commandInWorld,
   findProgram,
@@ -10,7 +10,6 @@ import {
   netnsOfContainer,
   netnsOfHost,
 } from '@skein/local-cluster';
-import { waitFor } from '../bench-run';
 
 export type Place =
   | { readonly at: 'world' }
@@ -84,12 +83,3 @@ const enterNetns = (nsenter: string, name: string): string[] => [
   `--net=/run/netns/${name}`,
   '--',
 ];
-
-/** Resolves when the server answers the client; some overlays need some time. */
-export function answered(
-  places: Places,
-  { client, address }: { readonly client: Place; readonly address: string },
-): Promise<void> {
-  const ping = ['ping', '-n', '-c', '1', '-W', '1', address];
-  return waitFor(`an answer of ${address}`, () => places.run(client, ping));
-}

@@ -4,10 +4,10 @@
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { seededRandom } from '@skein/swim';
-import { demandRoot, type BenchRun } from '../bench-run';
+import { answered, demandRoot, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
 import { inAnyOrder } from '../dataplane/turns';
-import { answered, Places } from '../docker/places';
+import { Places } from '../docker/places';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
 import type { ServicesReport } from '../services/bench-services';

@@ -3,10 +3,10 @@
 
 import { join } from 'node:path';
 import { seededRandom } from '@skein/swim';
-import { demandRoot, type BenchRun } from '../bench-run';
+import { answered, demandRoot, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
 import { inAnyOrder } from '../dataplane/turns';
-import { answered, Places, type Place } from '../docker/places';
+import { Places, type Place } from '../docker/places';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';

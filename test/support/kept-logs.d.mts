@@ -1,2 +1,0 @@
-/** The folder for the logs of a test file. */
-export function logsOf(testPath: string): string;
