@@ -7,12 +7,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { createHostKey, hostInboxPrefix, inboxPrefixOf } from '@skein/authority';
+import { builtProgram, Stack } from '@skein/harness';
 import * as contracts from '@skein/contracts';
 import { credentialsFile, identityDir } from '@skein/local-cluster';
 import { parseCredentials } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
-import { builtProgram } from '../support/built-program';
-import { Stack } from '../support/stack';
 import { PermissionClient } from './permission-client';
 
 /** Short, so that the tests can wait for the end. Hosts renew their credentials while the tests run. */

@@ -6,10 +6,9 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node';
+import { CommandHost, type Run, saveLogs } from '@skein/harness';
 import type { LocalLayout } from '@skein/local-cluster';
 import { prepareCleanUp, type CleanUp } from '../support/clean-up';
-import { CommandHost, type Run } from '../support/command-host';
-import { saveLogs } from '../support/save-logs';
 import { Installation, type ProgramSettings } from './installation';
 
 // Bodies as an untyped program sees them.

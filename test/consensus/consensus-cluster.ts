@@ -14,12 +14,11 @@ import {
   type ClusterStatus,
   type RequestOf,
 } from '@skein/contracts';
+import { builtProgram, inherited, saveLogs } from '@skein/harness';
 import { Messenger } from '@skein/messaging';
 import { StoreClient } from '@skein/store-client';
 import { eventually } from '@skein/waiting';
-import { builtProgram, inherited } from '../support/built-program';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
-import { saveLogs } from '../support/save-logs';
 import { Links } from './links';
 import { ReplicaDisk } from './replica-disk';
 import { ReplicaProcess, type Ended } from './replica-process';

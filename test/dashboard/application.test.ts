@@ -1,8 +1,8 @@
 // The topology of applications with the names that Compose gives to containers. tools/pictures.mjs takes its screenshot for the docs.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
 

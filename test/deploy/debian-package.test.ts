@@ -14,8 +14,8 @@ import {
   quickPackage,
   system,
 } from '@skein/application';
+import { newLogFolder } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { newLogFolder } from '../support/save-logs';
 import { readmeBlock } from '../docs/code-blocks';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';

@@ -5,11 +5,11 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { runSequence, type Machines } from '@skein/application';
 import { DockerClient, imageName } from '@skein/docker-engines';
+import type { DockerStack, HostId } from '@skein/harness';
 import { identityDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
 import { composePrograms, documented, lackingCurrentCompose } from './compose-projects';
-import type { DockerStack, HostId } from './docker-stack';
 import { startOutsideServer } from './lookup/lookup-programs';
 import { output } from './runtimes';
 

@@ -3,8 +3,8 @@
 
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { imageName } from '@skein/docker-engines';
+import type { DockerStack, HostId } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import type { DockerStack, HostId } from './docker-stack';
 import { askSourceEcho, installSourceEcho } from './source-echo';
 
 const server = ['sh', '-c', `${installSourceEcho}; exec httpd -f -p 80 -h /etc`];

@@ -4,10 +4,10 @@ import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from '@jest/globals';
 import { imageName, type DockerAnswer } from '@skein/docker-engines';
+import { type DockerStack, type HostId, hostIds } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
-import { hostIds, type DockerStack, type HostId } from './docker-stack';
 
 const machines = (process.env['PATH'] ?? '').split(':').map((dir) => join(dir, 'docker-compose'));
 export const composePrograms = {

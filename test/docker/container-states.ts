@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { enginePaths } from '@skein/local-cluster';
 import { imageName, type Podman } from '@skein/docker-engines';
+import { type DockerStack, type HostId, hostIds } from '@skein/harness';
 import { resolverAddress } from '@skein/names';
 import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
-import { hostIds, type DockerStack, type HostId } from './docker-stack';
 import { output } from './runtimes';
 
 /** Survives SIGHUP and SIGTERM, like a server that reloads and that finishes its requests. */

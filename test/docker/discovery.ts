@@ -7,11 +7,11 @@ import { promisify } from 'node:util';
 import { expect, it } from '@jest/globals';
 import type { DiscoveryReport } from '@skein/contracts';
 import { DockerClient } from '@skein/docker-engines';
+import type { DockerStack } from '@skein/harness';
 import { identityDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { ComposeProject, composePrograms, documented, faultsOf } from './compose-projects';
-import type { DockerStack } from './docker-stack';
 
 /** What proxies read of a container. */
 const fields = `{{.Id}} {{.Name}} {{.State.Status}} {{.Config.Image}} {{json .Config.Labels}} {{json .Config.ExposedPorts}}

@@ -4,11 +4,11 @@
 import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { DockerStack, hostIds } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { machineSnapshot, type MachineSnapshot } from '../support/machine-snapshot';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
-import { DockerStack, hostIds } from './docker-stack';
 
 describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
   let before: MachineSnapshot;

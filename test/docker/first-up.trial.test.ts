@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { DockerStack, type HostId, hostIds } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
 import {
@@ -14,7 +15,6 @@ import {
   lackingCurrentCompose,
   shareAndRemove,
 } from './compose-projects';
-import { DockerStack, hostIds, type HostId } from './docker-stack';
 import { InterruptedCalls } from './interrupted-calls';
 import { chosenEngine } from './tested-engine';
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { lackingForEngines } from '@skein/docker-engines';
+import { DockerStack } from '@skein/harness';
 import { describeWherePossible } from '../support/where-possible';
-import { DockerStack } from './docker-stack';
 import { endpointDifferences, hundredRuns, unreachable } from './hundred-runs';
 import { chosenEngine } from './tested-engine';
 

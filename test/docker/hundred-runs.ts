@@ -1,8 +1,8 @@
 // Runs a hundred containers on three engines while programs are killed, then compares the running containers with the endpoints of the
 // cluster and checks that they reach each other.
 
+import { type DockerStack, type HostId, hostIds } from '@skein/harness';
 import { lastingProblems } from '@skein/waiting';
-import { type DockerStack, hostIds, type HostId } from './docker-stack';
 
 const lanesOfEach = 2;
 const settleMs = 150_000;

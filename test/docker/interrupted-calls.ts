@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, renameSync } from 'node:fs';
 import { createConnection, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
+import type { Stack } from '@skein/harness';
 import { identityDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
-import type { Stack } from '../support/stack';
 
 const limitMs = 60_000;
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DockerStack, HostId } from './docker-stack';
+import type { DockerStack, HostId } from '@skein/harness';
 
 const logLines = 15;
 

@@ -1,7 +1,7 @@
 // Kills runtimes and containers on h3, so that endpoints of the network `lost` stay behind. The agent takes up to a minute to release them.
 
 import { expect } from '@jest/globals';
-import type { DockerStack } from './docker-stack';
+import type { DockerStack } from '@skein/harness';
 import { InterruptedCalls } from './interrupted-calls';
 import { forEach, unawaited } from './runtime-steps';
 import {

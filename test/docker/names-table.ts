@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { enginePaths } from '@skein/local-cluster';
 import { imageName, importImage } from '@skein/docker-engines';
+import type { DockerStack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import type { DockerStack } from './docker-stack';
 import {
   buildLookups,
   libraries,

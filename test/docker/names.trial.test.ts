@@ -3,12 +3,12 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { imageName, lackingForCni, lackingForEngines } from '@skein/docker-engines';
+import { DockerStack, type HostId } from '@skein/harness';
 import { agentNetnsPrefix } from '@skein/local-cluster';
 import { resolverSocket } from '@skein/names';
 import { eventually, lastingProblems } from '@skein/waiting';
 import { checkNames } from '../../apps/cli/src/doctor/name-checks';
 import { describeWherePossible } from '../support/where-possible';
-import { DockerStack, type HostId } from './docker-stack';
 import { lackingCompilers } from './lookup/lookup-programs';
 import { testNamesTable } from './names-table';
 import { chosenEngine } from './tested-engine';

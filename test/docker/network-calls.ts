@@ -1,9 +1,9 @@
 // Cases in which the agent of h2 is killed during calls other than attach and detach.
 
 import { expect } from '@jest/globals';
+import type { DockerStack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { callCni } from '../support/cni-plugin';
-import type { DockerStack } from './docker-stack';
 import { InterruptedCalls } from './interrupted-calls';
 
 /** The agent creates one network in the engine. A user creates the other there, which is new to the cluster. */

@@ -2,9 +2,9 @@
 
 import { expect } from '@jest/globals';
 import { imageName } from '@skein/docker-engines';
+import type { DockerStack } from '@skein/harness';
 import { netnsOfContainer } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
-import type { DockerStack } from './docker-stack';
 import { outside, useOutsideServer } from './lookup/lookup-programs';
 import { forEach } from './runtime-steps';
 import { exceptSwarm, output, runtimeNames, type HostRuntimes } from './runtimes';

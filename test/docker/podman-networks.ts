@@ -7,10 +7,10 @@ import { promisify } from 'node:util';
 import { expect } from '@jest/globals';
 import { podmanSetupName } from '@skein/contracts';
 import type { Podman } from '@skein/docker-engines';
+import type { DockerStack } from '@skein/harness';
 import { identityDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
-import type { DockerStack } from './docker-stack';
 import { output } from './runtimes';
 
 /** Podman runs on h2, and has `web` from `skein cni install`. */

@@ -2,8 +2,8 @@
 
 import { expect } from '@jest/globals';
 import { imageName } from '@skein/docker-engines';
+import type { DockerStack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import type { DockerStack } from './docker-stack';
 import type { Runtime } from './runtimes';
 
 /** Undefined until the agent has reported the container. */

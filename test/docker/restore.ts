@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from '@jest/globals';
 import { keys } from '@skein/contracts';
+import type { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { home, skein } from '../support/skein-command';
-import type { Stack } from '../support/stack';
 import { output } from './runtimes';
 
 const managers = ['m1', 'm2', 'm3'];

@@ -11,11 +11,11 @@ import {
   type CniHost,
   type ProgramAnswer,
 } from '@skein/docker-engines';
+import type { DockerStack, HostId } from '@skein/harness';
 import { cgroupParentOf, identityDir } from '@skein/local-cluster';
 import { resolverAddress } from '@skein/names';
 import { lastingProblems } from '@skein/waiting';
 import { skein } from '../support/skein-command';
-import type { DockerStack, HostId } from './docker-stack';
 
 /** These call the agent through Docker's plugin socket. */
 export const engineRuntimes = ['docker', 'swarm'] as const;

@@ -2,9 +2,9 @@
 
 import { expect } from '@jest/globals';
 import { imageName, type Podman } from '@skein/docker-engines';
+import type { DockerStack } from '@skein/harness';
 import { enginePaths } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
-import type { DockerStack } from './docker-stack';
 import { output } from './runtimes';
 
 const server = ['httpd', '-f', '-p', '80', '-h', '/tmp'];

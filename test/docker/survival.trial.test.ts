@@ -5,9 +5,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { engineCommand, enginePaths } from '@skein/local-cluster';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { DockerStack, type HostId } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
-import { DockerStack, type HostId } from './docker-stack';
 import { chosenEngine } from './tested-engine';
 
 const { path, major, lacking } = chosenEngine();

@@ -1,9 +1,9 @@
 // Puts the engines of a cluster into one swarm, with h1 as its manager.
 
 import { expect } from '@jest/globals';
+import { type DockerStack, type HostId, hostIds } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { skein } from '../support/skein-command';
-import { hostIds, type DockerStack, type HostId } from './docker-stack';
 
 export const hostAddresses: Readonly<Record<HostId, string>> = {
   h1: '192.0.2.1',

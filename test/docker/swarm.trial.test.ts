@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { enginePaths } from '@skein/local-cluster';
 import { imageName, lackingForCni, type Podman } from '@skein/docker-engines';
+import { DockerStack, type HostId, hostIds } from '@skein/harness';
 import { resolverAddress } from '@skein/names';
 import { eventually, lastingProblems } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
@@ -18,7 +19,6 @@ import {
   prepareStates,
   serveOnlyWhenReady,
 } from './container-states';
-import { DockerStack, hostIds, type HostId } from './docker-stack';
 import { openRuntimes, output, type HostRuntimes } from './runtimes';
 import {
   hostAddresses,

@@ -1,7 +1,7 @@
 // Captures VXLAN packets on the underlay of some hosts with tcpdump while an action runs.
 
 import { probePrefix } from '@skein/dataplane';
-import { type DockerStack, type HostId } from './docker-stack';
+import type { DockerStack, HostId } from '@skein/harness';
 
 export interface Seen {
   /** Without duplicates. */

@@ -3,9 +3,9 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { DockerStack, type HostId, hostIds } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
-import { DockerStack, hostIds, type HostId } from './docker-stack';
 import { chosenEngine } from './tested-engine';
 
 const { path, ...engine } = chosenEngine();

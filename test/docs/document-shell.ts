@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { LocalCluster, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { freePort } from '@skein/free-port';
+import { saveLogs } from '@skein/harness';
 import { prepareCleanUp, type CleanUp } from '../support/clean-up';
-import { saveLogs } from '../support/save-logs';
 import { home } from '../support/skein-command';
 
 export interface Typed {

@@ -1,8 +1,8 @@
 // Runs the commands of documents on a running cluster and checks that they show what the document says.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { Stack } from '../support/stack';
 import { runnableBlocks } from './code-blocks';
 import { DocumentShell } from './document-shell';
 import { natsFollow, natsRequest } from './nats-command';

@@ -5,8 +5,7 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { builtProgram, inherited } from '../support/built-program';
-import { CommandHost, startCommand, type Run } from '../support/command-host';
+import { builtProgram, CommandHost, inherited, type Run, startCommand } from '@skein/harness';
 
 export interface RunOptions {
   readonly env?: Record<string, string>;

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { Stack, type Answer } from '../support/stack';
+import { type Answer, Stack } from '@skein/harness';
 
 let stack: Stack;
 

@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
-import { builtProgram, inherited } from '../support/built-program';
+import { builtProgram, inherited } from '@skein/harness';
 
 export const tokens = { admin: 'a-secret', operator: 'o-secret', viewer: 'v-secret' } as const;
 type TokenName = keyof typeof tokens;

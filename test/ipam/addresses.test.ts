@@ -2,7 +2,7 @@
 // kernels.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { Stack } from '../support/stack';
+import { Stack } from '@skein/harness';
 
 let stack: Stack;
 const endpoints = '/v1/networks/both/endpoints';

@@ -2,8 +2,8 @@
 // the machine's clock, so messages can be compared with commits.
 
 import { existsSync, readFileSync } from 'node:fs';
+import type { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import type { Stack } from '../support/stack';
 
 const port = 7_007;
 const runLimitMs = 300_000;

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { createInbox } from '@nats-io/transport-node';
 import { viewerPermissions } from '@skein/authority';
 import { attachOwnContract, describeOwnContract, keys, roles, type Role } from '@skein/contracts';
+import { Stack } from '@skein/harness';
 import { routes } from '../../apps/gateway/src/controllers/index';
-import { Stack } from '../support/stack';
 
 const sensitive = { label: 'marker-of-a-label', variable: 'marker-of-a-variable' };
 /** By name. Filled when they are made. */

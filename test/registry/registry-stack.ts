@@ -13,9 +13,9 @@ import {
   type Reachability,
   type Share,
 } from '@skein/contracts';
+import { builtProgram, inherited } from '@skein/harness';
 import { Messenger } from '@skein/messaging';
 import { KeptShare } from '@skein/share';
-import { builtProgram, inherited } from '../support/built-program';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 
 export class Service {

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { Stack } from '../support/stack';
 
 let stack: Stack;
 

@@ -5,10 +5,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import type { TestReport } from '@skein/contracts';
+import { Stack } from '@skein/harness';
 import { underlayAddress } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
 

@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { Stack } from '@skein/harness';
 import { identityDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { clientProgram } from '../support/client-programs';
 import { callCni } from '../support/cni-plugin';
 import { skein } from '../support/skein-command';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
 let stack: Stack;

@@ -7,11 +7,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { FlowList } from '@skein/contracts';
+import { CommandHost, Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { Browser, chromiumIsMissing } from '../dashboard/browser';
-import { CommandHost } from '../support/command-host';
 import { home } from '../support/skein-command';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
 const containers = {

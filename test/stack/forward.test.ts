@@ -9,9 +9,8 @@ import { connect, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals';
+import { builtProgram, Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { builtProgram } from '../support/built-program';
-import { Stack } from '../support/stack';
 
 let stack: Stack;
 /** A copy of the bundles, far from any native module. */

@@ -2,11 +2,11 @@
 // with the reason wherever they matter.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { usualPlaces } from '../../apps/cli/src/doctor/agent-checks';
 import { examineAll } from '../../apps/cli/src/doctor/doctor';
 import { apiOf } from '../support/cli-api';
-import { Stack } from '../support/stack';
 
 let stack: Stack;
 

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { createParser } from 'eventsource-parser';
-import { Stack } from '../support/stack';
+import { Stack } from '@skein/harness';
 
 const count = 256;
 const endpoints = '/v1/networks/web/endpoints';

@@ -1,7 +1,7 @@
 // A network with more kernel entries than fit into one answer of an agent.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { Stack } from '../support/stack';
+import { Stack } from '@skein/harness';
 
 const batches = 24;
 const batchSize = 250;

@@ -3,8 +3,8 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { agentStatusContract } from '@skein/contracts';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { Stack } from '../support/stack';
 
 let stack: Stack;
 

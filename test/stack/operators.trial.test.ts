@@ -6,12 +6,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RangeRequest } from '@skein/etcd-protocol';
+import { type Answer, CommandHost, Stack, startCommand } from '@skein/harness';
 import { createLayout, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
-import { CommandHost, startCommand } from '../support/command-host';
 import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
-import { Stack, type Answer } from '../support/stack';
 import { EtcdClient } from '../etcd-api/etcd-client';
 
 let stack: Stack;

@@ -1,8 +1,8 @@
 // Services and their published ports on a whole cluster: from the command line and from labels to the resolvers and kernels of the hosts.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { Stack } from '../support/stack';
 
 let stack: Stack;
 const backends = ['ports-a', 'ports-b'];

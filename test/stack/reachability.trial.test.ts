@@ -2,10 +2,10 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { unusedProbeEveryMs } from '@skein/agent';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { ClusterPoller } from '../../apps/cli/src/top/cluster-poller';
 import { apiOf } from '../support/cli-api';
-import { Stack } from '../support/stack';
 
 /** Nothing but probes is sent in this network, so the next one may be far off. */
 const probedWithinMs = unusedProbeEveryMs + 15_000;

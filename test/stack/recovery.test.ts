@@ -2,10 +2,10 @@
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { setTimeout as delay } from 'node:timers/promises';
-import { kernelFaults, readCommitted, Rest, clusterProblems } from '@skein/chaos';
+import { kernelFaults, readCommitted, clusterProblems } from '@skein/chaos';
+import { Rest, Stack } from '@skein/harness';
 import { eventually, lastingProblems } from '@skein/waiting';
 import { lacksEtcd } from '../support/etcd-cluster';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
 const all = ['ipam', 'registry', 'gateway', 'agent-h1', 'agent-h2', 'agent-h3'];

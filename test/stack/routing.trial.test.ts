@@ -5,9 +5,9 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
 let stack: Stack;

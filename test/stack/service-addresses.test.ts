@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import type { ServiceView } from '@skein/contracts';
-import { Stack } from '../support/stack';
+import { Stack } from '@skein/harness';
 
 let stack: Stack;
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { Svcm, type ServiceIdentity } from '@nats-io/services';
-import { Stack } from '../support/stack';
+import { Stack } from '@skein/harness';
 
 let stack: Stack;
 

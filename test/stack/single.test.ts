@@ -5,10 +5,9 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { CommandHost, Stack } from '@skein/harness';
 import { demoPrefix, memoryOf, runsDir, singleProcess } from '@skein/local-cluster';
-import { CommandHost } from '../support/command-host';
 import { home, skein } from '../support/skein-command';
-import { Stack } from '../support/stack';
 
 const mostMib = 250;
 const endpoints = '/v1/networks/web/endpoints';

@@ -1,8 +1,8 @@
 // Hosts behind NAT on a whole cluster. Each of h2 and h3 translates its own packets, and takes no connection from outside.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
 

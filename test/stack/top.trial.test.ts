@@ -4,8 +4,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from '@jest/gl
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Stack } from '@skein/harness';
 import { home } from '../support/skein-command';
-import { Stack } from '../support/stack';
 import { lackingTmux, TerminalWindow } from '../support/tmux';
 import { describeWherePossible } from '../support/where-possible';
 

@@ -1,9 +1,9 @@
 // Traces of requests through a real cluster, as an external collector receives them.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { Collector, type ReceivedSpan } from '../support/collector';
-import { Stack } from '../support/stack';
 
 const endpoints = '/v1/networks/web/endpoints';
 

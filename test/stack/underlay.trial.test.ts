@@ -1,13 +1,13 @@
 // Networks follow the underlay of their hosts while it changes: its MTU, and BIG TCP.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { Stack } from '@skein/harness';
 import { setGsoMaxBytes } from '@skein/netlink';
 import { eventually } from '@skein/waiting';
 import { usualPlaces } from '../../apps/cli/src/doctor/agent-checks';
 import { examineAll } from '../../apps/cli/src/doctor/doctor';
 import { lackingBigTcp } from '../support/big-tcp';
 import { apiOf } from '../support/cli-api';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
 let stack: Stack;

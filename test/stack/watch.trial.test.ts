@@ -4,8 +4,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/glob
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { Stack } from '@skein/harness';
 import { home } from '../support/skein-command';
-import { Stack } from '../support/stack';
 import { lackingTmux, TerminalWindow } from '../support/tmux';
 import { describeWherePossible } from '../support/where-possible';
 

@@ -4,10 +4,9 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CommandHost } from '../support/command-host';
+import { CommandHost, Stack } from '@skein/harness';
 import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
 describeWherePossible(lacksEtcd, 'a cluster on an external etcd', () => {

@@ -4,12 +4,11 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { CommandHost, Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { CommandHost } from '../support/command-host';
 import { enableAuthentication, fill, freeSpace, skeinUser } from '../support/etcd-administration';
 import { EtcdCluster, newerEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
-import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
 describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions on etcd', () => {

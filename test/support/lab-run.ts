@@ -1,7 +1,7 @@
 // The options of a `skein verify` run in a test.
 
+import { saveLogs } from '@skein/harness';
 import { searchPath } from '@skein/local-cluster';
-import { saveLogs } from './save-logs';
 import { home } from './skein-command';
 
 const ignore = (): void => undefined;

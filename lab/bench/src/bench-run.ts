@@ -1,9 +1,9 @@
 // What all benchmarks share.
 
 import { SkeinError } from '@skein/contracts';
+import type { Place, Places } from '@skein/harness';
 import { findProgram } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
-import type { Place, Places } from './docker/places';
 import { describeMachine, type Machine } from './machine';
 
 export interface BenchRun {

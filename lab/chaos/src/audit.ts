@@ -2,6 +2,7 @@
 // clients got, with the kernels and with the address history, and all live containers ping each other.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Rest } from '@skein/harness';
 import type { ControlClient } from '@skein/local-cluster';
 import { lastingProblems } from '@skein/waiting';
 import type { Client } from './client';
@@ -15,7 +16,6 @@ import { counted, type LossChecker } from './loss';
 import { hostIds, networks } from './plan';
 import type { Prober } from './prober';
 import { proof, type Proof } from './report';
-import type { Rest } from './rest';
 import type { World } from './world';
 
 export interface AuditOptions {

@@ -2,12 +2,12 @@
 // Idempotency-Key, and records every answer.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import { type Asked, isFinal, type Rest, type RestAnswer } from '@skein/harness';
 import type { Random } from '@skein/simulation';
 import { nowMs } from './clock';
 import { bare, type Held, type Ledger } from './ledger';
 import { hostIds, networks } from './plan';
 import type { Prober } from './prober';
-import { isFinal, type Answer, type Asked, type Rest } from './rest';
 import type { Sandboxes, Taken } from './sandboxes';
 
 export interface ClientOptions {
@@ -26,7 +26,7 @@ interface Unsettled {
   readonly name: string;
   /** Path that shows whether the endpoint exists. */
   readonly look: string;
-  settle(answer: Answer): Promise<void> | void;
+  settle(answer: RestAnswer): Promise<void> | void;
 }
 
 const mostLive = 12;
@@ -125,7 +125,7 @@ export class Client {
   }
 
   async #attached(
-    { body }: Answer,
+    { body }: RestAnswer,
     { network, taken, sentAt }: { network: string; taken: Taken | undefined; sentAt: number },
   ): Promise<void> {
     const { ledger, prober, sandboxes } = this.options;
@@ -178,7 +178,7 @@ export class Client {
     if (taken !== undefined && !diesFirst) await this.#giveBack(taken);
   }
 
-  #detached(held: Held, answer: Answer, tries: number): void {
+  #detached(held: Held, answer: RestAnswer, tries: number): void {
     const { ledger } = this.options;
     if (answer.status === 200) {
       held.isGone = true;
@@ -209,7 +209,7 @@ export class Client {
     asked: Asked,
     name: string,
     timeoutMs: number,
-  ): Promise<{ answer: Answer; tries: number }> {
+  ): Promise<{ answer: RestAnswer; tries: number }> {
     const until = nowMs() + timeoutMs;
     for (let tries = 1; ; tries += 1) {
       const answer = await this.options.rest.ask(asked);

@@ -2,7 +2,7 @@
 
 import { auditFindings, auditStateOf, type Finding } from '@skein/audit';
 import type { EndpointRecord, HostRecord, KeyValue, NetworkRecord } from '@skein/contracts';
-import type { Rest } from './rest';
+import type { Rest } from '@skein/harness';
 
 export interface Committed {
   readonly revision: number;

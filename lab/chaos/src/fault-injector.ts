@@ -2,6 +2,7 @@
 // since that may need another process that is down at the moment.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import { isFinal, type RestAnswer } from '@skein/harness';
 import { agentNetnsPrefix, underlayPort } from '@skein/local-cluster';
 import type { Random } from '@skein/simulation';
 import { nowMs } from './clock';
@@ -11,7 +12,6 @@ import type { HostWatch } from './host-watch';
 import { fdbOf, namespaces, neighborsOf } from './kernel-view';
 import type { Ledger } from './ledger';
 import { managerIds } from './plan';
-import { isFinal, type Answer } from './rest';
 import type { Sandboxes } from './sandboxes';
 import type { FaultHistory } from './fault-history';
 import type { World } from './world';
@@ -245,7 +245,7 @@ export class FaultInjector {
     }
   }
 
-  #ask(host: string, verb: 'drain' | 'undrain'): Promise<Answer> {
+  #ask(host: string, verb: 'drain' | 'undrain'): Promise<RestAnswer> {
     const path = `/v1/hosts/${host}:${verb}`;
     return this.options.world.rest.ask({ method: 'POST', path, body: {} });
   }

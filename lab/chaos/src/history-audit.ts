@@ -1,8 +1,8 @@
 // Checks the history of every address that was allocated in the run: its holders must not overlap.
 
 import type { Holding } from '@skein/contracts';
+import type { Rest } from '@skein/harness';
 import { bare, type Ledger } from './ledger';
-import type { Rest } from './rest';
 
 export async function historyFaults(
   rest: Rest,

@@ -1,9 +1,9 @@
 // Polls the registry for the state, boot and repair count of all hosts, and records them.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Rest } from '@skein/harness';
 import { nowMs } from './clock';
 import type { Ledger } from './ledger';
-import type { Rest } from './rest';
 import type { FaultHistory } from './fault-history';
 
 interface SeenHost {

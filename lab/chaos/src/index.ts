@@ -9,5 +9,4 @@ export { runDialer } from './policy/dialer-main';
 export { runPolicy, type PolicyReport } from './policy/run';
 export { runProber } from './prober-main';
 export type { ChaosReport, Proof } from './report';
-export { Rest } from './rest';
 export { runChaos } from './run';

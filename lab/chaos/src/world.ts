@@ -3,6 +3,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { Rest } from '@skein/harness';
 import {
   commandInWorld,
   findProgram,
@@ -12,7 +13,6 @@ import {
   type RunResult,
 } from '@skein/local-cluster';
 import { hostIds, managerIds, replicas } from './plan';
-import { Rest } from './rest';
 
 export interface WorldOptions {
   readonly home: string;

@@ -4,7 +4,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { imageName, type DockerClient } from '@skein/docker-engines';
-import { hostIds, type HostId } from '../docker-stack';
+import { type HostId, hostIds } from '@skein/harness';
 import { nameServer } from '../lookup/lookup-programs';
 
 export interface ApplicationOptions {

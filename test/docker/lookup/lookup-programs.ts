@@ -4,9 +4,9 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { type DockerStack, hostIds } from '@skein/harness';
 import { enginePaths } from '@skein/local-cluster';
 import { home } from '../../support/skein-command';
-import { hostIds, type DockerStack } from '../docker-stack';
 import { output } from '../runtimes';
 
 export const libraries = ['glibc', 'musl', 'go'] as const;

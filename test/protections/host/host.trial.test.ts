@@ -4,9 +4,9 @@
 import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { lackingForEngines } from '@skein/docker-engines';
+import { DockerStack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { lackingCurrentCompose } from '../../docker/compose-projects';
-import { DockerStack } from '../../docker/docker-stack';
 import { chosenEngine } from '../../docker/tested-engine';
 import { describeWherePossible } from '../../support/where-possible';
 import { events, stateFiles } from './events';

@@ -4,10 +4,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { imageName } from '@skein/docker-engines';
+import type { DockerStack, HostId } from '@skein/harness';
 import { identityDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { composePrograms, documented } from '../../docker/compose-projects';
-import type { DockerStack, HostId } from '../../docker/docker-stack';
 
 const services = { h1: ['front', 'job', 'stranger'], h2: ['db', 'sealed'] } as const;
 

@@ -3,10 +3,10 @@
 
 import { randomBytes } from 'node:crypto';
 import { allocateContract, type ReplyOf } from '@skein/contracts';
+import type { HttpClient } from '@skein/harness';
 import type { Messenger } from '@skein/messaging';
 import { closedLoop, type LoopResult } from '../closed-loop';
 import { answerOf, type BenchStack } from '../stack/bench-stack';
-import type { HttpClient } from '../stack/http-client';
 
 export interface LoadOptions {
   readonly warmUpMs: number;

@@ -1,6 +1,7 @@
 // `bench dataplane`: measures traffic between two hosts over Skein, and in the same run over Swarm's overlay on the same hosts. Bare veth
 // and Docker's local bridge show the upper limits. Its steps show what each layer between bare veth and Skein costs.
 
+import { Places } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
 import { answered, demandRoot, interruptible, machineOf, type BenchRun } from '../bench-run';
 import type { Sample } from '../figure';
@@ -10,7 +11,6 @@ import { ofPairs } from '../ratio';
 import type { Spread } from '../spread';
 import { BenchStack } from '../stack/bench-stack';
 import { EngineStack } from '../docker/engine-stack';
-import { Places } from '../docker/places';
 import { tuneUnderlay } from './big-tcp';
 import { buildEncryptedWays, handMade, type EncryptedWays } from './encrypted';
 import { cpu, encryptedMeasure, figures, type Figure } from './figures';

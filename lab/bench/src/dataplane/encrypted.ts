@@ -1,10 +1,10 @@
 // The connections for the figure `encrypted`: an encrypted network of Skein, a hand-made VXLAN device over the same kind of WireGuard, and
 // that WireGuard alone. The hand-made one has Skein's MTU, and no bridge, sandbox or filter.
 
+import type { Places } from '@skein/harness';
 import { netnsOfHost } from '@skein/local-cluster';
 import { wireguardSupport } from '@skein/netlink';
 import { answered } from '../bench-run';
-import { type Places } from '../docker/places';
 import type { BenchStack } from '../stack/bench-stack';
 import type { Way } from './transfer';
 import { namespaceWay, type NamedWay } from './ways';

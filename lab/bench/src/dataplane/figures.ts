@@ -1,6 +1,6 @@
 // What `bench dataplane` measures on each connection, and how often.
 
-import type { Places } from '../docker/places';
+import type { Places } from '@skein/harness';
 import type { Measure, Sample } from '../figure';
 import { latencySample, requests, roundTrips, transfer, type Load, type Way } from './transfer';
 

@@ -1,7 +1,7 @@
 // The steps from a bare veth pair to Skein's data path, one layer at a time, all on the same underlay. The difference between two steps is
 // the cost of a layer.
 
-import type { Place } from '../docker/places';
+import type { Place } from '@skein/harness';
 import type { Way } from './transfer';
 
 export interface Step {

@@ -4,8 +4,8 @@ import { createInterface } from 'node:readline';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
+import type { Place, Places } from '@skein/harness';
 import type { Sample } from '../figure';
-import type { Place, Places } from '../docker/places';
 import { ownProcessors } from './processors';
 
 /** The two ends of a measured connection, from `client` to `server`. */

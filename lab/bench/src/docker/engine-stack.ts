@@ -2,9 +2,9 @@
 
 import { SkeinError } from '@skein/contracts';
 import { DockerClient, imageName, importImage, lackingForEngines } from '@skein/docker-engines';
+import { Places } from '@skein/harness';
 import { enginePaths } from '@skein/local-cluster';
 import { BenchStack, type BenchStackOptions } from '../stack/bench-stack';
-import { Places } from './places';
 
 export const engineHosts = ['h1', 'h2', 'h3'] as const;
 export type EngineHost = (typeof engineHosts)[number];

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
+import type { HttpClient } from '@skein/harness';
 import type { BenchRun } from '../bench-run';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import type { Machine } from '../machine';
 import { type BenchStack, withStack } from '../stack/bench-stack';
-import type { HttpClient } from '../stack/http-client';
 import { SerfPeer } from './serf-peer';
 
 export interface MembershipOptions extends BenchRun {

@@ -3,11 +3,11 @@
 
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
+import { Places } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
 import { answered, demandRoot, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
 import { inAnyOrder } from '../dataplane/turns';
-import { Places } from '../docker/places';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
 import type { ServicesReport } from '../services/bench-services';

@@ -2,11 +2,11 @@
 // without service addresses, and new connections with HAProxy in that network. Then it measures a change among thousands of services.
 
 import { join } from 'node:path';
+import { type Place, Places } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
 import { answered, demandRoot, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
 import { inAnyOrder } from '../dataplane/turns';
-import { Places, type Place } from '../docker/places';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';

@@ -3,10 +3,10 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
+import { HttpClient } from '@skein/harness';
 import { LocalCluster } from '@skein/local-cluster';
 import { interruptible, machineOf, type BenchRun } from '../bench-run';
 import type { Machine } from '../machine';
-import { HttpClient } from './http-client';
 import { ProcessClock, timesBetween, type ProcessTimes } from './process-times';
 
 export interface BenchStackOptions extends BenchRun {

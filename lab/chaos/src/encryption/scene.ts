@@ -1,6 +1,7 @@
 // What the run sets up. The network `secret` has a client on h1, a backend of a service on h2, and its port published on h3, which has no
 // endpoint. A clear network keeps the VXLAN port of h1 and h2 open.
 
+import type { Asked } from '@skein/harness';
 import {
   agentNetnsPrefix,
   netnsOfContainer,
@@ -9,7 +10,6 @@ import {
 } from '@skein/local-cluster';
 import { lastingProblems } from '@skein/waiting';
 import { bare } from '../ledger';
-import type { Asked } from '../rest';
 import type { World } from '../world';
 import type { Station } from './underlay-tap';
 import type { WitnessClient } from './witness';

@@ -2,7 +2,7 @@
 
 import { withTimeout } from '@skein/gateway-client';
 
-export interface Answer {
+export interface RestAnswer {
   readonly status: number;
   /** The error code of the answer; `timeout` if there was none; empty on success. */
   readonly code: string;
@@ -20,7 +20,7 @@ export interface Asked {
 }
 
 /** False if repeating the request could change the answer. */
-export const isFinal = ({ status }: Answer): boolean =>
+export const isFinal = ({ status }: RestAnswer): boolean =>
   status > 0 && status < 500 && status !== 429;
 
 export class Rest {
@@ -31,7 +31,7 @@ export class Rest {
     private readonly signal: AbortSignal = new AbortController().signal,
   ) {}
 
-  async ask({ method, path, body, key, timeoutMs = 8_000 }: Asked): Promise<Answer> {
+  async ask({ method, path, body, key, timeoutMs = 8_000 }: Asked): Promise<RestAnswer> {
     try {
       return await withTimeout(timeoutMs, this.signal, async (signal) => {
         const response = await fetch(`${this.url}${path}`, {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DockerClient, imageName, importImage, type DockerAnswer } from '@skein/docker-engines';
 import { enginePaths, hierarchies, type StartOptions } from '@skein/local-cluster';
 import { lastingProblems } from '@skein/waiting';
-import { Stack } from '../support/stack';
+import { Stack } from './stack';
 
 export const hostIds = ['h1', 'h2', 'h3'] as const;
 export type HostId = (typeof hostIds)[number];

@@ -1,0 +1,10 @@
+// The clusters that tests, trials and benchmarks start. Booted hosts are in lab/application.
+
+export { builtProgram, inherited } from './built-program';
+export { CommandHost, type Run, startCommand } from './command-host';
+export { DockerStack, type EndpointAnswer, type HostId, hostIds } from './docker-stack';
+export { type HttpAnswer, HttpClient } from './http-client';
+export { type Place, Places } from './places';
+export { type Asked, isFinal, Rest, type RestAnswer } from './rest';
+export { newLogFolder, saveLogs } from './save-logs';
+export { type Answer, Stack } from './stack';
