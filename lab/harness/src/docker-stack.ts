@@ -1,8 +1,15 @@
-// A cluster whose hosts have real Docker engines with an imported image. Started once per test file.
+// A cluster whose hosts have real Docker engines with an imported image.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { DockerClient, imageName, importImage, type DockerAnswer } from '@skein/docker-engines';
+import {
+  DockerClient,
+  imageName,
+  importImage,
+  lackingForEngines,
+  type DockerAnswer,
+} from '@skein/docker-engines';
+import { SkeinError } from '@skein/errors';
 import { enginePaths, hierarchies, type StartOptions } from '@skein/local-cluster';
 import { lastingProblems } from '@skein/waiting';
 import { Stack } from './stack';
@@ -32,17 +39,19 @@ export class DockerStack {
     path = process.env['PATH'] ?? '',
     options: Partial<StartOptions> = {},
   ): Promise<DockerStack> {
+    const lacking = lackingForEngines(path);
+    if (lacking !== null) throw new SkeinError('unavailable', `no Docker engines here: ${lacking}`);
     const stack = await Stack.start({ engines: true, path, ...options });
-    const { dataDir } = stack.cluster.record;
-    const client = (host: HostId) => new DockerClient(enginePaths(dataDir, host).socket, path);
-    const engines = { h1: client('h1'), h2: client('h2'), h3: client('h3') };
     try {
+      const client = (host: HostId) =>
+        new DockerClient(enginePaths(stack.dataDir, host).socket, path);
+      const engines = { h1: client('h1'), h2: client('h2'), h3: client('h3') };
       await importImage(Object.values(engines), path);
+      return new DockerStack(stack, engines);
     } catch (error) {
       await stack.stop();
       throw error;
     }
-    return new DockerStack(stack, engines);
   }
 
   /** Creates a network through the gateway. If it is attachable, waits until the agents have created it in each engine. */
@@ -75,6 +84,12 @@ export class DockerStack {
   /** Starts a container that does nothing. */
   run(host: HostId, name: string, ...args: readonly string[]): Promise<string> {
     return this.engines[host].run(...runArgs(name, args));
+  }
+
+  /** Like `run`, by default without a network. Returns the pid in the cluster's namespace. */
+  async container(host: HostId, name: string, ...args: readonly string[]): Promise<number> {
+    await this.run(host, name, ...(args.length === 0 ? ['--network', 'none'] : args));
+    return Number(await this.engines[host].run('inspect', '-f', '{{.State.Pid}}', name));
   }
 
   tryRun(host: HostId, name: string, ...args: readonly string[]): Promise<DockerAnswer> {

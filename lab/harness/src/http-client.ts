@@ -2,6 +2,7 @@
 // time, since it runs on the machine that is measured.
 
 import { connect, type Socket } from 'node:net';
+import { SkeinError, type ErrorCode } from '@skein/errors';
 
 export interface HttpAnswer {
   readonly status: number;
@@ -39,6 +40,15 @@ export class HttpClient {
       });
       socket.once('error', reject);
     });
+  }
+
+  /** Sends one request on a new connection; throws the error of a failed one. */
+  static async ask(
+    { url, token }: { url: string; token: string },
+    ...request: Parameters<HttpClient['request']>
+  ): Promise<unknown> {
+    const client = await HttpClient.open(url, token);
+    return answerOf(await client.request(...request).finally(() => client.close()));
   }
 
   /** Rejects if the connection fails; any status resolves. */
@@ -80,4 +90,17 @@ export class HttpClient {
     this.#pending?.reject(error);
     this.#pending = undefined;
   }
+}
+
+/** Names are unique here, so a taken name belongs to an earlier request whose answer was lost. */
+export function unlessTaken(code: ErrorCode): (thrown: unknown) => undefined {
+  return (thrown) => {
+    if (SkeinError.from(thrown).code !== code) throw thrown;
+  };
+}
+
+export function answerOf({ status, body }: HttpAnswer): unknown {
+  const parsed: unknown = body === '' ? undefined : JSON.parse(body);
+  if (status < 400) return parsed;
+  throw SkeinError.fromBody(parsed);
 }

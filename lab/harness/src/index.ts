@@ -3,8 +3,16 @@
 export { builtProgram, inherited } from './built-program';
 export { CommandHost, type Run, startCommand } from './command-host';
 export { DockerStack, type EndpointAnswer, type HostId, hostIds } from './docker-stack';
-export { type HttpAnswer, HttpClient } from './http-client';
+export { answerOf, type HttpAnswer, HttpClient, unlessTaken } from './http-client';
 export { type Place, Places } from './places';
-export { type Asked, isFinal, Rest, type RestAnswer } from './rest';
+export {
+  type Answer,
+  type Asked,
+  fetchAnswer,
+  isFinal,
+  jsonRequest,
+  Rest,
+  type RestAnswer,
+} from './rest';
 export { newLogFolder, saveLogs } from './save-logs';
-export { type Answer, Stack } from './stack';
+export { Stack } from './stack';

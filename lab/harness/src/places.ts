@@ -2,6 +2,7 @@
 // Programs that are still running end with the cluster.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import {
   commandInWorld,
@@ -24,7 +25,7 @@ export class Places {
 
   constructor(
     private readonly cluster: LocalCluster,
-    options: { home: string; path: string },
+    private readonly options: { home: string; path: string },
   ) {
     const find = (program: 'nsenter' | 'unshare' | 'mount') =>
       findProgram(program, options.home, options.path);
@@ -34,6 +35,14 @@ export class Places {
   start(place: Place, argv: readonly string[]): ChildProcess {
     const [command, ...args] = this.#commandIn(place, argv) as [string, ...string[]];
     return spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+  }
+
+  /** Starts a hidden command of the CLI beside the hosts, with pipes for its input and output. */
+  startCommand(name: string): ChildProcess {
+    const { home } = this.options;
+    const cli = [process.execPath, '--no-warnings', join(home, 'dist', 'cli.js'), name];
+    const [command = '', ...args] = this.#commandIn({ at: 'world' }, cli);
+    return spawn(command, args, { cwd: home, stdio: ['pipe', 'pipe', 'inherit'] });
   }
 
   /** Returns standard output; throws `internal` with the error output if the program fails. */

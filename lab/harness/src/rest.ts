@@ -1,14 +1,41 @@
-// Sends requests of the run's clients to the gateway. A request without an answer returns status 0; it throws only if the run was aborted.
+// Requests to a gateway.
 
 import { withTimeout } from '@skein/gateway-client';
 
-export interface RestAnswer {
+export interface Answer {
   readonly status: number;
-  /** The error code of the answer; `timeout` if there was none; empty on success. */
-  readonly code: string;
-  // Bodies have many types; each caller casts.
+  // Bodies have many types; each test casts.
   // eslint-disable-next-line @typescript-eslint/no-explicit-any
   readonly body: any;
+  readonly headers: Headers;
+}
+
+export async function fetchAnswer(url: string, init: RequestInit): Promise<Answer> {
+  const response = await fetch(url, init);
+  const text = await response.text();
+  const isJson = (response.headers.get('content-type') ?? '').includes('json');
+  const body: unknown = isJson && text !== '' ? JSON.parse(text) : text;
+  return { status: response.status, body, headers: response.headers };
+}
+
+export function jsonRequest(
+  token: string | undefined,
+  body: unknown,
+  headers: Record<string, string> = {},
+): RequestInit {
+  return {
+    headers: {
+      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+      ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+      ...headers,
+    },
+    body: JSON.stringify(body),
+  };
+}
+
+export interface RestAnswer extends Omit<Answer, 'headers'> {
+  /** The error code of the answer; `timeout` if there was none; empty on success. */
+  readonly code: string;
 }
 
 export interface Asked {
@@ -23,6 +50,7 @@ export interface Asked {
 export const isFinal = ({ status }: RestAnswer): boolean =>
   status > 0 && status < 500 && status !== 429;
 
+/** A client for times of faults: a request without an answer returns status 0. */
 export class Rest {
   constructor(
     private readonly url: string,
@@ -34,20 +62,17 @@ export class Rest {
   async ask({ method, path, body, key, timeoutMs = 8_000 }: Asked): Promise<RestAnswer> {
     try {
       return await withTimeout(timeoutMs, this.signal, async (signal) => {
-        const response = await fetch(`${this.url}${path}`, {
+        const init = jsonRequest(
+          this.token,
+          body,
+          key === undefined ? {} : { 'idempotency-key': key },
+        );
+        const { status, body: reply } = await fetchAnswer(this.url + path, {
+          ...init,
           method,
-          headers: {
-            authorization: `Bearer ${this.token}`,
-            ...(body === undefined ? {} : { 'content-type': 'application/json' }),
-            ...(key === undefined ? {} : { 'idempotency-key': key }),
-          },
-          ...(body === undefined ? {} : { body: JSON.stringify(body) }),
           signal,
         });
-        const text = await response.text();
-        const parsed = text === '' ? null : (JSON.parse(text) as { code?: string });
-        const code = response.ok ? '' : (parsed?.code ?? `http_${response.status}`);
-        return { status: response.status, code, body: parsed };
+        return { status, code: status < 300 ? '' : (reply.code ?? `http_${status}`), body: reply };
       });
     } catch {
       this.signal.throwIfAborted();

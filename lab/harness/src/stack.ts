@@ -1,23 +1,30 @@
-// A whole cluster for a test file, with access to its gateway and NATS. It is either a separate cluster, or one that is shared by files
-// whose tests leave it in order.
+// A whole cluster in private namespaces, with access to its gateway, NATS and processes. It is
+// either a separate cluster, or one that is shared by test files that leave it in order.
 
 import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { demoPrefix, LocalCluster, type StartOptions } from '@skein/local-cluster';
+import { SkeinError, type ErrorCode } from '@skein/errors';
+import {
+  demoPrefix,
+  LocalCluster,
+  memberProcess,
+  type RunResult,
+  type StartOptions,
+} from '@skein/local-cluster';
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node';
-import { builtProgram, defaultHome as home, inherited } from './built-program';
+import { builtProgram, defaultHome, inherited } from './built-program';
 import { CommandHost } from './command-host';
+import { HttpClient, unlessTaken } from './http-client';
+import { Places } from './places';
+import { type Answer, fetchAnswer, jsonRequest, Rest } from './rest';
 import { saveLogs } from './save-logs';
 
-export interface Answer {
-  readonly status: number;
-  // Bodies have many types; each test casts.
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any
-  readonly body: any;
-  readonly headers: Headers;
-}
+type StackOptions = Partial<StartOptions> & typeof defaults;
 
+const defaults = { home: defaultHome, path: inherited.PATH };
+/** Temporary errors that a busy machine causes. */
+const passing: ReadonlySet<ErrorCode> = new Set(['unknown_outcome', 'host_not_up']);
 /** On a busy machine the first sign-in may exceed the server's limit of two seconds; the next attempt is faster. */
 const untilConnected = { waitOnFirstConnect: true, timeout: 5_000 };
 /** Set by tools/test.mjs if one process runs several files with a shared cluster. The cluster ends with that process. */
@@ -26,18 +33,22 @@ const isSharing = process.env['SKEIN_SHARED_CLUSTER'] === '1';
 const sharedName = `${demoPrefix}shared-${process.pid}`;
 
 export class Stack {
+  readonly rest: Rest;
   #commands: CommandHost | undefined;
 
   private constructor(
     readonly cluster: LocalCluster,
     readonly nats: NatsConnection,
-    private readonly isShared: boolean,
-  ) {}
+    readonly places: Places,
+    readonly options: StackOptions,
+  ) {
+    this.rest = new Rest(cluster.url, cluster.token, options.signal);
+  }
 
   /** Starts a separate cluster, for tests that break, fill or reconfigure it. */
-  static async start(options: Partial<StartOptions> = {}): Promise<Stack> {
-    const path = process.env['PATH'] ?? '';
-    return Stack.#of(await LocalCluster.startPassing({ home, path, ...options }), false);
+  static async start(given: Partial<StartOptions> = {}): Promise<Stack> {
+    const options = { ...defaults, ...given };
+    return Stack.#of(await LocalCluster.startPassing(options), options);
   }
 
   /**
@@ -46,24 +57,24 @@ export class Stack {
    */
   static async shared(): Promise<Stack> {
     if (!isSharing) return Stack.start({ logLevel: 'debug' });
-    const found = await LocalCluster.find(home, sharedName);
+    const options = { ...defaults, name: sharedName, logLevel: 'debug' } as const;
+    const found = await LocalCluster.find(options.home, sharedName);
     if (found !== null) {
-      const stack = await Stack.#of(found, true);
+      const stack = await Stack.#of(found, options);
       if (await stack.#isReset()) return stack;
       await stack.nats.close();
       await found.stop();
     }
-    const path = process.env['PATH'] ?? '';
-    const options = { home, path, name: sharedName, logLevel: 'debug' } as const;
-    return Stack.#of(await LocalCluster.startPassing(options), true);
+    return Stack.start(options);
   }
 
-  static async #of(cluster: LocalCluster, isShared: boolean): Promise<Stack> {
+  static async #of(cluster: LocalCluster, options: StackOptions): Promise<Stack> {
     const { natsUrl: servers, natsCreds } = cluster.record;
-    const authenticator = credsAuthenticator(readFileSync(natsCreds));
     try {
+      const places = new Places(cluster, options);
+      const authenticator = credsAuthenticator(readFileSync(natsCreds));
       const nats = await connect({ servers, authenticator, ...untilConnected });
-      return new Stack(cluster, nats, isShared);
+      return new Stack(cluster, nats, places, options);
     } catch (thrown) {
       // Otherwise the cluster would keep running, and that of the next file could not start.
       saveLogs(cluster.record.dataDir);
@@ -72,10 +83,44 @@ export class Stack {
     }
   }
 
+  get dataDir(): string {
+    return this.cluster.record.dataDir;
+  }
+
+  /** The process of a manager, or of the member of etcd in its place. */
+  memberProcess(id: string): string {
+    return memberProcess(this.options, id);
+  }
+
+  kill(process: string): Promise<unknown> {
+    return this.cluster.control.call('kill', { process });
+  }
+
+  start(process: string): Promise<unknown> {
+    return this.cluster.control.call('start', { process });
+  }
+
+  signal(process: string, signal: 'SIGSTOP' | 'SIGCONT'): Promise<unknown> {
+    return this.cluster.control.call('signal', { process, signal });
+  }
+
+  /** Runs a program in the cluster's own network namespace, or in another one. */
+  run(argv: string[], netns?: string): Promise<RunResult> {
+    const place = netns === undefined ? { world: true as const } : { netns };
+    return this.cluster.control.call('run', { ...place, argv });
+  }
+
+  /** Like `run`, but returns the output, and throws if the program fails. */
+  async output(argv: string[], netns?: string): Promise<string> {
+    const { code, stdout, stderr } = await this.run(argv, netns);
+    if (code !== 0) throw new Error(`${argv.slice(0, 3).join(' ')}: ${stderr.trim() || code}`);
+    return stdout;
+  }
+
   /** With these settings, the command line uses this cluster. */
   get environment() {
     const { url, token } = this.cluster;
-    return { ...inherited, SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
+    return { ...inherited, SKEIN_HOME: this.options.home, SKEIN_URL: url, SKEIN_TOKEN: token };
   }
 
   get commands(): CommandHost {
@@ -113,9 +158,9 @@ export class Stack {
 
   async stop(): Promise<void> {
     this.#commands?.stop();
-    saveLogs(this.cluster.record.dataDir);
+    saveLogs(this.dataDir);
     await this.nats.close();
-    if (this.isShared) this.cluster.control.close();
+    if (this.options.name === sharedName) this.cluster.control.close();
     else await this.cluster.stop();
   }
 
@@ -140,12 +185,8 @@ export class Stack {
     await this.call('DELETE', path);
   }
 
-  async raw(method: string, path: string, init: RequestInit = {}): Promise<Answer> {
-    const response = await fetch(`${this.cluster.url}${path}`, { method, ...init });
-    const text = await response.text();
-    const isJson = (response.headers.get('content-type') ?? '').includes('json');
-    const body: unknown = isJson && text !== '' ? JSON.parse(text) : text;
-    return { status: response.status, body, headers: response.headers };
+  raw(method: string, path: string, init: RequestInit = {}): Promise<Answer> {
+    return fetchAnswer(this.cluster.url + path, { method, ...init });
   }
 
   call(
@@ -154,13 +195,33 @@ export class Stack {
     body?: unknown,
     headers: Record<string, string> = {},
   ): Promise<Answer> {
-    return this.raw(method, path, {
-      headers: {
-        authorization: `Bearer ${this.cluster.token}`,
-        ...(body === undefined ? {} : { 'content-type': 'application/json' }),
-        ...headers,
-      },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    });
+    return this.raw(method, path, jsonRequest(this.cluster.token, body, headers));
+  }
+
+  connections(count: number): Promise<HttpClient[]> {
+    const { url, token } = this.cluster;
+    return Promise.all(Array.from({ length: count }, () => HttpClient.open(url, token)));
+  }
+
+  /** Sends one request on a new connection; throws the error of a failed one. */
+  ask(method: string, path: string, body?: unknown): Promise<unknown> {
+    return HttpClient.ask(this.cluster, method, path, body);
+  }
+
+  /** Repeats the request while services are unavailable or its outcome is unknown. The request must be safe to repeat. */
+  async askUntilDone(method: string, path: string, body?: unknown): Promise<unknown> {
+    for (;;) {
+      try {
+        return await this.ask(method, path, body);
+      } catch (thrown) {
+        const { code, retryable } = SkeinError.from(thrown);
+        if (!retryable && !passing.has(code) && thrown instanceof SkeinError) throw thrown;
+        await delay(50);
+      }
+    }
+  }
+
+  async createNetwork(spec: object): Promise<void> {
+    await this.askUntilDone('POST', '/v1/networks', spec).catch(unlessTaken('network_name_taken'));
   }
 }
