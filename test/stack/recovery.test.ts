@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { setTimeout as delay } from 'node:timers/promises';
 import { kernelFaults, readCommitted, clusterProblems } from '@skein/chaos';
-import { Rest, Stack } from '@skein/harness';
+import { Stack } from '@skein/harness';
 import { eventually, lastingProblems } from '@skein/waiting';
 import { lacksEtcd } from '../support/etcd-cluster';
 import { describeWherePossible } from '../support/where-possible';
@@ -35,7 +35,7 @@ function attach(body: object, wait = 3_000, network = 'web') {
 
 /** Problems of the cluster that don't go away in time. */
 function remainingProblems() {
-  const rest = new Rest(stack.cluster.url, stack.cluster.token);
+  const { rest } = stack;
   return lastingProblems(() => clusterProblems(stack.cluster.control, rest));
 }
 
@@ -258,7 +258,7 @@ describe('recovery', () => {
   });
 
   it('leaves the store and the kernels consistent', async () => {
-    const rest = new Rest(stack.cluster.url, stack.cluster.token);
+    const { rest } = stack;
     await eventually(async () => {
       const committed = await readCommitted(rest);
       const kernel = await kernelFaults(stack.cluster.control, committed);

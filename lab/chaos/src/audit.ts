@@ -2,7 +2,7 @@
 // clients got, with the kernels and with the address history, and all live containers ping each other.
 
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Rest } from '@skein/harness';
+import type { Rest, Stack } from '@skein/harness';
 import type { ControlClient } from '@skein/local-cluster';
 import { lastingProblems } from '@skein/waiting';
 import type { Client } from './client';
@@ -16,10 +16,9 @@ import { counted, type LossChecker } from './loss';
 import { hostIds, networks } from './plan';
 import type { Prober } from './prober';
 import { proof, type Proof } from './report';
-import type { World } from './world';
 
 export interface AuditOptions {
-  readonly world: World;
+  readonly world: Stack;
   readonly ledger: Ledger;
   readonly loss: LossChecker;
   readonly prober: Prober;
@@ -131,7 +130,7 @@ export async function finalProofs(options: AuditOptions): Promise<Proof[]> {
   ];
 }
 
-function lossProof({ classes, losses, firstLossAt }: LossChecker, { dataDir }: World): Proof {
+function lossProof({ classes, losses, firstLossAt }: LossChecker, { dataDir }: Stack): Proof {
   const sent = counted.reduce((sum, kind) => sum + (classes.get(kind)?.sent ?? 0), 0);
   const name = 'live containers on undisturbed hosts lose no ping';
   const result = proof(name, `${sent} pings that had to arrive`, losses);
@@ -160,7 +159,7 @@ export async function clusterProblems(control: ControlClient, rest: Rest): Promi
 }
 
 /** Hosts that are behind: attaches one endpoint to each network, whose answer lists them. */
-async function behindOf({ rest }: World): Promise<string[]> {
+async function behindOf({ rest }: Stack): Promise<string[]> {
   const found: string[] = [];
   for (const { name: network } of networks) {
     const path = `/v1/networks/${network}/endpoints`;
@@ -215,7 +214,7 @@ function releaseGone(committed: Committed | undefined, ledger: Ledger, prober: P
 /** Null if the services have no audit. */
 async function auditByService({
   rest,
-}: World): Promise<{ evidence: string; against: string[] } | null> {
+}: Stack): Promise<{ evidence: string; against: string[] } | null> {
   const { status, code, body } = await rest.ask({
     method: 'POST',
     path: '/v1/addresses:audit',

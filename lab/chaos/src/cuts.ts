@@ -1,7 +1,7 @@
 // Network cuts with nftables on the underlay's bridge: a port can't send (mute), can't receive (deaf), or loses only its NATS connection
 // (unsteered). The rules are in the test cluster's network namespace and disappear with it.
 
-import type { World } from './world';
+import type { Stack } from '@skein/harness';
 
 const table = 'bridge skein-chaos';
 const natsPort = 4222;
@@ -26,10 +26,10 @@ const rules = `table ${table} {
 export type CutSet = 'mute' | 'deaf' | 'unsteered';
 
 export class Cuts {
-  private constructor(private readonly world: World) {}
+  private constructor(private readonly world: Stack) {}
 
   /** Null if nft is not installed. */
-  static async prepare(world: World): Promise<Cuts | null> {
+  static async prepare(world: Stack): Promise<Cuts | null> {
     const there = await world.run(['nft', '--version']).catch(() => null);
     if (there?.code !== 0) return null;
     await world.output(['nft', rules]);

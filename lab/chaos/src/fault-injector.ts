@@ -2,8 +2,8 @@
 // since that may need another process that is down at the moment.
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { isFinal, type RestAnswer } from '@skein/harness';
-import { agentNetnsPrefix, underlayPort } from '@skein/local-cluster';
+import { isFinal, type RestAnswer, type Stack } from '@skein/harness';
+import { agentNetnsPrefix, underlayPort, placesOf } from '@skein/local-cluster';
 import type { Random } from '@skein/simulation';
 import { nowMs } from './clock';
 import type { CutSet, Cuts } from './cuts';
@@ -14,10 +14,9 @@ import type { Ledger } from './ledger';
 import { managerIds } from './plan';
 import type { Sandboxes } from './sandboxes';
 import type { FaultHistory } from './fault-history';
-import type { World } from './world';
 
 export interface InjectorOptions {
-  readonly world: World;
+  readonly world: Stack;
   readonly faultHistory: FaultHistory;
   readonly ledger: Ledger;
   readonly watch: HostWatch;
@@ -151,8 +150,9 @@ export class FaultInjector {
     if (cuts === null) return;
     const ends = processes.map((process) => faultHistory.processFault(process));
     const sets: CutSet[] = shape === 'cut' ? ['mute', 'deaf'] : [shape];
+    const controlPlane = placesOf({ ...world.options, managers: managerIds });
     const places = processes.map((process) => {
-      const port = world.portOf(process);
+      const port = controlPlane.find((place) => place.process === process)?.port;
       return port === undefined
         ? { port: underlayPort(process.slice('agent-'.length)), sets: ['unsteered' as const] }
         : { port, sets };

@@ -35,3 +35,11 @@ export interface Sandbox {
 export const sandboxes: readonly Sandbox[] = hostIds.flatMap((host) =>
   Array.from({ length: sandboxesAHost }, (_, index) => ({ name: `${host}-s${index + 1}`, host })),
 );
+
+/** `apart`: each process can be cut off from the network. */
+export const plannedSize = {
+  hosts: hostIds.length,
+  managers: managerIds.length,
+  replicas,
+  apart: true,
+};

@@ -2,6 +2,7 @@
 // checks. The cluster is removed however the run ends.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import { Stack } from '@skein/harness';
 import { Random } from '@skein/simulation';
 import { finalProofs } from './audit';
 import { Client } from './client';
@@ -13,12 +14,11 @@ import { FaultInjector } from './fault-injector';
 import { Ledger } from './ledger';
 import { Leftovers } from './leftovers';
 import { LossChecker } from './loss';
-import { managerIds, networks } from './plan';
+import { managerIds, networks, plannedSize } from './plan';
 import { Prober, proberCommand } from './prober';
 import { proof, sortedCounts, type ChaosReport, type Proof } from './report';
 import { Sandboxes } from './sandboxes';
 import { FaultHistory } from './fault-history';
-import { World, type WorldOptions } from './world';
 
 export interface ChaosOptions {
   readonly home: string;
@@ -49,14 +49,14 @@ export function runChaos(options: ChaosOptions): Promise<ChaosReport> {
 
 /** Gives the work a cluster, and adds to its report that nothing is left of that. */
 export async function inWorld<Report extends Pick<ChaosReport, 'passed' | 'proofs'>>(
-  options: ChaosOptions & Pick<WorldOptions, 'size'>,
-  work: (world: World, abort: (reason: Error) => void) => Promise<Report>,
+  options: ChaosOptions & { readonly size?: typeof plannedSize },
+  work: (world: Stack, abort: (reason: Error) => void) => Promise<Report>,
 ): Promise<Report> {
-  const { home, path, store, size, step } = options;
+  const { home, path, store, size = plannedSize, step } = options;
   const leftovers = new Leftovers();
   const aborting = new AbortController();
   const signal = AbortSignal.any([options.signal, aborting.signal]);
-  const world = await World.start({ home, path, store, size, signal, progress: step });
+  const world = await Stack.start({ home, path, store, ...size, signal, progress: step });
   leftovers.entered(world.cluster.record.supervisor.pid, world.dataDir);
   let report: Report;
   try {
@@ -96,14 +96,14 @@ class Run {
 
   constructor(
     private readonly options: ChaosOptions,
-    private readonly world: World,
+    private readonly world: Stack,
     abort: (reason: Error) => void,
   ) {
     this.#faultHistory = new FaultHistory(managerIds.map((id) => world.memberProcess(id)));
     this.#ledger = new Ledger(this.#faultHistory);
     this.#loss = new LossChecker(this.#ledger, this.#faultHistory, this.#begunAt);
     this.#watch = new HostWatch(world.rest, this.#faultHistory, this.#ledger);
-    const child = world.inside(proberCommand);
+    const child = world.places.startCommand(proberCommand);
     child.once('exit', () => abort(new Error('the prober has ended')));
     this.#prober = new Prober(child, {
       onProbes: (probes) => this.#loss.take(probes),

@@ -1,11 +1,11 @@
 // The sandboxes of a run: network namespaces with a socket of the prober. One client at a time uses a sandbox; some are recreated between
 // uses. A reboot of the host removes its sandboxes.
 
+import type { Stack } from '@skein/harness';
 import type { Random } from '@skein/simulation';
 import { netnsOfContainer } from '@skein/local-cluster';
 import { sandboxes, type Sandbox } from './plan';
 import type { Prober } from './prober';
-import type { World } from './world';
 
 interface Slot extends Sandbox {
   /** Counts how often it was created; part of the namespace's name. */
@@ -24,7 +24,7 @@ export class Sandboxes {
   readonly #slots: Slot[] = sandboxes.map((one) => ({ ...one, life: 0, state: 'away' }));
 
   constructor(
-    private readonly world: World,
+    private readonly world: Stack,
     private readonly prober: Prober,
   ) {}
 

@@ -4,7 +4,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseErrorHelp } from '@skein/contracts';
-import { LocalCluster } from '@skein/local-cluster';
+import { Stack } from '@skein/harness';
+import type { LocalCluster } from '@skein/local-cluster';
 import { lastingProblems } from '@skein/waiting';
 import { fuzzGateway, type FuzzOutcome } from './fuzz-gateway';
 import { ClusterCheck } from './cluster-check';
@@ -45,12 +46,12 @@ const settleMs = 30_000;
 
 export async function verifyGateway(options: VerifyGatewayOptions): Promise<GatewayReport> {
   const { home, path, signal, step } = options;
-  const cluster = await LocalCluster.startPassing({ home, path, progress: step, signal });
+  const stack = await Stack.start({ home, path, progress: step, signal });
   try {
-    return await run(cluster, options);
+    return await run(stack.cluster, options);
   } finally {
-    options.beforeStop?.(cluster.record.dataDir);
-    await cluster.stop();
+    options.beforeStop?.(stack.dataDir);
+    await stack.stop();
   }
 }
 

@@ -2,10 +2,11 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { limits } from '@skein/contracts';
+import { Stack } from '@skein/harness';
 import { Messenger, readCredentials } from '@skein/messaging';
 import type { Sample } from '../figure';
-import { BenchStack, type BenchStackOptions } from '../stack/bench-stack';
-import { addTimes, type ProcessTimes } from '../stack/process-times';
+import { type BenchStackOptions, stackOptions } from '../stack/bench-stack';
+import { addTimes, type ProcessTimes, timesOf } from '../stack/process-times';
 import { addressLoad, attachLoad, detachLoad, type LoadResult } from './attach-load';
 
 export interface AddressPlan {
@@ -40,7 +41,7 @@ export function costRow(figure: string, title: string, ms: ProcessTimes, count: 
 }
 
 interface Stage {
-  readonly stack: BenchStack;
+  readonly stack: Stack;
   readonly messenger: Messenger;
 }
 
@@ -69,7 +70,7 @@ export class AddressBench {
     private readonly options: Omit<BenchStackOptions, 'hosts'>,
   ) {}
 
-  private get stack(): BenchStack {
+  private get stack(): Stack {
     return this.current.stack;
   }
 
@@ -90,7 +91,7 @@ export class AddressBench {
     this.made.length = 0;
     this.attached = { total: 0, inRound: 0 };
     this.networks = { plain: 0, large: 0 };
-    const stack = await BenchStack.start({ ...this.options, hosts: hosts.length }, signal);
+    const stack = await Stack.start(stackOptions({ ...this.options, hosts: hosts.length }, signal));
     try {
       const messenger = await peopleMessenger(stack);
       try {
@@ -139,7 +140,7 @@ export class AddressBench {
 
   /** Cost of a second without requests: heartbeats, gossip, probes and checks for drift. */
   private async idle(): Promise<CostRow> {
-    const { times } = await this.stack.timesOf(() => delay(idleMs));
+    const { times } = await timesOf(this.stack.cluster, () => delay(idleMs));
     return costRow('idle, a second', 'one second without requests', times, idleMs / 1_000);
   }
 
@@ -161,7 +162,7 @@ export class AddressBench {
   async measureRound(figure: Measurement, round: number): Promise<void> {
     this.attached.inRound = 0;
     await figure.prepare?.(this);
-    const { result, times } = await this.stack.timesOf(() => figure.run(this));
+    const { result, times } = await timesOf(this.stack.cluster, () => figure.run(this));
     const sample = {
       rate: result.ratePerSecond,
       p50: result.p50Us / 1_000,
@@ -185,7 +186,7 @@ export class AddressBench {
   }
 }
 
-async function peopleMessenger(stack: BenchStack): Promise<Messenger> {
+async function peopleMessenger(stack: Stack): Promise<Messenger> {
   const { natsUrl, natsCreds } = stack.cluster.record;
   const credentials = readCredentials(natsCreds);
   return Messenger.connect({ servers: [natsUrl], name: 'bench', credentials });

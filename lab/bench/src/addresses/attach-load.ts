@@ -3,10 +3,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { allocateContract, type ReplyOf } from '@skein/contracts';
-import type { HttpClient } from '@skein/harness';
+import { answerOf, type HttpClient, type Stack } from '@skein/harness';
 import type { Messenger } from '@skein/messaging';
 import { closedLoop, type LoopResult } from '../closed-loop';
-import { answerOf, type BenchStack } from '../stack/bench-stack';
 
 export interface LoadOptions {
   readonly warmUpMs: number;
@@ -30,7 +29,7 @@ const path = (network: string): string => `/v1/networks/${network}/endpoints`;
 
 /** Attaches endpoints to the hosts in turn. The rate counts endpoints; the times are of requests. */
 export async function attachLoad(
-  stack: BenchStack,
+  stack: Stack,
   options: LoadOptions & {
     readonly network: string;
     readonly hosts: readonly string[];
@@ -70,7 +69,7 @@ export async function attachLoad(
 
 /** Detaches the given endpoints until none is left or the time is up. */
 export async function detachLoad(
-  stack: BenchStack,
+  stack: Stack,
   options: LoadOptions & {
     readonly callers: number;
     readonly endpoints: readonly { readonly network: string; readonly id: string }[];
@@ -140,7 +139,7 @@ type Free = <Result>(use: (client: HttpClient) => Promise<Result>) => Promise<Re
 
 /** Opens a connection for each caller; each call uses a free one. */
 async function withConnections<Result>(
-  stack: BenchStack,
+  stack: Stack,
   callers: number,
   run: (free: Free) => Promise<Result>,
 ): Promise<Result> {

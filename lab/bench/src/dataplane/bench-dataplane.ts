@@ -1,7 +1,7 @@
 // `bench dataplane`: measures traffic between two hosts over Skein, and in the same run over Swarm's overlay on the same hosts. Bare veth
 // and Docker's local bridge show the upper limits. Its steps show what each layer between bare veth and Skein costs.
 
-import { Places } from '@skein/harness';
+import { DockerStack, type Places, Stack } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
 import { answered, demandRoot, interruptible, machineOf, type BenchRun } from '../bench-run';
 import type { Sample } from '../figure';
@@ -9,8 +9,7 @@ import { limitRows, spreadIn, type LimitRow } from '../limit-rows';
 import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';
 import type { Spread } from '../spread';
-import { BenchStack } from '../stack/bench-stack';
-import { EngineStack } from '../docker/engine-stack';
+import { stackOptions } from '../stack/bench-stack';
 import { tuneUnderlay } from './big-tcp';
 import { buildEncryptedWays, handMade, type EncryptedWays } from './encrypted';
 import { cpu, encryptedMeasure, figures, type Figure } from './figures';
@@ -68,10 +67,11 @@ export async function benchDataplane(options: DataplaneOptions): Promise<Datapla
   return interruptible(async (signal) => {
     const machine = machineOf(options);
     const parts = { home, path, profileDir, progress };
-    const engines = withSwarm ? await EngineStack.start(parts, signal) : null;
-    const stack = engines?.stack ?? (await BenchStack.start({ ...parts, hosts: 2 }, signal));
+    const engines = withSwarm ? await DockerStack.start(path, stackOptions(parts, signal)) : null;
+    const stack =
+      engines?.stack ?? (await Stack.start(stackOptions({ ...parts, hosts: 2 }, signal)));
     try {
-      const places = engines?.places ?? new Places(stack.cluster, { home, path });
+      const { places } = stack;
       const ways: NamedWay[] = await buildSkeinWays(stack, engines);
       if (engines !== null) ways.push(...(await buildDockerWays(engines, progress)));
       await places.script(steps.flatMap(({ build }) => build));

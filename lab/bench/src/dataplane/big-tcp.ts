@@ -5,13 +5,12 @@ import type { HostView } from '@skein/contracts';
 import { netnsOfHost, underlayPort } from '@skein/local-cluster';
 import { setGsoMaxBytes } from '@skein/netlink';
 import { bigTcpBytes } from '@skein/dataplane';
-import type { Place, Places } from '@skein/harness';
+import type { Place, Places, Stack } from '@skein/harness';
 import { waitFor } from '../bench-run';
-import type { BenchStack } from '../stack/bench-stack';
 
 /** Returns when Skein's interfaces in `ends` take large packets. Returns the reason if this machine has no BIG TCP, otherwise null. */
 export async function tuneUnderlay(
-  stack: BenchStack,
+  stack: Stack,
   places: Places,
   ends: readonly Place[],
 ): Promise<string | null> {

@@ -1,11 +1,10 @@
 // The connections for the figure `encrypted`: an encrypted network of Skein, a hand-made VXLAN device over the same kind of WireGuard, and
 // that WireGuard alone. The hand-made one has Skein's MTU, and no bridge, sandbox or filter.
 
-import type { Places } from '@skein/harness';
+import type { Places, Stack } from '@skein/harness';
 import { netnsOfHost } from '@skein/local-cluster';
 import { wireguardSupport } from '@skein/netlink';
 import { answered } from '../bench-run';
-import type { BenchStack } from '../stack/bench-stack';
 import type { Way } from './transfer';
 import { namespaceWay, type NamedWay } from './ways';
 
@@ -24,7 +23,7 @@ const netnsOf = (side: number): string => netnsOfHost(`h${side}`);
 
 /** Returns the reason if this machine can't. */
 export async function buildEncryptedWays(
-  stack: BenchStack,
+  stack: Stack,
   places: Places,
 ): Promise<EncryptedWays | string> {
   const support = await wireguardSupport();

@@ -1,9 +1,7 @@
 // Creates the connections between two hosts that are compared: Skein between Docker containers (if there are engines) and between plain
 // namespaces, Swarm's overlay, and Docker's bridge within one host.
 
-import type { BenchStack } from '../stack/bench-stack';
-import type { EngineHost, EngineStack } from '../docker/engine-stack';
-import { haveObjects } from '../docker/overlay';
+import type { DockerStack, HostId, Stack } from '@skein/harness';
 import { createOverlay, startSwarm } from '../docker/swarm';
 import type { Way } from './transfer';
 
@@ -17,19 +15,19 @@ const overlay = 'bench-swarm';
 
 /** The first one is compared with the peer. */
 export async function buildSkeinWays(
-  stack: BenchStack,
-  engines: EngineStack | null,
+  stack: Stack,
+  engines: DockerStack | null,
 ): Promise<NamedWay[]> {
   const subnets = [{ cidr: '10.251.0.0/24' }];
   await stack.ask('POST', '/v1/networks', { name: network, subnets });
   const way = await namespaceWay(stack, network);
   if (engines === null) return [{ name: 'skein', way }];
-  await haveObjects(engines.engines, network);
+  await engines.hasObjects(network);
   const containers = await containerWay(engines, 'skein', network, ['h1', 'h2']);
   return [containers, { name: 'skein, plain namespaces', way }];
 }
 
-export async function namespaceWay(stack: BenchStack, on: string): Promise<Way> {
+export async function namespaceWay(stack: Stack, on: string): Promise<Way> {
   const attach = async (host: string, name: string): Promise<string> => {
     const { netns } = await stack.cluster.control.call('addContainer', { name });
     const body = { host, name, sandbox: { netns } };
@@ -45,7 +43,7 @@ export async function namespaceWay(stack: BenchStack, on: string): Promise<Way> 
 }
 
 export async function buildDockerWays(
-  engines: EngineStack,
+  engines: DockerStack,
   progress: (text: string) => void,
 ): Promise<NamedWay[]> {
   progress('starting: Swarm on the same engines');
@@ -58,10 +56,10 @@ export async function buildDockerWays(
 }
 
 async function containerWay(
-  engines: EngineStack,
+  engines: DockerStack,
   name: string,
   on: string,
-  [clientHost, serverHost]: readonly [EngineHost, EngineHost],
+  [clientHost, serverHost]: readonly [HostId, HostId],
 ): Promise<NamedWay> {
   const client = await engines.container(clientHost, `${on}-client`, '--network', on);
   const server = await engines.container(serverHost, `${on}-server`, '--network', on);

@@ -1,14 +1,15 @@
 // `bench docker`: measures how long users wait for Docker commands with Skein, and in the same run with Swarm on the same engines. Docker's
 // own bridge shows the limit. Each round measures all of them once.
 
+import { DockerStack } from '@skein/harness';
 import { interruptible, machineOf, type BenchRun } from '../bench-run';
 import type { Measure, Sample } from '../figure';
 import { limitRows, type LimitRow } from '../limit-rows';
 import type { Machine } from '../machine';
 import { ofPairs, type Ratio } from '../ratio';
+import { stackOptions } from '../stack/bench-stack';
 import { ConnectBench, connectMeasures, worstMeasures, type ConnectKind } from './connect-figures';
 import { startMeasures, timeStart, type StartKind } from './container-starts';
-import { EngineStack } from './engine-stack';
 import { manyMeasures, runMany } from './many-containers';
 import { localBridge, outboundOverlay, type Overlay, skeinOverlay, swarmOverlay } from './overlay';
 
@@ -44,7 +45,7 @@ export async function benchDocker(options: DockerBenchOptions): Promise<DockerRe
   const { home, path, rounds, containers, only, withSwarm, progress } = options;
   return interruptible(async (signal) => {
     const machine = machineOf(options);
-    const stack = await EngineStack.start({ home, path, progress }, signal);
+    const stack = await DockerStack.start(path, stackOptions({ home, path, progress }, signal));
     try {
       const overlays = [await skeinOverlay(stack), await localBridge(stack)];
       if (withSwarm) {
@@ -76,7 +77,7 @@ class DockerBench {
   #startOverlays: Overlay[] | undefined;
 
   constructor(
-    private readonly stack: EngineStack,
+    private readonly stack: DockerStack,
     private readonly overlays: readonly Overlay[],
     private readonly options: DockerBenchOptions,
     private readonly signal: AbortSignal,

@@ -3,9 +3,9 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
+import type { DockerStack, HostId } from '@skein/harness';
 import { answered } from '../bench-run';
 import type { Measure, Sample } from '../figure';
-import type { EngineHost, EngineStack } from './engine-stack';
 import { observerHostOf, type Overlay } from './overlay';
 
 export const connectMeasures = (goalMs: number | null): readonly Measure[] => [
@@ -29,7 +29,7 @@ interface Stage {
   readonly kind: ConnectKind;
   readonly overlay: Overlay;
   /** The host on which a container is connected and disconnected repeatedly. */
-  readonly host: EngineHost;
+  readonly host: HostId;
   readonly target: string;
   readonly observer: number;
   nextAddress: number;
@@ -54,7 +54,7 @@ const quietMs = 65_000;
 export class ConnectBench {
   readonly #stages: Stage[] = [];
 
-  constructor(private readonly stack: EngineStack) {}
+  constructor(private readonly docker: DockerStack) {}
 
   async prepare(overlay: Overlay, kind: ConnectKind): Promise<void> {
     const host = kind === 'cold' ? 'h3' : 'h2';
@@ -62,16 +62,16 @@ export class ConnectBench {
     const on = ['--network', overlay.network];
     const watching = observerHostOf(overlay, host);
     // On Docker's bridge, which is limited to one host, the observer is on the same host and makes the network warm itself.
-    if (kind !== 'cold') await this.stack.container(host, `${of}-neighbor`, ...on);
-    const observer = await this.stack.container(watching, `${of}-observer`, ...on);
+    if (kind !== 'cold') await this.docker.container(host, `${of}-neighbor`, ...on);
+    const observer = await this.docker.container(watching, `${of}-observer`, ...on);
     const file = '/proc/sys/net/ipv4/neigh/eth0/retrans_time_ms';
     const quick = ['sh', '-c', `echo ${askAgainMs} > ${file}`];
-    await this.stack.places.run({ at: 'process', pid: observer }, quick);
+    await this.docker.stack.places.run({ at: 'process', pid: observer }, quick);
     const target = `${of}-target`;
     if (kind === 'lone') {
-      await this.stack.container(host, target);
-      await this.stack.engines[host].run('network', 'disconnect', 'none', target);
-    } else await this.stack.container(host, target, '--network', 'bridge');
+      await this.docker.container(host, target);
+      await this.docker.engines[host].run('network', 'disconnect', 'none', target);
+    } else await this.docker.container(host, target, '--network', 'bridge');
     const nextAddress = firstAddress[kind];
     this.#stages.push({ kind, overlay, host, target, observer, nextAddress });
   }
@@ -94,14 +94,14 @@ export class ConnectBench {
     // This pause lets the observer start, and the work of the last disconnect end.
     await delay(100);
     const command = ['network', 'connect', ...options, overlay.network, target];
-    const { code, stderr, tookMs } = await this.stack.engines[host].try(...command);
+    const { code, stderr, tookMs } = await this.docker.engines[host].try(...command);
     if (code !== 0)
       throw new SkeinError('internal', `docker network connect, ${overlay.name}: ${stderr.trim()}`);
     return tookMs;
   }
 
   async #disconnect({ overlay, host, target }: Stage): Promise<void> {
-    await this.stack.engines[host].run('network', 'disconnect', overlay.network, target);
+    await this.docker.engines[host].run('network', 'disconnect', overlay.network, target);
   }
 
   /** The observer must know the address beforehand, so this connect names it with `--ip`. */
@@ -115,7 +115,10 @@ export class ConnectBench {
     });
     const connectedAt = Date.now();
     // Pings separately, since the observer's output is only available at its end.
-    await answered(this.stack.places, { client: { at: 'process', pid: stage.observer }, address });
+    await answered(this.docker.stack.places, {
+      client: { at: 'process', pid: stage.observer },
+      address,
+    });
     const firstAt = firstAnswer(await watch.end());
     await this.#disconnect(stage);
     return {
@@ -125,7 +128,7 @@ export class ConnectBench {
   }
 
   #watch(observer: number, address: string): { end: () => Promise<string> } {
-    const { control } = this.stack.stack.cluster;
+    const { control } = this.docker.stack.cluster;
     const tag = `observer-${address}`;
     const ping = ['ping', '-n', '-D', '-i', pingEveryS, address];
     const argv = ['nsenter', '--target', String(observer), '--net', '--', ...ping];

@@ -2,8 +2,8 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { imageName } from '@skein/docker-engines';
+import type { DockerStack } from '@skein/harness';
 import type { Measure, Sample } from '../figure';
-import type { EngineStack } from './engine-stack';
 
 export type StartKind = 'start' | 'restart';
 
@@ -20,7 +20,7 @@ export function startMeasures(kind: StartKind): [Measure, Measure] {
 
 /** Starts one container, restarts it if that is measured, and removes it. */
 export async function timeStart(
-  { engines: { h1 } }: EngineStack,
+  { engines: { h1 } }: DockerStack,
   network: string,
   kind: StartKind,
 ): Promise<Sample> {

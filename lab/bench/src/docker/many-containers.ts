@@ -1,8 +1,8 @@
 // Starts many containers on three hosts at the same time, like a stack of services. Measures the time until all run, the time of each
 // `docker run`, and how many containers don't answer one that was there before.
 
+import { type DockerStack, type HostId, hostIds } from '@skein/harness';
 import type { Measure, Sample } from '../figure';
-import { type EngineHost, engineHosts, type EngineStack } from './engine-stack';
 import type { Overlay } from './overlay';
 
 export const manyMeasures: readonly Measure[] = [
@@ -16,23 +16,23 @@ export const manyMeasures: readonly Measure[] = [
 const atOnce = 2;
 
 export async function runMany(
-  stack: EngineStack,
+  docker: DockerStack,
   overlay: Overlay,
   count: number,
 ): Promise<Sample> {
   const observer = overlay.crossesHosts
-    ? await stack.container('h1', 'many-observer', '--network', overlay.network)
+    ? await docker.container('h1', 'many-observer', '--network', overlay.network)
     : null;
   const names = Array.from({ length: count }, (_, at) => `many-${at + 1}`);
-  const hostOf = (at: number): EngineHost => engineHosts[at % engineHosts.length] ?? 'h1';
+  const hostOf = (at: number): HostId => hostIds[at % hostIds.length] ?? 'h1';
   const startedAt = performance.now();
   const times: number[] = [];
-  const starts = engineHosts.flatMap((host) => {
+  const starts = hostIds.flatMap((host) => {
     const mine = names.filter((_, at) => hostOf(at) === host);
     return Array.from({ length: atOnce }, async () => {
       for (let name = mine.shift(); name !== undefined; name = mine.shift()) {
         const before = performance.now();
-        await stack.container(host, name, '--network', overlay.network);
+        await docker.container(host, name, '--network', overlay.network);
         times.push(performance.now() - before);
       }
     });
@@ -40,11 +40,11 @@ export async function runMany(
   await Promise.all(starts);
   const untilAllRun = (performance.now() - startedAt) / 1_000;
   const missing: Sample = observer === null ? {} : { 'not reached': await notReached() };
-  for (const host of engineHosts) {
+  for (const host of hostIds) {
     const mine = names.filter((_, at) => hostOf(at) === host);
-    await stack.engines[host].run('rm', '-f', ...mine);
+    await docker.engines[host].run('rm', '-f', ...mine);
   }
-  if (observer !== null) await stack.engines.h1.run('rm', '-f', 'many-observer');
+  if (observer !== null) await docker.engines.h1.run('rm', '-f', 'many-observer');
   const sorted = times.toSorted((one, other) => one - other);
   return {
     'until all run': untilAllRun,
@@ -56,15 +56,15 @@ export async function runMany(
   async function notReached(): Promise<number> {
     const format = `{{(index .NetworkSettings.Networks "${overlay.network}").IPAddress}}`;
     const addresses: string[] = [];
-    for (const host of engineHosts) {
+    for (const host of hostIds) {
       const mine = names.filter((_, at) => hostOf(at) === host);
-      const text = await stack.engines[host].run('inspect', '-f', format, ...mine);
+      const text = await docker.engines[host].run('inspect', '-f', format, ...mine);
       addresses.push(...text.split('\n'));
     }
     const each = 'for a in "$@"; do ping -n -c 1 -W 1 "$a" >/dev/null || echo "$a"; done';
     const argv = ['sh', '-c', each, 'sh', ...addresses];
     const place = { at: 'process', pid: observer ?? 0 } as const;
-    const text = await stack.places.run(place, argv, 240_000);
+    const text = await docker.stack.places.run(place, argv, 240_000);
     return text.split('\n').filter((line) => line !== '').length;
   }
 }

@@ -1,7 +1,6 @@
 // A network for containers of several engines: Skein's, Swarm's overlay, or each engine's own bridge.
 
-import { waitFor } from '../bench-run';
-import { type EngineStack, engineHosts, type EngineHost } from './engine-stack';
+import { type DockerStack, type HostId, hostIds } from '@skein/harness';
 import { createOverlay, startSwarm } from './swarm';
 
 export interface Overlay {
@@ -14,50 +13,49 @@ export interface Overlay {
   readonly crossesHosts: boolean;
 }
 
-export function skeinOverlay(stack: EngineStack): Promise<Overlay> {
+export function skeinOverlay(stack: DockerStack): Promise<Overlay> {
   return createNetwork(stack, 'bench', '10.251.7', {});
 }
 
-export function outboundOverlay(stack: EngineStack): Promise<Overlay> {
+export function outboundOverlay(stack: DockerStack): Promise<Overlay> {
   return createNetwork(stack, 'bench-outbound', '10.251.8', { outbound: true });
 }
 
 async function createNetwork(
-  { stack, engines }: EngineStack,
+  docker: DockerStack,
   name: string,
   prefix: string,
   options: object,
 ): Promise<Overlay> {
   const cidr = `${prefix}.0/24`;
   // The networks of a new cluster have these spares.
-  await stack.ask('POST', '/v1/networks', { name, subnets: [{ cidr }], spares: 4, ...options });
-  await haveObjects(engines, name);
+  await docker.stack.ask('POST', '/v1/networks', {
+    name,
+    subnets: [{ cidr }],
+    spares: 4,
+    ...options,
+  });
+  await docker.hasObjects(name);
   return { name: 'skein', network: name, prefix, crossesHosts: true };
 }
 
-/** Waits until the agents have created a Docker network on each engine. */
-export async function haveObjects(engines: EngineStack['engines'], name: string): Promise<void> {
-  for (const host of engineHosts)
-    await waitFor(`the network on ${host}`, () => engines[host].run('network', 'inspect', name));
-}
-
-export async function swarmOverlay(stack: EngineStack): Promise<Overlay> {
+export async function swarmOverlay(stack: DockerStack): Promise<Overlay> {
   const prefix = '10.252.7';
   await startSwarm(stack);
   await createOverlay(stack, 'bench-swarm', `${prefix}.0/24`);
   return { name: 'swarm', network: 'bench-swarm', prefix, crossesHosts: true };
 }
 
-export async function localBridge({ engines }: EngineStack): Promise<Overlay> {
+export async function localBridge({ engines }: DockerStack): Promise<Overlay> {
   const prefix = '10.253.7';
   const network = 'bench-bridge';
-  for (const host of engineHosts) {
+  for (const host of hostIds) {
     await engines[host].run('network', 'create', '--subnet', `${prefix}.0/24`, network);
   }
   return { name: "docker's bridge", network, prefix, crossesHosts: false };
 }
 
 /** The host of the observer: another host, or the same one if the network is limited to one host. */
-export function observerHostOf({ crossesHosts }: Overlay, host: EngineHost): EngineHost {
+export function observerHostOf({ crossesHosts }: Overlay, host: HostId): HostId {
   return crossesHosts ? 'h1' : host;
 }

@@ -8,12 +8,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { Stack } from '@skein/harness';
 import { memoryOf, searchPath } from '@skein/local-cluster';
 import { interruptible, machineOf, type BenchRun } from '../bench-run';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import type { Machine } from '../machine';
-import { BenchStack } from '../stack/bench-stack';
-import { cpuMs } from '../stack/process-times';
+import { stackOptions } from '../stack/bench-stack';
+import { cpuMs, timesOf } from '../stack/process-times';
 
 export interface FootprintOptions extends BenchRun {
   readonly quick: boolean;
@@ -77,7 +78,7 @@ function measurePackage(options: FootprintOptions): Promise<FootprintReport> {
     const starts: Sample[] = [];
     for (;;) {
       const startedAt = performance.now();
-      const stack = await BenchStack.start({ home, path, hosts: 3, progress }, signal);
+      const stack = await Stack.start(stackOptions({ home, path, hosts: 3, progress }, signal));
       try {
         const subnets = [{ cidr: '10.64.0.0/24' }];
         await stack.ask('POST', '/v1/networks', { name: network, subnets });
@@ -102,7 +103,7 @@ function measurePackage(options: FootprintOptions): Promise<FootprintReport> {
   });
 }
 
-async function attachContainer(stack: BenchStack, host: string): Promise<void> {
+async function attachContainer(stack: Stack, host: string): Promise<void> {
   const name = `on-${host}`;
   const { netns } = await stack.cluster.control.call('addContainer', { name });
   const path = `/v1/networks/${network}/endpoints?wait=10000`;
@@ -110,12 +111,12 @@ async function attachContainer(stack: BenchStack, host: string): Promise<void> {
 }
 
 async function measureIdle(
-  stack: BenchStack,
+  stack: Stack,
   idleMs: number,
   signal: AbortSignal,
 ): Promise<ProcessFootprint[]> {
   const { control, record } = stack.cluster;
-  const { times } = await stack.timesOf(() => delay(idleMs, null, { signal }));
+  const { times } = await timesOf(stack.cluster, () => delay(idleMs, null, { signal }));
   const { processes } = await control.call('status', {});
   const kib = new Map(processes.map(({ name, proportionalKib }) => [name, proportionalKib]));
   kib.set('supervisor', memoryOf(record.supervisor.pid).proportionalKib);
@@ -142,7 +143,7 @@ function idleRows(processes: readonly ProcessFootprint[]): FigureRow[] {
 
 /** Runs the launcher, as a user does. The peer is a Node process that does nothing. */
 async function commandRows(
-  { cluster }: BenchStack,
+  { cluster }: Stack,
   { home, path }: FootprintOptions,
   rounds: number,
 ): Promise<FigureRow[]> {

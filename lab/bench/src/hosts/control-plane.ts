@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { inboxPrefixOf } from '@skein/authority';
-import { HttpClient } from '@skein/harness';
+import { answerOf, HttpClient } from '@skein/harness';
 import {
   createLayout,
   credentialsFile,
@@ -16,7 +16,6 @@ import {
 } from '@skein/local-cluster';
 import { Messenger, readCredentials } from '@skein/messaging';
 import { cpuMsOf, loopbackProcess } from '../processes';
-import { answerOf } from '../stack/bench-stack';
 import type { WorldSettings } from '../world-settings';
 
 export interface Pause {

@@ -3,7 +3,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
-import type { BenchStack } from '../stack/bench-stack';
+import type { Stack } from '@skein/harness';
 
 export interface Attach {
   readonly ms: number;
@@ -30,7 +30,7 @@ const reconnectPauseMs = 50;
 
 /** Resolves when the last attach has been answered or has failed. */
 export async function attachSteadily(
-  { cluster }: Pick<BenchStack, 'cluster'>,
+  { cluster }: Pick<Stack, 'cluster'>,
   options: AttachStreamOptions,
 ): Promise<Attach[]> {
   const { count, perSecond, networks, hosts, sent } = options;

@@ -2,9 +2,10 @@
 // each kind of process how many attaches failed or were slow. The local cluster restarts the killed processes.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Stack } from '@skein/harness';
 import { waitFor, type BenchRun } from '../bench-run';
 import type { Machine } from '../machine';
-import { type BenchStack, withStack } from '../stack/bench-stack';
+import { withStack } from '../stack/bench-stack';
 import { attachSteadily, type Attach } from './attach-stream';
 
 export const killTargets = [
@@ -90,11 +91,7 @@ export async function benchKills(options: KillsOptions): Promise<KillsReport> {
   );
 }
 
-async function attachAndKill(
-  stack: BenchStack,
-  target: KillTarget,
-  kill: number,
-): Promise<Attach[]> {
+async function attachAndKill(stack: Stack, target: KillTarget, kill: number): Promise<Attach[]> {
   const process = await processOf(stack, target, kill);
   let killed: Promise<unknown> = Promise.resolve();
   const attaches = await attachSteadily(stack, {
@@ -119,11 +116,7 @@ interface ClusterStatus {
 }
 
 /** The name of the process to kill. Hosts and followers are killed in turn. */
-async function processOf(
-  stack: BenchStack,
-  target: KillTarget,
-  kill: number,
-): Promise<string | null> {
+async function processOf(stack: Stack, target: KillTarget, kill: number): Promise<string | null> {
   if (target === 'none') return null;
   if (target === 'agent') return `agent-${hosts[kill % hosts.length]}`;
   if (target !== 'leader' && target !== 'follower') return target;
@@ -133,7 +126,7 @@ async function processOf(
 }
 
 /** Waits until the cluster has recovered from the last kill: every process runs, every replica follows the leader, every host is up. */
-export async function settled(stack: BenchStack, signal: AbortSignal): Promise<void> {
+export async function settled(stack: Stack, signal: AbortSignal): Promise<void> {
   await waitFor(
     'the cluster to recover',
     () => signal.aborted || isSettled(stack),
@@ -142,7 +135,7 @@ export async function settled(stack: BenchStack, signal: AbortSignal): Promise<v
   signal.throwIfAborted();
 }
 
-async function isSettled(stack: BenchStack): Promise<boolean> {
+async function isSettled(stack: Stack): Promise<boolean> {
   const { processes } = await stack.cluster.control.call('status', {});
   if (!processes.every(({ running }) => running)) return false;
   const cluster = (await stack.askUntilDone('GET', '/v1/cluster')) as ClusterStatus;

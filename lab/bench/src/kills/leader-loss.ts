@@ -1,8 +1,9 @@
 // Measures the time from the death of the managers' leader until an attach that was sent after it is answered.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import { Stack } from '@skein/harness';
 import { rowsOf, type FigureRow, type Sample } from '../figure';
-import { BenchStack } from '../stack/bench-stack';
+import { stackOptions } from '../stack/bench-stack';
 import { settled, type KillsOptions } from './bench-kills';
 
 /** A manager that has just restarted is still busy. */
@@ -12,7 +13,7 @@ export async function measureLeaderLoss(
   { kills, ...options }: Omit<KillsOptions, 'only'>,
   signal: AbortSignal,
 ): Promise<FigureRow[]> {
-  const stack = await BenchStack.start({ ...options, hosts: 3 }, signal);
+  const stack = await Stack.start(stackOptions({ ...options, hosts: 3 }, signal));
   try {
     const { control, hosts } = stack.cluster;
     const attach = (host: string): Promise<unknown> =>

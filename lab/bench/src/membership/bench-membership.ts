@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
-import type { HttpClient } from '@skein/harness';
+import type { HttpClient, Stack } from '@skein/harness';
 import type { BenchRun } from '../bench-run';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import type { Machine } from '../machine';
-import { type BenchStack, withStack } from '../stack/bench-stack';
+import { withStack } from '../stack/bench-stack';
 import { SerfPeer } from './serf-peer';
 
 export interface MembershipOptions extends BenchRun {
@@ -65,7 +65,7 @@ export async function benchMembership(options: MembershipOptions): Promise<Membe
 
 class MembershipBench {
   constructor(
-    private readonly stack: BenchStack,
+    private readonly stack: Stack,
     private readonly peer: SerfPeer | null,
     private readonly options: MembershipOptions,
     private readonly signal: AbortSignal,

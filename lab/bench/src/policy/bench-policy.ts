@@ -3,7 +3,7 @@
 
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
-import { Places } from '@skein/harness';
+import { Places, type Stack } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
 import { answered, demandRoot, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
@@ -11,7 +11,7 @@ import { inAnyOrder } from '../dataplane/turns';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
 import type { ServicesReport } from '../services/bench-services';
-import { type BenchStack, withStack } from '../stack/bench-stack';
+import { withStack } from '../stack/bench-stack';
 
 export interface PolicyOptions extends BenchRun {
   readonly rounds: number;
@@ -63,7 +63,7 @@ class PolicyBench {
   readonly #random = seededRandom(1);
 
   constructor(
-    private readonly stack: BenchStack,
+    private readonly stack: Stack,
     private readonly options: PolicyOptions,
     private readonly signal: AbortSignal,
   ) {

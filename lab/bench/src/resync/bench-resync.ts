@@ -6,11 +6,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
+import type { Stack } from '@skein/harness';
 import type { BenchRun } from '../bench-run';
 import { costRow } from '../addresses/address-bench';
 import type { StackReport } from '../addresses/bench-addresses';
 import { rowsOf, type Measure, type Sample } from '../figure';
-import { type BenchStack, withStack } from '../stack/bench-stack';
+import { withStack } from '../stack/bench-stack';
 import { addTimes, ProcessClock, timesBetween } from '../stack/process-times';
 
 export interface ResyncBenchOptions extends BenchRun {
@@ -78,7 +79,7 @@ const measures: readonly Measure[] = [
 
 /** Attaches one endpoint on h1 and all others on h2. Returns the network's VNI. */
 async function fill(
-  stack: BenchStack,
+  stack: Stack,
   endpoints: number,
   progress: (text: string) => void,
   signal: AbortSignal,
@@ -101,7 +102,7 @@ async function fill(
 }
 
 async function resync(
-  stack: BenchStack,
+  stack: Stack,
   netns: string,
   isEmpty: boolean,
 ): Promise<{ sample: Sample; ms: Record<string, number> }> {
@@ -115,7 +116,7 @@ async function resync(
   }
   const from = readFileSync(log, 'utf8').length;
   // The agent is a new process, so all of its processor time counts.
-  const before = { ...stack.clock.read(), [agent]: 0 };
+  const before = { ...(await ProcessClock.of(stack.cluster)).read(), [agent]: 0 };
   await control.call('start', { process: agent });
   const sample = await programmedAgain(log, from);
   const after = (await ProcessClock.of(stack.cluster)).read();

@@ -13,14 +13,15 @@ import {
   type CniHost,
   type ProgramAnswer,
 } from '@skein/docker-engines';
+import { DockerStack } from '@skein/harness';
 import { cgroupParentOf, identityDir } from '@skein/local-cluster';
 import { resolverAddress } from '@skein/names';
 import { interruptible, machineOf, type BenchRun } from '../bench-run';
-import { EngineStack } from '../docker/engine-stack';
 import { localBridge, outboundOverlay, skeinOverlay } from '../docker/overlay';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';
+import { stackOptions } from '../stack/bench-stack';
 
 export const runtimeGroups = ['docker', 'podman', 'containerd'];
 
@@ -58,7 +59,7 @@ export async function benchRuntimes(options: RuntimesOptions): Promise<RuntimesR
   const { home, path, rounds, only = runtimeGroups, progress } = options;
   return interruptible<RuntimesReport>(async (signal) => {
     const machine = machineOf(options);
-    const stack = await EngineStack.start({ home, path, progress }, signal);
+    const stack = await DockerStack.start(path, stackOptions({ home, path, progress }, signal));
     const folder = mkdtempSync(join(tmpdir(), 'skein-runtimes-'));
     let podman: Podman | undefined;
     try {
@@ -129,7 +130,7 @@ async function measured(
  * On every network but its default bridge, Docker starts a resolver for the container. So a bridge of `docker network create`, which has
  * names like a Skein network, is compared too, with an outbound network.
  */
-async function dockerRuntimes(stack: EngineStack): Promise<Runtime[]> {
+async function dockerRuntimes(stack: DockerStack): Promise<Runtime[]> {
   const docker = stack.engines.h1;
   const command = ['--init', imageName, 'sleep', '86400'];
   const runtime: Runtime = {
@@ -179,7 +180,7 @@ async function done(running: Promise<ProgramAnswer>): Promise<void> {
   if (code !== 0) throw new SkeinError('internal', `The runtime ended with ${code}: ${stderr}`);
 }
 
-async function cniHost({ stack }: EngineStack, folder: string, path: string): Promise<CniHost> {
+async function cniHost({ stack }: DockerStack, folder: string, path: string): Promise<CniHost> {
   const cluster = (await stack.ask('GET', '/v1/cluster')) as { clusterId: string };
   return {
     folder,
@@ -190,7 +191,7 @@ async function cniHost({ stack }: EngineStack, folder: string, path: string): Pr
 }
 
 function installPlugin(
-  { stack }: EngineStack,
+  { stack }: DockerStack,
   { home, path }: RuntimesOptions,
   options: readonly string[],
 ): void {

@@ -2,10 +2,11 @@
 // memory of each process and its restart time, and checks that all parts know the same number of endpoints.
 
 import { SkeinError } from '@skein/contracts';
+import { type Stack, unlessTaken } from '@skein/harness';
 import type { BenchRun } from '../bench-run';
 import type { Machine } from '../machine';
 import { spreadOf } from '../spread';
-import { type BenchStack, unlessTaken, withStack } from '../stack/bench-stack';
+import { withStack } from '../stack/bench-stack';
 import { ProcessClock, timesBetween } from '../stack/process-times';
 import { countEverywhere, type Counts } from './counts';
 import { restartTimes, type RestartTimes } from './restarts';
@@ -73,11 +74,11 @@ class Grower {
   private behind = 0;
 
   private constructor(
-    private readonly stack: BenchStack,
+    private readonly stack: Stack,
     private readonly vni: number,
   ) {}
 
-  static async make(stack: BenchStack): Promise<Grower> {
+  static async make(stack: Stack): Promise<Grower> {
     const subnets = [{ cidr: '10.64.0.0/12' }];
     await stack.createNetwork({ name: network, subnets });
     const made = await stack.askUntilDone('GET', `/v1/networks/${network}`);

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { openDatabase } from '@skein/machine';
 import { keys, SkeinError } from '@skein/contracts';
-import type { BenchStack } from '../stack/bench-stack';
+import type { Stack } from '@skein/harness';
 
 export interface Counts {
   readonly store: number;
@@ -21,7 +21,7 @@ interface Counted {
   readonly placement: readonly string[];
 }
 
-export async function countEverywhere(stack: BenchStack, of: Counted): Promise<Counts> {
+export async function countEverywhere(stack: Stack, of: Counted): Promise<Counts> {
   const path = `/v1/networks/${of.network}`;
   const { id, endpoints } = (await stack.askUntilDone('GET', path)) as {
     id: string;
@@ -41,7 +41,7 @@ export async function countEverywhere(stack: BenchStack, of: Counted): Promise<C
 }
 
 /** Reads all pages, like `skein endpoint list`. */
-async function listCount(stack: BenchStack, path: string): Promise<number> {
+async function listCount(stack: Stack, path: string): Promise<number> {
   const ids = new Set<string>();
   for (let cursor: string | undefined = ''; cursor !== undefined;) {
     const after = cursor === '' ? '' : `&cursor=${encodeURIComponent(cursor)}`;
@@ -56,7 +56,7 @@ async function listCount(stack: BenchStack, path: string): Promise<number> {
 }
 
 /** The registry writes the file with a delay, so it is read until the count no longer changes. */
-async function historyCount(stack: BenchStack, networkId: string): Promise<number> {
+async function historyCount(stack: Stack, networkId: string): Promise<number> {
   const file = join(stack.cluster.record.dataDir, 'registry', 'registry.db');
   const database = openDatabase(file, { readOnly: true });
   try {
@@ -75,7 +75,7 @@ async function historyCount(stack: BenchStack, networkId: string): Promise<numbe
   }
 }
 
-async function kernelCount(stack: BenchStack, { vni }: Counted): Promise<number> {
+async function kernelCount(stack: Stack, { vni }: Counted): Promise<number> {
   const { hosts, control } = stack.cluster;
   let rows = 0;
   for (const host of hosts) {

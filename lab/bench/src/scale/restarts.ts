@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Stack } from '@skein/harness';
 import { programmedAgain } from '../resync/bench-resync';
-import type { BenchStack } from '../stack/bench-stack';
 import { ProcessClock } from '../stack/process-times';
 
 export interface Restart {
@@ -20,7 +20,7 @@ const manager = 'm1';
 const agent = 'agent-h1';
 
 export async function restartTimes(
-  stack: BenchStack,
+  stack: Stack,
   attachOnce: () => Promise<void>,
   progress: (text: string) => void,
 ): Promise<RestartTimes> {
@@ -51,7 +51,7 @@ export async function restartTimes(
 }
 
 /** Waits until the manager has everything that the leader has committed. */
-async function caughtUp(stack: BenchStack): Promise<void> {
+async function caughtUp(stack: Stack): Promise<void> {
   for (;;) {
     const cluster = (await stack.ask('GET', '/v1/cluster').catch(() => ({ members: [] }))) as {
       members: { id: string; lag: number; healthy: boolean }[];

@@ -2,7 +2,7 @@
 // without service addresses, and new connections with HAProxy in that network. Then it measures a change among thousands of services.
 
 import { join } from 'node:path';
-import { type Place, Places } from '@skein/harness';
+import { answerOf, type Place, type Places, type Stack } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
 import { answered, demandRoot, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
@@ -10,7 +10,7 @@ import { inAnyOrder } from '../dataplane/turns';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';
-import { answerOf, type BenchStack, withStack } from '../stack/bench-stack';
+import { withStack } from '../stack/bench-stack';
 
 export interface ServicesOptions extends BenchRun {
   readonly rounds: number;
@@ -51,11 +51,11 @@ class ServicesBench {
   readonly #random = seededRandom(1);
 
   constructor(
-    private readonly stack: BenchStack,
+    private readonly stack: Stack,
     private readonly options: ServicesOptions,
     private readonly signal: AbortSignal,
   ) {
-    this.#places = new Places(stack.cluster, options);
+    this.#places = stack.places;
   }
 
   async run(): Promise<FigureRow[]> {

@@ -39,6 +39,16 @@ export class ProcessClock {
   }
 }
 
+export async function timesOf<Result>(
+  cluster: LocalCluster,
+  action: () => Promise<Result>,
+): Promise<{ result: Result; times: ProcessTimes }> {
+  const clock = await ProcessClock.of(cluster);
+  const before = clock.read();
+  const result = await action();
+  return { result, times: timesBetween(before, clock.read()) };
+}
+
 export function timesBetween(before: ProcessTimes, after: ProcessTimes): ProcessTimes {
   return Object.fromEntries(
     Object.entries(after).map(([name, ms]) => [name, ms - (before[name] ?? 0)]),

@@ -7,8 +7,8 @@ import { promisify } from 'node:util';
 import { keys } from '@skein/contracts';
 import { agentNetnsPrefix, netnsOfHost } from '@skein/local-cluster';
 import { tunnelNetns } from '@skein/dataplane';
+import type { Stack } from '@skein/harness';
 import { lastingProblems } from '@skein/waiting';
-import type { World } from '../world';
 import { patienceMs, type Host, type Scene } from './scene';
 
 export const faultKinds = [
@@ -40,7 +40,7 @@ export class Faults {
   #epoch = 1;
 
   constructor(
-    private readonly world: World,
+    private readonly world: Stack,
     private readonly scene: Scene,
     private readonly home: string,
   ) {}

@@ -3,13 +3,13 @@
 
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Stack } from '@skein/harness';
 import { Random } from '@skein/simulation';
 import { lastingProblems } from '@skein/waiting';
 import { nowMs } from '../clock';
 import { lastLogged } from '../logs';
 import { proof, sortedCounts, type Proof } from '../report';
 import { inWorld, type ChaosOptions } from '../run';
-import type { World } from '../world';
 import { faultKinds, Faults, tunnelOn, type Fault } from './faults';
 import { hostIds, patienceMs, Scene } from './scene';
 import { lossesIn, WitnessClient, witnessCommand } from './witness';
@@ -51,9 +51,9 @@ class Run {
 
   constructor(
     private readonly options: ChaosOptions,
-    private readonly world: World,
+    private readonly world: Stack,
   ) {
-    this.#witness = new WitnessClient(world.inside(witnessCommand));
+    this.#witness = new WitnessClient(world.places.startCommand(witnessCommand));
     this.#scene = new Scene(world, this.#witness);
     this.#faults = new Faults(world, this.#scene, options.home);
   }

@@ -1,7 +1,7 @@
 // What the run sets up. The network `secret` has a client on h1, a backend of a service on h2, and its port published on h3, which has no
 // endpoint. A clear network keeps the VXLAN port of h1 and h2 open.
 
-import type { Asked } from '@skein/harness';
+import type { Asked, Stack } from '@skein/harness';
 import {
   agentNetnsPrefix,
   netnsOfContainer,
@@ -10,7 +10,6 @@ import {
 } from '@skein/local-cluster';
 import { lastingProblems } from '@skein/waiting';
 import { bare } from '../ledger';
-import type { World } from '../world';
 import type { Station } from './underlay-tap';
 import type { WitnessClient } from './witness';
 import { witnessPort, type Path } from './witness-main';
@@ -36,7 +35,7 @@ export class Scene {
   readonly #containers = new Map<Host, Container>();
 
   constructor(
-    private readonly world: World,
+    private readonly world: Stack,
     private readonly witness: WitnessClient,
   ) {}
 

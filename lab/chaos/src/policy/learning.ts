@@ -2,12 +2,12 @@
 // named it with the right reason.
 
 import type { LeftOutFlow } from '@skein/contracts';
+import type { Stack } from '@skein/harness';
 import { netnsOfHost } from '@skein/local-cluster';
 import { wireguardSupport } from '@skein/netlink';
 import { lastingProblems } from '@skein/waiting';
 import type { ProcessCalls } from '../process-calls';
 import { proof, type Proof } from '../report';
-import type { World } from '../world';
 import type { Dialer } from './dialer-main';
 import { learningCalls, learningNetwork, learningRoutes } from './learning-calls';
 import { members, ownRoutes, type LearningCall, type Member } from './learning-calls';
@@ -28,7 +28,7 @@ export class Learning {
   ]);
 
   constructor(
-    private readonly world: World,
+    private readonly world: Stack,
     private readonly scene: Scene,
     private readonly dialer: ProcessCalls<Dialer>,
   ) {}

@@ -3,6 +3,7 @@
 // ends with the way from an audit to `deny` (learning.ts).
 
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Stack } from '@skein/harness';
 import { underlayAddress } from '@skein/local-cluster';
 import { Random } from '@skein/simulation';
 import { lastingProblems } from '@skein/waiting';
@@ -11,7 +12,6 @@ import { nowMs } from '../clock';
 import { ProcessCalls } from '../process-calls';
 import { proof, sortedCounts, type Proof } from '../report';
 import { inWorld, type ChaosOptions } from '../run';
-import type { World } from '../world';
 import type { Dialer } from './dialer-main';
 import { Judge } from './judge';
 import { Learning } from './learning';
@@ -63,9 +63,9 @@ class Run {
 
   constructor(
     private readonly options: ChaosOptions,
-    private readonly world: World,
+    private readonly world: Stack,
   ) {
-    const dialer = new ProcessCalls<Dialer>(world.inside(dialerCommand));
+    const dialer = new ProcessCalls<Dialer>(world.places.startCommand(dialerCommand));
     this.#random = new Random(options.seed);
     this.#scene = new Scene(world, dialer);
     this.#judge = new Judge(this.#scene, dialer, this.#random.fork());

@@ -1,9 +1,8 @@
 // The network of a run with its containers, and all the ways in which its parties can call each other.
 
-import type { Asked } from '@skein/harness';
+import type { Asked, Stack } from '@skein/harness';
 import { netnsOfHost, underlayAddress } from '@skein/local-cluster';
 import type { ProcessCalls } from '../process-calls';
-import type { World } from '../world';
 import type { Dial, Dialer } from './dialer-main';
 import { ports, services, type Container, type Party } from './model';
 
@@ -32,7 +31,7 @@ export class Scene {
   readonly #serviceAddresses = new Map<string, string[]>();
 
   constructor(
-    private readonly world: World,
+    private readonly world: Stack,
     private readonly dialer: ProcessCalls<Dialer>,
   ) {}
 
