@@ -1,8 +1,7 @@
 // Checks every line of docs/reference/permissions.md: a real gateway with a token of each role, and a real NATS server with each credential.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   createAuthorityKeys,
@@ -14,6 +13,7 @@ import {
   signHost,
   userCredentials,
 } from '@skein/authority';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { parseCredentials } from '@skein/messaging';
 import { startGateway, type GatewayProcess } from '../gateway/gateway-process';
 import {
@@ -24,18 +24,16 @@ import {
   type Credential,
   type RouteAccess,
 } from '../support/access-table';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { PermissionClient } from './permission-client';
 
 const keys = createAuthorityKeys();
-let nats: NatsServer;
+let nats: ProcessCluster;
 let gateway: GatewayProcess;
-let folder: string;
 const users = new Map<Credential, PermissionClient>();
 const answered = new Map<RouteAccess, unknown>();
 
 async function open(name: Credential): Promise<PermissionClient> {
-  const servers = nats.url;
+  const servers = nats.natsUrl;
   if (name !== 'host') {
     const credential = parseCredentials(await userCredentials(keys, name));
     return PermissionClient.connect({
@@ -54,23 +52,18 @@ async function open(name: Credential): Promise<PermissionClient> {
 beforeAll(async () => {
   nats = await startNatsServer({ config: await serverConfiguration(keys) });
   for (const name of credentials) users.set(name, await open(name));
-  folder = await mkdtemp(join(tmpdir(), 'skein-access-'));
-  const creds = join(folder, 'gateway.creds');
+  const creds = join(nats.folder, 'gateway.creds');
   await writeFile(creds, await userCredentials(keys, 'gateway'), { mode: 0o600 });
   const inbox = inboxPrefixOf('gateway');
-  gateway = await startGateway(nats.url, {
+  gateway = await startGateway(nats, {
     SKEIN_NATS_CREDS: creds,
     SKEIN_NATS_INBOX: inbox,
-    // It receives invalid messages of the other users, and its own requests fail.
-    SKEIN_LOG_LEVEL: 'fatal',
   });
   await Promise.all(routeTable.map(async (each) => void answered.set(each, await answersOf(each))));
 });
 afterAll(async () => {
-  await gateway?.stop();
   await Promise.all([...users.values()].map((user) => user.close()));
   await nats?.stop();
-  await rm(folder, { recursive: true, force: true });
 });
 
 /** There are no services behind the gateway, so permitted requests end with another error after some time. */

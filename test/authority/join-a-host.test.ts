@@ -2,10 +2,9 @@
 // agent that joins with a token. All on loopback; no endpoint is attached, so the kernel is not changed.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { createHostKey, signText } from '@skein/authority';
@@ -13,24 +12,20 @@ import { parseClusterToken, secretsRequestText } from '@skein/contracts';
 import { createCluster, defaultPorts, managerCertificate } from '@skein/install';
 import { eventually } from '@skein/waiting';
 import { freePort } from '@skein/free-port';
-import { inherited } from '@skein/harness';
+import { inherited, ProcessCluster } from '@skein/harness';
 import { Api } from '../../apps/cli/src/client/api';
 import { usualPlaces } from '../../apps/cli/src/doctor/agent-checks';
 import { waitUntilUp } from '../../apps/cli/src/machine/agent-start';
 import { examineAll } from '../../apps/cli/src/doctor/doctor';
 import { contactCluster, demandDatagrams } from '../../apps/cli/src/machine/gateway-contact';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort } from '../support/refusing-port';
 import { home } from '../support/skein-command';
 
 const run = promisify(execFile);
 const adminToken = 'an-admin-token-of-this-test';
-const running: ChildProcess[] = [];
+let cluster: ProcessCluster;
 let folder: string;
-let nats: NatsServer;
 let gatewayPort: number;
-/** The output of the program that was started last. */
-let said: readonly string[] = [];
 
 const authority = (file: string): string => join(folder, 'authority', file);
 
@@ -45,35 +40,24 @@ async function skein(...args: readonly string[]): Promise<string> {
   return stdout;
 }
 
-const start = (app: string, env: Record<string, string>): Promise<string[]> =>
+const start = (app: string, env: Record<string, string>): Promise<void> =>
   startProgram(app, [process.execPath, '--no-warnings', join(home, `dist/${app}.js`)], {
-    SKEIN_NATS_URL: nats.url,
+    SKEIN_NATS_URL: cluster.natsUrl,
     ...env,
   });
 
 /** Resolves when the program logs that it is ready. */
-function startProgram(
+async function startProgram(
   app: string,
-  [command = '', ...args]: readonly string[],
+  command: readonly string[],
   env: Record<string, string>,
-): Promise<string[]> {
-  const lines: string[] = [];
-  said = lines;
-  const child = spawn(command, args, {
-    stdio: ['ignore', 'pipe', 'inherit'],
-    env: { ...inherited, ...env },
-  });
-  running.push(child);
-  return new Promise((resolve, reject) => {
-    child.once('exit', (code) =>
-      reject(new Error(`${app} ended with ${code}:\n${lines.join('')}`)),
-    );
-    child.stdout?.on('data', (part: Buffer) => {
-      lines.push(part.toString());
-      if (part.toString().includes('"msg":"ready"')) resolve(lines);
-    });
-  });
+): Promise<void> {
+  const name = `${app}-${cluster.names.length}`;
+  await cluster.launch({ name, command, env, saysReady: false });
+  await cluster.logged(name, '"msg":"ready"');
 }
+
+const lastProgram = (): string => cluster.names.at(-1) ?? '';
 
 const service = (name: string, env: Record<string, string> = {}) =>
   start(name, {
@@ -96,14 +80,11 @@ const agent = (id: string, env: Record<string, string>) =>
   });
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'skein-join-'));
+  cluster = new ProcessCluster();
+  folder = cluster.folder;
   gatewayPort = await freePort();
 });
-afterAll(async () => {
-  for (const child of running) child.kill('SIGKILL');
-  await nats?.stop();
-  rmSync(folder, { recursive: true, force: true });
-});
+afterAll(() => cluster.stop());
 
 describe('a host can join', () => {
   it('with keys from the command line, which keeps them when it runs again', async () => {
@@ -115,7 +96,7 @@ describe('a host can join', () => {
     expect(readFileSync(authority('keys.json'), 'utf8')).toBe(keys);
     expect(before).toContain('BEGIN NATS USER JWT');
     expect(statSync(authority('keys.json')).mode & 0o077).toBe(0);
-    nats = await startNatsServer({
+    await cluster.startNats({
       config: readFileSync(authority('nats-authority.conf'), 'utf8'),
     });
   });
@@ -159,7 +140,16 @@ describe('a host can join', () => {
     const root = join(folder, 'root');
     const token = await tokenFor('h6');
     const files = ['--creds', authority('join.creds'), '--settings', authority('agent.env')];
-    const who = ['--host-id', 'h6', '--vtep', '127.0.0.1', '--nats', nats.url, '--token', token];
+    const who = [
+      '--host-id',
+      'h6',
+      '--vtep',
+      '127.0.0.1',
+      '--nats',
+      cluster.natsUrl,
+      '--token',
+      token,
+    ];
     const port = ['--gossip-port', String(await freePort())];
     await skein('agent', 'install', ...who, ...files, ...port, '--no-docker', '--root', root);
     await stopLast();
@@ -300,16 +290,10 @@ async function startUnit(root: string, more: Record<string, string>): Promise<vo
   );
   const [command = ''] = valuesOf('ExecStart');
   const [program = '', ...args] = command.split(' ');
-  await startProgram('the systemd unit', [program, ...args], { ...env, ...more });
+  await startProgram('unit', [program, ...args], { ...env, ...more });
 }
 
-async function stopLast(): Promise<void> {
-  const last = running.at(-1);
-  if (last === undefined) throw new Error('no program was started');
-  const ended = new Promise((resolve) => last.once('exit', resolve));
-  last.kill('SIGKILL');
-  await ended;
-}
+const stopLast = (): Promise<void> => cluster.kill(lastProgram());
 
 async function tokenFor(host: string): Promise<string> {
   // The registry becomes active a moment after it is ready.
@@ -319,11 +303,13 @@ async function tokenFor(host: string): Promise<string> {
 
 /** Waits until the last program logs that it was refused with this code. */
 const refusedWith = (code: string): Promise<void> =>
-  eventually(() => expect(said.join('')).toContain(`"code":"${code}"`), 60_000);
+  cluster.logged(lastProgram(), `"code":"${code}"`);
 
 async function upWithin(host: string): Promise<void> {
   await eventually(async () => {
     const { hosts } = JSON.parse(await skein('host', 'list', '--json'));
     expect(hosts).toContainEqual(expect.objectContaining({ id: host, state: 'up' }));
-  }, 60_000).catch((cause: unknown) => Promise.reject(new Error(said.join(''), { cause })));
+  }, 60_000).catch((cause: unknown) =>
+    Promise.reject(new Error(cluster.output(lastProgram()), { cause })),
+  );
 }

@@ -11,9 +11,9 @@ import {
   userCredentials,
   viewerCredentials,
 } from '@skein/authority';
+import { startNatsServer } from '@skein/harness';
 import { createCluster, managerCertificate, withStages, type ManagerSecrets } from '@skein/install';
 import { Messenger, parseCredentials, type NatsCredentials } from '@skein/messaging';
-import { startNatsServer } from '../support/nats-server';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-secrets-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -54,7 +54,7 @@ async function outcomes(
     for (const client of clients) {
       const caFile = fileWith('ca.pem', client.access!.ca);
       const attempts = (await credentialsOf(client)).map((credentials) =>
-        Messenger.connect({ servers: [nats.url], name: 'test', caFile, credentials }).then(
+        Messenger.connect({ servers: [nats.natsUrl], name: 'test', caFile, credentials }).then(
           (messenger) => messenger.drain().then(() => 'accepted'),
           ({ code }: { code: string }) => code,
         ),

@@ -18,9 +18,9 @@ import {
 } from '@skein/authority';
 import * as contracts from '@skein/contracts';
 import type { Contract, EventContract } from '@skein/contracts';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { Messenger, parseCredentials, type NatsCredentials } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { PermissionClient } from './permission-client';
 
 const keys = createAuthorityKeys();
@@ -34,12 +34,16 @@ const events = all.filter(
 /** Sent by hosts without a credential. */
 const joinLimits: readonly Contract[] = [contracts.joinContract, contracts.renewCredentialContract];
 
-let server: NatsServer;
+let server: ProcessCluster;
 let h1: PermissionClient;
 const opened: PermissionClient[] = [];
 
 async function open(credentials: NatsCredentials, inboxPrefix: string): Promise<PermissionClient> {
-  const client = await PermissionClient.connect({ servers: server.url, credentials, inboxPrefix });
+  const client = await PermissionClient.connect({
+    servers: server.natsUrl,
+    credentials,
+    inboxPrefix,
+  });
   opened.push(client);
   return client;
 }
@@ -266,7 +270,7 @@ describe('the credential of a viewer', () => {
   it('lists services, reads and follows events', async () => {
     const credentials = parseCredentials(await userCredentials(keys, 'registry'));
     const registry = await Messenger.connect({
-      servers: [server.url],
+      servers: [server.natsUrl],
       name: 'registry',
       credentials,
     });
@@ -323,7 +327,11 @@ describe('a reply of the registry', () => {
 
   beforeAll(async () => {
     const credentials = parseCredentials(await userCredentials(keys, 'registry'));
-    registry = await Messenger.connect({ servers: [server.url], name: 'registry', credentials });
+    registry = await Messenger.connect({
+      servers: [server.natsUrl],
+      name: 'registry',
+      credentials,
+    });
     for (const contract of [heartbeatContract, ...joinLimits, listHostsContract])
       registry.serve<Contract>(contract, () => ({}));
     await registry.flush();

@@ -93,8 +93,8 @@ describe('a replica', () => {
     await cluster.recovered(victim);
     const { repair } = await statusOf(victim);
     expect(repair?.reason).toMatch(/./);
-    expect(cluster.process(victim).output).toContain('the log is damaged');
-    expect(cluster.process(victim).output).toContain('the log is complete again');
+    expect(cluster.output(victim)).toContain('the log is damaged');
+    expect(cluster.output(victim)).toContain('the log is complete again');
     await eventually(() => expect(repaired.slice(before)).toContain(victim));
     await nothingIsLost();
   });
@@ -135,7 +135,7 @@ describe('two damaged replicas of three', () => {
       code: expect.stringMatching(/unavailable|no_leader|unknown_outcome/),
     });
     await eventually(() =>
-      victims.every((id) => cluster.process(id).output.includes('skein cluster recover')),
+      victims.every((id) => cluster.output(id).includes('skein cluster recover')),
     );
     const ask = (body: { action: 'preview' | 'confirm'; token?: string }) =>
       cluster.messenger.request(recoverContract, body, { instance: whole });

@@ -83,7 +83,7 @@ describeWherePossible(await whyNoDisks(), 'the disk of a replica', () => {
       for (let n = 0; n < stalls; n += 1) {
         await lead(running, 'r1');
         await wait(500);
-        const thaw = await running.disk('r1').freeze(running.process('r1').pid);
+        const thaw = await running.disk('r1').freeze(running.pid('r1'));
         try {
           const frozenAt = performance.now();
           expect((await running.leaderOtherThan('r1')).replicaId).not.toBe('r1');
@@ -125,14 +125,12 @@ describeWherePossible(await whyNoDisks(), 'the disk of a replica', () => {
     cluster = await ConsensusCluster.start({ disks: { r2: 24 } });
     const running = cluster;
     const store = await running.client();
-    const replica = running.process('r2');
     const writing = (writer = new Writer(store, 4));
     await wait(500);
-    await running.disk('r2').fill(replica.pid, 256);
-    const { code } = await replica.ended;
-    expect(code).toBe(1);
-    expect(replica.output).toContain('"disk_full"');
-    expect(replica.output).toContain('Free some space');
+    await running.disk('r2').fill(running.pid('r2'), 256);
+    expect(await running.ended('r2', 120_000)).toBe('exit code 1');
+    expect(running.output('r2')).toContain('"disk_full"');
+    expect(running.output('r2')).toContain('Free some space');
     const before = writing.acknowledged.length;
     await eventually(() => expect(writing.acknowledged.length).toBeGreaterThan(before + 50));
     const again = await running.failingReplica('r2');

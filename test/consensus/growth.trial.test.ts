@@ -71,7 +71,7 @@ describe('a follower that was down while the log was compacted', () => {
     );
     await cluster.startReplica(away);
     await eventually(() =>
-      expect(cluster.process(away).output).toContain('installed a snapshot from the leader'),
+      expect(cluster.output(away)).toContain('installed a snapshot from the leader'),
     );
     await wait(500);
     await load.stop();

@@ -71,9 +71,8 @@ describe('a replica that has lost its data directory', () => {
     await eventually(async () => expect((await cluster.status(victim)).repair).toBeDefined());
     expect((await cluster.status(victim)).repair?.reason).toContain(lossReason);
     await cluster.recovered(victim);
-    const process = cluster.process(victim);
-    expect(process.output).toContain(lossReason);
-    await eventually(() => expect(process.output).toContain('the log is complete again'));
+    expect(cluster.output(victim)).toContain(lossReason);
+    await eventually(() => expect(cluster.output(victim)).toContain('the log is complete again'));
     await eventually(() => repaired.slice(before).some((reason) => reason?.includes(lossReason)));
     await nothingIsLost();
   });
@@ -126,12 +125,12 @@ describe('a new cluster', () => {
     await startEmpty(replicaIds);
     await Promise.all(
       replicaIds.map((id) =>
-        eventually(() => expect(cluster.process(id).output).toContain('starting a new cluster')),
+        eventually(() => expect(cluster.output(id)).toContain('starting a new cluster')),
       ),
     );
     for (const id of replicaIds) {
-      expect(cluster.process(id).output).not.toContain(lossReason);
-      expect(cluster.process(id).output).toContain('"startedWithout":[]');
+      expect(cluster.output(id)).not.toContain(lossReason);
+      expect(cluster.output(id)).toContain('"startedWithout":[]');
     }
     await write(1);
   });
@@ -142,7 +141,7 @@ describe('a new cluster', () => {
     await write(5);
     await cluster.startReplica(late);
     await cluster.recovered(late);
-    expect(cluster.process(late).output).not.toContain('starting a new cluster');
+    expect(cluster.output(late)).not.toContain('starting a new cluster');
     await nothingIsLost();
   });
 

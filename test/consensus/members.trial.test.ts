@@ -54,7 +54,7 @@ describe('replacing every manager under load', () => {
       await running.changeMembers({ id, action: 'add' });
       await running.changeMembers({ id, action: 'promote' });
       await running.changeMembers({ id: old, action: 'remove' });
-      await eventually(() => expect(running.process(old).output).toContain('no longer a member'));
+      await eventually(() => expect(running.output(old)).toContain('no longer a member'));
       await running.kill(old);
       await log.gather(running, old);
     }
@@ -62,7 +62,7 @@ describe('replacing every manager under load', () => {
     const leader = await running.leader();
     expect(leader.configuration).toMatchObject({ voters: newIds, learners: [], outgoing: [] });
     for (const id of newIds) {
-      expect(running.process(id).output).toContain('installed a snapshot from the leader');
+      expect(running.output(id)).toContain('installed a snapshot from the leader');
     }
     expect(load.recorder.operations.filter(isFailure).slice(0, 3)).toEqual([]);
     await eventually(() => running.areEqual(newIds));

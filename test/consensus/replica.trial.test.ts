@@ -70,7 +70,7 @@ describe('snapshots', () => {
     );
     await cluster.startReplica(id);
     await agree(replicaIds);
-    expect(cluster.process(id).output).toContain('installed a snapshot from the leader');
+    expect(cluster.output(id)).toContain('installed a snapshot from the leader');
   });
 });
 
@@ -157,7 +157,7 @@ describe('members', () => {
     await store.put({ key: 'from', value: 'r4' });
     await change('r4', 'remove');
     await eventually(async () => expect((await cluster.leader()).replicaId).not.toBe('r4'));
-    await eventually(() => expect(cluster.process('r4').output).toContain('no longer a member'));
+    await eventually(() => expect(cluster.output('r4')).toContain('no longer a member'));
     const { term } = await cluster.leader();
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     expect((await cluster.leader()).term).toBe(term);
@@ -225,7 +225,7 @@ describe('a lost quorum', () => {
     await store.put({ key: 'after', value: '1' });
     for (const id of lost) await cluster.startReplica(id);
     await eventually(() =>
-      lost.every((id) => cluster.process(id).output.includes('recovered without this replica')),
+      lost.every((id) => cluster.output(id).includes('recovered without this replica')),
     );
     expect((await cluster.leader()).replicaId).toBe(survivor);
     expect(await store.get('after')).toMatchObject({ value: '1' });

@@ -55,7 +55,7 @@ describe('a rolling restart under load', () => {
       restarts: ended.length,
       longestUnavailableMs: Math.max(...writeGaps),
     });
-    expect(ended).toEqual(ended.map(() => ({ code: 0, signal: null })));
+    expect(ended).toEqual(ended.map(() => 'exit code 0'));
     expect(failed.filter(({ ending }) => !isLeaseGone(ending)).slice(0, 5)).toEqual([]);
     expect(operations.length).toBeGreaterThan(300 * turns);
   });

@@ -19,8 +19,7 @@ describeWherePossible(
   () => {
     beforeAll(async () => {
       stack = await RegistryStack.start();
-      await stack.registry('registry-1');
-      gateway = await startGateway(stack.nats.url);
+      gateway = await startGateway(stack);
       const agents = [await stack.agent('h1', 1), await stack.agent('h2', 2)];
       for (const agent of agents)
         agent.alive = agents.filter((other) => other !== agent).map(({ id }) => id);
@@ -33,7 +32,6 @@ describeWherePossible(
 
     afterAll(async () => {
       await browser?.close();
-      await gateway?.stop();
       await stack?.stop();
     });
 

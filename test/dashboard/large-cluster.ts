@@ -1,7 +1,7 @@
 // Fifty hosts with a thousand endpoints for the tests of the page: real services and a real gateway, with simulated agents that change no
 // kernel.
 
-import { RegistryStack, type SimulatedAgent } from '../registry/registry-stack';
+import type { RegistryStack, SimulatedAgent } from '../registry/registry-stack';
 import { startGateway, type GatewayProcess } from '../gateway/gateway-process';
 
 export const hostCount = 50;
@@ -13,32 +13,25 @@ const perRequest = 100;
 
 export class LargeCluster {
   private constructor(
-    readonly stack: RegistryStack,
     readonly gateway: GatewayProcess,
     readonly agents: readonly SimulatedAgent[],
   ) {}
 
-  static async start(): Promise<LargeCluster> {
-    const stack = await RegistryStack.start(() => ({ SKEIN_CHECK_REPLIES: '0' }));
-    await stack.registry('registry-1');
-    const gateway = await startGateway(stack.nats.url);
+  /** Adds the gateway, the hosts and the endpoints. They end with the stack. */
+  static async fill(stack: RegistryStack): Promise<LargeCluster> {
+    const gateway = await startGateway(stack);
     const numbers = Array.from({ length: hostCount }, (_, index) => index + 1);
     const agents: SimulatedAgent[] = [];
     for (const number of numbers) {
       agents.push(await stack.agent(`node-${String(number).padStart(2, '0')}`, number));
     }
-    const cluster = new LargeCluster(stack, gateway, agents);
+    const cluster = new LargeCluster(gateway, agents);
     for (const agent of agents) {
       agent.alive = agents.filter((other) => other !== agent).map(({ id }) => id);
     }
     await cluster.#attachAll();
     cluster.#findWays();
     return cluster;
-  }
-
-  async stop(): Promise<void> {
-    await this.gateway?.stop();
-    await this.stack.stop();
   }
 
   async attach(network: string, name: string): Promise<void> {

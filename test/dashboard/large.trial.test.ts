@@ -5,10 +5,12 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
 import { tokens } from '../gateway/gateway-process';
+import { RegistryStack } from '../registry/registry-stack';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
 import { endpointCount, hostCount, LargeCluster } from './large-cluster';
 
+let stack: RegistryStack;
 let cluster: LargeCluster;
 let browser: Browser;
 
@@ -44,7 +46,8 @@ describeWherePossible(
   'the page with a large cluster',
   () => {
     beforeAll(async () => {
-      cluster = await LargeCluster.start();
+      stack = await RegistryStack.start(() => ({ SKEIN_CHECK_REPLIES: '0' }));
+      cluster = await LargeCluster.fill(stack);
       browser = await Browser.open();
       await browser.page.goto(`${cluster.gateway.url}/#token=${tokens.admin}`);
       await browser.page.getByText(`${endpointCount} of ${endpointCount}`).waitFor();
@@ -52,7 +55,7 @@ describeWherePossible(
 
     afterAll(async () => {
       await browser?.close();
-      await cluster?.stop();
+      await stack?.stop();
     });
 
     it.each([

@@ -15,13 +15,12 @@ let reader: DocumentShell;
 
 beforeAll(async () => {
   managers = await ConsensusCluster.start({ env: { SKEIN_ENCRYPTION: 'locked' } });
-  gateway = await startGateway(managers.natsUrl);
+  gateway = await startGateway(managers);
   reader = DocumentShell.open({ url: gateway.url, token: tokens.admin });
 });
 
 afterAll(async () => {
   await reader?.close();
-  await gateway?.stop();
   await managers?.stop();
 });
 

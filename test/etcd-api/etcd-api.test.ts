@@ -205,7 +205,7 @@ describeWherePossible(traefik.lacking, 'Traefik', () => {
     await addRoute('/version');
     const password = await tokenFor('traefikx', 'viewer');
     const endpoint = addresses[withTokens] ?? '';
-    const proxy = await startTraefik(traefik.path, { endpoint, password });
+    const proxy = await startTraefik(cluster, traefik.path, { endpoint, password });
     const answers = (path: string, status: number): Promise<void> =>
       eventually(async () => expect(await proxy.statusOf(path)).toBe(status), 20_000);
     try {

@@ -1,28 +1,27 @@
 // kube-apiserver on a loopback port, without the rest of Kubernetes. It keeps its objects in an etcd.
 
-import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '@skein/free-port';
+import type { ProcessCluster } from '@skein/harness';
 
 export interface KubeApiserver {
   send(method: string, path: string, body?: object): Promise<IncomingMessage>;
   log(): string;
-  stop(): Promise<void>;
 }
 
 const token = 'of-the-test';
 
 export async function startKubeApiserver(
+  cluster: ProcessCluster,
   program: string,
   endpoints: readonly string[],
 ): Promise<KubeApiserver> {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-kube-'));
+  const { folder } = cluster;
   const [key, tokens] = [join(folder, 'accounts.key'), join(folder, 'tokens.csv')];
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
   writeFileSync(key, privateKey.export({ type: 'pkcs1', format: 'pem' }));
@@ -43,10 +42,7 @@ export async function startKubeApiserver(
     'service-cluster-ip-range': '10.96.0.0/24',
   };
   const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`);
-  const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'], env: {} });
-  const ended = once(child, 'close');
-  let log = '';
-  child.stderr.on('data', (chunk: Buffer) => (log += chunk.toString()));
+  await cluster.launch({ name: 'kube', command: [program, ...args], env: {}, saysReady: false });
   return {
     send: async (method, path, body) => {
       const ca = readFileSync(join(folder, 'apiserver.crt'));
@@ -56,11 +52,6 @@ export async function startKubeApiserver(
       const [response] = (await once(sent, 'response')) as [IncomingMessage];
       return response;
     },
-    log: () => log,
-    stop: async () => {
-      child.kill('SIGKILL');
-      await ended;
-      rmSync(folder, { recursive: true, force: true });
-    },
+    log: () => cluster.output('kube'),
   };
 }

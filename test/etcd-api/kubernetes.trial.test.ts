@@ -29,7 +29,7 @@ describeWherePossible(program.lacking, 'kube-apiserver', () => {
     cluster = await ConsensusCluster.start({ env });
     await cluster.leader();
     const endpoints = [...ports.values()].map((port) => `127.0.0.1:${port}`);
-    kube = await startKubeApiserver(program.path, endpoints);
+    kube = await startKubeApiserver(cluster, program.path, endpoints);
     for (const path of ['/readyz', '/api/v1/namespaces/default']) {
       let last: unknown;
       const isThere = async () => (last = await statusOf('GET', path).catch(String)) === 200;
@@ -38,10 +38,7 @@ describeWherePossible(program.lacking, 'kube-apiserver', () => {
       });
     }
   });
-  afterAll(async () => {
-    await kube?.stop();
-    await cluster?.stop();
-  });
+  afterAll(() => cluster?.stop());
 
   async function statusOf(method: string, path: string, body?: object): Promise<number> {
     return (await kube.send(method, path, body)).resume().statusCode ?? 0;

@@ -1,8 +1,7 @@
 // Traefik on a loopback port. It watches its routes in an etcd.
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { freePort } from '@skein/free-port';
+import type { ProcessCluster } from '@skein/harness';
 
 export interface TraefikOptions {
   /** `host:port` of the etcd API. */
@@ -17,6 +16,7 @@ export interface Traefik {
 }
 
 export async function startTraefik(
+  cluster: ProcessCluster,
   program: string,
   { endpoint, password }: TraefikOptions,
 ): Promise<Traefik> {
@@ -32,17 +32,13 @@ export async function startTraefik(
     'global.sendAnonymousUsage': false,
   };
   const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`);
-  const child = spawn(program, args, { stdio: 'ignore' });
-  const ended = once(child, 'close');
+  await cluster.launch({ name: 'traefik', command: [program, ...args], env: {}, saysReady: false });
   return {
     statusOf: (path) =>
       fetch(`http://${address}${path}`).then(
         ({ status }) => status,
         () => 0,
       ),
-    stop: async () => {
-      child.kill('SIGKILL');
-      await ended;
-    },
+    stop: () => cluster.kill('traefik'),
   };
 }

@@ -4,14 +4,13 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { inherited, startCommand } from '@skein/harness';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
+import { inherited, type ProcessCluster, startCommand, startNatsServer } from '@skein/harness';
 import { refusingPort, type RefusingPort } from '../support/refusing-port';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
 import { startStandIns, type StandIns } from './stand-in-services';
 
 let folder: string;
-let nats: NatsServer;
+let nats: ProcessCluster;
 let services: StandIns;
 let gateway: GatewayProcess;
 let nobody: RefusingPort;
@@ -19,8 +18,8 @@ let nobody: RefusingPort;
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'skein-cli-'));
   nats = await startNatsServer();
-  services = await startStandIns(nats.url);
-  gateway = await startGateway(nats.url);
+  services = await startStandIns(nats);
+  gateway = await startGateway(nats);
   nobody = await refusingPort();
   await mkdir(join(folder, 'work', '.skein'), { recursive: true });
   await mkdir(join(folder, 'work', 'below'));
@@ -30,8 +29,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   nobody?.close();
-  await gateway.stop();
-  await services.stop();
   await nats.stop();
   await rm(folder, { recursive: true, force: true });
 });

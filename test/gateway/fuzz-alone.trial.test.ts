@@ -5,28 +5,23 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseErrorHelp } from '@skein/contracts';
 import { fuzzGateway, prepare } from '@skein/fuzz';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { home } from '../support/skein-command';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
-import { startStandIns, type StandIns } from './stand-in-services';
+import { startStandIns } from './stand-in-services';
 
 const enough = 200;
 
-let nats: NatsServer;
-let services: StandIns;
+let nats: ProcessCluster;
 let gateway: GatewayProcess;
 
 beforeAll(async () => {
   nats = await startNatsServer();
-  services = await startStandIns(nats.url);
-  gateway = await startGateway(nats.url);
+  await startStandIns(nats);
+  gateway = await startGateway(nats);
 });
 
-afterAll(async () => {
-  await gateway.stop();
-  await services.stop();
-  await nats.stop();
-});
+afterAll(() => nats.stop());
 
 describe('a gateway without real services under random requests', () => {
   it('gives only answers that match its OpenAPI document', async () => {

@@ -2,25 +2,22 @@
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { excludeContract, SkeinError } from '@skein/contracts';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { startGateway, type GatewayProcess, type RequestOptions } from './gateway-process';
 import { startStandIns, type StandIns } from './stand-in-services';
 
-let nats: NatsServer;
+let nats: ProcessCluster;
 let services: StandIns;
 let gateway: GatewayProcess;
 
 beforeAll(async () => {
   nats = await startNatsServer();
-  services = await startStandIns(nats.url);
-  gateway = await startGateway(nats.url);
+  services = await startStandIns(nats);
+  gateway = await startGateway(nats);
 });
 
 afterAll(async () => {
-  const code = await gateway.stop();
-  await services.stop();
-  await nats.stop();
-  expect(code).toBe(0);
+  expect(await nats.terminate('gateway').finally(() => nats.stop())).toBe('exit code 0');
 });
 
 async function create(name: string, headers: Record<string, string> = {}) {

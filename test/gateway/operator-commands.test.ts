@@ -3,28 +3,26 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { CliProcess, type RunOptions } from './cli-process';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
 import { unlockKey } from './stand-in-cluster';
 import { startStandIns, type StandIns } from './stand-in-services';
 
-let nats: NatsServer;
+let nats: ProcessCluster;
 let services: StandIns;
 let gateway: GatewayProcess;
 let cli: CliProcess;
 
 beforeAll(async () => {
   nats = await startNatsServer();
-  services = await startStandIns(nats.url);
-  gateway = await startGateway(nats.url);
+  services = await startStandIns(nats);
+  gateway = await startGateway(nats);
   cli = await CliProcess.prepare(gateway.url, tokens.admin);
 });
 
 afterAll(async () => {
-  await gateway.stop();
-  await services.stop();
   await nats.stop();
   await cli.remove();
 });

@@ -18,6 +18,7 @@ import {
   type HistoryEvent,
   type NetworkView,
 } from '@skein/contracts';
+import type { ProcessCluster } from '@skein/harness';
 import { Messenger } from '@skein/messaging';
 import { withOptions } from '@skein/share';
 import { StandInCluster } from './stand-in-cluster';
@@ -30,11 +31,10 @@ export interface StandIns {
   /** Requests that have reached a service, by request id and verb. */
   readonly seen: { requestId: string; verb: string }[];
   happen(type: string, networkId: string): HistoryEvent;
-  stop(): Promise<void>;
 }
 
-export async function startStandIns(natsUrl: string): Promise<StandIns> {
-  const messenger = await Messenger.connect({ servers: [natsUrl], name: 'stand-ins' });
+export async function startStandIns(nats: ProcessCluster): Promise<StandIns> {
+  const messenger = await nats.connect({ name: 'stand-ins' });
   const seen: StandIns['seen'] = [];
   const events: HistoryEvent[] = [];
   const networks = new Map<string, NetworkView>();
@@ -129,9 +129,6 @@ export async function startStandIns(natsUrl: string): Promise<StandIns> {
     };
   });
   await messenger.flush();
-  const stop = (): Promise<void> => {
-    store.stop();
-    return messenger.drain();
-  };
-  return { messenger, seen, store, cluster, happen, stop };
+  nats.beforeStop(() => store.stop());
+  return { messenger, seen, store, cluster, happen };
 }

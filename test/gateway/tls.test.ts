@@ -6,13 +6,13 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { describeWherePossible } from '../support/where-possible';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
 
 describeWherePossible(hasOpenssl() ? null : 'no openssl', 'gateway over TLS', () => {
   let folder: string;
-  let nats: NatsServer;
+  let nats: ProcessCluster;
   let gateway: GatewayProcess;
 
   beforeAll(async () => {
@@ -24,11 +24,10 @@ describeWherePossible(hasOpenssl() ? null : 'no openssl', 'gateway over TLS', ()
     execFileSync('openssl', ['req', ...kind, ...subject, ...files], { stdio: 'pipe' });
     nats = await startNatsServer();
     const settings = { SKEIN_TLS_CERT: asWindowsSaves(cert), SKEIN_TLS_KEY: asWindowsSaves(key) };
-    gateway = await startGateway(nats.url, settings);
+    gateway = await startGateway(nats, settings);
   });
 
   afterAll(async () => {
-    await gateway?.stop();
     await nats?.stop();
     rmSync(folder, { recursive: true, force: true });
   });

@@ -24,13 +24,12 @@ import { createLogger, startModule, STORE } from '@skein/service-boot';
 import { createMemoryStore } from '@skein/store-client/test';
 import { silentMeter } from '@skein/telemetry';
 import { probePrefix } from '@skein/dataplane';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';
 import { IpamModule } from '../../apps/ipam/src/ipam.module';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 
 const store = createMemoryStore({ now: () => Date.now() });
-const closers: (() => Promise<void>)[] = [];
-let server: NatsServer;
+let server: ProcessCluster;
 let people: Messenger;
 let networkId = '';
 /** The kernel rows that the agent of h1 reports. */
@@ -38,18 +37,15 @@ const rows: { kind: 'fdb' | 'neighbor'; key: string; value: string }[] = [];
 
 async function startReplica(replicaId: string): Promise<void> {
   const logger = createLogger('ipam', 'silent');
-  const messenger = await Messenger.connect({ servers: [server.url], name: replicaId });
+  const messenger = await server.connect({ name: replicaId });
   const config = ipamConfigSchema.parse({ replicaId, ipamExcluded: '172.16.0.0/12' });
   const module = { module: IpamModule, providers: [{ provide: STORE, useValue: store }] };
   const running = await startModule(module, { config, messenger, logger, meter: silentMeter });
-  closers.push(async () => {
-    await running.close();
-    await messenger.drain();
-  });
+  server.beforeStop(() => running.close());
 }
 
 async function startAgent(host: string): Promise<void> {
-  const agent = await Messenger.connect({ servers: [server.url], name: host });
+  const agent = await server.connect({ name: host });
   agent.serve(
     agentStatusContract,
     () => ({
@@ -64,7 +60,6 @@ async function startAgent(host: string): Promise<void> {
     }),
     { instance: host },
   );
-  closers.push(() => agent.drain());
 }
 
 const put = (key: string, record: unknown) => store.put({ key, value: JSON.stringify(record) });
@@ -105,8 +100,7 @@ const read = async (key: string) => JSON.parse((await store.get(key))?.value ?? 
 
 beforeAll(async () => {
   server = await startNatsServer();
-  people = await Messenger.connect({ servers: [server.url], name: 'people' });
-  closers.push(() => people.drain());
+  people = await server.connect({ name: 'people' });
   await startReplica('ipam-1');
   await startReplica('ipam-2');
   await startAgent('h1');
@@ -118,10 +112,7 @@ beforeAll(async () => {
   await attach('a', 'h1');
   await attach('b', 'h2');
 });
-afterAll(async () => {
-  for (const close of closers.toReversed()) await close();
-  await server.stop();
-});
+afterAll(() => server.stop());
 
 describe('an audit', () => {
   it('finds nothing in a correct cluster, with a single check', async () => {
@@ -239,7 +230,7 @@ describe('an audit', () => {
     const network = await store.get(keys.network(networkId));
     all.push([networkId, network?.modRevision ?? 0]);
     let known = all.filter(([id]) => id !== 'b');
-    const registry = await Messenger.connect({ servers: [server.url], name: 'registry' });
+    const registry = await server.connect({ name: 'registry' });
     registry.serve(registryViewContract, ({ bucket }) => ({
       digests: beliefDigests(known),
       entries: entriesOfBucket(known, bucket ?? 0).map(([id, at]): [string, number] => [id, at]),

@@ -10,26 +10,21 @@ import {
   releaseContract,
   usageContract,
 } from '@skein/contracts';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { Messenger } from '@skein/messaging';
 import { createLogger, startModule, STORE } from '@skein/service-boot';
 import { createMemoryStore } from '@skein/store-client/test';
 import { silentMeter } from '@skein/telemetry';
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';
 import { IpamModule } from '../../apps/ipam/src/ipam.module';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 
 const store = createMemoryStore({ now: () => Date.now() });
 const logger = createLogger('ipam', 'silent');
-let server: NatsServer;
+let server: ProcessCluster;
 let people: Messenger;
-const closers: (() => Promise<void>)[] = [];
 
 async function startReplica(replicaId: string): Promise<() => Promise<void>> {
-  const messenger = await Messenger.connect({
-    servers: [server.url],
-    name: replicaId,
-    checkReplies: true,
-  });
+  const messenger = await server.connect({ name: replicaId, checkReplies: true });
   const config = ipamConfigSchema.parse({ replicaId });
   const module = { module: IpamModule, providers: [{ provide: STORE, useValue: store }] };
   const running = await startModule(module, { config, messenger, logger, meter: silentMeter });
@@ -38,7 +33,7 @@ async function startReplica(replicaId: string): Promise<() => Promise<void>> {
     await running.close();
     await messenger.drain();
   };
-  closers.push(close);
+  server.beforeStop(close);
   return close;
 }
 
@@ -56,13 +51,9 @@ const allocate = (...endpointIds: string[]) =>
 
 beforeAll(async () => {
   server = await startNatsServer();
-  people = await Messenger.connect({ servers: [server.url], name: 'people' });
-  closers.push(() => people.drain());
+  people = await server.connect({ name: 'people' });
 });
-afterAll(async () => {
-  for (const close of closers.toReversed()) await close();
-  await server.stop();
-});
+afterAll(() => server.stop());
 
 describe('two replicas of ipam', () => {
   it('allocate every address once, whichever replica gets the request', async () => {

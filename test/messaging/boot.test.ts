@@ -4,9 +4,10 @@ import { build } from 'esbuild';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdir, mkdtemp, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
+import { eventually } from '@skein/waiting';
 
-let server: NatsServer;
+let server: ProcessCluster;
 let raw: NatsConnection;
 let folder: string;
 const started: ChildProcess[] = [];
@@ -26,7 +27,7 @@ beforeAll(async () => {
     tsconfig: join(root, 'tsconfig.json'),
   });
   server = await startNatsServer();
-  raw = await connect({ servers: server.url });
+  raw = await connect({ servers: server.natsUrl });
 });
 afterEach(() => {
   for (const child of started.splice(0)) if (child.exitCode === null) child.kill('SIGKILL');
@@ -46,7 +47,7 @@ interface Started {
 
 function start(environment: Record<string, string>): Started {
   const child = spawn(process.execPath, [join(folder, 'hello.mjs')], {
-    env: { PATH: process.env['PATH'], SKEIN_NATS_URL: server.url, ...environment },
+    env: { PATH: process.env['PATH'], SKEIN_NATS_URL: server.natsUrl, ...environment },
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   });
   started.push(child);
@@ -89,10 +90,10 @@ describe('a booted service', () => {
   it('gets ready although NATS has dropped it while it was too busy to answer pings', async () => {
     const strict = await startNatsServer({ config: 'ping_interval: "300ms"\nping_max: 2' });
     try {
-      const { ready, output } = start({ SKEIN_NATS_URL: strict.url, SKEIN_BUSY_MS: '2500' });
+      const { ready, output } = start({ SKEIN_NATS_URL: strict.natsUrl, SKEIN_BUSY_MS: '2500' });
       await ready;
       expect(output()).toContain('NATS connection lost');
-      const client = await connect({ servers: strict.url });
+      const client = await connect({ servers: strict.natsUrl });
       const reply = await client.request('skein.v1.hello.greet', '{"name":"ann"}');
       await client.close();
       expect(reply.json()).toMatchObject({ text: 'hello ann' });
@@ -113,6 +114,11 @@ describe('a booted service', () => {
     void raw.request('skein.v1.hello.greet', '{"name":"stray"}').catch(() => undefined);
     expect(await exit).toBe(1);
     expect(output()).toContain('"level":"fatal"');
+  });
+
+  it('reports that it is ready on the descriptor in SKEIN_READY_FD', async () => {
+    const { output } = start({ SKEIN_READY_FD: '2' });
+    await eventually(() => expect(output()).toMatch(/^ready$/m));
   });
 
   it('has a health file while it is ready', async () => {

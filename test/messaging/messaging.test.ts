@@ -4,8 +4,8 @@ import { createServer, type AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
 import { connect, headers, type NatsConnection } from '@nats-io/transport-node';
 import { SkeinError } from '@skein/contracts';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { Deadline, Messenger, type Logger, type RequestContext } from '@skein/messaging';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort } from '../support/refusing-port';
 import { bulk, echo, happened, perHost, report, told, write } from './test-conversations';
 
@@ -14,12 +14,12 @@ const log = (facts: object, message: string): void =>
   void logged.push({ facts: facts as Record<string, unknown>, message });
 const logger: Logger = { debug: log, info: log, warn: log, error: log };
 
-let server: NatsServer;
+let server: ProcessCluster;
 let raw: NatsConnection;
 const opened: Messenger[] = [];
 
 async function open(name: string): Promise<Messenger> {
-  const messenger = await Messenger.connect({ servers: [server.url], name }, logger);
+  const messenger = await Messenger.connect({ servers: [server.natsUrl], name }, logger);
   opened.push(messenger);
   return messenger;
 }
@@ -40,7 +40,7 @@ async function faultOf(promise: Promise<unknown>): Promise<SkeinError> {
 
 beforeAll(async () => {
   server = await startNatsServer();
-  raw = await connect({ servers: server.url, maxReconnectAttempts: -1, reconnectTimeWait: 50 });
+  raw = await connect({ servers: server.natsUrl, maxReconnectAttempts: -1, reconnectTimeWait: 50 });
 });
 afterEach(async () => {
   await Promise.all(opened.splice(0).map((messenger) => messenger.drain()));
@@ -305,7 +305,7 @@ describe('a service that stops during a request', () => {
 
   /** Receives one request and closes its connection, like a killed process. */
   async function dyingServer(subject: string): Promise<{ readonly died: Promise<void> }> {
-    const dying = await connect({ servers: server.url });
+    const dying = await connect({ servers: server.natsUrl });
     const died = new Promise<void>((resolve, reject) => {
       const callback = (): void => void dying.close().then(resolve, reject);
       dying.subscribe(subject, { queue: 'q', callback });
@@ -405,10 +405,10 @@ describe('connection', () => {
     await provider.flush();
     const states: string[] = [];
     client.onStatus((status) => states.push(status));
-    await server.pause();
+    await server.kill('nats');
     const fault = await faultOf(client.request(write, {}, { timeoutMs: 300 }));
     expect(['unavailable', 'unknown_outcome']).toContain(fault.code);
-    await server.start();
+    await server.restartNats();
     const answer = await client.request(
       echo,
       { text: 'back' },
@@ -423,13 +423,13 @@ describe('connection', () => {
     const provider = await open('provider');
     const serving = provider.serve(echo, ({ text }) => ({ text }));
     await provider.flush();
-    process.kill(server.pid, 'SIGSTOP');
+    server.signal('nats', 'SIGSTOP');
     try {
       await serving.stop();
       expect(provider.connected).toBe(true);
       await provider.drain();
     } finally {
-      process.kill(server.pid, 'SIGCONT');
+      server.signal('nats', 'SIGCONT');
     }
   });
 
@@ -453,13 +453,13 @@ describe('connection', () => {
   });
 
   it('waits for a server that starts later, until its timeout', async () => {
-    await server.pause();
+    await server.kill('nats');
     const early = Messenger.connect({
-      servers: [server.url],
+      servers: [server.natsUrl],
       name: 'early',
       connectTimeoutMs: 10_000,
     });
-    await server.start();
+    await server.restartNats();
     const messenger = await early;
     await messenger.drain();
     const nobody = await refusingPort();

@@ -2,17 +2,17 @@
 // The kernel sends to 127.0.0.2 from 127.0.0.1, so that server counts as one of another host.
 
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { Messenger } from '@skein/messaging';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { echo } from './test-conversations';
 
-let own: NatsServer;
-let other: NatsServer;
+let own: ProcessCluster;
+let other: ProcessCluster;
 const opened: Messenger[] = [];
 
-async function open(...servers: NatsServer[]): Promise<Messenger> {
+async function open(...servers: ProcessCluster[]): Promise<Messenger> {
   const messenger = await Messenger.connect({
-    servers: servers.map(({ url }) => url),
+    servers: servers.map(({ natsUrl }) => natsUrl),
     name: 'test',
   });
   opened.push(messenger);
@@ -26,7 +26,7 @@ async function startProvider(): Promise<Messenger> {
   return provider;
 }
 
-async function isFoundOn(server: NatsServer, retryUnavailable: boolean): Promise<boolean> {
+async function isFoundOn(server: ProcessCluster, retryUnavailable: boolean): Promise<boolean> {
   const client = await open(server);
   const asked = client.request(echo, { text: '' }, { retryUnavailable, timeoutMs: 9_000 });
   return asked
@@ -49,19 +49,19 @@ it('starts on the server of its own host', async () => {
 });
 
 it('returns to the server of its own host, also if that was away at its start', async () => {
-  await own.pause();
+  await own.kill('nats');
   await startProvider();
   expect(await isFoundOn(other, false)).toBe(true);
-  await own.start();
+  await own.restartNats();
   expect(await isFoundOn(own, true)).toBe(true);
 });
 
 it('leaves a silent server', async () => {
   await startProvider();
-  process.kill(own.pid, 'SIGSTOP');
+  own.signal('nats', 'SIGSTOP');
   try {
     expect(await isFoundOn(other, true)).toBe(true);
   } finally {
-    process.kill(own.pid, 'SIGCONT');
+    own.signal('nats', 'SIGCONT');
   }
 });

@@ -2,9 +2,9 @@ import { afterAll, beforeAll, expect, it, describe, jest } from '@jest/globals';
 import { Svcm, type ServiceClient } from '@nats-io/services';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { defineContract, SkeinError } from '@skein/contracts';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { Messenger, type ServiceListing } from '@skein/messaging';
 import * as z from 'zod';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 
 const shape = { service: 'ledger', reply: z.object({}), idempotent: true } as const;
 const enter = defineContract({
@@ -21,13 +21,13 @@ const holder = defineContract({
   perInstance: true,
 });
 
-let server: NatsServer;
+let server: ProcessCluster;
 let connection: NatsConnection;
 let messenger: Messenger;
 
 beforeAll(async () => {
   server = await startNatsServer();
-  connection = await connect({ servers: server.url });
+  connection = await connect({ servers: server.natsUrl });
   messenger = await connectAs('ledger', {
     version: '1.2.3',
     description: 'Keeps accounts.',
@@ -42,7 +42,7 @@ afterAll(async () => {
 
 /** Connects a process of this service without any endpoints yet. */
 async function connectAs(name: string, listing: ServiceListing): Promise<Messenger> {
-  const connected = await Messenger.connect({ servers: [server.url], name, listing });
+  const connected = await Messenger.connect({ servers: [server.natsUrl], name, listing });
   connected.listService(name);
   return connected;
 }

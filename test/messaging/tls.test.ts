@@ -9,13 +9,13 @@ import {
   createServerCertificate,
   type CertificateAndKey,
 } from '@skein/authority';
+import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { Messenger } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 
 let folder = '';
 let authority: CertificateAndKey;
-let server: NatsServer | undefined;
+let server: ProcessCluster | undefined;
 let messenger: Messenger | undefined;
 
 beforeEach(async () => {
@@ -43,7 +43,7 @@ async function reach(host: string, names: readonly string[], authorityText: stri
   await writeCertificates(names, authorityText);
   const config = `tls { cert_file: "${path('server.pem')}", key_file: "${path('server.key')}" }`;
   server = await startNatsServer({ config });
-  const servers = [`tls://${host}:${server.port}`];
+  const servers = [`tls://${host}:${new URL(server.natsUrl).port}`];
   const settings = { servers, name: 'test', caFile: path('ca.pem'), connectTimeoutMs: 300 };
   messenger = await Messenger.connect(settings);
   return messenger;
@@ -81,10 +81,10 @@ it('names a CA file without a certificate, instead of a server that does not ans
 
 it('reconnects after the certificate authority was replaced', async () => {
   const open = await reach('127.0.0.1', ['127.0.0.1'], authority.certificate);
-  await server?.pause();
+  await server?.kill('nats');
   await eventually(() => !open.connected);
   authority = await createCertificateAuthority(Date.now());
   await writeCertificates(['127.0.0.1'], authority.certificate);
-  await server?.start();
+  await server?.restartNats();
   await eventually(() => open.connected);
 });

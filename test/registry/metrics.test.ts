@@ -14,7 +14,6 @@ beforeAll(async () => {
   stack = await RegistryStack.start((app) => ({
     SKEIN_METRICS_PORT: String(ports[app as keyof typeof ports]),
   }));
-  await stack.registry('registry-1');
   await stack.agent('h1', 1);
 });
 afterAll(() => stack?.stop());

@@ -1,10 +1,6 @@
 // NATS, one consensus replica, ipam and registries in separate processes. The test simulates the agents and talks to all of them through
 // NATS. It does not change the kernel.
 
-import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import {
   agentStatusContract,
   heartbeatContract,
@@ -13,96 +9,36 @@ import {
   type Reachability,
   type Share,
 } from '@skein/contracts';
-import { builtProgram, inherited } from '@skein/harness';
+import { type Environment, ProcessCluster } from '@skein/harness';
 import { Messenger } from '@skein/messaging';
 import { KeptShare } from '@skein/share';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
 
-export class Service {
-  constructor(
-    readonly child: ChildProcess,
-    readonly name: string,
-  ) {}
+export class RegistryStack extends ProcessCluster {
+  messenger!: Messenger;
 
-  async kill(signal: NodeJS.Signals): Promise<number | null> {
-    if (this.child.exitCode !== null || this.child.signalCode !== null) return this.child.exitCode;
-    const ended = new Promise<number | null>((resolve) => this.child.once('exit', resolve));
-    this.child.kill(signal);
-    return ended;
+  private constructor(private readonly environmentOf: (app: string) => Environment) {
+    super();
   }
 
-  async residentMib(): Promise<number> {
-    const status = await readFile(`/proc/${this.child.pid ?? 0}/status`, 'utf8');
-    return Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1]) / 1_024;
-  }
-}
-
-export class RegistryStack {
-  readonly #services: Service[] = [];
-  readonly #agents: SimulatedAgent[] = [];
-
-  private constructor(
-    readonly folder: string,
-    readonly nats: NatsServer,
-    readonly messenger: Messenger,
-    readonly environmentOf: (app: string) => Record<string, string>,
-  ) {}
-
-  static async start(
-    environmentOf: (app: string) => Record<string, string> = () => ({}),
-  ): Promise<RegistryStack> {
-    const folder = await mkdtemp(join(tmpdir(), 'skein-registry-'));
-    const nats = await startNatsServer();
-    const messenger = await Messenger.connect({ servers: [nats.url], name: 'test' });
-    const stack = new RegistryStack(folder, nats, messenger, environmentOf);
-    const dataDir = join(folder, 'm1');
-    const environment = { SKEIN_VOTERS: 'm1', SKEIN_DATA_DIR: dataDir };
-    await stack.service('consensus', 'm1', environment);
-    await stack.service('ipam', 'ipam-1', {});
-    return stack;
-  }
-
-  registry(id: string): Promise<Service> {
-    return this.service('registry', id, { SKEIN_DATA_DIR: join(this.folder, id) });
-  }
-
-  async service(app: string, id: string, environment: Record<string, string>): Promise<Service> {
-    const child = spawn(process.execPath, [builtProgram(app)], {
-      stdio: ['ignore', 'pipe', 'inherit', 'pipe'],
-      env: {
-        ...inherited,
-        SKEIN_NATS_URL: this.nats.url,
-        SKEIN_REPLICA_ID: id,
-        SKEIN_READY_FD: '3',
-        SKEIN_CHECK_REPLIES: '1',
-        SKEIN_LOG_LEVEL: process.env['TEST_LOG_LEVEL'] ?? 'error',
-        ...this.environmentOf(app),
-        ...environment,
-      },
+  static start(environmentOf: (app: string) => Environment = () => ({})): Promise<RegistryStack> {
+    return new RegistryStack(environmentOf).setUp(async (stack) => {
+      await stack.startNats();
+      stack.messenger = await stack.connect();
+      await stack.service('consensus', 'm1', { ...environmentOf('consensus'), SKEIN_VOTERS: 'm1' });
+      await stack.service('ipam', 'ipam-1', environmentOf('ipam'));
+      await stack.registry('registry-1');
     });
-    child.stdout?.pipe(process.stderr);
-    await new Promise<void>((resolve, reject) => {
-      child.stdio[3]?.once('data', () => resolve());
-      child.once('exit', (code) => reject(new Error(`${app} ended with ${code}`)));
-    });
-    const service = new Service(child, `${app} ${id}`);
-    this.#services.push(service);
-    return service;
+  }
+
+  registry(id: string): Promise<void> {
+    return this.service('registry', id, this.environmentOf('registry'));
   }
 
   async agent(id: string, number: number): Promise<SimulatedAgent> {
-    const agent = new SimulatedAgent(id, number, this.nats.url);
-    this.#agents.push(agent);
+    const agent = new SimulatedAgent(id, number, this.natsUrl);
+    this.beforeStop(() => agent.kill());
     await agent.start();
     return agent;
-  }
-
-  async stop(): Promise<void> {
-    for (const agent of this.#agents) await agent.kill();
-    for (const service of this.#services.toReversed()) await service.kill('SIGKILL');
-    await this.messenger.drain();
-    await this.nats.stop();
-    await rm(this.folder, { recursive: true, force: true });
   }
 }
 

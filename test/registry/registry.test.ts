@@ -15,12 +15,12 @@ import {
   removeHostContract,
   type ReplyOf,
 } from '@skein/contracts';
+import { memoryOf } from '@skein/local-cluster';
 import type { Messenger } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
-import { RegistryStack, type SimulatedAgent, type Service } from './registry-stack';
+import { RegistryStack, type SimulatedAgent } from './registry-stack';
 
 let stack: RegistryStack;
-let registry: Service;
 let messenger: Messenger;
 let h1: SimulatedAgent;
 let h2: SimulatedAgent;
@@ -29,7 +29,6 @@ let h3: SimulatedAgent;
 beforeAll(async () => {
   stack = await RegistryStack.start();
   messenger = stack.messenger;
-  registry = await stack.registry('registry-1');
   h1 = await stack.agent('h1', 1);
   h2 = await stack.agent('h2', 2);
   h3 = await stack.agent('h3', 3);
@@ -53,7 +52,7 @@ async function stateOf(host: string): Promise<string> {
 
 /** Ids of the registry replicas that answer the PING of NATS services. */
 async function listed(): Promise<string[]> {
-  const people = await connect({ servers: stack.nats.url });
+  const people = await connect({ servers: stack.natsUrl });
   const answers = await people.requestMany('$SRV.PING.registry', '', {
     strategy: 'timer',
     maxWait: 500,
@@ -94,7 +93,8 @@ describe('registry', () => {
     expect(new Set(addresses).size).toBe(200);
     expect(attached.flatMap(({ behind }) => behind)).toEqual([]);
     for (const agent of [h1, h2, h3]) expect(agent.share.endpoints).toHaveLength(202);
-    process.stderr.write(`resident: ${(await registry.residentMib()).toFixed(0)} MiB\n`);
+    const { residentKib } = memoryOf(stack.pid('registry-1'));
+    process.stderr.write(`resident: ${(residentKib / 1_024).toFixed(0)} MiB\n`);
   });
 
   it('returns the history of an address', async () => {
@@ -158,8 +158,7 @@ describe('registry', () => {
 
   it('continues after a crash without repeated pushes or gaps in the history', async () => {
     const pushes = h1.pushes;
-    await registry.kill('SIGKILL');
-    registry = await stack.registry('registry-1');
+    await stack.restart('registry-1');
     await eventually(async () => expect(await stateOf('h1')).toBe('up'), 10_000);
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     expect(h1.pushes).toBe(pushes);
@@ -169,10 +168,10 @@ describe('registry', () => {
   });
 
   it('is replaced by a standby', async () => {
-    const standby = await stack.registry('registry-2');
+    await stack.registry('registry-2');
     expect((await listed()).sort()).toEqual(['registry-1', 'registry-2']);
     await eventually(async () => expect(await stateOf('h1')).toBe('up'), 10_000);
-    await registry.kill('SIGTERM');
+    await stack.terminate('registry-1');
     const startedAt = performance.now();
     const patient = { retryUnavailable: true };
     const view = await messenger.request(getNetworkContract, { network: 'web' }, patient);
@@ -181,7 +180,7 @@ describe('registry', () => {
     expect((await attach('h2', { name: 'by-standby' })).behind).toEqual([]);
     const history = await messenger.request(eventsContract, { from: 1, prefix: 'network.' });
     expect(history.events.map(({ type }) => type)).toEqual(['network.created']);
-    expect(standby.child.exitCode).toBeNull();
+    expect(stack.isRunning('registry-2')).toBe(true);
   });
 
   it('removes a host that is down, with its endpoints', async () => {

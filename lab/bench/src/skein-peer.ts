@@ -1,35 +1,19 @@
 // Three Skein managers and their nats-server, with the commands and settings of a local cluster.
 
-import { mkdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { clusterStatusContract, replicaStatusContract } from '@skein/contracts';
-import {
-  createLayout,
-  credentialsFile,
-  etcdAddressOf,
-  type LocalLayout,
-  processList,
-  type ProcessSpec,
-  type ServiceProcess,
-  writeNatsFiles,
-} from '@skein/local-cluster';
-import { Messenger, readCredentials } from '@skein/messaging';
+import { etcdAddressOf, managerProcess } from '@skein/local-cluster';
+import { Messenger } from '@skein/messaging';
 import { StoreClient } from '@skein/store-client';
 import { waitFor } from './bench-run';
+import { ControlPlane } from './control-plane';
 import type { Peer, PeerClient } from './peer';
-import { loopbackProcess } from './processes';
+import type { WorldSettings } from './world-settings';
 
-export interface SkeinPeerOptions {
-  /** The clone's root. The managers run from its `dist` folder. */
-  readonly home: string;
+export interface SkeinPeerOptions extends WorldSettings {
   /** `build`: the managers of another clone, which run beside those of this one. */
   readonly name?: 'skein' | 'build';
-  readonly dataDir: string;
-  readonly natsServer: string;
   /** The managers also answer the etcd API, which takes some memory. */
   readonly etcdApi?: boolean | undefined;
-  /** Folder for CPU profiles of the managers; no profiles if absent. */
-  readonly profileDir?: string | undefined;
 }
 
 const natsPorts = { skein: 4222, build: 4223 } as const;
@@ -39,21 +23,15 @@ const etcdPort = 2379;
 export class SkeinPeer implements Peer {
   readonly name: 'skein' | 'build';
   readonly members = ['m1', 'm2', 'm3'];
-  private readonly layout: LocalLayout;
-  private readonly processes = new Map<string, ServiceProcess>();
+  private readonly plane: ControlPlane;
   private messenger!: Messenger;
   private store!: StoreClient;
   private started: Promise<void> | undefined;
-  private stopped: Promise<void> | undefined;
 
-  constructor(private readonly options: SkeinPeerOptions) {
+  constructor(options: SkeinPeerOptions) {
     this.name = options.name ?? 'skein';
-    const layout = createLayout({ managers: this.members.length, hosts: 0 });
-    this.layout = {
-      ...layout,
-      natsUrl: `nats://127.0.0.1:${natsPorts[this.name]}`,
-      ...(options.etcdApi === true ? { etcdPort } : {}),
-    };
+    const apiPort = options.etcdApi === true ? etcdPort : undefined;
+    this.plane = new ControlPlane(options, natsPorts[this.name], apiPort);
   }
 
   /** Starts the managers once, whoever asks for it. */
@@ -62,41 +40,22 @@ export class SkeinPeer implements Peer {
   }
 
   stop(): Promise<void> {
-    return (this.stopped ??= this.stopAll());
+    return this.plane.stop();
   }
 
   /** Where a manager answers the etcd API. */
   etcdAddress(member: string): string {
-    const { host, port } = etcdAddressOf(this.layout, member);
+    const { host, port } = etcdAddressOf(this.plane.layout, member);
     return `${host}:${port}`;
   }
 
   private async startAll(): Promise<void> {
-    const { home, dataDir, natsServer } = this.options;
-    for (const folder of ['logs', ...this.members]) {
-      mkdirSync(join(dataDir, folder), { recursive: true });
-    }
-    await writeNatsFiles(this.layout, dataDir, natsPorts[this.name]);
-    const specs = processList({ layout: this.layout, home, dataDir, natsServer, httpFd: 0 });
-    for (const spec of specs) {
-      const isManager = spec.name.startsWith('consensus-');
-      if (!isManager && spec.name !== 'nats') continue;
-      const process = loopbackProcess(isManager ? this.profiled(spec) : spec, dataDir);
-      this.processes.set(spec.name.replace('consensus-', ''), process);
-    }
-    this.processes.get('nats')?.start();
-    this.messenger = await this.connect();
+    const names = ['nats', ...this.members.map(managerProcess)];
+    await this.plane.launchAll((specs) => specs.filter(({ name }) => names.includes(name)));
+    this.messenger = await this.plane.connectAs('people');
     this.store = StoreClient.connect(this.messenger);
-    await this.revive(this.members);
+    this.plane.beforeStop(() => this.store.close());
     await this.whole();
-  }
-
-  private async stopAll(): Promise<void> {
-    this.store?.close();
-    await this.messenger?.drain();
-    await Promise.all(this.managers(this.members).map((process) => process.stop()));
-    await this.processes.get('nats')?.stop();
-    rmSync(this.options.dataDir, { recursive: true, force: true });
   }
 
   async leader(): Promise<string> {
@@ -105,12 +64,11 @@ export class SkeinPeer implements Peer {
   }
 
   async kill(member: string): Promise<void> {
-    await this.processes.get(member)?.kill();
+    await this.plane.kill(managerProcess(member));
   }
 
   async revive(members: readonly string[]): Promise<void> {
-    for (const process of this.managers(members)) process.start();
-    await Promise.all(this.managers(members).map((process) => process.ready()));
+    await Promise.all(members.map((member) => this.plane.restart(managerProcess(member))));
   }
 
   whole(): Promise<void> {
@@ -129,7 +87,7 @@ export class SkeinPeer implements Peer {
   }
 
   async client({ batching = true }: { batching?: boolean } = {}): Promise<PeerClient> {
-    const messenger = await this.connect();
+    const messenger = await this.plane.connectAs('people');
     const store = StoreClient.connect(messenger, { timeoutMs: 30_000, batching });
     return {
       put: async (key, value) => void (await store.put({ key, value })),
@@ -158,25 +116,7 @@ export class SkeinPeer implements Peer {
     else await this.store.put({ key: 'bench/attempt', value: 'x' }, { timeoutMs });
   }
 
-  private managers(members: readonly string[]): ServiceProcess[] {
-    return members.flatMap((member) => this.processes.get(member) ?? []);
-  }
-
-  pids(): (number | null)[] {
-    return [...this.processes.values()].map(({ pid }) => pid);
-  }
-
-  private connect(): Promise<Messenger> {
-    const file = credentialsFile(this.options.dataDir, 'people');
-    const credentials = readCredentials(file);
-    return Messenger.connect({ servers: [this.layout.natsUrl], name: 'bench', credentials });
-  }
-
-  private profiled(spec: ProcessSpec): ProcessSpec {
-    const { profileDir } = this.options;
-    if (profileDir === undefined) return spec;
-    const [node, ...rest] = spec.command;
-    const flags = ['--cpu-prof', `--cpu-prof-dir=${join(profileDir, spec.name)}`];
-    return { ...spec, command: [node ?? '', ...flags, ...rest] };
+  pids(): number[] {
+    return this.plane.pids;
   }
 }

@@ -5,6 +5,7 @@ export { CommandHost, type Run, startCommand } from './command-host';
 export { DockerStack, type EndpointAnswer, type HostId, hostIds } from './docker-stack';
 export { answerOf, type HttpAnswer, HttpClient, unlessTaken } from './http-client';
 export { type Place, Places } from './places';
+export { type Environment, ProcessCluster, startNatsServer } from './process-cluster';
 export {
   type Answer,
   type Asked,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { describeMachine, type Machine } from '../machine';
 import type { WorldSettings } from '../world-settings';
-import { ControlPlane } from './control-plane';
+import { MeasuredPlane } from './measured-plane';
 import { hostsPerNetwork, HostsRun, type HostsRow } from './hosts-run';
 
 export interface HostsTask {
@@ -23,7 +23,7 @@ export interface HostsReport {
 const maxHosts = 10_000;
 
 export class HostsBench {
-  #plane: ControlPlane | undefined;
+  #plane: MeasuredPlane | undefined;
 
   constructor(
     private readonly settings: WorldSettings & HostsTask,
@@ -36,10 +36,10 @@ export class HostsBench {
     const machine = describeMachine({ folder: dataDir, natsServer, etcd: null });
     const rows: HostsRow[] = [];
     for (const hosts of sizes) {
-      const plane = new ControlPlane({ ...settings, dataDir: join(dataDir, String(hosts)) });
+      const plane = new MeasuredPlane({ ...settings, dataDir: join(dataDir, String(hosts)) });
       this.#plane = plane;
       await plane.start();
-      const messenger = await plane.connect('people');
+      const messenger = await plane.connectAs('people');
       const run = new HostsRun(plane, messenger, { hosts, quick, progress });
       rows.push(await run.run());
       await Promise.all([run.stop(), messenger.drain()]);

@@ -17,7 +17,7 @@ import { StoreClient } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
 import { eventually } from '@skein/waiting';
 import { spreadOf } from '../spread';
-import { upkeepEvery, type ControlPlane } from './control-plane';
+import { upkeepEvery, type MeasuredPlane } from './measured-plane';
 import { hostIdOf, SimulatedHost } from './simulated-host';
 
 export interface HostsRow {
@@ -60,7 +60,7 @@ export class HostsRun {
   #behind = 0;
 
   constructor(
-    private readonly plane: ControlPlane,
+    private readonly plane: MeasuredPlane,
     private readonly messenger: Messenger,
     private readonly options: HostsRunOptions,
   ) {
@@ -99,7 +99,7 @@ export class HostsRun {
 
   async #join(wideId: string): Promise<void> {
     const servers = [this.plane.layout.natsUrl];
-    const joining = await this.plane.connect('join');
+    const joining = await this.plane.connectAs('join');
     const joinFrom = async (first: number): Promise<void> => {
       const { token } = await repeated(() =>
         this.messenger.request(createJoinTokenContract, { uses: 1_000 }),
@@ -230,11 +230,9 @@ export class HostsRun {
   }
 
   async #restart(title: string, name: string, worksAgain: () => Promise<unknown>): Promise<void> {
-    const process = this.plane.process(name);
-    await process.stop();
+    await this.plane.terminate(name);
     const startedAt = performance.now();
-    process.start();
-    await worksAgain();
+    await Promise.all([this.plane.restart(name), worksAgain()]);
     this.#note(`restart of ${title}, s`, (performance.now() - startedAt) / 1_000);
     this.#note(`restart of ${title}, its CPU s`, this.plane.cpuMs(name) / 1_000);
   }
