@@ -2,7 +2,7 @@
 // Runs alone: beside another cluster, its 1,000 watchers can starve a member until the client gives up.
 
 import { expect, it } from '@jest/globals';
-import { lacksEtcd } from '../support/etcd-cluster';
+import { lacksEtcd } from '@skein/harness/etcd';
 import { skein } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 

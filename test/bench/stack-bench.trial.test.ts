@@ -5,7 +5,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
-import { lacksEtcd } from '../support/etcd-cluster';
+import { lacksEtcd } from '@skein/harness/etcd';
 import { home, skein, SkeinCommand } from '../support/skein-command';
 
 const runs = join(home, '.skein', 'run');

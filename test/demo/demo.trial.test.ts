@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { setTimeout as delay } from 'node:timers/promises';
-import { lacksEtcd } from '../support/etcd-cluster';
+import { lacksEtcd } from '@skein/harness/etcd';
 import { skein, SkeinCommand } from '../support/skein-command';
 import { nothingIsLeft, runDemos } from './demo-run';
 

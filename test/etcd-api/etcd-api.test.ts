@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { keys, type AccessRecord } from '@skein/contracts';
 import { PutRequest } from '@skein/etcd-protocol';
+import { EtcdCluster } from '@skein/harness/etcd';
 import { seededRandom } from '@skein/swim';
 import { eventually } from '@skein/waiting';
 import { freePort } from '@skein/free-port';
@@ -19,7 +20,6 @@ import { clientProgram } from '../support/client-programs';
 import { describeWherePossible } from '../support/where-possible';
 import { compareStores } from './comparison';
 import { EtcdClient } from './etcd-client';
-import { startEtcd, type EtcdProcess } from './etcd-process';
 import { describeLikeEtcd } from './like-etcd';
 import { startTraefik } from './traefik';
 
@@ -27,7 +27,7 @@ const requests = Number(process.env['SKEIN_ETCD_REQUESTS'] ?? 300);
 const seed = Number(process.env['SKEIN_ETCD_SEED'] ?? 1);
 const comparisonLimitMs = 60_000 + requests * 100;
 
-let etcd: EtcdProcess;
+let etcd: EtcdCluster;
 let cluster: ConsensusCluster;
 const addresses: string[] = [];
 /** The other members need no token. */
@@ -40,10 +40,8 @@ beforeAll(async () => {
     const auth = at === withTokens ? 'tokens' : 'off';
     return { SKEIN_ETCD_PORT: addresses[at]?.split(':')[1] ?? '', SKEIN_ETCD_AUTH: auth };
   };
-  [etcd, cluster] = await Promise.all([
-    startEtcd(process.env['SKEIN_ETCD'] ?? 'etcd'),
-    ConsensusCluster.start({ env }),
-  ]);
+  etcd = await EtcdCluster.start(1, { program: process.env['SKEIN_ETCD'], hasDefaults: true });
+  cluster = await ConsensusCluster.start({ env });
   await cluster.leader();
 });
 

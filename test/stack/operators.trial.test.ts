@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RangeRequest } from '@skein/etcd-protocol';
 import { type Answer, CommandHost, Stack, startCommand } from '@skein/harness';
+import { EtcdCluster, lacksEtcd } from '@skein/harness/etcd';
 import { createLayout, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
-import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
 import { EtcdClient } from '../etcd-api/etcd-client';
 

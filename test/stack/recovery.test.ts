@@ -4,8 +4,8 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { setTimeout as delay } from 'node:timers/promises';
 import { kernelFaults, readCommitted, clusterProblems } from '@skein/chaos';
 import { Stack } from '@skein/harness';
+import { lacksEtcd } from '@skein/harness/etcd';
 import { eventually, lastingProblems } from '@skein/waiting';
-import { lacksEtcd } from '../support/etcd-cluster';
 import { describeWherePossible } from '../support/where-possible';
 
 const all = ['ipam', 'registry', 'gateway', 'agent-h1', 'agent-h2', 'agent-h3'];

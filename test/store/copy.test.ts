@@ -1,6 +1,7 @@
 // Copies of a cluster's state between the managers' store and a real etcd.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { EtcdCluster, lacksEtcd } from '@skein/harness/etcd';
 import { createStore, type Store, type StoreRequest } from '@skein/store';
 import {
   contentOf,
@@ -10,7 +11,6 @@ import {
   type StoreContent,
 } from '@skein/store-etcd';
 import { eventually } from '@skein/waiting';
-import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { describeWherePossible } from '../support/where-possible';
 
 /** The managers' store after these requests. */

@@ -8,11 +8,11 @@ import {
   transferLeadershipContract,
 } from '@skein/contracts';
 import { MaintenanceService } from '@skein/etcd-protocol';
+import { EtcdCluster, etcdReleases } from '@skein/harness/etcd';
 import type { RevisionEvents } from '@skein/store-client';
 import { EtcdCopy, type EtcdStore, type EtcdStoreOptions } from '@skein/store-etcd';
 import { eventually } from '@skein/waiting';
 import { enableAuthentication, rootUser, skeinUser } from '../support/etcd-administration';
-import { EtcdCluster, etcdReleases } from '../support/etcd-cluster';
 import { describeWherePossible } from '../support/where-possible';
 import { altered, refusal, requestsTo } from './altered-etcd';
 

@@ -2,10 +2,10 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { AuthService, MaintenanceService } from '@skein/etcd-protocol';
+import { EtcdCluster, lacksEtcd } from '@skein/harness/etcd';
 import type { RevisionEvents, TransactionReply } from '@skein/store-client';
 import { eventually } from '@skein/waiting';
 import { CutProxy } from '../support/cut-proxy';
-import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { describeWherePossible } from '../support/where-possible';
 
 const elapsed = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -84,7 +84,7 @@ describeWherePossible(lacksEtcd, 'one member of etcd', () => {
     await watch.opened;
     // Tokens are in the memory of the member.
     await cluster.kill('e1');
-    cluster.launch('e1');
+    await cluster.restart('e1');
     const other = cluster.store({ user: { name: 'root', password: 'secret' } });
     await other.put({ key: 'auth/a', value: '2' }, { timeoutMs: 20_000 });
     await eventually(() => expect(seen).toHaveLength(1));
@@ -120,7 +120,7 @@ describeWherePossible(lacksEtcd, 'three members of etcd', () => {
       await cluster.kill(leader);
       const before = written.length;
       await eventually(() => expect(written.length).toBeGreaterThan(before + 5), 20_000);
-      cluster.launch(leader);
+      await cluster.restart(leader);
     }
     isWriting = false;
     await writing;

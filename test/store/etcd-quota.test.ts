@@ -3,10 +3,10 @@
 import { status as grpcStatus } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { alarmsContract, SkeinError } from '@skein/contracts';
+import { EtcdCluster, etcdReleases } from '@skein/harness/etcd';
 import type { EtcdStore } from '@skein/store-etcd';
 import { eventually } from '@skein/waiting';
 import { compactAll, freeSpace } from '../support/etcd-administration';
-import { EtcdCluster, etcdReleases } from '../support/etcd-cluster';
 import { describeWherePossible } from '../support/where-possible';
 import { altered, refusal, requestsTo } from './altered-etcd';
 

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CommandHost, Stack } from '@skein/harness';
-import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
+import { EtcdCluster, lacksEtcd } from '@skein/harness/etcd';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 

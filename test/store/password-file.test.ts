@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CommandHost } from '@skein/harness';
+import { EtcdCluster, lacksEtcd } from '@skein/harness/etcd';
 import { etcdAccess } from '@skein/store-etcd';
-import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 

@@ -5,9 +5,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CommandHost, Stack } from '@skein/harness';
+import { EtcdCluster, newerEtcd } from '@skein/harness/etcd';
 import { eventually } from '@skein/waiting';
 import { enableAuthentication, fill, freeSpace, skeinUser } from '../support/etcd-administration';
-import { EtcdCluster, newerEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
@@ -57,7 +57,7 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
     await fill(etcd);
     await stack.cluster.control.call('stop', { process: 'registry' });
     await etcd.kill('e1');
-    etcd.launch('e1');
+    await etcd.restart('e1');
     await stack.cluster.control.call('start', { process: 'registry' });
     await eventually(async () => expect(await skein('endpoint list web')).toContain('kept'));
     expect(await skein('network show web')).toContain('web');

@@ -3,9 +3,9 @@
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { historyContract, SkeinError, type Contract } from '@skein/contracts';
 import { KVService } from '@skein/etcd-protocol';
+import { EtcdCluster, lacksEtcd } from '@skein/harness/etcd';
 import { EtcdRequests, type EtcdStore } from '@skein/store-etcd';
 import { eventually } from '@skein/waiting';
-import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { describeWherePossible } from '../support/where-possible';
 
 describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {

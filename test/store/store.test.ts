@@ -2,10 +2,10 @@
 
 import { compactContract } from '@skein/contracts';
 import { KVService } from '@skein/etcd-protocol';
+import { EtcdCluster, lacksEtcd, newerEtcd } from '@skein/harness/etcd';
 import type { EtcdStore } from '@skein/store-etcd';
 import { ConsensusCluster } from '../consensus/consensus-cluster';
 import { enableAuthentication, rootUser, skeinUser } from '../support/etcd-administration';
-import { EtcdCluster, lacksEtcd, newerEtcd } from '../support/etcd-cluster';
 import { describeWherePossible } from '../support/where-possible';
 import { describeStore } from './store-contract';
 

@@ -4,8 +4,8 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { KVService, PutRequest } from '@skein/etcd-protocol';
 import { SkeinError } from '@skein/contracts';
+import type { EtcdCluster } from '@skein/harness/etcd';
 import { eventually } from '@skein/waiting';
-import type { EtcdCluster } from './etcd-cluster';
 
 export const rootUser = { name: 'root', password: 'of-root' } as const;
 /** Has the permission that the documentation asks for, and no other. */

@@ -1,13 +1,7 @@
-// The processes of a benchmark on loopback, and their processor time and memory in total.
+// The processor time and memory of a benchmark's processes in total.
 
-import { join } from 'node:path';
-import { memoryOf, ServiceProcess, type ProcessSpec } from '@skein/local-cluster';
+import { memoryOf } from '@skein/local-cluster';
 import { cpuMs } from './stack/process-times';
-
-export function loopbackProcess(spec: ProcessSpec, dataDir: string): ServiceProcess {
-  const logDir = join(dataDir, 'logs');
-  return new ServiceProcess(spec, { logDir, nsenter: '', httpFd: 0, onExit: () => undefined });
-}
 
 /** Ended processes count as 0. */
 export function cpuMsOf(pids: readonly (number | null)[]): number {

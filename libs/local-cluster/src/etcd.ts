@@ -30,25 +30,42 @@ export function storeEnv(layout: StoreLayout): Record<string, string> {
   return { SKEIN_STORE: `etcd://${members.map(({ host, port }) => `${host}:${port}`).join(',')}` };
 }
 
+export interface EtcdMember {
+  readonly name: string;
+  /** `host:port` for clients, and for the other members. */
+  readonly client: string;
+  readonly peer: string;
+}
+
+/** The flags that make an etcd this member of a cluster. */
+export function etcdMemberFlags(
+  { name, client, peer }: EtcdMember,
+  members: readonly EtcdMember[],
+  dataDir: string,
+): string[] {
+  const peers = members.map((member) => `${member.name}=http://${member.peer}`);
+  return [
+    ...['--name', name],
+    ...['--data-dir', join(dataDir, name)],
+    ...['--listen-client-urls', `http://${client}`],
+    ...['--advertise-client-urls', `http://${client}`],
+    ...['--listen-peer-urls', `http://${peer}`],
+    ...['--initial-advertise-peer-urls', `http://${peer}`],
+    ...['--initial-cluster', peers.join(',')],
+  ];
+}
+
 export function etcdCommand(
   layout: StoreLayout,
   { id, dataDir, program }: { id: string; dataDir: string; program: string },
 ): string[] {
-  const urlsOf = (member: string): { client: string; peer: string } => {
-    const { host, port } = memberAddress(layout, member);
-    return { client: `http://${host}:${port}`, peer: `http://${host}:${port + 1}` };
+  const memberOf = (name: string): EtcdMember => {
+    const { host, port } = memberAddress(layout, name);
+    return { name, client: `${host}:${port}`, peer: `${host}:${port + 1}` };
   };
-  const { client, peer } = urlsOf(id);
-  const all = layout.managers.map((each) => `${each}=${urlsOf(each).peer}`).join(',');
   return [
     program,
-    ...['--name', id],
-    ...['--data-dir', join(dataDir, id)],
-    ...['--listen-client-urls', client],
-    ...['--advertise-client-urls', client],
-    ...['--listen-peer-urls', peer],
-    ...['--initial-advertise-peer-urls', peer],
-    ...['--initial-cluster', all],
+    ...etcdMemberFlags(memberOf(id), layout.managers.map(memberOf), dataDir),
     ...['--initial-cluster-token', layout.clusterId],
     // All members are on this machine.
     ...['--heartbeat-interval', '50'],

@@ -8,6 +8,7 @@ export { ControlClient } from './control-client';
 export type { ProcessStatus, RunResult } from './control-protocol';
 export { engineAnswers, engineCommand, enginePaths, prepareEngine } from './docker-engine';
 export { commandInWorld } from './enter';
+export { type EtcdMember, etcdMemberFlags } from './etcd';
 export { unshareFlags } from './launch';
 export {
   createLayout,
