@@ -43,7 +43,15 @@ export class Hosts {
     this.#script = this.#file('hosts.sh');
   }
 
+  /** Leaves nothing behind if it fails. */
   async start(): Promise<void> {
+    await this.#startWorld().catch(async (thrown: unknown) => {
+      await this.stop();
+      throw thrown;
+    });
+  }
+
+  async #startWorld(): Promise<void> {
     const { home, signal } = this.#options;
     const output = async (...command: string[]): Promise<string> =>
       succeeded(await execute(command, { signal })).split('\n')[0] ?? '';
@@ -84,7 +92,7 @@ export class Hosts {
 
   async stop(): Promise<void> {
     const world = this.#world;
-    if (world === undefined || world.exitCode !== null) return;
+    if (world === undefined || world.exitCode !== null || world.signalCode !== null) return;
     world.stdin?.end();
     await once(world, 'exit');
   }
