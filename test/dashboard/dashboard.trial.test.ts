@@ -11,13 +11,14 @@ const lacking = chromiumIsMissing ? 'Chromium is not installed' : null;
 
 let stack: Stack;
 let browser: Browser;
+const addresses = new Map<string, string[]>();
 
 describeWherePossible(lacking, 'the page, in Chromium', () => {
   beforeAll(async () => {
     stack = await Stack.start({ hosts: 2, restart: true });
     for (const name of ['web', 'db']) await stack.call('POST', '/v1/networks', { name });
     for (const [network, host, name] of attached)
-      await stack.call('POST', `/v1/networks/${network}/endpoints`, { host, name });
+      addresses.set(name, await stack.attach(network, host, name));
     browser = await Browser.open();
     await browser.page.goto(`${stack.cluster.url}/#token=${stack.cluster.token}`);
   });
@@ -57,13 +58,16 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await page.getByText('The path is complete').waitFor();
     const steps = page.getByLabel('Steps of the path').getByRole('listitem');
     expect(await steps.count()).toBeGreaterThan(6);
-    // The traffic between the hosts is shown on the tunnel. There are always probes.
+    // A tunnel shows its traffic. An idle one has probes only every 30 s.
     const labels = () =>
       page.evaluate<string[]>(
         `document.querySelector('.graph .canvas')._cyreg.cy.edges().map((edge) => edge.data('label'))`,
       );
     const rate = expect.stringMatching(/^[1-9][0-9.]* k?bit.s$/);
-    await eventually(async () => expect(await labels()).toContainEqual(rate));
+    await eventually(async () => {
+      await stack.sh(`ip netns exec c-a ping -c 1 ${addresses.get('b')?.[0]}`);
+      expect(await labels()).toContainEqual(rate);
+    });
     // New endpoints appear without a reload.
     await stack.call('POST', '/v1/networks/db/endpoints', { host: 'h2', name: 'late' });
     await page.getByRole('row', { name: /^late db h2/ }).waitFor();
