@@ -1,8 +1,7 @@
 // The CLI as a real process with a real gateway. The services behind the gateway are simulated.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { inherited, type ProcessCluster, startCommand, startNatsServer } from '@skein/harness';
 import { refusingPort, type RefusingPort } from '../support/refusing-port';
@@ -16,8 +15,8 @@ let gateway: GatewayProcess;
 let nobody: RefusingPort;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'skein-cli-'));
   nats = await startNatsServer();
+  folder = nats.folder;
   services = await startStandIns(nats);
   gateway = await startGateway(nats);
   nobody = await refusingPort();
@@ -30,7 +29,6 @@ beforeAll(async () => {
 afterAll(async () => {
   nobody?.close();
   await nats.stop();
-  await rm(folder, { recursive: true, force: true });
 });
 
 function skein(args: string, extra: { env?: Record<string, string>; stdin?: string } = {}) {

@@ -1,11 +1,19 @@
 // All operator commands of the CLI with a real gateway and a simulated cluster. test/stack/operators.trial.test.ts runs them on a real cluster.
 
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ProcessCluster, startNatsServer } from '@skein/harness';
+import {
+  builtProgram,
+  CommandHost,
+  type Environment,
+  inherited,
+  type ProcessCluster,
+  type Run,
+  startCommand,
+  startNatsServer,
+} from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { CliProcess, type RunOptions } from './cli-process';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
 import { unlockKey } from './stand-in-cluster';
 import { startStandIns, type StandIns } from './stand-in-services';
@@ -13,21 +21,34 @@ import { startStandIns, type StandIns } from './stand-in-services';
 let nats: ProcessCluster;
 let services: StandIns;
 let gateway: GatewayProcess;
-let cli: CliProcess;
+let commands: CommandHost;
 
 beforeAll(async () => {
   nats = await startNatsServer();
   services = await startStandIns(nats);
   gateway = await startGateway(nats);
-  cli = await CliProcess.prepare(gateway.url, tokens.admin);
+  mkdirSync(join(nats.folder, '.skein'));
+  const client = { url: gateway.url, token: tokens.admin };
+  writeFileSync(join(nats.folder, '.skein', 'client.json'), JSON.stringify(client));
+  commands = new CommandHost(builtProgram('cli'), nats.folder, inherited);
+  nats.beforeStop(() => commands.stop());
 });
 
-afterAll(async () => {
-  await nats.stop();
-  await cli.remove();
-});
+afterAll(() => nats.stop());
 
-const skein = (args: string, options?: RunOptions) => cli.run(args.split(' '), options);
+const follow = (args: readonly string[]) => startCommand(args, nats.folder, inherited);
+
+/** A command that reads standard input needs its own process. */
+function skein(
+  line: string,
+  { env, stdin }: { env?: Environment; stdin?: string } = {},
+): Promise<Run> {
+  if (stdin === undefined) return commands.run(line.split(' '), env);
+  const { child, ended } = startCommand(line.split(' '), nats.folder, { ...inherited, ...env });
+  child.stdin.end(stdin);
+  return ended;
+}
+
 const json = async (args: string) => JSON.parse((await skein(`${args} --json`)).stdout);
 
 describe('while only some managers are upgraded', () => {
@@ -74,7 +95,7 @@ describe('skein cluster', () => {
   });
 
   it('repeats the status until Ctrl-C', async () => {
-    const watching = cli.follow(['cluster', 'status', '--watch', '0.1', '--json']);
+    const watching = follow(['cluster', 'status', '--watch', '0.1', '--json']);
     await watching.seen(/(\{.*\n){3}/);
     const { stdout } = await watching.interrupt();
     for (const line of stdout.trim().split('\n')) expect(JSON.parse(line).clusterId).toBe('c1');
@@ -95,7 +116,7 @@ describe('skein cluster', () => {
   });
 
   it('waits until a learner has caught up', async () => {
-    const promoting = cli.follow(['cluster', 'promote', 'm4', '--wait', '20', '--json']);
+    const promoting = follow(['cluster', 'promote', 'm4', '--wait', '20', '--json']);
     services.cluster.ready.delete('m4');
     setTimeout(() => services.cluster.ready.add('m4'), 600);
     expect(await promoting.seen(/"voters"/)).toContain('m4');
@@ -164,7 +185,7 @@ describe('skein cluster backup and restore', () => {
     const where = 'restore whole.backup --data-dir m1 --replica-id m1 --members m1,m2';
     const seen = await json(`cluster ${where} --preview`);
     expect(seen).toMatchObject({ restored: false, epoch: 1, revision: revision + 1_000_000 });
-    expect(existsSync(join(cli.work, 'm1'))).toBe(false);
+    expect(existsSync(join(nats.folder, 'm1'))).toBe(false);
     expect((await skein(`cluster ${where}`)).code).toBe(2);
     const restored = await skein(`cluster ${where} --yes`);
     expect(restored).toMatchObject({ code: 0 });
@@ -196,7 +217,7 @@ describe('skein cluster backup and restore', () => {
       stderr: expect.stringContaining('Cannot write the backup'),
     });
     for (const name of ['cut.backup', 'cut.backup.partial']) {
-      expect(existsSync(join(cli.work, name))).toBe(false);
+      expect(existsSync(join(nats.folder, name))).toBe(false);
     }
   });
 
@@ -207,14 +228,14 @@ describe('skein cluster backup and restore', () => {
     ['other content', () => Buffer.from('hello\n')],
     ['additional bytes at its end', (bytes: Buffer) => Buffer.concat([bytes, Buffer.from('x')])],
   ])('rejects a backup with %s', async (_, damage) => {
-    const whole = readFileSync(join(cli.work, 'whole.backup'));
-    writeFileSync(join(cli.work, 'bad.backup'), damage(Buffer.from(whole)));
+    const whole = readFileSync(join(nats.folder, 'whole.backup'));
+    writeFileSync(join(nats.folder, 'bad.backup'), damage(Buffer.from(whole)));
     const refused = await skein(
       'cluster restore bad.backup --data-dir bad --replica-id m1 --members m1 --yes',
     );
     expect(refused.code).toBe(2);
     expect(refused.stderr).toContain('backup_damaged');
-    expect(existsSync(join(cli.work, 'bad'))).toBe(false);
+    expect(existsSync(join(nats.folder, 'bad'))).toBe(false);
   });
 
   it('requires all arguments of a restore', async () => {
@@ -284,10 +305,10 @@ describe('skein kv', () => {
 
   it('accepts a transaction as arguments, and as JSON with a nested one', async () => {
     const words = ['--if', 'version(t) = 0', '--then', 'put t a b', '--else', 'get t'];
-    expect((await cli.run(['kv', 'txn', ...words])).stdout).toMatch(
+    expect((await commands.run(['kv', 'txn', ...words])).stdout).toMatch(
       /^succeeded, revision \d+\nput/,
     );
-    const failed = await cli.run(['kv', 'txn', ...words]);
+    const failed = await commands.run(['kv', 'txn', ...words]);
     expect(failed).toMatchObject({ code: 4 });
     expect(failed.stdout).toContain('t = a b (revision');
     const inner = {
@@ -299,8 +320,8 @@ describe('skein kv', () => {
     const nested = await skein('kv txn', { stdin: JSON.stringify({ success: [inner] }) });
     expect(nested.stderr).toBe('');
     expect(JSON.parse(nested.stdout).results[0]).toMatchObject({ type: 'txn', succeeded: true });
-    expect((await cli.run(['kv', 'txn', '--if', 'version(t) = x'])).code).toBe(2);
-    expect((await cli.run(['kv', 'txn', '--then', 'burn t'])).code).toBe(2);
+    expect((await commands.run(['kv', 'txn', '--if', 'version(t) = x'])).code).toBe(2);
+    expect((await commands.run(['kv', 'txn', '--then', 'burn t'])).code).toBe(2);
   });
 
   it('shows every revision of a key, and reports compacted ones', async () => {
@@ -326,7 +347,7 @@ describe('skein kv', () => {
   it('prints all events, even if its watch is interrupted', async () => {
     // The gateway has its own watches too.
     const opened = () => services.store.opened.filter((key) => key === 'w/').length;
-    const watching = cli.follow(['kv', 'watch', 'w/', '--prefix', '--json']);
+    const watching = follow(['kv', 'watch', 'w/', '--prefix', '--json']);
     await eventually(() => expect(opened()).toBeGreaterThan(0));
     await skein('kv put w/1 a');
     await watching.seen(/"w\/1"/);
@@ -350,7 +371,7 @@ describe('skein kv', () => {
   });
 
   it('filters events', async () => {
-    const watching = cli.follow([
+    const watching = follow([
       'kv',
       'watch',
       'f',
@@ -388,7 +409,7 @@ describe('skein lease', () => {
 
   it('keeps a lease alive until Ctrl-C', async () => {
     await skein('lease grant 600ms --name short');
-    const keeping = cli.follow(['lease', 'keep-alive', 'short']);
+    const keeping = follow(['lease', 'keep-alive', 'short']);
     await keeping.seen(/(.*renewed with TTL 600 ms\n){3}/);
     expect((await keeping.interrupt()).code).toBe(0);
   });

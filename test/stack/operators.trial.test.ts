@@ -108,11 +108,11 @@ describe('an operator', () => {
   it('watches keys across a change of the leader', async () => {
     const watching = start(['kv', 'watch', 'w/', '--prefix', '--json', '--from', '1']);
     await done('kv put w/1 a');
-    await eventually(() => expect(watching.output()).toContain('w/1'), 60_000);
+    await watching.seen(/w\/1/);
     await done('cluster transfer');
     await done('kv put w/2 b');
     await done('kv del w/1');
-    await eventually(() => expect(watching.output()).toContain('delete'), 60_000);
+    await watching.seen(/delete/);
     watching.child.kill('SIGINT');
     const { code, stdout } = await watching.ended;
     expect(code).toBe(0);

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CommandHost, Stack } from '@skein/harness';
+import { Stack } from '@skein/harness';
 import { demoPrefix, memoryOf, runsDir, singleProcess } from '@skein/local-cluster';
 import { home, skein } from '../support/skein-command';
 
@@ -33,17 +33,8 @@ async function typed(line: string): Promise<string> {
 
 const processes = async () => (await stack.cluster.control.call('status', {})).processes;
 
-async function attach(name: string): Promise<string> {
-  const { control } = stack.cluster;
-  const { netns } = await control.call('addContainer', { name });
-  const { status, body } = await stack.call('POST', endpoints, {
-    host: 'h1',
-    name,
-    sandbox: { netns },
-  });
-  expect([status, body.behind]).toEqual([201, []]);
-  return (body.addresses[0] as string).split('/')[0] as string;
-}
+const attach = async (name: string): Promise<string> =>
+  (await stack.attach('web', 'h1', name))[0] ?? '';
 
 const ping = (container: string, address: string) =>
   stack.cluster.control.call('run', {
@@ -97,7 +88,7 @@ describe('a cluster in one process', () => {
 
   it('prints escape sequences in stored names as text, among its own colors', async () => {
     const name = 'x\x1b[31my\x9b';
-    const commands = new CommandHost(join(home, 'dist/cli.js'), home, environment());
+    const run = (args: string[]) => stack.commands.run(args, environment());
     const lines = [
       `token create ${name} --role viewer`,
       'token list',
@@ -107,22 +98,18 @@ describe('a cluster in one process', () => {
       `network show ${name}`,
       name,
     ];
-    try {
-      const printed: Record<string, string> = {};
-      for (const line of lines) {
-        const { stdout, stderr } = await commands.run(line.split(' '));
-        printed[line] = stdout + stderr;
-      }
-      const obeyed = lines.filter((line) => /x\x1b\[31m|\x9b/.test(printed[line] ?? ''));
-      expect(obeyed).toEqual([]);
-      for (const line of ['token list', 'kv history x --prefix', 'kv get x --prefix']) {
-        expect(printed[line]).toContain('x\\u001b[31my\\u009b');
-        expect(printed[line]).toMatch(/^\x1b\[1m\w+ *\x1b\[22m/);
-      }
-      expect((await commands.run(['kv', 'get', name])).stdout).toBe(`${name}\n`);
-    } finally {
-      commands.stop();
+    const printed: Record<string, string> = {};
+    for (const line of lines) {
+      const { stdout, stderr } = await run(line.split(' '));
+      printed[line] = stdout + stderr;
     }
+    const obeyed = lines.filter((line) => /x\x1b\[31m|\x9b/.test(printed[line] ?? ''));
+    expect(obeyed).toEqual([]);
+    for (const line of ['token list', 'kv history x --prefix', 'kv get x --prefix']) {
+      expect(printed[line]).toContain('x\\u001b[31my\\u009b');
+      expect(printed[line]).toMatch(/^\x1b\[1m\w+ *\x1b\[22m/);
+    }
+    expect((await run(['kv', 'get', name])).stdout).toBe(`${name}\n`);
   });
 
   it('keeps the committed state and the kernel’s state after kill -9', async () => {

@@ -1,10 +1,9 @@
 // `--watch` on lists: prints a line of JSON for each change, or redraws the list in a terminal.
 
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { Stack } from '@skein/harness';
+import { Stack, startCommand, type StartedCommand } from '@skein/harness';
 import { home } from '../support/skein-command';
 import { lackingTmux, TerminalWindow } from '../support/tmux';
 import { describeWherePossible } from '../support/where-possible';
@@ -24,77 +23,54 @@ afterEach(() => {
 
 afterAll(() => stack?.stop());
 
-const environment = () => ({ SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token });
+function watch(...args: readonly string[]): StartedCommand {
+  const command = startCommand([...args, '--watch', '--json'], home, stack.environment);
+  running.add(command.child);
+  return command;
+}
 
-/** Runs `skein … --watch --json` and collects its lines. */
-class Watching {
-  readonly lines: string[] = [];
-  readonly child: ChildProcess;
-  readonly ended: Promise<number | null>;
-  #wake: () => void = () => undefined;
-
-  constructor(...args: readonly string[]) {
-    this.child = spawn(process.execPath, ['--no-warnings', cli, ...args, '--watch', '--json'], {
-      env: { ...process.env, ...environment() },
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
-    running.add(this.child);
-    this.child.once('close', () => running.delete(this.child));
-    if (this.child.stdout !== null)
-      createInterface({ input: this.child.stdout }).on('line', (line) => {
-        this.lines.push(line);
-        this.#wake();
-      });
-    this.ended = new Promise((resolve) => this.child.once('close', resolve));
-  }
-
-  /** Waits for the first line with this text. */
-  async says(wanted: string): Promise<unknown> {
-    for (;;) {
-      const found = this.lines.find((line) => line.includes(wanted));
-      if (found !== undefined) return JSON.parse(found);
-      await new Promise<void>((resolve) => (this.#wake = resolve));
-    }
-  }
+/** Waits for the first line with this text. */
+async function says(command: StartedCommand, wanted: string): Promise<unknown> {
+  const line = new RegExp(`.*${wanted}.*\\n`);
+  return JSON.parse(line.exec(await command.seen(line))?.[0] ?? '');
 }
 
 describe('a list that is watched', () => {
   it('prints a line soon after each change', async () => {
-    const watching = new Watching('network', 'ls');
-    expect(await watching.says('networks')).toEqual({ networks: [] });
+    const watching = watch('network', 'ls');
+    expect(await says(watching, 'networks')).toEqual({ networks: [] });
     await stack.call('POST', '/v1/networks', { name: 'web' });
-    expect(await watching.says('"web"')).toMatchObject({ networks: [{ name: 'web' }] });
+    expect(await says(watching, '"web"')).toMatchObject({ networks: [{ name: 'web' }] });
     // More changes than the refresh every five seconds could show before the test times out.
     for (let change = 0; change < 8; change += 1) {
       await stack.call('POST', '/v1/networks', { name: `net-${change}` });
-      await watching.says(`"net-${change}"`);
+      await says(watching, `"net-${change}"`);
       await stack.call('DELETE', `/v1/networks/net-${change}`);
     }
     await stack.call('DELETE', '/v1/networks/web');
     await stack.call('POST', '/v1/networks', { name: 'other' });
-    await watching.says('"other"');
-    watching.child.kill('SIGINT');
-    expect(await watching.ended).toBe(0);
+    await says(watching, '"other"');
+    const { code, stdout } = await watching.interrupt();
+    expect(code).toBe(0);
     // No line is repeated.
-    expect(watching.lines.every((line, index) => line !== watching.lines[index - 1])).toBe(true);
+    expect(stdout.split('\n').every((line, index, lines) => line !== lines[index - 1])).toBe(true);
   });
 
   it.each([
     ['endpoint', 'ls', 'other'],
     ['network', 'addresses', 'other'],
   ])('%s %s shows a new endpoint', async (...args) => {
-    const watching = new Watching(...args);
-    await watching.says('{');
+    const watching = watch(...args);
+    await says(watching, '{');
     const name = `by-${args[0]}`;
     await stack.call('POST', '/v1/networks/other/endpoints', { host: 'h1', name });
-    await watching.says(args[0] === 'endpoint' ? name : '"used":');
-    watching.child.kill('SIGINT');
-    expect(await watching.ended).toBe(0);
+    await says(watching, args[0] === 'endpoint' ? name : '"used":');
+    expect((await watching.interrupt()).code).toBe(0);
   });
 
   it('ends with an error if the list does not exist', async () => {
-    const watching = new Watching('service', 'ls', 'nowhere');
-    expect(await watching.ended).toBe(3);
+    const watching = watch('service', 'ls', 'nowhere');
+    expect((await watching.ended).code).toBe(3);
   });
 });
 
@@ -103,7 +79,7 @@ describeWherePossible(lackingTmux, 'a list that is watched in a terminal', () =>
     const window = new TerminalWindow(
       { columns: 100, rows: 20 },
       ['bash', '--norc', '--noprofile'],
-      { ...environment(), PS1: 'prompt> ' },
+      { ...stack.environment, PS1: 'prompt> ' },
     );
     try {
       await window.shows(/prompt>/);

@@ -1,21 +1,15 @@
 // A local cluster on an etcd 3.5 that others administer: its user has only the documented permissions, and the etcd becomes full.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { CommandHost, Stack } from '@skein/harness';
+import { Stack } from '@skein/harness';
 import { EtcdCluster, newerEtcd } from '@skein/harness/etcd';
 import { eventually } from '@skein/waiting';
 import { enableAuthentication, fill, freeSpace, skeinUser } from '../support/etcd-administration';
-import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
 describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions on etcd', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-restricted-'));
   let etcd: EtcdCluster;
   let stack: Stack;
-  let commands: CommandHost;
 
   beforeAll(async () => {
     etcd = await EtcdCluster.start(1, { ...newerEtcd, quotaBytes: 2_000_000 });
@@ -26,19 +20,16 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
       store: `etcd://${etcd.addresses[0]}/cluster-a`,
       storeSettings: { SKEIN_STORE_USER: skeinUser.name, SKEIN_STORE_PASSWORD: skeinUser.password },
     });
-    const access = { SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token };
-    const env = { PATH: process.env['PATH'], SKEIN_HOME: folder, ...access };
-    commands = new CommandHost(join(home, 'dist/cli.js'), folder, env);
   });
   afterAll(async () => {
-    commands?.stop();
     await stack?.stop();
     await etcd?.stop();
-    rmSync(folder, { recursive: true, force: true });
   });
 
   const skein = async (line: string): Promise<string> => {
-    const { stdout, stderr } = await commands.run(line.split(' '));
+    const { stdout, stderr } = await stack.commands.run(line.split(' '), {
+      SKEIN_HOME: etcd.folder,
+    });
     return stdout + stderr;
   };
 

@@ -1,8 +1,9 @@
 // Runs several `skein` commands in one process, since a short command spends most of its time on starting Node. Commands that read standard
 // input, or that run until they are stopped, need their own process.
 
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { join } from 'node:path';
+import { eventually } from '@skein/waiting';
 import { builtProgram } from './built-program';
 
 export interface Run {
@@ -11,8 +12,21 @@ export interface Run {
   readonly stderr: string;
 }
 
+export interface StartedCommand {
+  readonly child: ChildProcessWithoutNullStreams;
+  readonly ended: Promise<Run>;
+  /** Waits until the standard output matches, and returns it. Throws if the command ends before. */
+  seen(pattern: RegExp): Promise<string>;
+  /** Sends SIGINT, like Ctrl-C. */
+  interrupt(): Promise<Run>;
+}
+
 /** Starts a command in its own process. */
-export function startCommand(args: readonly string[], cwd: string, env: NodeJS.ProcessEnv) {
+export function startCommand(
+  args: readonly string[],
+  cwd: string,
+  env: NodeJS.ProcessEnv,
+): StartedCommand {
   const argv = ['--no-warnings', builtProgram('cli'), ...args];
   const child = spawn(process.execPath, argv, { cwd, env });
   let stdout = '';
@@ -25,7 +39,16 @@ export function startCommand(args: readonly string[], cwd: string, env: NodeJS.P
     child.once('error', reject);
     child.once('close', (code) => resolve({ code, stdout, stderr }));
   });
-  return { child, ended, output: () => stdout };
+  const seen = async (pattern: RegExp): Promise<string> => {
+    await eventually(() => pattern.test(stdout) || child.stdout.closed, 60_000);
+    if (pattern.test(stdout)) return stdout;
+    throw new Error(`ended without ${pattern}: ${JSON.stringify(await ended)}`);
+  };
+  const interrupt = (): Promise<Run> => {
+    child.kill('SIGINT');
+    return ended;
+  };
+  return { child, ended, seen, interrupt };
 }
 
 export class CommandHost {
