@@ -19,7 +19,7 @@ import {
   type NetworkView,
 } from '@skein/contracts';
 import type { ProcessCluster } from '@skein/harness';
-import { Messenger } from '@skein/messaging';
+import { type Messenger } from '@skein/messaging';
 import { withOptions } from '@skein/share';
 import { StandInCluster } from './stand-in-cluster';
 import { StandInStore } from './stand-in-store';

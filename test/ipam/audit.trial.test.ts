@@ -19,7 +19,7 @@ import {
   type HostRecord,
 } from '@skein/contracts';
 import { beliefDigests, entriesOfBucket, type BeliefEntry } from '@skein/ipam';
-import { Messenger } from '@skein/messaging';
+import { type Messenger } from '@skein/messaging';
 import { createLogger, startModule, STORE } from '@skein/service-boot';
 import { createMemoryStore } from '@skein/store-client/test';
 import { silentMeter } from '@skein/telemetry';

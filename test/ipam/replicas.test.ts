@@ -11,7 +11,7 @@ import {
   usageContract,
 } from '@skein/contracts';
 import { type ProcessCluster, startNatsServer } from '@skein/harness';
-import { Messenger } from '@skein/messaging';
+import { type Messenger } from '@skein/messaging';
 import { createLogger, startModule, STORE } from '@skein/service-boot';
 import { createMemoryStore } from '@skein/store-client/test';
 import { silentMeter } from '@skein/telemetry';

@@ -2,7 +2,7 @@
 
 import { clusterStatusContract, replicaStatusContract } from '@skein/contracts';
 import { etcdAddressOf, managerProcess } from '@skein/local-cluster';
-import { Messenger } from '@skein/messaging';
+import { type Messenger } from '@skein/messaging';
 import { StoreClient } from '@skein/store-client';
 import { waitFor } from './bench-run';
 import { ControlPlane } from './control-plane';
