@@ -21,7 +21,8 @@ x-service: &service
   pull_policy: never
   tmpfs: ['/tmp:size=16m']
   stop_grace_period: 10s
-  healthcheck: { test: [CMD, skein-healthy], interval: 5s, timeout: 5s, retries: 6, start_period: 60s }
+  healthcheck:
+    { test: [CMD, skein-healthy], interval: 5s, timeout: 5s, retries: 6, start_period: 60s }
   depends_on:
     init: { condition: service_completed_successfully }
     nats-1: { condition: service_healthy }

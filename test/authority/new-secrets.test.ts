@@ -10,6 +10,7 @@ import {
   signHost,
   userCredentials,
   viewerCredentials,
+  viewerPermissions,
 } from '@skein/authority';
 import { createCluster, managerCertificate, withStages, type ManagerSecrets } from '@skein/install';
 import { Messenger, parseCredentials, type NatsCredentials } from '@skein/messaging';
@@ -31,7 +32,7 @@ async function credentialsOf({ keys, signed }: ManagerSecrets): Promise<NatsCred
   const files = [
     signed['join.creds']!,
     await userCredentials(keys, 'people'),
-    await viewerCredentials(keys, nowMs + 60_000),
+    await viewerCredentials(keys, viewerPermissions, nowMs + 60_000),
   ];
   return [...files.map((text) => parseCredentials(text)), { jwt: () => jwt, seed }];
 }

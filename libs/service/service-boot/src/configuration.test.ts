@@ -69,6 +69,7 @@ describe('configuration', () => {
 
   it('has defaults for the settings of every service', () => {
     expect(parseConfiguration(commonSchema, {})).toEqual({
+      natsListed: true,
       natsUrl: ['nats://127.0.0.1:4222'],
       natsConnectTimeoutMs: 30_000,
       checkReplies: false,
