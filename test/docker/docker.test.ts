@@ -18,7 +18,7 @@ import { describeChangedProjects } from './changed-projects';
 import { describeComposeProjects } from './compose-projects';
 import { testDiscovery } from './discovery';
 import { whyKept } from './kept-network';
-import { leaveOutGatewayBridge, openInternet } from './outside';
+import { leaveOutGatewayBridge, limitWayOut, openInternet } from './outside';
 import { keepAddressesOfDocker } from './restarts';
 import { chosenEngine } from './tested-engine';
 import { capture } from './wire';
@@ -374,4 +374,7 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
     await openInternet(docker);
     await leaveOutGatewayBridge(docker);
   });
+
+  it('under deny, containers with and without -p reach only the domains of their rules', () =>
+    limitWayOut(docker));
 });

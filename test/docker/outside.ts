@@ -105,3 +105,38 @@ export async function leaveOutGatewayBridge(docker: DockerStack): Promise<void> 
   await h2.run('rm', '-f', 'direct', 'mapped');
   await h2.run('network', 'rm', 'a-bridge');
 }
+
+export async function limitWayOut(docker: DockerStack): Promise<void> {
+  const { stack, engines } = docker;
+  await useOutsideServer(docker, stack.dataDir);
+  await stack.skein('policy allow open --from any --to domain=example.com --port 80');
+  await stack.skein('network update open --policy deny');
+  const fetches = async (name: string, site: string): Promise<boolean> =>
+    (await engines.h2.try('exec', name, ...wget(`http://${site}/group`))).code === 0;
+  const containers = { direct: [], mapped: ['-p', '9070:80'] };
+  for (const [name, ports] of Object.entries(containers)) {
+    await engines.h2.run(
+      'run',
+      '-d',
+      '--name',
+      name,
+      '--network',
+      'open',
+      ...ports,
+      imageName,
+      ...server,
+    );
+    // The agent needs a moment to notice the host's new name server.
+    await eventually(() => engines.h2.run('exec', name, 'nslookup', '-type=a', 'wiki.corp.test.'));
+    const fetched: boolean[] = [];
+    for (const site of [internet, 'example.com', internet, router])
+      fetched.push(await fetches(name, site));
+    expect([name, fetched]).toEqual([name, [false, true, true, false]]);
+  }
+  expect(await fromInternet(docker, 9_070)).toContain('nameserver');
+  const overBridge = ['exec', 'mapped', 'ping', '-c', '1', '-W', '1', '-I', 'eth1', router];
+  expect(await engines.h2.try(...overBridge)).toMatchObject({ code: 1 });
+  await stack.skein('network update open --no-confined');
+  await engines.h2.run(...overBridge);
+  await engines.h2.run('rm', '-f', ...Object.keys(containers));
+}

@@ -63,7 +63,11 @@ function inCluster(
 const withServer = new WeakSet<DockerStack>();
 
 /** Does nothing if it runs already. It ends with the cluster. */
-export async function startOutsideServer(docker: DockerStack, folder: string): Promise<void> {
+export async function startOutsideServer(
+  docker: DockerStack,
+  folder: string,
+  known: object = outside,
+): Promise<void> {
   if (withServer.has(docker)) return;
   withServer.add(docker);
   await inCluster(
@@ -75,7 +79,7 @@ export async function startOutsideServer(docker: DockerStack, folder: string): P
       join(home, 'lab/application/name-server.mjs'),
       nameServer,
     ],
-    ...Object.entries(outside).map((pair) => pair.join('=')),
+    ...Object.entries(known).map((pair) => pair.join('=')),
   );
 }
 

@@ -7,6 +7,8 @@ import { lackingForEngines } from '@skein/docker-engines';
 import { DockerStack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { lackingCurrentCompose } from '../../docker/compose-projects';
+import { nameServer, startOutsideServer } from '../../docker/lookup/lookup-programs';
+import { hostAddresses } from '../../docker/swarm-stack';
 import { chosenEngine } from '../../docker/tested-engine';
 import { describeWherePossible } from '../../support/where-possible';
 import { events, stateFiles } from './events';
@@ -30,6 +32,8 @@ describeWherePossible(lacking, 'the protections on a host', () => {
   beforeAll(async () => {
     // With quick failure detection, a host whose agent is killed this often would be kept down for flapping.
     project = new Project(await DockerStack.start(path, { gossipPreset: 'wan' }));
+    const sites = { 'allowed.test': nameServer, 'former.test': hostAddresses.h1 };
+    await startOutsideServer(project.docker, project.docker.stack.dataDir, sites);
     await Promise.all([project.compose('h1', 'up'), project.compose('h2', 'up')]);
     await project.untilServing();
   });

@@ -8,8 +8,13 @@ import type { DockerStack, HostId } from '@skein/harness';
 import { identityDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { composePrograms, documented } from '../../docker/compose-projects';
+import { nameServer } from '../../docker/lookup/lookup-programs';
 
-const services = { h1: ['front', 'job', 'stranger'], h2: ['db', 'sealed'] } as const;
+const services = { h1: ['front', 'job', 'stranger'], h2: ['db', 'sealed', 'exposed'] } as const;
+const ownSettings: Readonly<Record<string, object>> = {
+  sealed: { networks: ['vault'] },
+  exposed: { networks: ['edge'], ports: ['8081:80'], dns: nameServer },
+};
 
 export class Project {
   /** The options of the network `vault` in the Compose file. */
@@ -29,18 +34,22 @@ export class Project {
   }
 
   async compose(host: keyof typeof services, command: 'up' | 'down'): Promise<void> {
-    const service = (network: string) => ({
+    const service = {
       image: imageName,
       command: 'httpd -f -h /etc',
       restart: 'always',
       stop_signal: 'SIGKILL',
-      networks: [network],
-    });
+      networks: ['default'],
+    };
     const all = [...services.h1, ...services.h2].map((name) => [
       name,
-      { ...service(name === 'sealed' ? 'vault' : 'default'), container_name: name },
+      { ...service, ...ownSettings[name], container_name: name },
     ]);
-    const networks = { default: documented, vault: { ...documented, ...this.vault } };
+    const networks = {
+      default: documented,
+      vault: { ...documented, ...this.vault },
+      edge: { ...documented, driver_opts: { outbound: 'true' } },
+    };
     const file = join(this.docker.stack.cluster.record.dataDir, 'shop.yml');
     writeFileSync(file, JSON.stringify({ services: Object.fromEntries(all), networks }));
     const args = command === 'up' ? ['up', '-d', ...services[host]] : ['down'];
@@ -69,6 +78,7 @@ export class Project {
     return eventually(async () => {
       expect(await this.succeeds('h1', 'front', 'wget -qO- http://db/hostname')).toBe(true);
       expect(await this.succeeds('h2', 'sealed', 'wget -qO- http://sealed/hostname')).toBe(true);
+      expect(await this.succeeds('h2', 'exposed', 'ping -c 1 allowed.test')).toBe(true);
       expect((await this.docker.stack.call('GET', '/v1/hosts/h2')).body.state).toBe('up');
       const { body } = await this.docker.stack.call('GET', '/v1/networks/shop-default');
       this.vni ||= body.vni;

@@ -22,6 +22,11 @@ async function reachesDatabase(project: Project, client: string): Promise<boolea
   return address !== '' && project.succeeds('h1', client, `wget -qO- http://${address}/hostname`);
 }
 
+async function pingsAny(project: Project, ...targets: string[]): Promise<boolean> {
+  const pings = targets.map((target) => project.succeeds('h2', 'exposed', `ping -c 1 ${target}`));
+  return (await Promise.all(pings)).includes(true);
+}
+
 /** They are opened and closed in this order. */
 export const protections: Readonly<Record<string, Protection>> = {
   internal: {
@@ -68,6 +73,19 @@ export const protections: Readonly<Record<string, Protection>> = {
       expect(answer).toMatchObject({ status: 200 });
     },
     isOpen: (project) => reachesDatabase(project, 'job'),
+  },
+  'the way out of -p': {
+    close: async (project) => {
+      await project.skein('policy allow shop-edge --from any --to domain=allowed.test');
+      await project.skein('network update shop-edge --policy deny');
+    },
+    isOpen: (project) => pingsAny(project, hostAddresses.h3, `-I eth1 ${hostAddresses.h3}`),
+  },
+  'a deleted rule by domain name': {
+    open: (project) =>
+      project.skein('policy allow shop-edge --from any --to domain=former.test --name former'),
+    close: (project) => project.skein('policy delete shop-edge former'),
+    isOpen: (project) => pingsAny(project, 'former.test', hostAddresses.h1),
   },
   'an unpublished port': {
     open: (project) => project.skein(`service publish ${network} db 8432:80`),
