@@ -3,7 +3,7 @@
 
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
-import { Places, type Stack } from '@skein/harness';
+import type { Stack } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
 import { answered, demandRoot, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
@@ -12,6 +12,7 @@ import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
 import type { ServicesReport } from '../services/bench-services';
 import { withStack } from '../stack/bench-stack';
+import { freshName, lookups, startNameServer } from './lookups';
 
 export interface PolicyOptions extends BenchRun {
   readonly rounds: number;
@@ -28,8 +29,11 @@ const networks = {
   small: { policy: 'deny' },
   large: { policy: 'deny' },
   watched: { policy: 'deny', flows: true },
+  named: { policy: 'deny', outbound: true },
 };
 type Name = keyof typeof networks;
+const subnetOf = (name: Name): string => `10.${240 + Object.keys(networks).indexOf(name)}.0`;
+const loaded = ['plain', 'small', 'large', 'watched'] as const;
 
 const hosts = ['h1', 'h2'];
 const endpointsOfRule = 10;
@@ -57,7 +61,6 @@ export async function benchPolicy(options: PolicyOptions): Promise<PolicyReport>
 }
 
 class PolicyBench {
-  readonly #places: Places;
   readonly #ways = new Map<Name, Way>();
   /** Fixed, so that each run measures in the same order. */
   readonly #random = seededRandom(1);
@@ -66,21 +69,20 @@ class PolicyBench {
     private readonly stack: Stack,
     private readonly options: PolicyOptions,
     private readonly signal: AbortSignal,
-  ) {
-    this.#places = new Places(stack.cluster, options);
-  }
+  ) {}
 
   async run(): Promise<FigureRow[]> {
     const { rules, seconds } = this.options;
-    for (const [at, name] of (Object.keys(networks) as Name[]).entries())
-      await this.#open(name, at);
+    await startNameServer(this.stack);
+    for (const name of Object.keys(networks) as Name[]) await this.#open(name);
     await this.#fill();
     const large = `${rules} rules and ${rules * endpointsOfRule} endpoints`;
     const load = (kind: 'tcp-1' | 'udp') => (name: Name) =>
-      transfer(this.#places, this.#way(name), kind, seconds);
-    const tcp = await this.#rounds('TCP', ['plain', 'small', 'large', 'watched'], load('tcp-1'));
+      transfer(this.stack.places, this.#way(name), kind, seconds);
+    const tcp = await this.#rounds('TCP', loaded, load('tcp-1'));
     const udp = await this.#rounds('small packets', ['plain', 'large'], load('udp'));
     const changes = await this.#rounds('changes', ['small', 'large'], (name) => this.#change(name));
+    const asked = await this.#lookups();
     // Last, since a deleted rule takes longer while the kernel tracks these connections.
     const connections = await this.#connections();
     const throughput = (atLeast?: number): Measure[] => [
@@ -94,7 +96,7 @@ class PolicyBench {
       ...within,
     }));
     return [
-      ...tcp('tcp', `TCP with ${large}; peer: no policy`, throughput(0.85), ['large', 'plain']),
+      ...tcp('tcp', `TCP with ${large}; peer: no policy`, throughput(0.95), ['large', 'plain']),
       ...tcp('tcp-rules', `TCP with ${large}; peer: one rule`, throughput(0.95), [
         'large',
         'small',
@@ -102,7 +104,13 @@ class PolicyBench {
       ...udp(
         'udp',
         'small packets; peer: no policy',
-        [{ name: 'packets that arrived', unit: 'per second' }],
+        [
+          {
+            name: 'packets that arrived',
+            unit: 'per second',
+            goal: { of: 'ratio', atLeast: 0.85 },
+          },
+        ],
         ['large', 'plain'],
       ),
       ...connections('connections', 'new connections; peer: no policy', rate, ['large', 'plain']),
@@ -111,6 +119,7 @@ class PolicyBench {
         'watched',
         'small',
       ]),
+      ...asked,
       ...changes('change', `until all hosts enforce it, among ${large}; peer: one rule`, times, [
         'large',
         'small',
@@ -134,8 +143,8 @@ class PolicyBench {
     return answer;
   }
 
-  async #open(name: Name, number: number): Promise<void> {
-    const subnets = [{ cidr: `10.${240 + number}.0.0/16` }];
+  async #open(name: Name): Promise<void> {
+    const subnets = [{ cidr: `${subnetOf(name)}.0/16` }];
     await this.stack.ask('POST', '/v1/networks', { name, subnets, ...networks[name] });
     await this.#confirmed('POST', name, `policy?${wait}`, { rules: [measured] });
     const attach = async (service: string, host: string) => {
@@ -148,7 +157,7 @@ class PolicyBench {
     };
     const [client, server] = [await attach('client', 'h1'), await attach('server', 'h2')];
     this.#ways.set(name, { client: client.place, server: server.place, address: server.address });
-    await answered(this.#places, this.#way(name));
+    await answered(this.stack.places, this.#way(name));
   }
 
   /** Each further service may call the next one. Every tenth calls the measured server instead. */
@@ -193,16 +202,32 @@ class PolicyBench {
     };
   }
 
+  async #lookups(): Promise<FigureRow[]> {
+    const rule = { from: measured.from, to: `domain=*.${freshName}` };
+    await this.#confirmed('POST', 'named', `policy/rules?${wait}`, rule);
+    const compare = await this.#rounds('lookups', ['plain', 'named'], (name) =>
+      lookups(this.stack, this.#way(name).client, `${subnetOf(name)}.1`),
+    );
+    const times: Measure[] = [
+      { name: 'p50', unit: 'µs', goal: { of: 'value', atMost: 2_000 } },
+      { name: 'p99', unit: 'µs' },
+    ];
+    return compare('lookup', 'a lookup that opens an address; peer: no policy', times, [
+      'named',
+      'plain',
+    ]);
+  }
+
   async #connections() {
     const { home, seconds } = this.options;
     const file = join(home, 'lab/bench/src/services/connection-program.mjs');
     const program = [process.execPath, file, port, busyClients];
-    for (const { server } of this.#ways.values())
-      await listening(this.#places.start(server, program).stdout);
-    return this.#rounds('new connections', [...this.#ways.keys()], async (name) => {
+    for (const name of loaded)
+      await listening(this.stack.places.start(this.#way(name).server, program).stdout);
+    return this.#rounds('new connections', loaded, async (name) => {
       const { client, address } = this.#way(name);
       return {
-        rate: Number(await this.#places.run(client, [...program, address, String(seconds)])),
+        rate: Number(await this.stack.places.run(client, [...program, address, String(seconds)])),
       };
     });
   }
