@@ -1,11 +1,9 @@
 // The ways past a network's policy, as `doctor` and the switch to `deny` tell them.
 
-import { hostNames } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { printableLine } from '@skein/machine';
+import { listed } from '../output/texts';
 import type { Api } from './api';
-
-const listed = (hosts: readonly string[]): string => hostNames(hosts.map((name) => ({ name })));
 
 /** Never rejects: a failed request is a warning too, since ways may then be missing. */
 export async function wayOutWarnings(api: Api, network: string): Promise<string[]> {

@@ -69,7 +69,12 @@ it('keeps the name of a server with more addresses than a list of flows holds', 
   const flowTo = (name: string): Flow => ({
     from: { kind: 'endpoint', name: 'web' },
     to: { kind: 'outside', name, domain: 's3.test' },
-    ...{ protocol: 'tcp', port: 443, verdict: 'allowed', count: 1, firstAt: 0, lastAt: 0 },
+    protocol: 'tcp',
+    port: 443,
+    verdict: 'allowed',
+    count: 1,
+    firstAt: 0,
+    lastAt: 0,
   });
   const many = Array.from({ length: 5_000 }, (_, at) => `198.18.${at >> 8}.${at & 255}`);
   const { flows } = fewerFlows([...many, '10.0.0.1'].map(flowTo), 100);
