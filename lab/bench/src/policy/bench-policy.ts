@@ -26,6 +26,8 @@ type PolicyReport = Omit<ServicesReport, 'what'> & { readonly what: 'policy' };
 
 const networks = {
   plain: {},
+  /** It has connection tracking and `br_netfilter`, which a policy needs too. */
+  tracked: { flows: true },
   small: { policy: 'deny' },
   large: { policy: 'deny' },
   watched: { policy: 'deny', flows: true },
@@ -33,7 +35,7 @@ const networks = {
 };
 type Name = keyof typeof networks;
 const subnetOf = (name: Name): string => `10.${240 + Object.keys(networks).indexOf(name)}.0`;
-const loaded = ['plain', 'small', 'large', 'watched'] as const;
+const loaded = ['plain', 'tracked', 'small', 'large', 'watched'] as const;
 
 const hosts = ['h1', 'h2'];
 const endpointsOfRule = 10;
@@ -80,7 +82,7 @@ class PolicyBench {
     const load = (kind: 'tcp-1' | 'udp') => (name: Name) =>
       transfer(this.stack.places, this.#way(name), kind, seconds);
     const tcp = await this.#rounds('TCP', loaded, load('tcp-1'));
-    const udp = await this.#rounds('small packets', ['plain', 'large'], load('udp'));
+    const udp = await this.#rounds('small packets', ['plain', 'tracked', 'large'], load('udp'));
     const changes = await this.#rounds('changes', ['small', 'large'], (name) => this.#change(name));
     const asked = await this.#lookups();
     // Last, since a deleted rule takes longer while the kernel tracks these connections.
@@ -90,6 +92,7 @@ class PolicyBench {
       { name: 'processor time', unit: 'ms per Gbit' },
     ];
     const rate: Measure[] = [{ name: 'rate', unit: 'per second' }];
+    const packets: Measure = { name: 'packets that arrived', unit: 'per second' };
     const within = { unit: 'ms', goal: { of: 'value', atMost: 200 } } as const;
     const times = ['a new rule', 'a deleted rule', 'a new endpoint'].map((name) => ({
       name,
@@ -104,14 +107,18 @@ class PolicyBench {
       ...udp(
         'udp',
         'small packets; peer: no policy',
-        [
-          {
-            name: 'packets that arrived',
-            unit: 'per second',
-            goal: { of: 'ratio', atLeast: 0.85 },
-          },
-        ],
+        [{ ...packets, goal: { of: 'ratio', atLeast: 0.85 } }],
         ['large', 'plain'],
+      ),
+      ...tcp('tcp-tracked', 'TCP with tracking alone; peer: without', throughput(), [
+        'tracked',
+        'plain',
+      ]),
+      ...udp(
+        'udp-tracked',
+        'small packets with tracking alone; peer: without',
+        [packets],
+        ['tracked', 'plain'],
       ),
       ...connections('connections', 'new connections; peer: no policy', rate, ['large', 'plain']),
       ...tcp('flows-tcp', 'TCP with flows; peer: without', throughput(), ['watched', 'small']),
