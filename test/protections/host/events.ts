@@ -16,6 +16,7 @@ export const stateFiles = [
   'endpoints.jsonl',
   'services.jsonl',
   'docker-door.json',
+  'docker-networks.json',
   'tunnel-keys.json',
   'tunnel-plan.json',
   'encrypted-networks.json',
