@@ -29,7 +29,7 @@ async function importImage(
   }
 }
 
-/** Adds the Node of the package if it is unpacked, as in CI. It finds its libraries beside itself. */
+/** Adds the package's Node if it is unpacked, as in CI. It finds its libraries beside itself. */
 function addNode(folder: string): void {
   const unpacked = join(home, '.skein/tools/node-26');
   if (!existsSync(unpacked)) return addProgram(folder, process.execPath);

@@ -1,5 +1,5 @@
-// Runs programs inside a local cluster: on a host, in a container of the cluster, or in the network of a Docker container.
-// Programs that are still running end with the cluster.
+// Runs programs inside a local cluster: on a host, in a container of the cluster, or in the network
+// of a Docker container. Programs that are still running end with the cluster.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';

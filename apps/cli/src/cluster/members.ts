@@ -40,7 +40,7 @@ export async function add(session: Session, id: string, { promote: isToVote, wai
 }
 
 /** Instructions for the new manager's host. */
-export function joinText(
+function joinText(
   id: string,
   cluster: { readonly clusterId: string; readonly clusterName?: string | undefined },
 ): string {

@@ -91,7 +91,7 @@ interface Container {
   readonly links: ReadonlyMap<number, ContainerLink>;
 }
 
-/** Leaves out links such as `sit0`, which the kernel puts into each namespace and nobody sets up. */
+/** Leaves out links such as `sit0`, which the kernel adds to each namespace and nobody sets up. */
 function linksByIndex(
   links: ReturnType<typeof linksOfSandbox>,
   endpoints: readonly ShareEndpoint[],

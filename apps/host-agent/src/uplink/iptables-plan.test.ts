@@ -1,4 +1,5 @@
-// What Skein adds to iptables, and what it says about ufw and firewalld. test/kernel/uplink/firewall.test.ts has the real programs.
+// What Skein adds to iptables, and what it says about ufw and firewalld.
+// test/kernel/uplink/firewall.test.ts has the real programs.
 
 import { describe, expect, it } from '@jest/globals';
 import { iptablesChanges, iptablesFindings, nftablesFindings } from './iptables-plan';

@@ -111,7 +111,7 @@ export class Scene {
     return Number(await this.operator.hosts.outside('"$1" --eval "$2"', process.execPath, script));
   }
 
-  /** All containers reach an allowed name at a new address, and nothing else, and serve their ports. */
+  /** All containers reach only an allowed name, at a new address, and serve their ports. */
   async demandEnforced(): Promise<void> {
     for (const container of this.containers) {
       await this.demandReached(

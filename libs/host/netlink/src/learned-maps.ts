@@ -64,7 +64,7 @@ export class LearnedMaps {
     return this.socket.get({ ...request, tolerates }, () => true) === true;
   }
 
-  /** Each address changes in one transaction. Throws if the kernel has other numbers than `before`. */
+  /** Each address changes in one transaction. Throws unless the kernel has `before`. */
   write(changes: readonly LearnedChange[]): void {
     for (let at = 0; at < changes.length; at += changesOfCommit) {
       const some = changes.slice(at, at + changesOfCommit);

@@ -47,7 +47,7 @@ export class PolicyUpstream implements Upstream {
     return answer;
   }
 
-  /** Returns the addresses that the container would get, and opens none. Null: no server answers. */
+  /** Returns the addresses that the container would get, and opens none. Null: no answer came. */
   async addressesOf(name: string): Promise<string[] | null> {
     const types = ['A', 'AAAA'] as const;
     const asked = await Promise.all(

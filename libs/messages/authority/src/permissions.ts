@@ -30,7 +30,7 @@ const anyInbox = '_INBOX.>';
 const leaderEvent = `${subjectPrefix}.event.cluster.leader-changed`;
 
 const listingVerbs = ['PING', 'INFO', 'STATS'];
-/** The requests of NATS' services protocol that name no service, as from a plain `nats micro ls`. */
+/** The requests of NATS' services protocol that name no service, as from plain `nats micro ls`. */
 export const toAllServices: readonly string[] = listingVerbs.map((verb) => `$SRV.${verb}`);
 
 /**

@@ -137,7 +137,7 @@ function around(one: FlowPeer, other: FlowPeer): FlowPeer {
 }
 
 /** Makes one flow of those to the addresses of one domain name, for each family. */
-export function flowsByDomain(flows: readonly Flow[]): Flow[] {
+function flowsByDomain(flows: readonly Flow[]): Flow[] {
   const byDomain = new Map<string, Flow[]>();
   for (const flow of flows) append(byDomain, openingDomainOf(flow.to) ?? '', flow);
   return [...byDomain].flatMap(([domain, own]) =>

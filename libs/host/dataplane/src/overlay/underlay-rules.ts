@@ -17,7 +17,7 @@ export const tags = {
   /** Direct, and from a member of its network. */
   accepted: '534b:30',
   forwarded: '534b:40',
-  /** From a port of Docker's bridge that may only reply, and from one whose container is unknown. */
+  /** From a port of Docker's bridge that may only reply, and from one of an unknown container. */
   confined: '534b:50',
   unclassified: '534b:60',
   /** In a network's namespace: it has passed the policy. */

@@ -1,4 +1,5 @@
-// The objects for policies. test/kernel/policy/policy.test.ts shows what a real kernel does with them.
+// The objects for policies. test/kernel/policy/policy.test.ts shows what a real kernel does with
+// them.
 
 import { describe, expect, it } from '@jest/globals';
 import { keyOf, nftScript, isFirewall, type Change } from '@skein/kernel';

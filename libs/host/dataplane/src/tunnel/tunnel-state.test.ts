@@ -1,4 +1,5 @@
-// What a plan makes a host want, and what a change of it costs. test/kernel/tunnel/tunnel.test.ts shows the effect on a real kernel.
+// What a plan makes a host want, and what a change of it costs. test/kernel/tunnel/tunnel.test.ts
+// shows the effect on a real kernel.
 
 import { describe, expect, it } from '@jest/globals';
 import { createHash } from 'node:crypto';

@@ -179,7 +179,7 @@ export class NetworkDomains {
     await elapsed(time, limitPauseMs);
   }
 
-  /** The test lists the connections at its first use. If that fails, all addresses count as used. */
+  /** The test lists the connections at its first use. If that fails, every address is in use. */
   #connectionTest(): (client: Client, server: string) => boolean {
     let pairs: Pick<Set<string>, 'has'> | undefined;
     return ({ sources }, server) => {
