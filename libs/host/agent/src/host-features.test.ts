@@ -50,6 +50,7 @@ it('leaves out the features that the kernel lacks', () => {
   });
   expect(has).toContain('multicast');
   expect(hostFeatures({ ...all, devices: [] }).filter((name) => !has.includes(name))).toEqual([
+    'domains',
     'fencing',
     'flows',
     'host-access',
