@@ -166,6 +166,22 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await eventually(async () => expect(await page.evaluate<string[]>(labels)).toContain('pg ×2'));
   });
 
+  it('shows the name that a container has looked up for a connection', async () => {
+    await stack.serveWebSites();
+    await stack.skein('network create audited --subnet 10.77.0.0/24 --outbound --policy audit');
+    await stack.attach('audited', 'h1', 'job');
+    const inJob = (command: string) => stack.run(['sh', '-c', command], 'c-job');
+    await eventually(async () =>
+      expect(await inJob('busybox nslookup -type=a other.test 10.77.0.1')).toMatchObject({
+        code: 0,
+      }),
+    );
+    await inJob('ping -c 1 -W 1 198.18.0.2');
+    const { page } = await view('Flows');
+    await page.getByRole('row', { name: /^job outside other\.test/ }).waitFor();
+    await browser.screenshot('domains');
+  });
+
   it.each(['Topology', 'Services', 'Flows', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(
     'has no accessibility problems in %s, in light and dark mode, on desktop and phone',
     async (title) => {

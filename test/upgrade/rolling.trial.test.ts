@@ -123,6 +123,27 @@ describeWherePossible(lackingForEngines(), 'a cluster of ad98e7bc whose containe
       const { body } = await rolling().cluster.rest('POST', '/v1/addresses:audit', {});
       expect(body.findings).toEqual([]);
     }));
+
+  it('lets a rule by domain name open nothing on an old host, and says so before', async () => {
+    const { cluster, runbook, control } = rolling();
+    await runbook.services(thisBuild);
+    cluster.installation.use('cli', thisBuild);
+    const allow = (to: string) =>
+      cluster.skein('policy', 'allow', 'ci', '--from', 'any', '--to', to);
+    await cluster.told('network', 'create', 'ci', '--outbound', '--policy', 'deny');
+    const namingHost = expect.stringContaining('h1');
+    expect(await allow('domain=*.test')).toMatchObject({ code: 0, stderr: namingHost });
+    const { netns } = await control.call('addContainer', { name: 'job' });
+    const endpoint = { host: 'h1', sandbox: { netns } };
+    const { body } = await cluster.rest('POST', '/v1/networks/ci/endpoints?wait=9000', endpoint);
+    expect(body).toMatchObject({ behind: [] });
+    const { code, stderr } = await allow('domain=example.com');
+    expect([code === 0, stderr]).toEqual([false, namingHost]);
+    const ping = { container: 'job', argv: ['ping', '-c1', '-W2', '192.0.2.254'] };
+    expect(await control.call('run', ping)).toMatchObject({ code: 1 });
+    await allow('outside');
+    expect(await control.call('run', ping)).toMatchObject({ code: 0 });
+  });
 });
 
 describe('a cluster of ad98e7bc whose links shrink during its upgrade', () => {

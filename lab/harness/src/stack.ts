@@ -23,6 +23,8 @@ import { saveLogs } from './save-logs';
 type StackOptions = Partial<StartOptions> & typeof defaults;
 
 const defaults = { home: defaultHome, path: inherited.PATH };
+/** The address of the bridge between the hosts. */
+const bridgeAddress = '192.0.2.254';
 /** Temporary errors that a busy machine causes. */
 const passing: ReadonlySet<ErrorCode> = new Set(['unknown_outcome', 'host_not_up']);
 /** On a busy machine the first sign-in may exceed the server's limit of two seconds; the next attempt is faster. */
@@ -154,6 +156,15 @@ export class Stack {
     if (body.behind?.length !== 0)
       throw new Error(`${name} is not attached: ${JSON.stringify(body)}`);
     return body.addresses.map((address: string) => address.split('/')[0]);
+  }
+
+  /** Makes `web-sites.mjs` the name server of all hosts. It ends with the cluster. */
+  async serveWebSites(): Promise<void> {
+    const script = `cd "$0"; "$1" "$2" ${bridgeAddress} >sites.log 2>&1 &
+      until [ -s sites.log ]; do sleep 0.05; done; grep listening sites.log
+      echo nameserver ${bridgeAddress} >resolv.conf; mount --bind resolv.conf /etc/resolv.conf`;
+    const program = `${this.options.home}/lab/application/web-sites.mjs`;
+    await this.output(['sh', '-ec', script, this.dataDir, process.execPath, program]);
   }
 
   async stop(): Promise<void> {

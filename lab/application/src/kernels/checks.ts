@@ -223,6 +223,26 @@ const deny: Check = {
   },
 };
 
+const domains: Check = {
+  name: 'domains',
+  run: async (pair) => {
+    const { hosts } = pair;
+    const exposed: Container = { host: guest, name: 'exposed', network: 'guarded' };
+    hosts.serveNames(internetAddress, `site.test=${internetAddress}`);
+    await pair.skein('network create guarded --no-encrypted --policy deny');
+    await pair.skein('policy allow guarded --from any --to domain=site.test --port icmp');
+    await pair.start(exposed, `-p 8090:80 --dns ${internetAddress}`);
+    const ping = (target: string): Promise<string> =>
+      pair.inside(exposed, `ping -c 1 -W 5 ${target} >/dev/null 2>&1 && echo open || echo closed`);
+    demandEqual('the bare address', await soon(() => ping(internetAddress)), 'closed');
+    await soon(async () => demandEqual('the name', await ping('site.test'), 'open'));
+    demandEqual("Docker's bridge", await ping(`-I eth1 ${internetAddress}`), 'closed');
+    const page = await hosts.on(manager, `busybox wget -qO- http://${addressOf(guest)}:8090/`);
+    demandEqual('the page at the port', page, exposed.name);
+    return 'a container with -p reaches only the domain of its rule, and its port answers';
+  },
+};
+
 const rotation: Check = {
   name: 'rotation',
   run: async (pair) => {
@@ -334,6 +354,7 @@ export const checks = [
   port,
   outbound,
   deny,
+  domains,
   rotation,
   fence,
   rest,

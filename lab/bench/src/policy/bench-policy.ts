@@ -12,7 +12,7 @@ import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
 import type { ServicesReport } from '../services/bench-services';
 import { withStack } from '../stack/bench-stack';
-import { freshName, lookups, startNameServer } from './lookups';
+import { freshName, lookups } from './lookups';
 
 export interface PolicyOptions extends BenchRun {
   readonly rounds: number;
@@ -75,7 +75,7 @@ class PolicyBench {
 
   async run(): Promise<FigureRow[]> {
     const { rules, seconds } = this.options;
-    await startNameServer(this.stack);
+    await this.stack.serveWebSites();
     for (const name of Object.keys(networks) as Name[]) await this.#open(name);
     await this.#fill();
     const large = `${rules} rules and ${rules * endpointsOfRule} endpoints`;
