@@ -32,6 +32,7 @@ it('lists what it keeps closed', async () => {
   expect(kept).toEqual([
     expect.stringMatching(/^token stolen \(\w+\)$/),
     'network shop without the policy deny',
+    'network shop without --confined',
     'port 5432:5432/tcp of service db in shop',
   ]);
   expect(reopened).toEqual([]);
@@ -39,7 +40,7 @@ it('lists what it keeps closed', async () => {
 
 it('opens networks again with --reopen, but no token', async () => {
   const { reopened } = await restoreRunning(cluster, await backUpAndClose(), true);
-  expect(reopened).toHaveLength(2);
+  expect(reopened).toHaveLength(3);
   expect(await open()).toEqual([false, true, true]);
 });
 
