@@ -45,7 +45,7 @@ import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-check
 import { checkServices } from './unit-checks';
 import { versionFindings } from './version-checks';
 import { hostOfUrl } from './probes';
-import { wayOutWarnings } from '../client/ways-out';
+import { wayOutWarnings } from '../output/ways-out';
 
 export async function doctor({ api: { address }, out }: Session): Promise<void> {
   // With a context or SKEIN_URL, the cluster may be another one than that of this host.

@@ -10,7 +10,7 @@ import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
 import { optionLines } from './network-options';
 import { demandConsent, type Session } from '../framework/session';
-import { wayOutWarnings } from '../client/ways-out';
+import { wayOutWarnings } from '../output/ways-out';
 
 export interface CreateOptions extends HostOptions {
   readonly subnet?: string[];

@@ -2,8 +2,8 @@
 
 import { SkeinError } from '@skein/errors';
 import { printableLine } from '@skein/machine';
-import { listed } from '../output/texts';
-import type { Api } from './api';
+import { listed } from './texts';
+import type { Api } from '../client/api';
 
 /** Never rejects: a failed request is a warning too, since ways may then be missing. */
 export async function wayOutWarnings(api: Api, network: string): Promise<string[]> {
