@@ -206,7 +206,8 @@ services:
     environment:
       SKEIN_URL: http://127.0.0.1:${SKEIN_HTTP_PORT:-8480}
       NATS_URL: tls://127.0.0.1:${SKEIN_NATS_PORT:-4222}
-    # The scripts are not in the image, because `up` keeps an image that an earlier release has built.
+    # The scripts are not in the image, because `up` keeps an image that an earlier release has
+    # built.
     volumes: ['./welcome:/opt/skein/bin:ro', 'keys-client:/keys:ro']
     mem_limit: 32m
     depends_on:

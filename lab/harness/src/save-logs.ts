@@ -1,4 +1,5 @@
-// Saves the logs of a cluster before it is removed. They stay only if the test file fails: see kept-logs.mjs.
+// Saves the logs of a cluster before it is removed. They stay only if the test file fails: see
+// kept-logs.mjs.
 
 import { cpSync, existsSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';

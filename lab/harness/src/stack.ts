@@ -11,6 +11,7 @@ import {
   memberProcess,
   type RunResult,
   type StartOptions,
+  underlayAddress,
 } from '@skein/local-cluster';
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node';
 import { builtProgram, defaultHome, inherited } from './built-program';
@@ -23,13 +24,17 @@ import { saveLogs } from './save-logs';
 type StackOptions = Partial<StartOptions> & typeof defaults;
 
 const defaults = { home: defaultHome, path: inherited.PATH };
-/** The address of the bridge between the hosts. */
-const bridgeAddress = '192.0.2.254';
 /** Temporary errors that a busy machine causes. */
 const passing: ReadonlySet<ErrorCode> = new Set(['unknown_outcome', 'host_not_up']);
-/** On a busy machine the first sign-in may exceed the server's limit of two seconds; the next attempt is faster. */
+/**
+ * On a busy machine the first sign-in may exceed the server's limit of two seconds; the next
+ * attempt is faster.
+ */
 const untilConnected = { waitOnFirstConnect: true, timeout: 5_000 };
-/** Set by tools/test.mjs if one process runs several files with a shared cluster. The cluster ends with that process. */
+/**
+ * Set by tools/test.mjs if one process runs several files with a shared cluster. The cluster ends
+ * with that process.
+ */
 const isSharing = process.env['SKEIN_SHARED_CLUSTER'] === '1';
 /** The name contains the pid, so that processes don't share a cluster. */
 const sharedName = `${demoPrefix}shared-${process.pid}`;
@@ -54,8 +59,8 @@ export class Stack {
   }
 
   /**
-   * Returns a cluster with three managers, three hosts and no networks, which other files may have used before. A file that runs alone gets
-   * a new cluster.
+   * Returns a cluster with three managers, three hosts and no networks, which other files may have
+   * used before. A file that runs alone gets a new cluster.
    */
   static async shared(): Promise<Stack> {
     if (!isSharing) return Stack.start({ logLevel: 'debug' });
@@ -160,9 +165,9 @@ export class Stack {
 
   /** Makes `web-sites.mjs` the name server of all hosts. It ends with the cluster. */
   async serveWebSites(): Promise<void> {
-    const script = `cd "$0"; "$1" "$2" ${bridgeAddress} >sites.log 2>&1 &
+    const script = `cd "$0"; "$1" "$2" ${underlayAddress} >sites.log 2>&1 &
       until [ -s sites.log ]; do sleep 0.05; done; grep listening sites.log
-      echo nameserver ${bridgeAddress} >resolv.conf; mount --bind resolv.conf /etc/resolv.conf`;
+      echo nameserver ${underlayAddress} >resolv.conf; mount --bind resolv.conf /etc/resolv.conf`;
     const program = `${this.options.home}/lab/application/web-sites.mjs`;
     await this.output(['sh', '-ec', script, this.dataDir, process.execPath, program]);
   }
@@ -175,7 +180,10 @@ export class Stack {
     else await this.cluster.stop();
   }
 
-  /** Deletes the networks of earlier files. False if the cluster does not return to its initial state. */
+  /**
+   * Deletes the networks of earlier files. False if the cluster does not return to its initial
+   * state.
+   */
   async #isReset(): Promise<boolean> {
     for (let attempts = 300; attempts > 0; attempts -= 1) {
       const { hosts } = (await this.call('GET', '/v1/hosts')).body;
@@ -219,7 +227,10 @@ export class Stack {
     return HttpClient.ask(this.cluster, method, path, body);
   }
 
-  /** Repeats the request while services are unavailable or its outcome is unknown. The request must be safe to repeat. */
+  /**
+   * Repeats the request while services are unavailable or its outcome is unknown. The request must
+   * be safe to repeat.
+   */
   async askUntilDone(method: string, path: string, body?: unknown): Promise<unknown> {
     for (;;) {
       try {

@@ -18,7 +18,10 @@ export interface Snapshot {
 }
 
 const gatewayUrl = 'http://127.0.0.1:8480';
-/** Log entries between snapshots, and revisions between compactions. With the defaults, a run would end before the first of them. */
+/**
+ * Log entries between snapshots, and revisions between compactions. With the defaults, a run would
+ * end before the first of them.
+ */
 export const upkeepEvery = 200;
 const managerEnv = {
   SKEIN_SNAPSHOT_ENTRIES: String(upkeepEvery),
@@ -45,7 +48,10 @@ export class MeasuredPlane extends ControlPlane {
     return memoryOf(this.pid(name)).proportionalKib / 1_024;
   }
 
-  /** A manager's newest snapshot, from its log: the size in its status may be that of an earlier one. */
+  /**
+   * A manager's newest snapshot, from its log: the size in its status may be that of an earlier
+   * one.
+   */
   lastSnapshot(name: string): Snapshot {
     const log = readFileSync(join(this.folder, 'logs', `${name}.log`), 'utf8');
     const line = log.split('\n').findLast((each) => each.includes('"snapshot saved"'));
