@@ -140,7 +140,7 @@ export async function init(given: InitOptions): Promise<void> {
 }
 
 const awaitedLines = (hosts: readonly string[]): string[] => [
-  `No container can be attached until these hosts are back: ${hosts.join(', ')}`,
+  `The cluster hands out no addresses until these hosts are back: ${hosts.join(', ')}`,
   'For each that is lost for good, run: skein host remove HOST',
 ];
 
