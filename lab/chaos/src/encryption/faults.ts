@@ -34,6 +34,12 @@ export interface Fault {
 
 export const tunnelOn = (host: Host): string => tunnelNetns(agentNetnsPrefix(host));
 
+async function waitFor(what: string, hasHappened: () => Promise<boolean>): Promise<void> {
+  const check = async () => ((await hasHappened()) ? [] : [`waited in vain for ${what}`]);
+  const [fault] = await lastingProblems(check, patienceMs);
+  if (fault !== undefined) throw new Error(fault);
+}
+
 export class Faults {
   /** The file that a restore uses. */
   #backup = '';
@@ -59,6 +65,7 @@ export class Faults {
       await this.#untilRegistered(host, formerBoot);
       await this.scene.startContainer(host);
     }
+    if (kind === 'delete the tunnel namespace') await this.#untilRebuilt(host);
     if (kind !== 'restore a backup') return;
     await this.#untilMerged();
     // A second restore of the same file would repeat the revisions of the first.
@@ -146,23 +153,29 @@ export class Faults {
   }
 
   /** An endpoint that is attached earlier belongs to the former boot, and is removed with it. */
-  async #untilRegistered(host: Host, formerBoot: string): Promise<void> {
-    const [fault] = await lastingProblems(
-      async () =>
-        (await this.#bootOf(host)) === formerBoot
-          ? [`${host} has not registered its new boot`]
-          : [],
-      patienceMs,
+  #untilRegistered(host: Host, formerBoot: string): Promise<void> {
+    return waitFor(
+      `${host} to register its new boot`,
+      async () => (await this.#bootOf(host)) !== formerBoot,
     );
-    if (fault !== undefined) throw new Error(fault);
   }
 
-  async #untilMerged(): Promise<void> {
-    const [fault] = await lastingProblems(async () => {
+  /**
+   * A deleted namespace carries traffic for as long as a process holds it. So traffic does not show
+   * that the agent has replaced the devices, which the next fault needs.
+   */
+  #untilRebuilt(host: Host): Promise<void> {
+    return waitFor(`${host} to rebuild its tunnel`, async () => {
+      const links = await this.world.output(['ip', '-o', 'link'], this.scene.netnsOn(host));
+      return new RegExp(`vxlan1.* link-netns ${tunnelOn(host)}`).test(links);
+    });
+  }
+
+  #untilMerged(): Promise<void> {
+    return waitFor('the registry to finish the restore', async () => {
       const { kvs } = await this.world.rest.get(`/v1/kv?prefix=${keys.restored}`);
-      return kvs.length === 0 ? [] : ['the registry has not finished the restore'];
-    }, patienceMs);
-    if (fault !== undefined) throw new Error(fault);
+      return kvs.length === 0;
+    });
   }
 
   #skein(...words: string[]): Promise<unknown> {
