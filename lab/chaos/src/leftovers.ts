@@ -2,7 +2,7 @@
 // are recognized by the cluster's own namespaces, not by name.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
 const kinds = ['pid', 'net', 'mnt'] as const;
 
@@ -35,21 +35,26 @@ const isOurs = (what: string, dataDir: string): boolean =>
 export class Leftovers {
   readonly #before = new Set(outside());
   #world: readonly string[] = [];
+  /** Keeps the namespaces open, since the kernel gives a freed one's number to the next new one. */
+  #held: readonly number[] = [];
   #dataDir = '';
 
   /** Remembers the cluster's namespaces, from its first process as seen from outside. */
   entered(pid: number, dataDir: string): void {
     this.#dataDir = dataDir;
     this.#world = kinds.flatMap((kind) => namespaceOf(pid, kind) ?? []);
+    this.#held = kinds.map((kind) => openSync(`/proc/${pid}/ns/${kind}`, 'r'));
   }
 
-  look(): string[] {
+  /** Lists what is left, and releases the namespaces. */
+  finish(): string[] {
     const pids = readdirSync('/proc')
       .filter((name) => /^\d+$/.test(name))
       .map(Number);
     const alive = pids.filter((pid) =>
       kinds.some((kind) => this.#world.includes(namespaceOf(pid, kind) ?? '')),
     );
+    for (const file of this.#held) closeSync(file);
     const more = outside().filter((what) => !this.#before.has(what) && isOurs(what, this.#dataDir));
     return [
       ...alive.map((pid) => `process ${pid}`),

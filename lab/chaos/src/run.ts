@@ -59,6 +59,7 @@ export async function inWorld<Report extends Pick<ChaosReport, 'passed' | 'proof
   const world = await Stack.start({ home, path, store, ...size, signal, progress: step });
   leftovers.entered(world.cluster.record.supervisor.pid, world.dataDir);
   let report: Report;
+  let left: string[];
   try {
     const run = work(world, (reason) => aborting.abort(reason));
     report = await Promise.race([run, aborted(signal)]);
@@ -67,8 +68,8 @@ export async function inWorld<Report extends Pick<ChaosReport, 'passed' | 'proof
     aborting.abort(new Error('the run is over'));
     options.beforeStop?.(world.dataDir);
     await world.stop();
+    left = leftovers.finish();
   }
-  const left = leftovers.look();
   const last = proof(
     'the run leaves nothing on the machine',
     'processes, namespaces, links, mounts',
