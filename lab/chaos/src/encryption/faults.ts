@@ -65,11 +65,21 @@ export class Faults {
       await this.#untilRegistered(host, formerBoot);
       await this.scene.startContainer(host);
     }
-    if (kind === 'delete the tunnel namespace') await this.#untilRebuilt(host);
     if (kind !== 'restore a backup') return;
     await this.#untilMerged();
     // A second restore of the same file would repeat the revisions of the first.
     await this.takeBackup();
+  }
+
+  /**
+   * A deleted namespace carries traffic for as long as a process holds it. So traffic does not show
+   * that the agent has replaced the devices, which the next fault needs.
+   */
+  untilRebuilt(host: Host): Promise<void> {
+    return waitFor(`${host} to rebuild its tunnel`, async () => {
+      const links = await this.world.output(['ip', '-o', 'link'], this.scene.netnsOn(host));
+      return new RegExp(`vxlan1.* link-netns ${tunnelOn(host)}`).test(links);
+    });
   }
 
   async rotate(hosts: readonly Host[]): Promise<void> {
@@ -158,17 +168,6 @@ export class Faults {
       `${host} to register its new boot`,
       async () => (await this.#bootOf(host)) !== formerBoot,
     );
-  }
-
-  /**
-   * A deleted namespace carries traffic for as long as a process holds it. So traffic does not show
-   * that the agent has replaced the devices, which the next fault needs.
-   */
-  #untilRebuilt(host: Host): Promise<void> {
-    return waitFor(`${host} to rebuild its tunnel`, async () => {
-      const links = await this.world.output(['ip', '-o', 'link'], this.scene.netnsOn(host));
-      return new RegExp(`vxlan1.* link-netns ${tunnelOn(host)}`).test(links);
-    });
   }
 
   #untilMerged(): Promise<void> {

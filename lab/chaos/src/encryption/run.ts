@@ -186,6 +186,7 @@ class Run {
       report(`${host}: ${kind}${deadMs > 0 ? `, the agent is dead for ${deadMs} ms` : ''}`);
       await this.#faults.inject(fault);
       const endedAt = nowMs();
+      if (kind === 'delete the tunnel namespace') await this.#faults.untilRebuilt(host);
       problems.push(
         ...(await this.#untilFlowing()).map((loss) => `after '${kind}' on ${host}: ${loss}`),
       );
