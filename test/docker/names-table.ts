@@ -35,6 +35,8 @@ let folder: string;
 let programs: string;
 /** A container on h1 with the alias `pool`. */
 let www: string;
+/** The address of an unhealthy container with the alias `pool`, once that has started. */
+let sick: readonly string[] = [];
 
 /** The containers that the rows change are called `app-RUNTIME`. */
 async function change(
@@ -94,7 +96,7 @@ const table: readonly (readonly [title: string, step: () => Promise<Answers>])[]
     async () => {
       const check = ['--health-cmd', 'false', '--health-interval', '1h'];
       await docker.run('h2', 'sick', '--network', 'front', '--network-alias', 'pool', ...check);
-      const sick = [await docker.addressOf('h2', 'sick', 'front')];
+      sick = [await docker.addressOf('h2', 'sick', 'front')];
       return { sick, ...(await allWithPool()) };
     },
   ],
@@ -190,7 +192,9 @@ async function wrongAnswers(
     const lines = (await run(...lookupCommand(programs, names))).split('\n');
     return asked.flatMap(({ library, name }, at) => {
       const given = (lines[at] ?? '').trim().split(' ').toSorted().join(' ');
-      const wanted = answers[name]?.toSorted().join(' ') || '-';
+      // The asker on h1 has the alias itself, so it also gets the peers that are not healthy.
+      const peers = asker === 'h1' && name === 'pool' ? sick : [];
+      const wanted = answers[name]?.concat(peers).toSorted().join(' ') || '-';
       return given === wanted ? [] : `${asker}, ${library}: ${name} is ${given}, not ${wanted}`;
     });
   });

@@ -10,6 +10,7 @@ const serviceHost = 100;
 const balanced: NamedService = { name: 'db', addresses: [`10.1.0.${serviceHost}`], serving: [] };
 const starting = { unready: 'starting' };
 const named = { ...starting, hostname: 'db' };
+const aliased = { service: undefined, aliases: ['db'] };
 
 /** Container N has the service `db`, the sandbox `cN` and the address 10.1.0.N. */
 function zoneOf(mode: Mode, containers: readonly Fields[], service?: NamedService): Zone {
@@ -45,6 +46,24 @@ it.each<[string, Fields[], Record<Mode, number[]>]>([
     'a hostname that is replaced',
     [{ ...named, unready: 'stopping' }, named],
     { dns: [2], vip: [2], auto: [2] },
+  ],
+  [
+    'a hostname that is also the alias of another container',
+    [{ ...aliased, hostname: 'db' }, aliased],
+    { dns: [1, 2], vip: [serviceHost], auto: [1, 2] },
+  ],
+  [
+    'a hostname that is also the name of another container',
+    [
+      { ...aliased, hostname: 'db' },
+      { name: 'db', service: undefined },
+    ],
+    { dns: [1, 2], vip: [serviceHost], auto: [1, 2] },
+  ],
+  [
+    'a hostname that `compose run` has copied',
+    [named, { ...aliased, oneOffOf: 'db' }],
+    { dns: [1], vip: [1], auto: [1] },
   ],
   ['a hostname of two', [named, { hostname: 'db' }], { dns: [2], vip: [serviceHost], auto: [2] }],
 ])('a client asks for %s', (_, containers, expected) => {

@@ -37,6 +37,8 @@ export interface NamedEndpoint extends Names {
   /** Its names resolve only if no other endpoint has them. */
   readonly isHostDown?: true | undefined;
   readonly hostname?: string | undefined;
+  /** The service of a container of `compose run`. */
+  readonly oneOffOf?: string | undefined;
   /** The original names. Elsewhere, characters that DNS labels don't allow are replaced by dashes. */
   readonly given?: Names | undefined;
   /** Why it cannot serve. Absent: it can. */

@@ -215,6 +215,14 @@ it('tells for how long all backends have been unready, and explain names the rem
   expect(await explained()).toBeUndefined();
 });
 
+it('a hostname leads to its container until another one has it as an alias', async () => {
+  await start('a', { aliases: ['db'], labels: { 'skein.hostname': 'db' } });
+  await start('b', { readiness: 'starting' });
+  expect((await show()).resolvesTo).toBe('a');
+  await start('c', { service: 'other', aliases: ['db'] });
+  expect(await show()).not.toHaveProperty('resolvesTo');
+});
+
 it('a taken address names its container, its host and the remedy', async () => {
   await start('b');
   const addresses = world.view.state.endpoint('b')!.addresses.map((text) => text.split('/')[0]);

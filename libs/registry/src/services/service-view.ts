@@ -6,7 +6,7 @@ import {
   allNamesOf,
   composeWarnings,
   faultsOfLabels,
-  hostnameOf,
+  sharedEndpoint,
   soleOwnerOf,
   usedAddressesOf,
   type ServiceBackend,
@@ -57,7 +57,7 @@ function ownerIdOf(
 ): string | undefined {
   const bearers = backends
     .filter(({ reason }) => reason !== 'host_down')
-    .map(({ endpoint }) => ({ ...endpoint, hostname: hostnameOf(endpoint) }));
+    .map(({ endpoint }) => sharedEndpoint(endpoint, endpoint.host));
   const isUnbalanced = network.services === 'auto' && record?.addresses === undefined;
   return soleOwnerOf(name, bearers, isUnbalanced)?.id;
 }

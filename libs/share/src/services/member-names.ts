@@ -43,6 +43,9 @@ export function isEnding({ unready }: { readonly unready?: string | undefined })
 interface Bearer {
   readonly hostname?: string | undefined;
   readonly unready?: string | undefined;
+  readonly service?: string | undefined;
+  readonly given?: Pick<Bearer, 'service'> | undefined;
+  readonly oneOffOf?: string | undefined;
 }
 
 /**
@@ -54,8 +57,15 @@ export function soleOwnerOf<Endpoint extends Bearer>(
   bearers: readonly Endpoint[],
   isUnbalanced: boolean,
 ): Endpoint | undefined {
-  const byHostname = onlyOne(bearers.filter(({ hostname }) => hostname === name));
+  const claimant = onlyOne(bearers.filter((bearer) => claims(bearer, name)));
+  const byHostname = claimant?.hostname === name ? claimant : undefined;
   return byHostname ?? (isUnbalanced ? onlyOne(bearers) : undefined);
+}
+
+/** A hostname wins over a service, but not over the name or alias of another container. */
+function claims(bearer: Bearer, name: string): boolean {
+  if (bearer.hostname === name) return true;
+  return (bearer.given ?? bearer).service !== name && bearer.oneOffOf === undefined;
 }
 
 /** A container that is stopping gives way to its replacement. */
