@@ -3,7 +3,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { HostKey } from '@skein/contracts';
 import type { Stack } from '@skein/harness';
+import { tunnelAddress } from '@skein/share';
 import { Random } from '@skein/simulation';
 import { lastingProblems } from '@skein/waiting';
 import { nowMs } from '../clock';
@@ -119,20 +121,27 @@ class Run {
     });
   }
 
+  async #keys(): Promise<HostKey[]> {
+    return (await this.world.rest.get('/v1/host-keys')).keys;
+  }
+
+  /** Waits until each host has one key, and none of the old ones. */
+  #untilRotated(old: readonly string[] = []): Promise<readonly string[]> {
+    return lastingProblems(async () => {
+      const keys = await this.#keys();
+      const renewed = keys.filter(
+        ({ publicKey, state }) => state === 'current' && !old.includes(publicKey),
+      );
+      return renewed.length === hostIds.length ? [] : [`not rotated: ${JSON.stringify(keys)}`];
+    }, patienceMs);
+  }
+
   #rotate(): Promise<Proof> {
     this.options.step('rotating all keys');
-    const listed = async (): Promise<{ host: string; publicKey: string; state: string }[]> =>
-      (await this.world.rest.get('/v1/host-keys')).keys;
     return this.#lossless('a rotation of all keys loses no packet', async () => {
-      const old = new Set((await listed()).map(({ publicKey }) => publicKey));
+      const old = (await this.#keys()).map(({ publicKey }) => publicKey);
       await this.#faults.rotate(hostIds);
-      return lastingProblems(async () => {
-        const keys = await listed();
-        const renewed = keys.filter(
-          ({ publicKey, state }) => state === 'current' && !old.has(publicKey),
-        );
-        return renewed.length === hostIds.length ? [] : [`not rotated: ${JSON.stringify(keys)}`];
-      }, patienceMs);
+      return this.#untilRotated(old);
     });
   }
 
@@ -206,9 +215,11 @@ class Run {
   async #removeHost(): Promise<Proof> {
     const { world } = this;
     this.options.step('removing a host');
+    // A fault may have begun a rotation, and the old key's address goes away when that ends.
+    const unrotated = await this.#untilRotated();
+    const { publicKey = '' } = (await this.#keys()).find(({ host }) => host === 'h2') ?? {};
+    const address = tunnelAddress(publicKey);
     await world.kill('agent-h1');
-    const [, address = ''] =
-      /inet (24[0-3]\S+)\//.exec(await world.output(['ip', 'addr'], tunnelOn('h2'))) ?? [];
     const isPeer = async (): Promise<boolean> =>
       (await world.run(['ping', '-c', '1', '-W', '1', address], tunnelOn('h1'))).code === 0;
     const wasPeer = await isPeer();
@@ -225,6 +236,7 @@ class Run {
       'a removed host is out at once',
       `heard for at most ${heardMs} ms after the answer`,
       [
+        ...unrotated,
         ...(wasPeer ? [] : ['its tunnel did not work before']),
         ...(heardMs > removalLimitMs ? ['its datagrams are still delivered'] : []),
         ...((await isPeer()) ? ['its key is still accepted'] : []),
