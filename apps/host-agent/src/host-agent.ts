@@ -249,6 +249,7 @@ export class HostAgent {
       sealing: sealingWith(() => this.#gossip.keys),
       hasSandbox: isNamespace,
       gsoMaxBytes: () => underlay.gsoMaxBytes,
+      kernelLimits: () => underlay.kernelLimits,
       tunnelMtu: () => tunnelMtuOf({ vtep, underlayMtu: underlay.mtu }),
       registration: () => ({
         name: config.hostName,
@@ -257,6 +258,7 @@ export class HostAgent {
         underlayMtu: underlay.mtu,
         pathMtus: this.#prober.narrowPaths.pathMtus,
         features: underlay.features,
+        missingFeatures: underlay.missingFeatures,
         version,
         labels: config.hostLabels,
         ...this.#publicAddress.registration,
@@ -390,7 +392,7 @@ export class HostAgent {
       vtep,
       mtu: config.underlayMtu,
       mayTune: config.tuneUnderlay,
-      tryKernel: () => tryKernel(this.#kernel, { self, vtep, vxlanPort, netnsPrefix }, logger),
+      tryKernel: () => tryKernel(this.#kernel, { self, vtep, vxlanPort, netnsPrefix }),
       onChange: () => this.agent.heartbeats.renew(),
       logger,
     });

@@ -3,9 +3,10 @@
 
 import { networkInterfaces } from 'node:os';
 import {
-  assumedAbilities,
   gsoMaxBytesOf,
   hostFeatures,
+  missingFeatures,
+  noAbilities,
   underlayTuning,
   type HostFacts,
   type KernelAbilities,
@@ -53,7 +54,11 @@ export class Underlay {
   readonly #options: UnderlayOptions;
   /** The MTU that was configured or last found. */
   #linkMtu: number | undefined;
-  #facts: HostFacts = { ...assumedAbilities, hasIpv6: hasIpv6(), devices: [] };
+  #facts: HostFacts = {
+    ...noAbilities('the kernel has not been tried yet'),
+    hasIpv6: hasIpv6(),
+    devices: [],
+  };
   #hasTuningFailed = false;
   #routes: string[] | null = null;
   #stops: (() => void)[] = [];
@@ -70,6 +75,16 @@ export class Underlay {
     return hostFeatures(this.#facts);
   }
 
+  /** The reason for each feature that the host lacks. Undefined: it lacks none. */
+  get missingFeatures(): Record<string, string> | undefined {
+    const missing = missingFeatures(this.#facts);
+    return Object.keys(missing).length === 0 ? undefined : missing;
+  }
+
+  get kernelLimits(): KernelAbilities['limits'] {
+    return this.#facts.limits;
+  }
+
   /** The largest packet for the devices of networks. */
   get gsoMaxBytes(): number | undefined {
     return gsoMaxBytesOf(this.#facts);
@@ -84,6 +99,8 @@ export class Underlay {
     const { vtep, mayTune, tryKernel, logger } = this.#options;
     this.#facts = { ...this.#facts, ...(await tryKernel()) };
     await this.#checkWireguard();
+    for (const [feature, reason] of Object.entries(missingFeatures(this.#facts)))
+      logger.info({ feature, reason }, 'the host lacks a feature');
     await this.#checkLink();
     if (this.#linkMtu === undefined) logger.warn({ vtep }, 'no link carries the tunnel endpoint');
     if (mayTune && !this.features.includes('big-tcp-capable')) {

@@ -20,7 +20,7 @@ async function start(vtep: string, mayTune: boolean) {
     mayTune,
     mtu: undefined,
     logger: silentLogger,
-    tryKernel: () => tryKernel(kernel, settings, silentLogger),
+    tryKernel: () => tryKernel(kernel, settings),
     onChange: () => undefined,
   });
   await underlay.start();

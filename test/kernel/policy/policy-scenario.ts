@@ -1,7 +1,6 @@
 // Policies on the real kernel, in the world of services. Prints the observations; policy.test.ts checks them.
 
 import { tryKernel } from '@skein/agent';
-import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
 import { parseRule } from '@skein/share';
 import type { OverlayShare } from '@skein/dataplane';
@@ -338,7 +337,7 @@ async function flows() {
 function abilities() {
   const settings = { self: 'h9', vtep: '192.0.2.9', vxlanPort: 4_789, netnsPrefix: 'sk-h9-' };
   const kernel = new NetlinkKernel({ netnsDir: '/run/netns', ...settings });
-  return tryKernel(kernel, settings, silentLogger);
+  return tryKernel(kernel, settings);
 }
 
 const steps = {

@@ -20,7 +20,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
     });
 
     it('pass the trials of the kernel', () => {
-      expect(observed.abilities.canFilter).toBe(true);
+      expect(observed.abilities.refusals.policy).toBeUndefined();
     });
 
     it('are turned on, changed and turned off without disturbing allowed connections', () => {

@@ -1,7 +1,6 @@
 // Service addresses on the real kernel. Prints the observations; services.test.ts checks them.
 
 import { tryKernel } from '@skein/agent';
-import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
 import {
   agentOf,
@@ -141,11 +140,7 @@ async function idling() {
 
 function abilities() {
   const settings = { self: 'h9', vtep: '192.0.2.9', vxlanPort: 4_789, netnsPrefix: 'sk-h9-' };
-  return tryKernel(
-    new NetlinkKernel({ netnsDir: '/run/netns', ...settings }),
-    settings,
-    silentLogger,
-  );
+  return tryKernel(new NetlinkKernel({ netnsDir: '/run/netns', ...settings }), settings);
 }
 
 const onlyC = service({ c: 'serving' });

@@ -31,12 +31,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
     });
 
     it('pass the trials of the kernel', () => {
-      expect(observed.abilities).toMatchObject({
-        canBalance: true,
-        canPublish: true,
-        canMasquerade: true,
-        canReturn: true,
-      });
+      expect(observed.abilities.refusals).toEqual({});
     });
 
     it('are turned on and off without a lost packet, and leave nothing behind', () => {

@@ -11,7 +11,8 @@ const root = new URL('../../..', import.meta.url).pathname;
 const scenarioTimeoutMs = 300_000;
 
 /** Without root, a user namespace gives the rights that a network namespace needs. */
-const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user'];
+const userNamespace = ['--user', '--map-root-user'];
+const asRoot = process.getuid?.() === 0 ? [] : userNamespace;
 const isolation = [...asRoot, '-p', '-f', '--mount-proc', '-m', '-n', '--kill-child'];
 
 /** Why this machine can't run such scenarios; null if it can. */
@@ -33,12 +34,13 @@ export async function lackingNamespaces(): Promise<string | null> {
 /**
  * Bundles the scenario and its programs, given as paths below test/kernel, into one directory. Runs
  * the scenario, which prints its observations as JSON. `environment` may select other tools and
- * libraries.
+ * libraries. With `isUnprivileged`, even root runs it in a user namespace.
  */
 export async function runScenario<Observed>(
   scenario: string,
   programs: string[],
   environment: NodeJS.ProcessEnv = {},
+  { isUnprivileged = false } = {},
 ): Promise<Observed> {
   const cache = join(root, 'node_modules', '.cache');
   mkdirSync(cache, { recursive: true });
@@ -67,6 +69,7 @@ export async function runScenario<Observed>(
     const { stdout } = await run(
       'unshare',
       [
+        ...(isUnprivileged ? userNamespace : []),
         ...isolation,
         ...[environment['SKEIN_LOADER'] ?? []].flat(),
         process.execPath,

@@ -41,7 +41,7 @@ import { containerFindings, removedOptionFindings, unreadyFindings } from './pro
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from '../backup/recovery-key';
 import { limitMs } from './time-limits';
-import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
+import { bigTcpFindings, featureFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 import { checkServices } from './unit-checks';
 import { versionFindings } from './version-checks';
 import { hostOfUrl } from './probes';
@@ -345,6 +345,7 @@ async function hosts(
     ...managerFindings(managers, known),
     ...layoutFindings(managers, known),
     ...rolloutFindings(rollout),
+    ...featureFindings(known),
     ...bigTcpFindings(known),
     // Dropped frames caused no harm, and their sender may no longer exist.
     ...known.flatMap(({ name, dropped }) => {

@@ -13,7 +13,7 @@ import {
 } from '@skein/share';
 import { programCost } from '../machine/wireguard-cost';
 import { run, type Finding } from './finding';
-import { listed } from '../output/texts';
+import { lackTexts, listed } from '../output/texts';
 
 type Network = Pick<NetworkView, 'name' | 'mtu' | 'effectiveMtu' | 'hosts'> & Encryption;
 type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu' | 'pathMtus'>;
@@ -82,6 +82,17 @@ export function bigTcpFindings(hosts: readonly Pick<HostView, 'name' | 'features
     `possible but off on ${named(untuned)}: with SKEIN_TUNE_UNDERLAY=true the agent tunes the network card, ` +
     'and TCP between such hosts is about 1.5 times as fast where the processor limits it';
   return [{ check: 'BIG TCP', state: 'ok', detail }];
+}
+
+/** A missing feature is no problem by itself. If a network needs it, the host has a fault. */
+export function featureFindings(
+  hosts: readonly Pick<HostView, 'name' | 'missingFeatures'>[],
+): Finding[] {
+  return [...new Set(hosts.flatMap(lackTexts))].map((text) => {
+    const lacking = hosts.filter((host) => lackTexts(host).includes(text));
+    const detail = `${named(lacking)} ${lacking.length === 1 ? 'lacks' : 'lack'} ${text}`;
+    return { check: 'features', state: 'ok', detail };
+  });
 }
 
 /** A cluster that encrypts nothing needs no WireGuard. */

@@ -7,7 +7,7 @@ import { stderr } from '@skein/machine';
 import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
 import { labelChanges } from '../framework/command-options';
 import { demandConsent, type Session } from '../framework/session';
-import { labelsText } from '../output/texts';
+import { labelsText, lackTexts } from '../output/texts';
 
 export async function list({ api, out }: Session) {
   const hosts = await api.list('/v1/hosts', 'hosts');
@@ -86,6 +86,7 @@ export async function show({ api, out }: Session, host: string) {
       ],
       ['version', versionOf(found)],
       ['features', featuresText(found)],
+      ...lackTexts(found).map((text): [string, string] => ['lacks', text]),
       ['own labels', labelsText(found.labels)],
       ['trusted labels', labelsText(found.trustedLabels)],
       ['peers report', opinionsText(found.opinions)],

@@ -1,6 +1,7 @@
 // Texts that several commands print.
 
 import { colors, type Output } from '@skein/cli-output';
+import type { HostView } from '@skein/contracts';
 
 export function warn(out: Output, text: string): void {
   out.note(`${colors.yellow('warning:')} ${text}`);
@@ -20,4 +21,14 @@ export function labelsText(labels: Readonly<Record<string, string>> = {}): strin
 /** Whether the hosts have a change. */
 export function programmedText(behind: readonly string[]): string {
   return behind.length === 0 ? 'on all live hosts' : `not yet on ${behind.join(', ')}`;
+}
+
+/** Returns a line for each reason why a host lacks features: `host-access, ports: REASON`. */
+export function lackTexts({ missingFeatures = {} }: Pick<HostView, 'missingFeatures'>): string[] {
+  return [...new Set(Object.values(missingFeatures))].map((reason) => {
+    const features = Object.keys(missingFeatures).filter(
+      (name) => missingFeatures[name] === reason,
+    );
+    return `${features.sort().join(', ')}: ${reason}`;
+  });
 }

@@ -13,7 +13,7 @@
 
 import type { Time } from '@skein/basics';
 import type { AgentFault, Run, SkeinError } from '@skein/contracts';
-import type { OverlaySettings } from '@skein/dataplane';
+import type { KernelLimits, OverlaySettings } from '@skein/dataplane';
 import type { Kernel } from '@skein/kernel';
 import type { Logger, Messenger } from '@skein/messaging';
 import { hashText, hashToHex, isOfRuntime } from '@skein/share';
@@ -76,6 +76,7 @@ export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | '
   readonly peers: PeerLink;
   readonly sealing: Sealing;
   readonly gsoMaxBytes: () => number | undefined;
+  readonly kernelLimits?: () => KernelLimits;
   readonly tunnelMtu: () => number;
   /** If a file is absent, its content is lost when the agent ends. */
   readonly files: {
@@ -164,6 +165,7 @@ export function assembleAgent(ports: AgentPorts) {
     names: ports.names,
     dockerBridge: ports.dockerBridge,
     gsoMaxBytes: ports.gsoMaxBytes,
+    kernelLimits: ports.kernelLimits,
     renewGuards: () => guard.reopen(),
   });
   const guard = new LeaseGuard({ ...common, guarded: () => reconciler.guarded });

@@ -1,20 +1,24 @@
 import { describe, expect, it } from '@jest/globals';
+import { featureNeeds } from '@skein/contracts';
+import { headerWrites } from '@skein/dataplane';
 import type { Change } from '@skein/kernel';
-import { silentLogger } from '@skein/messaging';
-import { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './host-features';
+import {
+  gsoMaxBytesOf,
+  hostFeatures,
+  missingFeatures,
+  underlayTuning,
+  type HostFacts,
+} from './host-features';
 import { tryKernel } from './kernel-abilities';
 
 const settings = { self: 'h1', vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' };
-const able = {
-  canFence: true,
+const all = {
   takesBigTcp: true,
-  canBalance: true,
-  canPublish: true,
-  canMasquerade: true,
-  canReturn: true,
-  canFilter: true,
-};
-const all = { ...able, hasIpv6: true };
+  limits: {},
+  refusals: {},
+  hasIpv6: true,
+  wireguard: 'module',
+} as const;
 const device = (gsoMaxBytes: number, tsoMaxBytes: number) => ({ gsoMaxBytes, tsoMaxBytes });
 const [usual, capable, tuned] = [
   device(65_536, 65_536),
@@ -38,50 +42,57 @@ it.each<[string, Partial<HostFacts>, number | undefined, number | null, string[]
   expect(hostFeatures(facts).filter((name) => name.startsWith('big-tcp'))).toEqual(features);
 });
 
-it('leaves out the features that the kernel lacks', () => {
-  const facts = { canFence: false, takesBigTcp: false, hasIpv6: false, devices: [] };
-  const has = hostFeatures({
-    ...facts,
-    canBalance: false,
-    canPublish: false,
-    canMasquerade: false,
-    canReturn: false,
-    canFilter: false,
-  });
-  expect(has).toContain('multicast');
-  expect(hostFeatures({ ...all, devices: [] }).filter((name) => !has.includes(name))).toEqual([
-    'domains',
-    'fencing',
-    'flows',
-    'host-access',
-    'ipv6',
-    'outbound',
-    'policy',
-    'ports',
-    'services',
-  ]);
-});
+/** Tries a kernel that refuses the objects whose JSON matches. */
+async function tryRefusing(refused: RegExp, message = 'No such file or directory') {
+  const applied: Change[] = [];
+  const apply = async (changes: readonly Change[]) => {
+    applied.push(...changes);
+    const at = changes.findIndex(({ object }) => refused.test(JSON.stringify(object)));
+    return at < 0 ? [] : [{ at, code: 'program_failed', message } as const];
+  };
+  const facts = { ...all, devices: [], ...(await tryKernel({ apply }, settings)) };
+  return { applied, facts, missing: missingFeatures(facts) };
+}
 
 describe('the trials of a kernel', () => {
+  const needed = featureNeeds.map(({ feature }) => feature);
+  const everything = [...needed.filter((name) => name !== 'auto-services'), 'header-writes'].sort();
+
   it.each([
-    ['none of them', {}, 'remove'],
-    ['meta time >=', { canFence: false }, 'remove'],
-    ['gsoMaxBytes', { takesBigTcp: false }, 'remove'],
-    ['bridge-nf-call', { canBalance: false, canFilter: false }, 'remove'],
-    ['classid', { canFilter: false }, 'remove'],
-    ['fib daddr', { canPublish: false }, 'remove'],
-    ['"translation"', { canBalance: false, canPublish: false }, 'remove'],
-    ['set rt mtu', { canMasquerade: false, canReturn: false }, 'remove'],
-    ['routeTable', { canReturn: false }, 'remove'],
-    ['"namespace"', { takesBigTcp: false }, 'put'],
-  ])('that refuses %s', async (refused, abilities, lastAction) => {
-    const applied: Change[] = [];
-    const apply = async (changes: readonly Change[]) => {
-      applied.push(...changes);
-      const fault = { at: 0, code: 'program_failed', message: 'Invalid argument' } as const;
-      return JSON.stringify(changes).includes(refused) ? [fault] : [];
-    };
-    expect(await tryKernel({ apply }, settings, silentLogger)).toEqual({ ...able, ...abilities });
-    expect(applied.at(-1)).toMatchObject({ action: lastAction, object: { kind: 'namespace' } });
+    [/gsoMaxBytes/, [], ''],
+    [/meta time >=/, ['fencing'], 'table bridge skein-guard (No such file'],
+    [/bridge-nf-call/, ['domains', 'flows', 'policy', 'services'], 'br_netfilter'],
+    [/classid/, ['domains', 'policy'], 'table inet skein-policy'],
+    [/numgen/, ['ports', 'services'], 'module nft_numgen'],
+    [/jhash/, ['ports', 'services'], 'module nft_hash'],
+    [/"translation"/, ['outbound', 'ports', 'services'], 'module nf_conntrack_netlink'],
+    [/masquerade/, ['host-access', 'outbound', 'ports'], 'module nft_masq'],
+    [/"rule".*"routeTable":83/, ['host-access', 'ports'], 'routing rule'],
+    [/"type":"vxlan"/, everything, 'module vxlan'],
+    [/netdev/, everything, 'family netdev'],
+    [/"namespace"/, everything, "can't create a network namespace"],
+  ])('that refuses %s leave out %j', async (refused, features, reason) => {
+    const { facts, missing } = await tryRefusing(refused);
+    expect(Object.keys(missing).sort()).toEqual(features);
+    for (const text of Object.values(missing)) expect(text).toContain(reason);
+    for (const name of needed) expect(hostFeatures(facts).includes(name)).toBe(!(name in missing));
+  });
+
+  it('leave out only the return path if rules may not write headers', async () => {
+    const { facts, missing } = await tryRefusing(headerWrites.usedBy, 'Operation not permitted');
+    const reason = expect.stringContaining('user namespace (Operation not permitted)');
+    expect(missing).toEqual({ 'header-writes': reason, 'host-access': reason, ports: reason });
+    expect(facts.limits).toEqual({ lacksHeaderWrites: true });
+  });
+
+  it('blame no module for another error', async () => {
+    const { missing } = await tryRefusing(/numgen/, 'Cannot allocate memory');
+    expect(missing['services']).toBe('Cannot allocate memory');
+  });
+
+  it('change only their own namespace, and remove it', async () => {
+    const { applied } = await tryRefusing(/numgen/);
+    expect(applied.filter(({ object }) => object.netns !== 'sk-0')).toEqual([]);
+    expect(applied.at(-1)).toMatchObject({ action: 'remove', object: { kind: 'namespace' } });
   });
 });

@@ -3,7 +3,7 @@
 // BIG TCP passes packets above 64 KiB through the kernel. A device that does not take one cuts it to the MTU in software. Nothing is lost,
 // but that is much slower than 64 KiB with the card's help. So Skein's devices never take more than the underlay's do now.
 
-import { featureNeeds, type Feature } from '@skein/contracts';
+import { maxReasonLength, type Feature, type NeededFeature } from '@skein/contracts';
 import { bigTcpBytes } from '@skein/dataplane';
 import type { KernelAbilities } from './kernel-abilities';
 
@@ -42,28 +42,54 @@ export function gsoMaxBytesOf(facts: HostFacts): number | undefined {
   return facts.takesBigTcp ? (limitOf(facts, 'gsoMaxBytes') ?? usualBytes) : undefined;
 }
 
+/** Returns why the host lacks each feature, or undefined. A new feature must name its trial here. */
+function reasonsOf(facts: HostFacts): Record<NeededFeature, string | undefined> {
+  const { refusals, wireguard, hasIpv6 } = facts;
+  const noWireguard = 'install the kernel module wireguard, or the package wireguard-go';
+  const noIpv6 = 'the kernel has no IPv6: boot it without ipv6.disable=1';
+  return {
+    // A network with this option needs `services` too.
+    'auto-services': undefined,
+    domains: refusals.policy,
+    encryption: refusals.encryption ?? (wireguard === undefined ? noWireguard : undefined),
+    fencing: refusals.fencing,
+    flows: refusals.flows,
+    'host-access': refusals['host-access'],
+    ipv6: hasIpv6 ? refusals.overlay : noIpv6,
+    multicast: refusals.overlay,
+    outbound: refusals.outbound,
+    policy: refusals.policy,
+    ports: refusals.ports,
+    routing: refusals.routing,
+    services: refusals.services,
+  };
+}
+
+/** Returns the reason for each feature that the host lacks. */
+export function missingFeatures(facts: HostFacts): Record<string, string> {
+  const reasons = { ...reasonsOf(facts), 'header-writes': facts.refusals['header-writes'] };
+  return Object.fromEntries(
+    Object.entries(reasons).flatMap(([feature, reason]) =>
+      reason === undefined ? [] : [[feature, reason.slice(0, maxReasonLength)]],
+    ),
+  );
+}
+
 /** In alphabetical order. A feature that needs nothing from the kernel is listed from the release on that implements it. */
 export function hostFeatures(facts: HostFacts): Feature[] {
-  const has: Partial<Record<Feature, boolean>> = {
+  const others: Record<Exclude<Feature, NeededFeature>, boolean> = {
     'big-tcp': limitOf(facts, 'gsoMaxBytes') !== null,
     'big-tcp-capable': limitOf(facts, 'tsoMaxBytes') !== null,
     discovery: true,
-    encryption: facts.wireguard !== undefined,
-    fencing: facts.canFence,
-    ipv6: facts.hasIpv6,
     rest: true,
     resume: true,
     'small-mtu': true,
     spares: true,
-    outbound: facts.canMasquerade,
-    'host-access': facts.canReturn,
-    domains: facts.canFilter,
-    flows: facts.canFilter,
-    policy: facts.canFilter,
-    ports: facts.canPublish && facts.canReturn,
-    services: facts.canBalance,
     'wireguard-module': facts.wireguard === 'module',
   };
-  const known = [...(Object.keys(has) as Feature[]), ...featureNeeds.map(({ feature }) => feature)];
-  return [...new Set(known)].filter((feature) => has[feature] ?? true).sort();
+  const offered = [
+    ...Object.entries(others).filter(([, isOffered]) => isOffered),
+    ...Object.entries(reasonsOf(facts)).filter(([, reason]) => reason === undefined),
+  ];
+  return offered.map(([feature]) => feature as Feature).sort();
 }

@@ -24,9 +24,15 @@ export {
 export { ServiceLedger } from './services/service-ledger';
 export { FlowCollector } from './policy/flow-collector';
 export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbeat-loop';
-export { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './host-features';
+export {
+  gsoMaxBytesOf,
+  hostFeatures,
+  missingFeatures,
+  underlayTuning,
+  type HostFacts,
+} from './host-features';
 export { limitReports, type HostReports } from './host-reports';
-export { assumedAbilities, tryKernel, type KernelAbilities } from './kernel-abilities';
+export { noAbilities, tryKernel, type KernelAbilities } from './kernel-abilities';
 export { HostLease, type Moment } from './overlay/lease';
 export { LeaseGuard, type LeaseGuardOptions } from './overlay/lease-guard';
 export type { BridgeGuardSource, Domains, ChangeWatch, Names } from './ports';

@@ -1,62 +1,104 @@
 // Finds out what a kernel can do by trying it. Its version does not tell: distributions leave out modules and port features back.
 
-import type { Change, Kernel } from '@skein/kernel';
-import type { Logger } from '@skein/messaging';
-import { trialsOf, type OverlaySettings } from '@skein/dataplane';
+import { isFirewall, type Change, type Kernel, type KernelObject } from '@skein/kernel';
+import {
+  deviceTrials,
+  headerWrites,
+  lackingPart,
+  lackOfModule,
+  lackOfPart,
+  meansAbsence,
+  trials,
+  trialSteps,
+  tried,
+  type Attempt,
+  type KernelLimits,
+  type OverlaySettings,
+  type Trial,
+} from '@skein/dataplane';
 
 export interface KernelAbilities {
-  readonly canFence: boolean;
   /** Its VXLAN devices take packets above 64 KiB. */
   readonly takesBigTcp: boolean;
-  /** It has all that service addresses need, and all that published ports need. */
-  readonly canBalance: boolean;
-  readonly canPublish: boolean;
-  /** It has all that an uplink needs, and all that the return path needs in addition. */
-  readonly canMasquerade: boolean;
-  readonly canReturn: boolean;
-  /** It has all that policies and flows need. */
-  readonly canFilter: boolean;
+  /** The trials ran with these limits, so networks must be programmed with them too. */
+  readonly limits: KernelLimits;
+  /** The reason for each trial that has failed. */
+  readonly refusals: Readonly<Partial<Record<Trial | 'header-writes', string>>>;
 }
 
-/** Until the trials tell more. */
-export const assumedAbilities: KernelAbilities = {
-  canFence: true,
-  takesBigTcp: false,
-  canBalance: true,
-  canPublish: true,
-  canMasquerade: true,
-  canReturn: true,
-  canFilter: true,
-};
+/** Returns the abilities of a kernel that has passed no trial. */
+export function noAbilities(reason: string): KernelAbilities {
+  const refusals = Object.fromEntries([...trials, 'header-writes'].map((name) => [name, reason]));
+  return { takesBigTcp: false, limits: {}, refusals };
+}
 
 export async function tryKernel(
   kernel: Pick<Kernel, 'apply'>,
   settings: OverlaySettings,
-  logger: Logger,
 ): Promise<KernelAbilities> {
-  const { namespace, fencing, bigTcp, services, ports, uplink, returnPath, policy } =
-    trialsOf(settings);
-  const passes = async (trial: string, steps: readonly Change[][]): Promise<boolean> => {
-    for (const changes of steps) {
-      const [fault] = await kernel.apply(changes);
-      if (fault === undefined) continue;
-      logger.info({ trial, fault: fault.message }, 'the kernel has refused a trial');
-      return false;
+  // No network has the VNI 0. If an agent is killed during the trials, the next one replaces it.
+  const netns = `${settings.netnsPrefix}0`;
+  const namespace = tried({ kind: 'namespace', netns });
+  const [fault] = await kernel.apply([{ ...namespace, replaces: true }]);
+  if (fault !== undefined)
+    return noAbilities(`the agent can't create a network namespace (${fault.message})`);
+  const abilities = await new TrialRun(kernel, netns).abilities(settings);
+  await kernel.apply([{ ...namespace, action: 'remove' }]);
+  return abilities;
+}
+
+class TrialRun {
+  /** The objects that the kernel has accepted, as JSON. Most belong to several trials. */
+  readonly #accepted = new Set<string>();
+  readonly #attempt: Attempt = async (changes) => (await this.kernel.apply(changes))[0]?.message;
+
+  constructor(
+    private readonly kernel: Pick<Kernel, 'apply'>,
+    private readonly netns: string,
+  ) {}
+
+  async abilities(settings: OverlaySettings): Promise<KernelAbilities> {
+    const { bridge, vxlan, bigTcp } = deviceTrials(this.netns, settings);
+    const takesBigTcp = (await this.#attempt([bigTcp])) === undefined;
+    const noDevice = await this.#refusal([takesBigTcp ? [bridge] : [bridge, vxlan]]);
+    if (noDevice !== undefined) return noAbilities(noDevice);
+    const noWrites = await lackOfPart(headerWrites, this.netns, this.#attempt);
+    const limits: KernelLimits = noWrites === undefined ? {} : { lacksHeaderWrites: true };
+    const refusals: Record<string, string> = noWrites ? { 'header-writes': noWrites } : {};
+    for (const trial of trials) {
+      const refusal = await this.#refusal(trialSteps(trial, this.netns, limits));
+      if (refusal === undefined) continue;
+      if (trial === 'overlay') return noAbilities(refusal);
+      refusals[trial] = refusal;
     }
-    return true;
-  };
-  const own = { object: namespace, reason: 'a trial' };
-  // Then no network can be programmed either. Its faults have the real reason, which a missing feature would hide.
-  if (!(await passes('namespace', [[{ ...own, action: 'put', replaces: true }]]))) {
-    return assumedAbilities;
+    return { takesBigTcp, limits, refusals };
   }
-  const canFence = await passes('fencing', fencing);
-  const takesBigTcp = await passes('BIG TCP', bigTcp);
-  const canBalance = await passes('service addresses', services);
-  const canPublish = await passes('published ports', ports);
-  const canMasquerade = await passes('uplink', uplink);
-  const canReturn = canMasquerade && (await passes('return path', returnPath));
-  const canFilter = await passes('policies', policy);
-  await kernel.apply([{ ...own, action: 'remove' }]);
-  return { canFence, takesBigTcp, canBalance, canPublish, canMasquerade, canReturn, canFilter };
+
+  /** Returns why the kernel refuses one of the steps, or undefined if it takes them all. */
+  async #refusal(steps: readonly Change[][]): Promise<string | undefined> {
+    for (const step of steps) {
+      const changes = step.filter(({ object }) => !this.#accepted.has(JSON.stringify(object)));
+      const [fault] = await this.kernel.apply(changes);
+      if (fault !== undefined) return this.#reason(changes, fault.at, fault.message);
+      for (const { object } of changes) this.#accepted.add(JSON.stringify(object));
+    }
+    return undefined;
+  }
+
+  async #reason(changes: readonly Change[], at: number, error: string): Promise<string> {
+    const { object } = changes[at] as Change;
+    if (isFirewall(object)) {
+      const lack = await lackingPart(changes, this.netns, this.#attempt);
+      return lack ?? `the kernel refuses the table ${object.table} (${error})`;
+    }
+    const module = moduleOf(object);
+    if (module !== undefined && meansAbsence(error)) return lackOfModule(module, error);
+    return `the kernel refuses a ${object.kind === 'rule' ? 'routing rule' : object.kind} (${error})`;
+  }
+}
+
+function moduleOf(object: KernelObject): string | undefined {
+  if (object.kind === 'link') return object.type;
+  if (object.kind === 'translation') return 'nf_conntrack_netlink';
+  return object.kind === 'sysctl' ? 'br_netfilter' : undefined;
 }

@@ -28,6 +28,7 @@ import {
   tablePrefixIn,
   type GuardedNetwork,
   type Narrowed,
+  type KernelLimits,
   type OverlaySettings,
   type TunnelPlan,
 } from '@skein/dataplane';
@@ -56,6 +57,8 @@ export interface ReconcilerOptions {
   readonly settings: OverlaySettings;
   /** The setting that may change while the agent runs. Devices follow it with the next share or check. */
   readonly gsoMaxBytes?: () => number | undefined;
+  /** Known once the kernel has been tried. */
+  readonly kernelLimits?: (() => KernelLimits) | undefined;
   readonly kernel: Kernel;
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;
@@ -244,7 +247,11 @@ export class Reconciler {
 
   #followSettings(): boolean {
     const gsoMaxBytes = this.#options.gsoMaxBytes?.();
-    return this.#desired.setSettings({ gsoMaxBytes, arePortsClosed: this.arePortsClosed });
+    return this.#desired.setSettings({
+      ...this.#options.kernelLimits?.(),
+      gsoMaxBytes,
+      arePortsClosed: this.arePortsClosed,
+    });
   }
 
   /** The service without the backends and ports that this host cannot use. */

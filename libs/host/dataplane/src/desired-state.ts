@@ -10,6 +10,7 @@ import { Policies } from './policy/policies';
 import { hasPort } from './share';
 import type {
   HostedNetwork,
+  KernelLimits,
   Member,
   NetworkPart,
   OverlayEndpoint,
@@ -47,6 +48,7 @@ interface KnownNetwork extends HostedNetwork {
   hasTunnel: boolean;
 }
 
+type ChangingSettings = KernelLimits & Pick<OverlaySettings, 'gsoMaxBytes' | 'arePortsClosed'>;
 type Verb = 'want' | 'drop';
 
 export class DesiredState {
@@ -143,7 +145,8 @@ export class DesiredState {
   setTunnel(plan: TunnelPlan | undefined): void {
     if (plan === this.#plan) return;
     this.#plan = plan;
-    const paths = this.#tunnel.setPlan(plan);
+    // A relay and the hosts that use it write headers. Direct peers must work without that.
+    const paths = this.#tunnel.setPlan(plan, !this.#settings.lacksHeaderWrites);
     for (const [id, path] of paths) {
       if (JSON.stringify(path) === JSON.stringify(this.#paths.get(id))) paths.delete(id);
     }
@@ -162,13 +165,11 @@ export class DesiredState {
   }
 
   /** For the settings that change while the agent runs. Returns whether they differ from those before. */
-  setSettings({
-    gsoMaxBytes,
-    arePortsClosed,
-  }: Pick<OverlaySettings, 'gsoMaxBytes' | 'arePortsClosed'>): boolean {
+  setSettings(changed: ChangingSettings): boolean {
     const before = this.#settings;
-    if (gsoMaxBytes === before.gsoMaxBytes && arePortsClosed === before.arePortsClosed)
-      return false;
+    const names = Object.keys(changed) as (keyof ChangingSettings)[];
+    if (names.every((name) => changed[name] === before[name])) return false;
+    const plan = this.#plan;
     const hosts = [...this.#hosts.values()];
     const networks = this.networks.map(({ network }) => network);
     const endpoints = [...this.#endpoints.values()];
@@ -176,7 +177,9 @@ export class DesiredState {
     const members = this.#members;
     // Objects must be dropped with the settings from which they were derived.
     this.setShare({ hosts: [], networks: [], endpoints: [] });
-    this.#settings = { ...before, gsoMaxBytes, arePortsClosed };
+    this.#settings = { ...before, ...changed };
+    this.#plan = undefined;
+    this.setTunnel(plan);
     this.setShare({ hosts, networks, endpoints, services, members });
     return true;
   }

@@ -58,7 +58,16 @@ export type {
   OverlaySettings,
   OverlayShare,
 } from './share';
-export { bigTcpBytes, trialsOf } from './trials';
+export { bigTcpBytes, deviceTrials, trials, trialSteps, tried, type Trial } from './trials';
+export {
+  headerWrites,
+  lackingPart,
+  lackOfModule,
+  lackOfPart,
+  meansAbsence,
+  type Attempt,
+} from './kernel-parts';
+export type { KernelLimits } from './share';
 export type { OwnKey, PeerKey, PlannedPeer, Slot, TunnelPlan } from './tunnel/tunnel-plan';
 export {
   familyOfAddress,

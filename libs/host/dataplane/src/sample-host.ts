@@ -1,11 +1,17 @@
 // A host that uses every feature. `init` and `join` load its rules to find out whether a machine takes them, and tests program it.
 
 import { isFirewall, nftScript, type Change } from '@skein/kernel';
-import { parseRule } from '@skein/share';
+import { hasPolicy, parseRule, usesTunnel } from '@skein/share';
 import { bareAddress } from './address-text';
 import { DesiredState } from './desired-state';
 import { guardedNetworks, guardRenewal } from './overlay/fencing';
-import type { OverlayEndpoint, OverlayNetwork, OverlayService, OverlayShare } from './share';
+import type {
+  OverlayEndpoint,
+  OverlayNetwork,
+  OverlayService,
+  OverlaySettings,
+  OverlayShare,
+} from './share';
 import type { TunnelPlan } from './tunnel/tunnel-plan';
 
 export const sampleSettings = {
@@ -17,7 +23,9 @@ export const sampleSettings = {
   anycast: ['169.254.83.107/32'],
 } as const;
 
-const base = {
+export const sampleNetwork = {
+  id: 'open',
+  vni: 100,
   mtu: 1_370,
   subnets: [
     { cidr: '10.1.0.0/24', gateway: '10.1.0.1' },
@@ -25,11 +33,9 @@ const base = {
   ],
 };
 
-const networks: OverlayNetwork[] = [
+const sampleNetworks: OverlayNetwork[] = [
   {
-    ...base,
-    id: 'open',
-    vni: 100,
+    ...sampleNetwork,
     services: 'vip',
     outbound: true,
     hostAccess: true,
@@ -38,7 +44,7 @@ const networks: OverlayNetwork[] = [
     hasFloatingAddresses: true,
   },
   {
-    ...base,
+    ...sampleNetwork,
     id: 'closed',
     vni: 101,
     onHostLoss: 'fence',
@@ -64,33 +70,35 @@ function endpointOf(networkId: string, host: string, number: number): OverlayEnd
   };
 }
 
-const endpoints = networks.flatMap(({ id }) => [endpointOf(id, 'h1', 5), endpointOf(id, 'h2', 6)]);
+const endpointsOf = (id: string) => [endpointOf(id, 'h1', 5), endpointOf(id, 'h2', 6)];
 
-const services = networks.map(({ id: networkId, vni, policy }): OverlayService => ({
-  id: `${networkId}/app`,
+/** The second service of a network has client affinity. */
+const serviceOf = (
+  { id: networkId, vni, entryHosts }: OverlayNetwork,
+  at: number,
+): OverlayService => ({
+  id: `${networkId}/app${at}`,
   networkId,
-  name: 'app',
-  addresses: ['10.1.0.254', 'fd00:1::fe'],
-  options: policy === 'deny' ? { affinity: 'client' } : undefined,
-  ports: [{ protocol: 'tcp', port: 8_000 + vni, targetPort: 80 }],
-  backends: endpoints
-    .filter((endpoint) => endpoint.networkId === networkId)
-    .map(({ id, host, mac, addresses, selectors }) => ({
-      endpointId: id,
-      host,
-      mac,
-      selectors,
-      addresses: addresses.map(bareAddress),
-      state: 'serving',
-    })),
-}));
+  name: `app${at}`,
+  addresses: [`10.1.0.25${at}`, `fd00:1::f${at}`],
+  options: at === 1 ? { affinity: 'client' } : undefined,
+  ports: entryHosts && [{ protocol: 'tcp', port: 8_000 + 1_000 * at + vni, targetPort: 80 }],
+  backends: endpointsOf(networkId).map(({ id, host, mac, addresses, selectors }) => ({
+    endpointId: id,
+    host,
+    mac,
+    selectors,
+    addresses: addresses.map(bareAddress),
+    state: 'serving',
+  })),
+});
 
-export const sampleShare: OverlayShare = {
+export const sampleShareOf = (networks: readonly OverlayNetwork[]): OverlayShare => ({
   hosts: [1, 2, 3].map((number) => ({ id: `h${number}`, vtep: `192.0.2.${number}` })),
   networks,
-  endpoints,
-  services,
-  rules: networks.flatMap(({ id: networkId }) =>
+  endpoints: networks.flatMap(({ id }) => endpointsOf(id)),
+  services: networks.flatMap((network) => [serviceOf(network, 0), serviceOf(network, 1)]),
+  rules: networks.filter(hasPolicy).flatMap(({ id: networkId }) =>
     [
       ...['app', 'outside=203.0.113.0/24', 'outside=2001:db8::/64'].map((from) => ({
         from,
@@ -104,7 +112,9 @@ export const sampleShare: OverlayShare = {
       name: from,
     })),
   ),
-};
+});
+
+export const sampleShare = sampleShareOf(sampleNetworks);
 
 /** h3 is the relay for h2. `newKey` returns a public key. */
 export function sampleTunnel(newKey: (host: number) => string): TunnelPlan {
@@ -122,13 +132,18 @@ export function sampleTunnel(newKey: (host: number) => string): TunnelPlan {
 }
 
 /** The changes with which an agent programs the host from nothing, and those with which it then opens the guards. */
-export function sampleChanges(): [programming: Change[], renewal: Change[]] {
-  const desired = new DesiredState(sampleSettings);
-  desired.setTunnel(sampleTunnel((host) => `${String(host).repeat(42)}A=`));
-  desired.setShare(sampleShare);
-  desired.policies.setRules(sampleShare.rules);
+export function sampleChanges(
+  share = sampleShare,
+  settings: OverlaySettings = sampleSettings,
+): [programming: Change[], renewal: Change[]] {
+  const desired = new DesiredState(settings);
+  if (share.networks.some(usesTunnel))
+    desired.setTunnel(sampleTunnel((host) => `${String(host).repeat(42)}A=`));
+  desired.setShare(share);
+  desired.policies.setRules(share.rules);
   desired.policies.settle();
-  desired.setBridgeGuard({ closed: [1_000], earlier: [1] });
+  if (share.networks.some(({ policy }) => policy === 'deny'))
+    desired.setBridgeGuard({ closed: [1_000], earlier: [1] });
   const renewal = guardedNetworks(desired.networks).flatMap((guard) =>
     guardRenewal({ ...guard, leftMs: 1_000, endWallMs: 1_000 }),
   );

@@ -114,8 +114,14 @@ export interface OverlayBackend {
   readonly selectors?: readonly string[] | undefined;
 }
 
+/** What the host's kernel lacks, as far as features can do without it. */
+export interface KernelLimits {
+  /** Rules can't write to a packet's headers, as in a user namespace. NAT still works. */
+  readonly lacksHeaderWrites?: true | undefined;
+}
+
 /** Settings of one host. */
-export interface OverlaySettings {
+export interface OverlaySettings extends KernelLimits {
   /** The host's id. */
   readonly self: string;
   readonly vtep: string;

@@ -1,6 +1,6 @@
 // Network settings below /proc/sys. They are those of the namespace of the thread that opens the file.
 
-import { accessSync, constants, writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, writeFileSync } from 'node:fs';
 import { readOwnFile } from '@skein/machine';
 import type { OpenNamespace } from './open-namespace';
 
@@ -35,5 +35,7 @@ export function writeSysctl(name: string, value: string, isRequired = false): vo
   const path = pathOf(name);
   // eslint-disable-next-line skein/one-file-writer -- a setting of the kernel
   if (path !== undefined) writeFileSync(path, value);
+  else if (isRequired && existsSync(`/proc/sys/${name}`))
+    throw new Error(`/proc/sys/${name} is read-only, as in a container without all privileges`);
   else if (isRequired) throw new Error(`The kernel lacks the setting ${name}`);
 }

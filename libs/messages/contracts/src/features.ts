@@ -10,14 +10,14 @@ type NetworkOptions = Pick<
   keyof HostOptions | 'subnets' | 'isFencePending' | 'encryptionStage' | 'routes'
 >;
 type Network = NetworkOptions & Pick<NetworkRecord, 'name'>;
-type Host = Pick<HostRecord, 'id' | 'name' | 'features'>;
+type Host = Pick<HostRecord, 'id' | 'name' | 'features' | 'missingFeatures'>;
 
 export interface FeatureNeed {
   readonly feature: string;
   /** The option, as users know it. */
   readonly option: string;
   readonly isNeededBy: (network: NetworkOptions) => boolean;
-  /** What gives a host the feature. */
+  /** The advice for a host that does not tell why it lacks the feature. */
   readonly remedy: string;
 }
 
@@ -106,6 +106,8 @@ export const featureNeeds = [
   },
 ] as const satisfies readonly FeatureNeed[];
 
+export type NeededFeature = (typeof featureNeeds)[number]['feature'];
+
 /**
  * The features that this release knows. No option needs BIG TCP or the module of WireGuard: they only make a host faster. A host without
  * `discovery` can use such a network, but its containers are not listed. One with `rest` can pause its heartbeats. One with
@@ -113,7 +115,7 @@ export const featureNeeds = [
  * One with `small-mtu` can program an MTU below 1280, and measures the MTU of each path.
  */
 export type Feature =
-  | (typeof featureNeeds)[number]['feature']
+  | NeededFeature
   | 'big-tcp'
   | 'big-tcp-capable'
   | 'discovery'
@@ -123,7 +125,7 @@ export type Feature =
   | 'spares'
   | 'wireguard-module';
 
-export function needOf(feature: (typeof featureNeeds)[number]['feature']): FeatureNeed {
+export function needOf(feature: NeededFeature): FeatureNeed {
   return featureNeeds.find((need) => need.feature === feature) as FeatureNeed;
 }
 
@@ -180,7 +182,12 @@ export function featureMissing(
 ): SkeinError {
   const names = hostNames(hosts);
   const who = hosts.length === 1 ? `Host ${names} lacks` : `Hosts ${names} lack`;
-  const message = `${who} the feature ${feature}, which network ${network.name} needs for ${option}: ${remedy}`;
+  const reasonOf = (host: Host): string => host.missingFeatures?.[feature] ?? remedy;
+  const reasons = [...new Set(hosts.slice(0, maxHostsInMessage).map(reasonOf))];
+  const withHosts = (reason: string): string =>
+    `on ${hostNames(hosts.filter((host) => reasonOf(host) === reason))}, ${reason}`;
+  const why = reasons.length > 1 ? reasons.map(withHosts).join('; ') : (reasons[0] ?? remedy);
+  const message = `${who} the feature ${feature}, which network ${network.name} needs for ${option}: ${why}`;
   const facts = { network: network.name, feature, hosts: hosts.map(({ id }) => id) };
   return new SkeinError('feature_missing', message, {
     ...(field === undefined ? {} : { field }),

@@ -51,6 +51,8 @@ const additions: readonly (readonly Addition[])[] = [
     { field: 'runs', to: [reportRunsContract], neededFor: 'the history of an outage' },
     { field: 'pathMtus', to: [registerHostContract] },
   ],
+  // Version 5: release 0.5.0.
+  [{ field: 'missingFeatures', to: [registerHostContract] }],
 ];
 
 export const hostProtocolVersion = additions.length - 1;

@@ -110,6 +110,7 @@ export const registerHostContract = defineContract({
     /** Prefixes that the host routes, except its default route. No network may use them. Absent: unchanged. */
     routes: z.array(cidrSchema).max(256).optional(),
     ...releaseShape,
+    missingFeatures: hostRecordSchema.shape.missingFeatures,
     /** Its address outside its NAT. Absent: it is not behind NAT. */
     publicAddress: addressSchema.optional(),
   }),

@@ -84,7 +84,11 @@ export const subnetTableSchema = z.object({
 export type SubnetTable = z.output<typeof subnetTableSchema>;
 
 /** Any name is accepted, since a newer agent may know more features than the registry. */
-export const featuresSchema = z.array(z.string().regex(/^[a-z][a-z0-9-]{0,31}$/)).max(64);
+const featureSchema = z.string().regex(/^[a-z][a-z0-9-]{0,31}$/);
+const maxFeatures = 64;
+export const featuresSchema = z.array(featureSchema).max(maxFeatures);
+/** Enough for the kernel's error and a remedy. */
+export const maxReasonLength = 400;
 
 export const versionSchema = z.string().regex(/^\d{1,9}\.\d{1,9}\.\d{1,9}(-[\w.]{1,32})?$/);
 
@@ -141,6 +145,11 @@ export const hostRecordSchema = z.object({
   routes: z.array(cidrSchema).max(256).optional(),
   /** What its release and its kernel can do. Absent: not reported; see `featuresOf`. */
   features: featuresSchema.optional(),
+  /** Why it lacks each feature. Absent: it lacks none, or its agent does not tell. */
+  missingFeatures: z
+    .record(featureSchema, z.string().max(maxReasonLength))
+    .refine((reasons) => Object.keys(reasons).length <= maxFeatures, 'too many features')
+    .optional(),
   /** The release of its agent. Absent: 0.1.0, which reports none. */
   version: versionSchema.optional(),
   /** Absent: its agent does not tell it; see `protocolVersionOf`. */

@@ -13,7 +13,15 @@ import type { Outcome } from './verdicts';
 
 export type TestHost = Pick<
   HostRecord,
-  'id' | 'name' | 'state' | 'reason' | 'features' | 'isDraining' | 'publicAddress' | 'vtep'
+  | 'id'
+  | 'name'
+  | 'state'
+  | 'reason'
+  | 'features'
+  | 'missingFeatures'
+  | 'isDraining'
+  | 'publicAddress'
+  | 'vtep'
 >;
 
 interface Kind {
@@ -90,7 +98,7 @@ function obstacleOf(host: TestHost, { feature }: Kind) {
     return { result: 'skipped', detail } as const;
   }
   if (feature === undefined || featuresOf(host).includes(feature)) return undefined;
-  const detail = `the host lacks the feature ${feature}: ${needOf(feature).remedy}`;
+  const detail = `the host lacks the feature ${feature}: ${host.missingFeatures?.[feature] ?? needOf(feature).remedy}`;
   return { result: 'skipped', detail } as const;
 }
 

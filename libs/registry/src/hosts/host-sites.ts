@@ -36,9 +36,11 @@ export class HostSites {
   ): Promise<HostEntry> {
     return this.#options.registry.change(host, context, ({ isRelay: _, ...kept }) => {
       if (!isRelay) return kept;
-      if (featuresOf(kept).includes('encryption')) return { ...kept, isRelay };
-      const message = `Host ${kept.name} lacks the feature encryption, which a relay needs: upgrade the agent, and install WireGuard`;
-      const facts = { feature: 'encryption', hosts: [kept.id] };
+      const feature = featuresOf(kept).includes('encryption') ? 'header-writes' : 'encryption';
+      const reason = kept.missingFeatures?.[feature];
+      if (feature === 'header-writes' && reason === undefined) return { ...kept, isRelay };
+      const message = `Host ${kept.name} lacks the feature ${feature}, which a relay needs: ${reason ?? 'upgrade the agent, and install WireGuard'}`;
+      const facts = { feature, hosts: [kept.id] };
       throw new SkeinError('feature_missing', message, { field: 'host', facts });
     });
   }

@@ -6,15 +6,15 @@ import type { Chain, KernelObject } from '@skein/kernel';
 import { floatingAddressesOf } from '@skein/share';
 import { isIpv6 } from '../address-text';
 import { vxlanMatch } from './paths';
-import type { Feature, NetworkPart } from '../share';
+import type { Feature, KernelLimits, NetworkPart } from '../share';
 import { floodRows } from './overlay';
 
 const own = { purpose: 'floating', table: 'bridge skein-floating', protects: 'nothing' } as const;
 
-export const floating: Feature = (part) => {
+export const floating: Feature = (part, settings) => {
   if (part.type === 'host' || part.network.hasFloatingAddresses !== true) return [];
   const { netns } = part;
-  if (part.type === 'network') return ofNetwork(part);
+  if (part.type === 'network') return ofNetwork(part, settings);
   if (part.type === 'member') return floodRows(part);
   if (part.type !== 'local' && part.type !== 'remote') return [];
   return floatingAddressesOf(part.endpoint).map((text) => ({
@@ -45,7 +45,7 @@ const restore = [
   `${advertisement} icmpv6 code 1 icmpv6 code set 0`,
 ];
 
-function ofNetwork(part: NetworkPart): KernelObject[] {
+function ofNetwork(part: NetworkPart, { lacksHeaderWrites }: KernelLimits): KernelObject[] {
   const { netns, network } = part;
   const toOtherHosts = `oifname ${vxlanMatch(part)} ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00`;
   const chain = (name: string, rules: readonly string[], priority?: number): Chain => ({
@@ -64,13 +64,19 @@ function ofNetwork(part: NetworkPart): KernelObject[] {
     'drop',
   ];
   const isLimited = network.multicast !== true;
+  // Without the disguise, other hosts' endpoints notice a move only when they ask again.
+  const restoring = lacksHeaderWrites ? [] : restore;
   return [
     { kind: 'table', netns, ...own },
     { kind: 'set', netns, ...own, name: 'sk-ipv4', type: 'ipv4_addr' },
     { kind: 'set', netns, ...own, name: 'sk-solicited', type: 'ipv6_addr' },
-    chain('prerouting', disguise, 200),
-    chain('input', restore, -250),
-    chain('forward', [...restore, ...(isLimited ? [`${toOtherHosts} goto sk-copied`] : [])], -250),
+    chain('prerouting', lacksHeaderWrites ? [] : disguise, 200),
+    chain('input', restoring, -250),
+    chain(
+      'forward',
+      [...restoring, ...(isLimited ? [`${toOtherHosts} goto sk-copied`] : [])],
+      -250,
+    ),
     ...(isLimited
       ? [chain('sk-copied', copied), chain('output', [`${toOtherHosts} drop`], 0)]
       : []),

@@ -28,7 +28,7 @@ const families = ['ipv4', 'ipv6'] as const;
 const flowLimits = { maxElements: 8_192, timeoutSeconds: 30 };
 type Verdict = 'allowed' | 'audited' | 'denied' | typeof calledFlows;
 
-export const policy: Feature = (part) => {
+export const policy: Feature = (part, { lacksHeaderWrites }) => {
   if (part.type !== 'network' || !isWatched(part.network)) return [];
   const { netns, network } = part;
   const isDeny = network.policy === 'deny';
@@ -36,7 +36,12 @@ export const policy: Feature = (part) => {
   const countsCalled = countsAllowed && network.services === 'vip';
   const own = { netns, purpose: policyPurpose, table: policyTable };
   const check = isDeny
-    ? [...impostors(network), ...denying]
+    ? [
+        ...impostors(network),
+        ...denying,
+        ...(lacksHeaderWrites ? refusingByIcmp : restoring),
+        reset,
+      ]
     : hasPolicy(network)
       ? auditing
       : [noteMidway];
@@ -125,16 +130,21 @@ const denying = [
   'meta mark set 0',
   'meta l4proto udp reject',
   'meta l4proto != tcp reject with icmpx type admin-prohibited',
-  // The reset for a bridged packet passes no NAT, so the packet gets back the destination that its sender knows.
-  ...families.flatMap((family) => {
-    const ip = nftNames[family].header;
-    return Object.entries({ original: 'dnat', reply: 'snat' }).map(
-      ([direction, nat]) =>
-        `meta nfproto ${family} ct direction ${direction} ct status ${nat} ${ip} daddr set ct ${direction} ${ip} daddr`,
-    );
-  }),
-  'meta l4proto tcp reject with tcp reset',
 ];
+
+const reset = 'meta l4proto tcp reject with tcp reset';
+
+/** The reset for a bridged packet passes no NAT, so the packet gets back its first destination. */
+const restoring = families.flatMap((family) => {
+  const ip = nftNames[family].header;
+  return Object.entries({ original: 'dnat', reply: 'snat' }).map(
+    ([direction, nat]) =>
+      `meta nfproto ${family} ct direction ${direction} ct status ${nat} ${ip} daddr set ct ${direction} ${ip} daddr`,
+  );
+});
+
+/** An ICMP error passes NAT, but ends only a connection that is being opened. */
+const refusingByIcmp = ['tcp flags & (syn | ack) == syn ct status dnat reject'];
 
 /** The client of a published port may have the address of an endpoint. */
 function impostors(network: OverlayNetwork): string[] {

@@ -19,7 +19,9 @@ const largestLimit = 32;
 const limits = Array.from({ length: largestLimit }, (_, index) => index + 1);
 const fields: Readonly<Record<Family, string>> = { ipv4: 'ip ttl', ipv6: 'ip6 hoplimit' };
 
-export const hopLimit: Feature = (part) => {
+export const hopLimit: Feature = (part, { lacksHeaderWrites }) => {
+  // The namespace then costs a hop, which lets no packet get further than it should.
+  if (lacksHeaderWrites) return [];
   if (part.type !== 'network' || !hasUplink(part.network)) return [];
   const { netns, network } = part;
   const place = {

@@ -1,0 +1,88 @@
+// Names the part that a kernel lacks. For each missing module, nftables only says "No such file or
+// directory". So after a refusal, the parts that the refused rules use are tried one at a time.
+
+import { nftScript, type Change } from '@skein/kernel';
+import { tableWith } from './tables';
+import { tried } from './trials';
+
+export interface KernelPart {
+  /** Matches the nft commands that use the part. */
+  readonly usedBy: RegExp;
+  readonly family?: string;
+  /** A rule that needs only this part and those before it in the list. */
+  readonly rule: string;
+  readonly isNat?: true;
+  /** Absent: it belongs to the core of nftables. */
+  readonly module?: string;
+}
+
+export const headerWrites: KernelPart = {
+  usedBy: /\b(ether|arp|ip6?|icmp(v6)?|th|tcp|udp) \w+ set /,
+  rule: 'ip ttl 1 ip ttl set 2',
+};
+
+const parts: readonly KernelPart[] = [
+  { module: 'nf_tables', usedBy: /^add /, rule: 'accept' },
+  ...['netdev', 'bridge'].map((family) => ({
+    module: `nf_tables with the family ${family}`,
+    usedBy: new RegExp(`^add \\w+ ${family} `),
+    family,
+    rule: 'accept',
+  })),
+  headerWrites,
+  { module: 'nft_ct', usedBy: / (ct|notrack)\b/, rule: 'ct state new' },
+  { module: 'nft_fib_inet', usedBy: /^add rule inet .* fib /, rule: 'fib daddr type local' },
+  { module: 'nft_numgen', usedBy: / numgen /, rule: 'meta mark set numgen random mod 2' },
+  { module: 'nft_hash', usedBy: / jhash /, rule: 'meta mark set jhash ip saddr mod 2' },
+  { module: 'nft_reject_inet', usedBy: / reject\b/, rule: 'meta mark 1 reject' },
+  { module: 'nft_chain_nat', usedBy: / type nat /, rule: 'accept', isNat: true },
+  { module: 'nft_nat', usedBy: / [sd]nat ip6? to /, rule: 'dnat ip to 192.0.2.1' },
+  { module: 'nft_masq', usedBy: / masquerade\b/, rule: 'masquerade' },
+  { module: 'nft_redir', usedBy: / redirect\b/, rule: 'redirect' },
+];
+
+/** Applies changes in a namespace for trials. Returns the kernel's error, if there is one. */
+export type Attempt = (changes: readonly Change[]) => Promise<string | undefined>;
+
+export function lackOfModule(module: string, error: string): string {
+  return (
+    `the kernel lacks the module ${module} (${error}). Install linux-modules-$(uname -r) and ` +
+    'linux-modules-extra-$(uname -r) on Ubuntu, or kernel-modules-extra-$(uname -r) on RHEL'
+  );
+}
+
+/** Returns why the kernel refuses the part, or undefined if it has the part. */
+export async function lackOfPart(
+  { family = 'inet', rule, isNat, module }: KernelPart,
+  netns: string,
+  attempt: Attempt,
+): Promise<string | undefined> {
+  const place = { netns, purpose: 'trial', table: `${family} skein-part` };
+  const table = tableWith(place, isNat ? { prerouting: ['nat', 'prerouting', 0, []] } : {});
+  const chain = tried({ kind: 'chain', ...place, name: 'sk-part', rules: [rule] });
+  const error = await attempt([...table.map(tried), chain]);
+  if (error === undefined) return undefined;
+  if (module === undefined && error.includes('not permitted'))
+    return `the kernel refuses rules that write packet headers, as newer kernels do in a user namespace (${error}). Run Skein as the machine's root`;
+  return module !== undefined && meansAbsence(error) ? lackOfModule(module, error) : error;
+}
+
+/** Other errors, such as a lack of permission or of memory, say nothing about modules. */
+export const meansAbsence = (error: string): boolean =>
+  !error.includes('libnftables') &&
+  /No such file|not supported|NOSUPPORT|Unknown device type|lacks the setting/i.test(error);
+
+/** Returns why the kernel refuses the first part that these firewall changes use and it lacks. */
+export async function lackingPart(
+  refused: readonly Change[],
+  netns: string,
+  attempt: Attempt,
+): Promise<string | undefined> {
+  const commands = nftScript(refused);
+  for (const part of parts) {
+    if (!commands.some((command) => part.usedBy.test(command))) continue;
+    const lack = await lackOfPart(part, netns, attempt);
+    if (lack !== undefined) return lack;
+  }
+  return undefined;
+}
