@@ -15,6 +15,8 @@ function aptOptions(temporary, suite, architecture) {
 }
 
 async function fetchLists(temporary, suite, architecture) {
+  if (!onPath('apt-get') || !onPath('dpkg-deb'))
+    throw new SetupError('this is not a Debian system');
   const work = join(temporary, `apt-${suite ?? 'own'}`);
   for (const path of ['lists/partial', 'cache/archives/partial'])
     mkdirSync(join(work, path), { recursive: true });
@@ -53,8 +55,6 @@ async function sourcesOf(suite, work) {
 
 /** Returns one folder with the files of all packages. The defaults are the machine's own release and processor type. */
 export async function unpackDebianPackages(names, temporary, suite, architecture) {
-  if (!onPath('apt-get') || !onPath('dpkg-deb'))
-    throw new SetupError('this is not a Debian system');
   const options = await aptOptions(temporary, suite, architecture);
   const folder = join(temporary, names[0]);
   mkdirSync(folder, { recursive: true });
@@ -63,4 +63,14 @@ export async function unpackDebianPackages(names, temporary, suite, architecture
     await run('dpkg-deb', ['-x', join(folder, archive), join(folder, 'unpacked')]);
   }
   return join(folder, 'unpacked');
+}
+
+/** Returns the package, and the libraries that it needs and this machine lacks. */
+export async function withMissingLibraries(name, temporary) {
+  const options = await aptOptions(temporary);
+  const simulation = ['install', '--simulate', '--no-install-recommends', name];
+  const plan = await run('apt-get', [...options, ...simulation]);
+  const libraries = [...plan.matchAll(/^Inst (z?lib\S+)/gm)].map(([, library]) => library);
+  // Another libc would not fit the machine's loader.
+  return [name, ...libraries.filter((library) => library !== 'libc6')];
 }

@@ -3,7 +3,7 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
-import { unpackDebianPackages } from './debian.mjs';
+import { unpackDebianPackages, withMissingLibraries } from './debian.mjs';
 import { natsPins, unpackNatsRelease, unpackPortableNats } from './nats.mjs';
 import { createCondaFolder, nodePins, unpackNode } from './node.mjs';
 import { demandChecksum, isFile, onPath, root, run, SetupError } from './process.mjs';
@@ -15,42 +15,59 @@ const natsSource = (name, arch = process.arch) => [
   async (temporary) => install(await unpackNatsRelease(arch, temporary), name),
 ];
 
-const debian = (name) => [
+/** A package of the machine's own release as a source. Each command gets a wrapper script. */
+const debian = (name, ...commands) => [
   "Debian's package",
-  async (temporary) => install(await unpackDebianPackages([name], temporary), name),
+  async (temporary) => {
+    const folder = await unpackDebianPackages(
+      await withMissingLibraries(name, temporary),
+      temporary,
+    );
+    writeWrappers(folder, commands);
+    install(folder, name);
+  },
 ];
 
+const utilLinux = {
+  paths: [],
+  versionFlag: '--version',
+  sources: [],
+  remedy: "Install your distribution's util-linux and run this again.",
+};
+
 /**
- * The programs that set-up provides. Each has its possible paths in .skein/tools, its sources, and a hint for the user if all sources
- * fail. An unpacked copy is replaced when `version` changes.
+ * The programs that set-up provides. Each has its possible paths in .skein/tools, its sources, and
+ * a hint for the user if all sources fail. Set-up runs it with `versionFlag` to see that it works.
+ * An unpacked copy is replaced when `version` changes.
  */
 export const programs = {
   'nats-server': {
-    paths: ['nats-server/nats-server', 'nats-server/usr/sbin/nats-server'],
+    paths: ['nats-server/nats-server'],
     version: natsPins.version,
-    sources: [natsSource('nats-server'), debian('nats-server')],
+    versionFlag: '--version',
+    sources: [natsSource('nats-server'), debian('nats-server', 'nats-server')],
     remedy: 'Install nats-server 2.9 or newer and run this again: https://nats.io/download',
   },
   ping: {
-    paths: ['iputils-ping/bin/ping', 'iputils-ping/usr/bin/ping'],
-    sources: [debian('iputils-ping')],
+    paths: ['iputils-ping/ping'],
+    versionFlag: '-V',
+    sources: [debian('iputils-ping', 'ping')],
     remedy: "Install your distribution's ping (iputils) and run this again.",
   },
   ip: {
-    paths: ['iproute2/bin/ip', 'iproute2/sbin/ip', 'iproute2/usr/bin/ip', 'iproute2/usr/sbin/ip'],
-    sources: [debian('iproute2')],
+    paths: ['iproute2/ip'],
+    versionFlag: '-V',
+    sources: [debian('iproute2', 'ip', 'bridge', 'ss', 'tc')],
     remedy: "Install your distribution's iproute2 and run this again.",
   },
   nft: {
     paths: ['nftables/nft'],
-    sources: [["Debian's packages", unpackNftables]],
+    versionFlag: '--version',
+    sources: [debian('nftables', 'nft')],
     remedy: "Install your distribution's nftables and run this again.",
   },
-  unshare: {
-    paths: [],
-    sources: [],
-    remedy: "Install your distribution's util-linux and run this again.",
-  },
+  unshare: utilLinux,
+  nsenter: utilLinux,
 };
 
 /** Programs that benchmarks compare with. Like all below, they are fetched on demand. */
@@ -119,7 +136,7 @@ function nodeOf(name, packages, arch = process.arch) {
 
 /** Other releases of Node for tests. */
 const nodePrograms = Object.fromEntries(
-  [22, 24, 26].map((major) => [`node-${major}`, nodeOf(`node-${major}`, [`nodejs=${major}`])]),
+  [20, 22, 24, 26].map((major) => [`node-${major}`, nodeOf(`node-${major}`, [`nodejs=${major}`])]),
 );
 
 /**
@@ -231,23 +248,43 @@ export function found(name) {
   return onPath(name) ?? unpacked.find(isFile) ?? null;
 }
 
-/** Fetches the program unless it is on PATH, or unpacked in the pinned version. Returns where it came from. */
+/** Runs the program, and returns why it does not work, or null. */
+async function faultOf(name) {
+  const { versionFlag } = known[name];
+  const path = found(name);
+  if (path === null) return `it does not contain ${name}`;
+  if (versionFlag === undefined) return null;
+  return run(path, [versionFlag]).then(
+    () => null,
+    (error) => error.message.trim().split('\n').slice(0, 2).join(': '),
+  );
+}
+
+/**
+ * Fetches the program unless it is on PATH, or a working copy of the pinned version is unpacked.
+ * Returns where it came from.
+ */
 export async function provide(name, temporary) {
   const { sources, remedy, version } = known[name];
   const path = found(name);
-  if (path !== null && !path.startsWith(`${tools}/`)) return 'on PATH';
+  const oldFault = await faultOf(name);
+  if (path !== null && !path.startsWith(`${tools}/`)) {
+    if (oldFault === null) return 'on PATH';
+    throw new SetupError(`${name} is on PATH, but does not work (${oldFault}). ${remedy}`);
+  }
   const pinFile = join(tools, name, 'PINNED');
   const pinned = isFile(pinFile) ? readFileSync(pinFile, 'utf8') : undefined;
-  if (path !== null && pinned === version) return 'unpacked earlier';
+  if (oldFault === null && pinned === version) return 'unpacked earlier';
   const reasons = [];
   for (const [title, fetchProgram] of sources) {
     try {
       await fetchProgram(temporary);
-      if (found(name) !== null) {
+      const fault = await faultOf(name);
+      if (fault === null) {
         if (version !== undefined) writeFileSync(pinFile, version);
         return title;
       }
-      reasons.push(`${title} does not contain it`);
+      reasons.push(`${title}: ${fault}`);
     } catch (error) {
       reasons.push(`${title}: ${reasonOf(error)}`);
     }
@@ -274,27 +311,24 @@ const nftLibraries =
 const scriptOf = (program) => `#!/bin/sh
 here=\${0%/*}
 for folder in "$here"/lib/*-linux-gnu "$here"/usr/lib/*-linux-gnu; do libraries=\${libraries:+$libraries:}$folder; done
-LD_LIBRARY_PATH=$libraries exec "$here/${program}" "$@"
+LD_LIBRARY_PATH=$libraries\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH} exec "$here/${program}" "$@"
 `;
 
-/** Includes the libraries that few machines have. */
-async function unpackNftables(temporary) {
-  const folder = await unpackDebianPackages(['nftables', ...nftLibraries.split(' ')], temporary);
-  writeFileSync(join(folder, 'nft'), scriptOf('usr/sbin/nft'), { mode: 0o755 });
-  install(folder, 'nftables');
+/** Writes a wrapper script for each command into the top of an unpacked folder. */
+function writeWrappers(folder, commands) {
+  for (const command of commands) {
+    const places = ['usr/bin', 'bin', 'usr/sbin', 'sbin'].map((place) => `${place}/${command}`);
+    const program = places.find((place) => isFile(join(folder, place)));
+    if (program === undefined) throw new SetupError(`it does not contain ${command}`);
+    writeFileSync(join(folder, command), scriptOf(program), { mode: 0o755 });
+  }
 }
 
 async function unpackOldTools(temporary) {
   const libraries = `${nftLibraries} libbpf0 libcap2 libelf1 libtinfo6 zlib1g`.split(' ');
   const packages = ['iproute2', 'nftables', ...libraries];
   const folder = await unpackDebianPackages(packages, temporary, 'bullseye');
-  for (const [name, program] of [
-    ['ip', 'bin/ip'],
-    ['bridge', 'sbin/bridge'],
-    ['nft', 'usr/sbin/nft'],
-  ]) {
-    writeFileSync(join(folder, name), scriptOf(program), { mode: 0o755 });
-  }
+  writeWrappers(folder, ['ip', 'bridge', 'nft']);
   install(folder, 'tools-bullseye');
 }
 

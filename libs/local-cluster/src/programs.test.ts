@@ -6,7 +6,7 @@ describe('the search path for programs of a local cluster', () => {
     const folders = searchPath('/clone', '/usr/local/bin:/usr/bin:/bin').split(':');
     expect(folders.slice(0, 3)).toEqual(['/usr/local/bin', '/usr/bin', '/bin']);
     expect(folders).toContain('/usr/sbin');
-    expect(folders).toContain('/clone/.skein/tools/iproute2/sbin');
+    expect(folders).toContain('/clone/.skein/tools/iproute2');
     expect(new Set(folders).size).toBe(folders.length);
   });
 });

@@ -8,13 +8,7 @@ import { SkeinError } from '@skein/errors';
 import { remedyFor } from '@skein/machine';
 
 /** Folders in .skein/tools that contain programs of unpacked packages. */
-const unpacked = [
-  'nats-server',
-  'nftables',
-  ...['nats-server', 'iputils-ping', 'iproute2'].flatMap((name) =>
-    ['bin', 'sbin', 'usr/bin', 'usr/sbin'].map((folder) => `${name}/${folder}`),
-  ),
-];
+const unpacked = ['nats-server', 'nftables', 'iputils-ping', 'iproute2'];
 
 export type Program =
   | 'nats-server'
