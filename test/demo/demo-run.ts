@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, expect } from '@jest/globals';
 import { eventually } from '@skein/waiting';
+import { lackingHeaderWrites } from '../kernel/support/run-scenario';
 import { machineSnapshot, type MachineSnapshot, NamespaceWatch } from '../support/machine-snapshot';
 import { home, skein } from '../support/skein-command';
 
@@ -39,7 +40,9 @@ export async function runDemos(...options: readonly string[][]): Promise<void> {
   for (const { code, stdout, stderr } of await Promise.all(runs)) {
     expect({ code, stderr: code === 0 ? '' : stderr }).toEqual({ code: 0, stderr: '' });
     const report = JSON.parse(stdout) as Report;
-    expect(report.steps.filter((step) => step.outcome !== 'held')).toEqual([]);
+    const others = report.steps.filter((step) => step.outcome !== 'held');
+    const skipped = (await lackingHeaderWrites()) === null ? [] : ['publish: skipped'];
+    expect(others.map(({ id, outcome }) => `${id}: ${outcome}`)).toEqual(skipped);
     expect(report.steps.length).toBeGreaterThanOrEqual(12);
     expect(report.figures).toMatchObject({ pingsLost: 0, duplicateAddresses: 0, repairs: 1 });
     expect(report.memory.residentMib).toBeGreaterThan(0);

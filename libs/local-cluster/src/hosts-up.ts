@@ -9,7 +9,7 @@ import { SkeinError } from '@skein/errors';
 
 type ListedHost = Pick<HostView, 'name' | 'state' | 'reason' | 'heldBackMs'>;
 
-const timeoutMs = 20_000;
+const timeoutMs = 120_000;
 
 /** Resolves when `count` hosts are up. Otherwise throws `unavailable` with the reason for each of the others. */
 export async function hostsUp(

@@ -50,7 +50,8 @@ export interface Launched {
   readonly record: records.RunRecord;
 }
 
-const startTimeoutMs = 60_000;
+/** This limit only ends a start that hangs, so it allows for a very busy machine. */
+const startTimeoutMs = 300_000;
 
 /** Flags for `unshare`. Without root, the cluster runs in a user namespace in which the user is root. */
 export function unshareFlags(userNamespace: boolean): string[] {

@@ -385,7 +385,7 @@ export function enterCommand(
 }
 
 async function portOpen(port: number): Promise<void> {
-  for (let attempt = 0; attempt < 1_000; attempt++) {
+  for (let attempt = 0; attempt < 6_000; attempt++) {
     const open = await new Promise<boolean>((resolve) => {
       const socket = createConnection({ port, host: '127.0.0.1' }, () => resolve(true));
       socket.once('error', () => resolve(false));

@@ -27,8 +27,19 @@ export async function lackingNamespaces(): Promise<string | null> {
     await run('unshare', [...isolation, 'sh', '-c', `ip link set lo up && ${probe}`]);
     return null;
   } catch (thrown) {
-    return `the kernel or its tools lack something: ${(thrown as Error).message.trim()}`;
+    const { stderr, message } = thrown as Error & { stderr?: string };
+    return `needs network namespaces with VXLAN (${stderr?.trim() || message})`;
   }
+}
+
+/** New kernels refuse rules that write headers in a user namespace. Null if this one takes them. */
+export async function lackingHeaderWrites(): Promise<string | null> {
+  const rules = 'add table ip t; add chain ip t c; add rule ip t c ip ttl set 1';
+  return run('unshare', [...isolation, 'nft', rules]).then(
+    () => null,
+    async () =>
+      (await lackingNamespaces()) ?? 'this kernel lets only root write headers of packets',
+  );
 }
 
 /**

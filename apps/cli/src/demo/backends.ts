@@ -1,6 +1,6 @@
 // Small servers in the demo's containers, and their clients.
 
-import { hostsWaitMs, type Stage } from './stage';
+import { hangLimitMs, type Stage } from './stage';
 
 type Client = { readonly container: string } | { readonly world: true };
 type Target = readonly [address: string, port: string];
@@ -14,11 +14,10 @@ export async function startBackend(stage: Stage, service: string, name: string, 
   const { control } = stage.cluster;
   const { endpoint } = await stage.attachContainer(name, host, { service });
   const argv = [process.execPath, '-e', serverScript, name];
-  const running = control.call('run', { container: name, argv, tag: name, timeoutMs: 120_000 });
+  const running = control.call('run', { container: name, argv, tag: name, timeoutMs: hangLimitMs });
   running.catch(() => undefined);
   return async (): Promise<void> => {
-    const values = { network: 'web', endpoint: endpoint.id, wait: hostsWaitMs };
-    await stage.api.delete('/v1/networks/{network}/endpoints/{endpoint}', values);
+    await stage.detach(endpoint.id);
     await control.call('interrupt', { tag: name });
     await running;
   };
@@ -26,7 +25,7 @@ export async function startBackend(stage: Stage, service: string, name: string, 
 
 /** Waits for the backend to listen, and returns the client's address as the backend saw it. */
 export function answerOf(stage: Stage, backend: string, from: Client, to: Target): Promise<string> {
-  return stage.until(`${backend} answers at ${to.join(':')}`, 10_000, async () => {
+  return stage.until(`${backend} answers at ${to.join(':')}`, async () => {
     const [name, client] = (await connect(stage, from, to)).split(' ');
     return name === backend && client !== undefined ? client : null;
   });

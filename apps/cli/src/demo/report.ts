@@ -12,7 +12,7 @@ export interface Observation {
 export interface StepReport extends Partial<Observation> {
   readonly id: string;
   readonly title: string;
-  readonly outcome: 'held' | 'failed' | 'not reached';
+  readonly outcome: 'held' | 'skipped' | 'failed' | 'not reached';
   readonly durationMs: number;
   readonly error?: string;
 }
@@ -64,11 +64,13 @@ export function machineReport(): DemoReport['machine'] {
 export function summaryLines(report: DemoReport): string[] {
   const { figures, memory, steps } = report;
   const held = steps.filter((step) => step.outcome === 'held').length;
+  const skipped = steps.filter((step) => step.outcome === 'skipped').length;
+  const skipNote = skipped === 0 ? '' : `; ${skipped} skipped`;
   const line = (label: string, value: string) => `  ${label.padEnd(44)} ${value}`;
   const ms = (value: number | undefined) => (value === undefined ? '–' : `${Math.round(value)} ms`);
   const count = (value: number | undefined) => (value === undefined ? '–' : String(value));
   return [
-    `${held} of ${steps.length} steps passed in ${(report.totalMs / 1000).toFixed(1)} s (start ${(report.startMs / 1000).toFixed(1)} s)`,
+    `${held} of ${steps.length} steps passed in ${(report.totalMs / 1000).toFixed(1)} s (start ${(report.startMs / 1000).toFixed(1)} s)${skipNote}`,
     line('leader killed → next attach', ms(figures.failoverMs)),
     line('attach → reachable from another host', ms(figures.attachToReachableMs)),
     line('pings lost', count(figures.pingsLost)),

@@ -41,7 +41,7 @@ export interface DemoOptions {
   readonly store?: string | undefined;
 }
 
-/** Returns the exit code of the process: 0 if all steps succeeded. */
+/** Returns the exit code of the process: 0 if no step has failed. */
 export async function runDemo(options: DemoOptions): Promise<number> {
   const started = performance.now();
   const name = `${demoPrefix}${process.pid}`;
@@ -62,7 +62,7 @@ export async function runDemo(options: DemoOptions): Promise<number> {
     const steps = await Promise.race([runSteps(stage, progress), interrupted.signal]);
     const { processes } = await cluster.control.call('status', {});
     const report: DemoReport = {
-      ok: steps.every((step) => step.outcome === 'held'),
+      ok: steps.every((step) => step.outcome !== 'failed'),
       startMs,
       totalMs: performance.now() - started,
       steps,
@@ -158,7 +158,7 @@ async function startCluster(
 async function runSteps(stage: Stage, progress: Progress): Promise<StepReport[]> {
   const reports: StepReport[] = [];
   let failed = false;
-  for (const { id, title, run } of demoSteps(stage.members)) {
+  for (const { id, title, needs = [], run } of demoSteps(stage.members)) {
     if (failed) {
       reports.push({ id, title, outcome: 'not reached', durationMs: 0 });
       continue;
@@ -166,6 +166,13 @@ async function runSteps(stage: Stage, progress: Progress): Promise<StepReport[]>
     const task = progress.begin(title);
     const began = performance.now();
     try {
+      const lack = await stage.lackOf(needs);
+      if (lack !== undefined) {
+        const skipped = { observed: `skipped: ${lack}`, facts: { isSkipped: true } };
+        reports.push({ id, title, outcome: 'skipped', durationMs: 0, ...skipped });
+        task.skip(lack);
+        continue;
+      }
       const observation = await run(stage);
       const durationMs = performance.now() - began;
       reports.push({ id, title, outcome: 'held', durationMs, ...observation });

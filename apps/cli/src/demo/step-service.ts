@@ -1,37 +1,38 @@
-// The demo's redeploy: a service keeps its address and its published port while its backend is replaced by one on another host.
+// The demo's services: an address that outlives its backend, and a port that every host publishes.
 
 import { answerOf, startBackend } from './backends';
 import type { Observation } from './report';
-import { hostsWaitMs, must, type Stage } from './stage';
-
-const place = { network: 'web', service: 'api' };
-const wait = hostsWaitMs;
+import { must, type Stage } from './stage';
 
 export async function redeployService(stage: Stage): Promise<Observation> {
-  const { api } = stage;
-  const { features = [], vtep } = await api.get('/v1/hosts/{host}', { host: 'h3' });
-  if (!features.includes('services') || !features.includes('ports')) {
-    const observed = 'skipped: this kernel cannot balance; `sudo modprobe br_netfilter` may help';
-    return { observed, facts: { isSkipped: true } };
-  }
-  await api.patch('/v1/networks/{network}', { services: 'vip' }, { network: 'web', wait });
+  await stage.updateNetwork({ services: 'vip' });
   const stopFirst = await startBackend(stage, 'api', 'api-1', 'h1');
-  const [address = ''] = await stage.resolve('a', 'api');
+  const address = await stage.addressOf('a', 'api');
   const first = await answerOf(stage, 'api-1', { container: 'a' }, [address, '80']);
   must(first === stage.container('a').address, `api-1 saw the client ${first}`);
-  await api.post(
-    '/v1/networks/{network}/services/{service}/ports',
-    { ports: ['8080:80'] },
-    { ...place, wait },
-  );
   const stopSecond = await startBackend(stage, 'api', 'api-2', 'h2');
   await stopFirst();
   await answerOf(stage, 'api-2', { container: 'a' }, [address, '80']);
-  await answerOf(stage, 'api-2', { world: true }, [vtep, '8080']);
   await stopSecond();
-  await api.delete('/v1/networks/{network}/services/{service}', place);
+  await stage.deleteService('api');
   return {
-    observed: `api has the address ${address}; api-1 on h1 answered there, then its replacement api-2 on h2, also from outside through port 8080 of h3`,
-    facts: { address, backends: ['api-1', 'api-2'], port: 8080 },
+    observed: `api has the address ${address}; api-1 on h1 answered there, then its replacement api-2 on h2`,
+    facts: { address, backends: ['api-1', 'api-2'] },
+  };
+}
+
+export async function publishPort(stage: Stage): Promise<Observation> {
+  const { api } = stage;
+  const { vtep } = await api.get('/v1/hosts/{host}', { host: 'h3' });
+  const stop = await startBackend(stage, 'site', 'site-1', 'h2');
+  const route = '/v1/networks/{network}/services/{service}/ports';
+  const place = { network: 'web', service: 'site' };
+  await stage.change(() => api.post(route, { ports: ['8080:80'] }, place));
+  await answerOf(stage, 'site-1', { world: true }, [vtep, '8080']);
+  await stop();
+  await stage.deleteService('site');
+  return {
+    observed: 'site-1 on h2 answered a client from outside through port 8080 of h3',
+    facts: { port: 8080 },
   };
 }

@@ -2,10 +2,9 @@
 
 import type { ClusterStatus } from '@skein/contracts';
 import type { Observation } from './report';
-import { must, type Stage } from './stage';
+import { hosts, must, type Stage } from './stage';
 
 export async function hostsWithNetwork(stage: Stage): Promise<string[]> {
-  const hosts = ['h1', 'h2', 'h3'];
   const answers = await Promise.all(
     hosts.map((host) => stage.api.get('/v1/hosts/{host}/networks', { host })),
   );
@@ -20,14 +19,10 @@ export async function healthyCluster(stage: Stage): Promise<ClusterStatus | null
 }
 
 export async function electLeader(stage: Stage): Promise<Observation> {
-  const cluster = await stage.until(
-    `three healthy ${stage.members} with a leader`,
-    10_000,
-    async () => {
-      const found = await healthyCluster(stage);
-      return found?.members.length === 3 ? found : null;
-    },
-  );
+  const cluster = await stage.until(`three healthy ${stage.members} with a leader`, async () => {
+    const found = await healthyCluster(stage);
+    return found?.members.length === 3 ? found : null;
+  });
   return {
     observed: `${cluster.leaderId} is the leader of ${cluster.members.length} ${stage.members} in term ${cluster.term}`,
     facts: { leader: cluster.leaderId, term: cluster.term, members: cluster.members.length },
@@ -85,6 +80,7 @@ async function vxlanPackets(stage: Stage, host: string): Promise<number> {
 }
 
 export async function pingByName(stage: Stage): Promise<Observation> {
+  await stage.addressOf('a', 'b');
   const before = await vxlanPackets(stage, 'h1');
   const ping = await stage.pingOnce('a', 'b', 5);
   const through = (await vxlanPackets(stage, 'h1')) - before;
@@ -105,6 +101,7 @@ export async function attachMany(stage: Stage): Promise<Observation> {
       stage.attach({ host: `h${(index % 3) + 1}`, name: `many-${index}` }),
     ),
   );
+  await stage.programmed(hosts, Math.max(...endpoints.map(({ revision }) => revision)));
   const tookMs = performance.now() - started;
   const addresses = endpoints.flatMap((endpoint) => endpoint.addresses);
   const duplicates = addresses.length - new Set(addresses).size;
@@ -113,8 +110,12 @@ export async function attachMany(stage: Stage): Promise<Observation> {
     addresses.length === manyCount && duplicates === 0,
     `${addresses.length} addresses, ${duplicates} duplicates`,
   );
-  const behind = endpoints.filter((endpoint) => endpoint.behind.length > 0).length;
-  must(behind === 0, `${behind} attaches were acknowledged before all hosts had programmed them`);
+  for (const host of hosts) {
+    const netns = `sk-${host}-${stage.web().vni}`;
+    const { stdout: rows } = await stage.runIn(netns, 'bridge', 'fdb', 'show');
+    const missing = endpoints.filter((other) => other.host !== host && !rows.includes(other.mac));
+    must(missing.length === 0, `${host} has no forwarding entry for ${missing.length} endpoints`);
+  }
   return {
     observed: `${manyCount} endpoints attached on 3 hosts in ${tookMs.toFixed(0)} ms: ${addresses.length} addresses, ${duplicates} duplicates, all programmed on every host`,
     facts: {

@@ -1,10 +1,9 @@
 // Second part of the demo: processes are killed and kernel entries deleted, and the cluster recovers.
 
-import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterStatus, HostView } from '@skein/contracts';
 import { errorCodes, SkeinError } from '@skein/errors';
 import type { Observation } from './report';
-import { hostsWaitMs, must, type PingCount, type Stage } from './stage';
+import { must, type PingCount, type Stage } from './stage';
 import { healthyCluster, hostsWithNetwork } from './steps-attach';
 
 function countLost(stage: Stage, ping: PingCount): number {
@@ -14,13 +13,12 @@ function countLost(stage: Stage, ping: PingCount): number {
 }
 
 async function allHealthy(stage: Stage): Promise<ClusterStatus> {
-  return stage.until(`all ${stage.members} healthy`, 20_000, () => healthyCluster(stage));
+  return stage.until(`all ${stage.members} healthy`, () => healthyCluster(stage));
 }
 
 export async function killLeader(stage: Stage): Promise<Observation> {
   const { leaderId, term } = await allHealthy(stage);
-  const pings = stage.startPings('a', stage.container('b').address, 'leader');
-  await delay(200);
+  const pings = await stage.startPings('a', stage.container('b').address, 'leader');
   const killed = performance.now();
   const process = stage.memberProcess(leaderId ?? '');
   await stage.cluster.control.call('kill', { process });
@@ -42,22 +40,22 @@ export async function killLeader(stage: Stage): Promise<Observation> {
 export async function killAgent(stage: Stage): Promise<Observation> {
   const b = stage.container('b');
   must(
-    (await stage.resolve('a', 'b')).join() === b.address,
-    'the name b did not resolve before the agent was killed',
+    (await stage.addressOf('a', 'b')) === b.address,
+    'the name b had another address before the agent was killed',
   );
-  const pings = stage.startPings('a', b.address, 'agent');
+  const pings = await stage.startPings('a', b.address, 'agent');
   const killed = performance.now();
   await stage.cluster.control.call('kill', { process: 'agent-h2' });
   const down = await hostState(stage, 'down');
   const downMs = performance.now() - killed;
-  await stage.until('the name b no longer resolves', 5_000, async () => {
+  await stage.until('the name b no longer resolves', async () => {
     return (await stage.resolve('a', 'b')).length === 0 ? true : null;
   });
   const withdrawnMs = performance.now() - killed;
   const returned = performance.now();
   await stage.cluster.control.call('start', { process: 'agent-h2' });
   await hostState(stage, 'up');
-  await stage.until('the name b resolves again', 5_000, async () => {
+  await stage.until('the name b resolves again', async () => {
     return (await stage.resolve('a', 'b')).join() === b.address ? true : null;
   });
   const restoredMs = performance.now() - returned;
@@ -71,7 +69,7 @@ export async function killAgent(stage: Stage): Promise<Observation> {
 }
 
 function hostState(stage: Stage, state: HostView['state']): Promise<HostView> {
-  return stage.until(`h2 ${state}`, 20_000, async () => {
+  return stage.until(`h2 ${state}`, async () => {
     const host = await stage.api.get('/v1/hosts/{host}', { host: 'h2' });
     return host.state === state ? host : null;
   });
@@ -107,15 +105,15 @@ export async function repairRow(stage: Stage): Promise<Observation> {
   );
   must(deleted.code === 0, `bridge fdb del: ${deleted.stderr.trim()}`);
   const started = performance.now();
-  await stage.until('the entry is restored', 5_000, find);
+  await stage.until('the entry is restored', find);
   const repairMs = performance.now() - started;
-  const counted = await stage.until('the repair is counted', 5_000, async () => {
+  const counted = await stage.until('the repair is counted', async () => {
     const more = (await repairs()) - before;
     return more > 0 ? more : null;
   });
   stage.figures.repairs = counted;
   must(counted === 1, `${counted} repairs were counted for one entry`);
-  const ping = await stage.pingOnce('a', 'b');
+  const ping = await stage.pingOnce('a', stage.container('b').address);
   must(ping.received === 1, 'b does not answer after the repair');
   return {
     observed: `the agent restored the entry for ${b.mac} after ${repairMs.toFixed(0)} ms; repairs counted: ${counted}`,
@@ -144,12 +142,8 @@ export async function leave(stage: Stage): Promise<Observation> {
     network,
   });
   const started = performance.now();
-  const place = '/v1/networks/{network}/endpoints/{endpoint}';
-  const values = { network, wait: hostsWaitMs };
-  await Promise.all(
-    endpoints.map(({ id }) => stage.api.delete(place, { ...values, endpoint: id })),
-  );
-  const gone = await stage.until('the network is removed from all hosts', 10_000, async () => {
+  await Promise.all(endpoints.map(({ id }) => stage.detach(id)));
+  const gone = await stage.until('the network is removed from all hosts', async () => {
     const left = [...(await hostsWithNetwork(stage)), ...(await stage.networkNamespaces())];
     return left.length === 0 ? performance.now() - started : null;
   });
@@ -159,12 +153,12 @@ export async function leave(stage: Stage): Promise<Observation> {
   };
 }
 
-/** The committed state without keys that have a lease. */
+/** The committed state without keys that change by themselves. */
 async function durableState(stage: Stage) {
   const state = await stage.api.get('/v1/kv', { prefix: '/skein/', limit: 10_000 });
   // With an external store, the markers of its clients are left out too.
   const kvs = state.kvs.filter(
-    ({ key }) => !/^\/skein\/(actor|host|idempotency|store-client)\//.test(key),
+    ({ key }) => !/^\/skein\/(actor|host|idempotency|store-client|token-use)\//.test(key),
   );
   return { ...state, kvs };
 }
@@ -201,12 +195,11 @@ export async function restartManagers(stage: Stage): Promise<Observation> {
 
 export async function lookBack(stage: Stage): Promise<Observation> {
   const { address } = stage.container('b');
-  const answer = await stage.api.get('/v1/addresses/{address}', { address });
-  const past = answer.past.find((holding) => holding.endpointName === 'b');
-  must(
-    answer.holders.length === 0 && past !== undefined,
-    `history of ${address}: ${JSON.stringify(answer)}`,
-  );
+  const { answer, past } = await stage.until(`the history shows ${address} as free`, async () => {
+    const found = await stage.api.get('/v1/addresses/{address}', { address });
+    const holding = found.past.find(({ endpointName }) => endpointName === 'b');
+    return found.holders.length === 0 && holding ? { answer: found, past: holding } : null;
+  });
   return {
     observed: `${address} is free; its last holder was endpoint ${past.endpointName} on ${past.host}`,
     facts: { address, past: answer.past.length },

@@ -6,6 +6,7 @@ import { createColors } from '@skein/cli-output';
 export interface Task {
   detail(text: string): void;
   succeed(observed: string): void;
+  skip(reason: string): void;
   fail(reason: string): void;
 }
 
@@ -44,6 +45,7 @@ export function createProgress(): Progress {
       return {
         detail: (text) => void (detail = text),
         succeed: (observed) => end(colors.green('✔'), observed),
+        skip: (reason) => end(colors.yellow('–'), colors.yellow(`skipped: ${reason}`)),
         fail: (reason) => end(colors.red('✘'), colors.red(reason)),
       };
     },
