@@ -27,6 +27,8 @@ clusters)
   packages='etcd-server patroni python3-etcd postgresql curl redis-server redis-sentinel rabbitmq-server mariadb-server galera-4'
   packages+=' python3-psycopg2 python3-redis python3-pika python3-pymysql'
   ;;
+# A newcomer's machine, to which fresh-machine.sh adds Node.
+minimal) packages='git ca-certificates' ;;
 # A laptop with clients of databases. It also has the servers of PostgreSQL and SSH, for the other end.
 laptop) packages='openssh-client openssh-server redis-tools postgresql libatomic1' ;;
 esac

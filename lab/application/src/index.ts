@@ -7,6 +7,7 @@ export type { Machines } from './changes/side';
 export { outcomeText } from './clusters/outcomes';
 export { clusterNames } from './clusters/rows';
 export { programsForClusters, runClusters, type ClustersReport } from './clusters/run';
+export { freshNames, runFresh, type FreshReport } from './fresh-machines';
 export { addSmallHost, joinCommandIn } from './host-setup';
 export { Hosts, type HostId } from './hosts';
 export {

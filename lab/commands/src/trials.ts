@@ -127,6 +127,7 @@ export const trials: readonly Trial[] = [
     command: `verify release --only ${parts.join()}`,
     lacking: toBoot(...programsForRelease(parts)),
   })),
+  { name: 'fresh', command: 'verify fresh', lacking: toBoot('git') },
   { name: 'underlays', command: 'verify underlays', lacking: toBoot(...programsForUnderlays) },
   {
     name: 'oldest-kernel',

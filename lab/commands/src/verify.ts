@@ -71,6 +71,7 @@ export type Verifiable =
   | 'clusters'
   | 'kernels'
   | 'underlays'
+  | 'fresh'
   | 'release';
 
 const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
@@ -86,6 +87,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   clusters: ['only', 'package'],
   kernels: ['only', 'package', 'kernel'],
   underlays: ['only', 'package'],
+  fresh: ['only'],
   release: ['only'],
 };
 
@@ -111,6 +113,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   if (what === 'release') {
     const { verifyRelease } = await import('./verify-application');
     return verifyRelease({ ...options, json });
+  }
+  if (what === 'fresh') {
+    const { verifyFresh } = await import('./verify-fresh');
+    return verifyFresh({ ...options, json });
   }
   if (what === 'changes') {
     const { verifyChanges } = await import('./verify-changes');
