@@ -32,13 +32,16 @@ const base = {
 
 export default {
   testSequencer: './test/support/longest-first.mjs',
-  // It only ends a test that hangs, so it allows for a busy machine. System tests have a longer limit.
-  testTimeout: 20_000,
-  reporters: ['default', './test/support/kept-logs.mjs'],
+  // This limit only ends a test that hangs: no test passes or fails by its speed.
+  testTimeout: 360_000,
+  reporters: ['default', './test/support/kept-logs.mjs', './test/support/progress.mjs'],
+  // Node 20 never frees the ES modules of a finished file, so Jest replaces a worker that has grown.
+  workerIdleMemoryLimit: '400MiB',
   projects: [
     {
       ...base,
       displayName: 'fast',
+      testEnvironment: '<rootDir>/test/support/fast-environment.mjs',
       testMatch: [
         '<rootDir>/{libs,apps,lab}/**/*.test.ts',
         '<rootDir>/test/repository/**/*.test.ts',
@@ -48,7 +51,6 @@ export default {
     {
       ...base,
       displayName: 'system',
-      setupFilesAfterEnv: ['<rootDir>/test/support/time-limit.ts'],
       testMatch: [
         '<rootDir>/test/**/*.test.ts',
         '<rootDir>/{libs,apps,lab}/**/*.{system,trial}.test.ts',

@@ -105,26 +105,50 @@ function systemPhases() {
   return phases;
 }
 
-function runSystemTests(paths, workers, options) {
+function runSystemTests(title, paths, workers, options) {
   if (paths.length === 0) return [];
+  announce(title);
   const escaped = paths.map((path) => path.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&'));
   const others = `--testPathIgnorePatterns=^(?!(${escaped.join('|')})$)`;
   return runJest('system', [`--maxWorkers=${workers}`, '--forceExit', others], options);
 }
 
+function announce(title) {
+  console.error(`\n● Part ${title} (after ${Math.round(process.uptime())} s)`);
+}
+
+const isSkipped = ({ status }) => status === 'pending' || status === 'todo';
+
+/** Prints each reason for skipped tests once, with the files that it concerns. */
+function listSkipped(files) {
+  const pathsByReason = new Map();
+  for (const { path, tests } of files) {
+    for (const { fullName } of tests.filter(isSkipped)) {
+      const reason = /\[skipped: (.*?)\]/s.exec(fullName)?.[1] ?? fullName;
+      pathsByReason.set(reason, [...(pathsByReason.get(reason) ?? []), path]);
+    }
+  }
+  for (const [reason, paths] of pathsByReason)
+    console.log(
+      `not run here: ${reason}\n    ${paths.length} in ${[...new Set(paths)].join(', ')}`,
+    );
+}
+
 try {
   const { small, sharing, paired, alone } = systemPhases();
+  const onNewest = { node: newestNode };
+  const onSharedCluster = { ...onNewest, env: { SKEIN_SHARED_CLUSTER: '1' } };
+  announce('1 of 5: fast tests');
   const files = [
-    ...runJest('fast', ['--maxWorkers=2'], { node: newestNode }),
-    ...runSystemTests(small, 2),
-    ...runSystemTests(sharing, 2, { node: newestNode, env: { SKEIN_SHARED_CLUSTER: '1' } }),
-    ...runSystemTests(paired, 2, { node: newestNode }),
-    ...runSystemTests(alone, 1),
+    ...runJest('fast', ['--maxWorkers=2'], onNewest),
+    ...runSystemTests('2 of 5: sockets and processes', small, 2),
+    ...runSystemTests('3 of 5: a shared cluster', sharing, 2, onSharedCluster),
+    ...runSystemTests('4 of 5: separate clusters and the kernel', paired, 2, onNewest),
+    ...runSystemTests('5 of 5: tests that run alone', alone, 1),
   ];
   const tests = files.flatMap((file) => file.tests);
-  const skipped = tests.filter(({ status }) => status === 'pending' || status === 'todo');
-  if (!isSelectedByName)
-    for (const { fullName } of skipped) console.log(`not run here: ${fullName}`);
+  const skipped = tests.filter(isSkipped);
+  if (!isSelectedByName) listSkipped(files);
   for (const { path, seconds } of files
     .toSorted((a, b) => b.seconds - a.seconds)
     .slice(0, slowestShown))

@@ -13,6 +13,10 @@ import { credentialsFile, identityDir } from '@skein/local-cluster';
 import { parseCredentials } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
 import { PermissionClient } from './permission-client';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 /** Short, so that the tests can wait for the end. Hosts renew their credentials while the tests run. */
 const credentialTtlMs = 8_000;

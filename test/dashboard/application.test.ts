@@ -3,8 +3,11 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { describeWherePossible } from '../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: Stack;
 let browser: Browser;
@@ -33,7 +36,7 @@ const names = () =>
   inGraph<string[]>(`cy.nodes('.group').map((node) => node.data('label')).sort()`);
 
 describeWherePossible(
-  chromiumIsMissing ? 'Chromium is not installed' : null,
+  chromiumIsMissing ? 'not installed: apt install chromium' : null,
   'the topology',
   () => {
     beforeAll(async () => {

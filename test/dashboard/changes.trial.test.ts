@@ -14,7 +14,7 @@ let gateway: GatewayProcess;
 let browser: Browser;
 
 describeWherePossible(
-  chromiumIsMissing ? 'Chromium is not installed' : null,
+  chromiumIsMissing ? 'not installed: apt install chromium' : null,
   'changes on the page',
   () => {
     beforeAll(async () => {

@@ -7,7 +7,7 @@ import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
 
-const lacking = chromiumIsMissing ? 'Chromium is not installed' : null;
+const lacking = chromiumIsMissing ? 'not installed: apt install chromium' : null;
 
 let stack: Stack;
 let browser: Browser;

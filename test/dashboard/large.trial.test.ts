@@ -42,7 +42,7 @@ const seen = (): Promise<Seen> =>
   })()`);
 
 describeWherePossible(
-  chromiumIsMissing ? 'Chromium is not installed' : null,
+  chromiumIsMissing ? 'not installed: apt install chromium' : null,
   'the page with a large cluster',
   () => {
     beforeAll(async () => {

@@ -3,6 +3,10 @@
 import { it } from '@jest/globals';
 import { readmeBlock, wordsOf } from '../docs/code-blocks';
 import { runDemos } from './demo-run';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 const [demo] = readmeBlock('./skein demo');
 

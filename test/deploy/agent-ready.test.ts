@@ -16,7 +16,7 @@ import { describeWherePossible } from '../support/where-possible';
 
 const needed = ['systemd-notify', 'perl'];
 const missing = needed.filter((program) => spawnSync(program, ['--version']).status !== 0);
-const lacking = missing.length === 0 ? null : `not installed: ${missing.join(', ')}`;
+const lacking = missing.length === 0 ? null : 'not installed: apt install systemd perl';
 
 /** Prints the first datagram that the agent sends to systemd. */
 const listener = [

@@ -6,7 +6,7 @@ import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
 const promtool = (...args: string[]) => spawnSync('promtool', args, { cwd: home });
-const lacking = promtool('--version').status === 0 ? null : 'promtool is missing';
+const lacking = promtool('--version').status === 0 ? null : 'not installed: apt install prometheus';
 
 describeWherePossible(lacking, 'deploy/observability/alerts.yml', () => {
   it.each([

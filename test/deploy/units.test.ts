@@ -25,7 +25,9 @@ import { describeWherePossible } from '../support/where-possible';
 const units = join(home, 'deploy/systemd');
 const services = ['consensus', 'ipam', 'registry', 'gateway'];
 const lacking =
-  spawnSync('systemd-analyze', ['--version']).status === 0 ? null : 'systemd-analyze is missing';
+  spawnSync('systemd-analyze', ['--version']).status === 0
+    ? null
+    : 'not installed: apt install systemd';
 
 /** The oldest release of systemd that Skein supports: Ubuntu 20.04's. */
 const oldestSystemd = 245;

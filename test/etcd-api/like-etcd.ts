@@ -18,7 +18,7 @@ import { EtcdClient, type Answer } from './etcd-client';
 
 const lacksEtcd3gw = existsSync('/usr/lib/python3/dist-packages/etcd3gw')
   ? null
-  : 'python3-etcd3gw is not installed';
+  : 'not installed: apt install python3-etcd3gw';
 
 const withEtcd3gw = `
 import sys, etcd3gw

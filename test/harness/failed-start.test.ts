@@ -19,6 +19,7 @@ import { EtcdCluster } from '@skein/harness/etcd';
 import { credentialsFile, demoPrefix, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
 import { describeWherePossible } from '../support/where-possible';
 
 const { signal } = new AbortController();
@@ -52,18 +53,22 @@ it('EtcdCluster ends the other members if one fails', async () => {
   expect(existsSync(folder)).toBe(false);
 });
 
-it('Stack ends its cluster if it cannot connect to it', async () => {
-  const name = `${demoPrefix}failed-${process.pid}`;
-  const dataDir = join(runsDir(home), name);
-  const progress = (step: string): void => {
-    if (step === 'waiting for the hosts') rmSync(credentialsFile(dataDir, 'people'));
-  };
-  const starting = Stack.start({ name, hosts: 1, managers: 1, single: true, progress });
-  await expect(starting).rejects.toThrow('people.creds');
-  expect(existsSync(dataDir)).toBe(false);
+describeWherePossible(await lackingNamespaces(), 'Stack', () => {
+  it('ends its cluster if it cannot connect to it', async () => {
+    const name = `${demoPrefix}failed-${process.pid}`;
+    const dataDir = join(runsDir(home), name);
+    const progress = (step: string): void => {
+      if (step === 'waiting for the hosts') rmSync(credentialsFile(dataDir, 'people'));
+    };
+    const starting = Stack.start({ name, hosts: 1, managers: 1, single: true, progress });
+    await expect(starting).rejects.toThrow('people.creds');
+    expect(existsSync(dataDir)).toBe(false);
+  });
 });
 
-describeWherePossible((await lackingForHosts([], signal)).join(', ') || null, 'Hosts', () => {
+const lackingToBoot = (await lackingForHosts([], signal)).map((need) => `needs ${need}`);
+
+describeWherePossible(lackingToBoot.join(', ') || null, 'Hosts', () => {
   it('ends its namespaces if the script for sites is missing', async () => {
     const script = 'lab/application/hosts.sh';
     mkdirSync(join(folder, 'lab/application'), { recursive: true });

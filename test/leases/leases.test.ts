@@ -8,6 +8,10 @@ import { join } from 'node:path';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { sendBeacons, firstAt, waitForBeacons, receivedIn, lastAt, listen } from './beacons';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: Stack;
 let folder: string;

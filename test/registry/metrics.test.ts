@@ -4,6 +4,10 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { createEndpointsContract, createNetworkContract } from '@skein/contracts';
 import { freePort } from '@skein/free-port';
 import { RegistryStack } from './registry-stack';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: RegistryStack;
 const ports = { consensus: 0, ipam: 0, registry: 0 };

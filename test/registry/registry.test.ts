@@ -19,6 +19,10 @@ import { memoryOf } from '@skein/local-cluster';
 import type { Messenger } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
 import { RegistryStack, type SimulatedAgent } from './registry-stack';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: RegistryStack;
 let messenger: Messenger;

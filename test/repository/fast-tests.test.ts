@@ -24,3 +24,13 @@ it('no fast test opens a socket, starts a process or waits for a real timer', ()
   expect(fastTests.length).toBeGreaterThan(100);
   expect(offending).toEqual([]);
 });
+
+it('the clock of a fast test advances only while the test waits for a timer', async () => {
+  const startMs = Date.now();
+  // The uptime is the real time.
+  const busyUntil = process.uptime() + 0.05;
+  while (process.uptime() < busyUntil) await new Promise((resolve) => setImmediate(resolve));
+  expect(Date.now() - startMs).toBe(0);
+  await new Promise((resolve) => setTimeout(resolve, 7));
+  expect(Date.now() - startMs).toBe(7);
+});

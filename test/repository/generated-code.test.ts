@@ -4,9 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-
-jest.setTimeout(120_000);
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 
 const root = new URL('../..', import.meta.url).pathname;
 const succeeded = { status: 0, stderr: '' };

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 const root = join(import.meta.dirname, '../..');
-const limitMs = 60_000;
 const folders: string[] = [];
 
 afterEach(() => {
@@ -70,55 +69,39 @@ function run(tests: Record<string, string>, ...args: string[]): Promise<Ran> {
 }
 
 describe('tools/test.mjs', () => {
-  it(
-    'runs two files at a time unless they say otherwise, leaves out trials, and names failed and skipped tests',
-    async () => {
-      const { code, lines } = await run({
-        'libs/a': always,
-        'test/stack/a': meets('a', 'b'),
-        'test/stack/b': meets('b', 'a'),
-        'test/stack/broken': '(',
-        'test/stack/long.trial': never,
-        'test/stack/never': never,
-        'test/demo/a': isAlone,
-        'test/demo/b': isAlone,
-      });
-      expect([code, lines.at(-1)]).toEqual([1, '5 passed, 2 failed, 1 skipped']);
-      expect(lines).toContain('not run here: is left out');
-      expect(lines.join('\n')).toContain(
-        'failed: test/stack/never.test.cjs: never holds\n    Error: no\n',
-      );
-    },
-    limitMs,
-  );
+  it('runs two files at a time unless they say otherwise, leaves out trials, and names failed and skipped tests', async () => {
+    const { code, lines } = await run({
+      'libs/a': always,
+      'test/stack/a': meets('a', 'b'),
+      'test/stack/b': meets('b', 'a'),
+      'test/stack/broken': '(',
+      'test/stack/long.trial': never,
+      'test/stack/never': never,
+      'test/demo/a': isAlone,
+      'test/demo/b': isAlone,
+    });
+    expect([code, lines.at(-1)]).toEqual([1, '5 passed, 2 failed, 1 skipped']);
+    expect(lines).toContain('not run here: is left out');
+    expect(lines.join('\n')).toContain(
+      'failed: test/stack/never.test.cjs: never holds\n    Error: no\n',
+    );
+  });
 
-  it(
-    'runs a trial that is selected, and does not list the tests that -t leaves out',
-    async () => {
-      const tests = { 'test/stack/long.trial': always, 'test/stack/never': never };
-      const { code, lines } = await run(tests, 'trial', '-t', 'holds');
-      expect([code, lines.at(-1)]).toEqual([0, '1 passed, 0 failed, 1 skipped']);
-      expect(lines.join()).not.toContain('not run here');
-    },
-    limitMs,
-  );
+  it('runs a trial that is selected, and does not list the tests that -t leaves out', async () => {
+    const tests = { 'test/stack/long.trial': always, 'test/stack/never': never };
+    const { code, lines } = await run(tests, 'trial', '-t', 'holds');
+    expect([code, lines.at(-1)]).toEqual([0, '1 passed, 0 failed, 1 skipped']);
+    expect(lines.join()).not.toContain('not run here');
+  });
 
-  it(
-    'fails for a skipped test if it is told to',
-    async () => {
-      const { code, lines } = await run({ 'libs/a': always }, '--fail-on-skip');
-      expect([code, lines.at(-2)]).toEqual([1, 'failed: no test may be skipped here']);
-    },
-    limitMs,
-  );
+  it('fails for a skipped test if it is told to', async () => {
+    const { code, lines } = await run({ 'libs/a': always }, '--fail-on-skip');
+    expect([code, lines.at(-2)]).toEqual([1, 'failed: no test may be skipped here']);
+  });
 
-  it(
-    'starts no further phase after an interruption',
-    async () => {
-      const interrupted = `it('waits', (done) => void process.kill(process.pid, 'SIGINT'));`;
-      const { code, lines } = await run({ 'libs/a': interrupted, 'test/stack/never': never });
-      expect([code, lines]).toEqual([130, ['']]);
-    },
-    limitMs,
-  );
+  it('starts no further phase after an interruption', async () => {
+    const interrupted = `it('waits', (done) => void process.kill(process.pid, 'SIGINT'));`;
+    const { code, lines } = await run({ 'libs/a': interrupted, 'test/stack/never': never });
+    expect([code, lines]).toEqual([130, ['']]);
+  });
 });

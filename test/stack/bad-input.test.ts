@@ -1,6 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: Stack;
 
@@ -22,7 +26,7 @@ async function committed(): Promise<unknown> {
   const { body } = await stack.call('GET', '/v1/kv?prefix=/skein/&limit=10000');
   const kvs = body.kvs as { key: string; value: string }[];
   return kvs
-    .filter(({ key }) => !/^\/skein\/(actor|host|idempotency)\//.test(key))
+    .filter(({ key }) => !/^\/skein\/(actor|host|idempotency|token-use)\//.test(key))
     .map(({ key, value }) => [key, value]);
 }
 

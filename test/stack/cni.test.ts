@@ -10,7 +10,10 @@ import { eventually } from '@skein/waiting';
 import { clientProgram } from '../support/client-programs';
 import { callCni } from '../support/cni-plugin';
 import { skein } from '../support/skein-command';
-import { describeWherePossible } from '../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../support/where-possible';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: Stack;
 const netns = new Map<string, string>();

@@ -144,41 +144,45 @@ it('suggests a file that keeps the application working under deny, and lists wha
   expect(await skein('policy suggest shop --denied')).toContain('from: name=intruder');
 });
 
-describeWherePossible(chromiumIsMissing ? 'Chromium is not installed' : null, 'the page', () => {
-  let browser: Browser;
-  beforeAll(async () => void (browser = await Browser.open()));
-  afterAll(() => browser?.close());
+describeWherePossible(
+  chromiumIsMissing ? 'not installed: apt install chromium' : null,
+  'the page',
+  () => {
+    let browser: Browser;
+    beforeAll(async () => void (browser = await Browser.open()));
+    afterAll(() => browser?.close());
 
-  async function openAs(role: string): Promise<void> {
-    const name = `flows-${role}`;
-    const { token } = (await stack.call('POST', '/v1/tokens', { name, role })).body;
-    await browser.page.goto('about:blank');
-    await browser.page.goto(`${stack.cluster.url}/#token=${token}`);
-    await browser.page.getByRole('link', { name: 'Flows' }).click();
-    await browser.page.getByRole('img', { name: /no rule allows 1$/ }).waitFor();
-  }
+    async function openAs(role: string): Promise<void> {
+      const name = `flows-${role}`;
+      const { token } = (await stack.call('POST', '/v1/tokens', { name, role })).body;
+      await browser.page.goto('about:blank');
+      await browser.page.goto(`${stack.cluster.url}/#token=${token}`);
+      await browser.page.getByRole('link', { name: 'Flows' }).click();
+      await browser.page.getByRole('img', { name: /no rule allows 1$/ }).waitFor();
+    }
 
-  it('draws a denied flow in red, and lets an operator allow it', async () => {
-    const { page } = browser;
-    await openAs('viewer');
-    await page.getByText('Read-only').waitFor();
-    expect(await page.getByRole('button', { name: /^Allow/ }).count()).toBe(0);
-    await openAs('operator');
-    const stroke = `getComputedStyle(document.querySelector('.refused .line')).stroke`;
-    expect(await page.evaluate(stroke)).toBe('rgb(184, 35, 58)');
-    expect(await browser.barriers()).toEqual([]);
-    await browser.screenshot('flows');
-    await page.locator('.refused .head').click();
-    expect(await page.getByRole('textbox', { name: 'From' }).inputValue()).toBe('name=intruder');
-    await page.keyboard.press('Escape');
-    await page.getByRole('button', { name: 'Allow intruder to db, 80/tcp' }).press('Enter');
-    await page.getByRole('textbox', { name: 'Ports' }).press('Enter');
-    await page.getByRole('cell', { name: 'denied, now allowed by intruder-to-db-80' }).waitFor();
-    await page.getByRole('dialog').waitFor({ state: 'detached' });
-    expect(await ask('intruder')).toBe('2');
-    expect(browser.faults).toEqual([]);
-  });
-});
+    it('draws a denied flow in red, and lets an operator allow it', async () => {
+      const { page } = browser;
+      await openAs('viewer');
+      await page.getByText('Read-only').waitFor();
+      expect(await page.getByRole('button', { name: /^Allow/ }).count()).toBe(0);
+      await openAs('operator');
+      const stroke = `getComputedStyle(document.querySelector('.refused .line')).stroke`;
+      expect(await page.evaluate(stroke)).toBe('rgb(184, 35, 58)');
+      expect(await browser.barriers()).toEqual([]);
+      await browser.screenshot('flows');
+      await page.locator('.refused .head').click();
+      expect(await page.getByRole('textbox', { name: 'From' }).inputValue()).toBe('name=intruder');
+      await page.keyboard.press('Escape');
+      await page.getByRole('button', { name: 'Allow intruder to db, 80/tcp' }).press('Enter');
+      await page.getByRole('textbox', { name: 'Ports' }).press('Enter');
+      await page.getByRole('cell', { name: 'denied, now allowed by intruder-to-db-80' }).waitFor();
+      await page.getByRole('dialog').waitFor({ state: 'detached' });
+      expect(await ask('intruder')).toBe('2');
+      expect(browser.faults).toEqual([]);
+    });
+  },
+);
 
 it('keeps the attempt of a container that was the last one of its host, and has ended', async () => {
   await stack.call('DELETE', '/v1/networks/shop/endpoints/intruder?wait=20000');

@@ -11,6 +11,10 @@ import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals';
 import { builtProgram, Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: Stack;
 /** A copy of the bundles, far from any native module. */

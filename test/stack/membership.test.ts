@@ -5,6 +5,10 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { agentStatusContract } from '@skein/contracts';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: Stack;
 

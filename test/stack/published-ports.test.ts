@@ -3,6 +3,10 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: Stack;
 const backends = ['ports-a', 'ports-b'];

@@ -6,7 +6,10 @@ import { kernelFaults, readCommitted, clusterProblems } from '@skein/chaos';
 import { Stack } from '@skein/harness';
 import { lacksEtcd } from '@skein/harness/etcd';
 import { eventually, lastingProblems } from '@skein/waiting';
-import { describeWherePossible } from '../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../support/where-possible';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+
+skipFileIf(await lackingNamespaces());
 
 const all = ['ipam', 'registry', 'gateway', 'agent-h1', 'agent-h2', 'agent-h3'];
 const managers = ['consensus-m1', 'consensus-m2', 'consensus-m3'];

@@ -3,6 +3,10 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import type { ServiceView } from '@skein/contracts';
 import { Stack } from '@skein/harness';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 let stack: Stack;
 

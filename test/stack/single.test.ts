@@ -8,6 +8,10 @@ import { join } from 'node:path';
 import { Stack } from '@skein/harness';
 import { demoPrefix, memoryOf, runsDir, singleProcess } from '@skein/local-cluster';
 import { home, skein } from '../support/skein-command';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 const mostMib = 250;
 const endpoints = '/v1/networks/web/endpoints';

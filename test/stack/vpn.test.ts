@@ -3,8 +3,11 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { describeWherePossible } from '../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+
+skipFileIf(await lackingNamespaces());
 
 const hosts = ['h1', 'h2'];
 const families = ['ipv4', 'ipv6'];

@@ -9,6 +9,13 @@ import { logsOf } from './kept-logs.mjs';
 const builtIns = `Array, ArrayBuffer, BigInt, Boolean, Buffer, DataView, Error, JSON, Map, Math, Number, Object, Promise, Reflect, Set,
   String, Symbol, Uint8Array, Uint32Array, WeakMap`;
 
+/** Carries out `skipFileIf` of where-possible.ts. */
+function skipAll(block, reason) {
+  block.mode = 'skip';
+  if (block.type === 'test') block.name += ` [skipped: ${reason}]`;
+  else for (const child of block.children) skipAll(child, reason);
+}
+
 export default class Environment extends TestEnvironment {
   #hasFailed = false;
 
@@ -22,8 +29,14 @@ export default class Environment extends TestEnvironment {
     runInContext(`const { ${builtIns} } = globalThis;`, this.getVmContext());
   }
 
+  handleTestEvent(event, { rootDescribeBlock }) {
+    const reason = this.global.process.env.TEST_SKIP_REASON;
+    if (event.name === 'run_start' && reason !== undefined) skipAll(rootDescribeBlock, reason);
+    this.#stopAtFailure(event);
+  }
+
   /** `skein sabotage` needs only the first failure that is no timeout. Jest's own `--bail` would finish the file. */
-  handleTestEvent({ name, test }) {
+  #stopAtFailure({ name, test }) {
     if (process.env.SKEIN_STOP_AT_FAILURE === undefined) return;
     if (name === 'test_start' && this.#hasFailed) test.mode = 'skip';
     if (name === 'test_done')

@@ -9,7 +9,7 @@ export const lackingTmux: string | null = (() => {
     execFileSync('tmux', ['-V']);
     return null;
   } catch {
-    return 'tmux is not installed';
+    return 'not installed: apt install tmux';
   }
 })();
 

@@ -1,5 +1,5 @@
-// Tests that need a feature of the machine, such as loop devices or mounts. If it is missing they are skipped, and `skein test` lists them
-// with the reason.
+// Tests that need a feature of the machine, such as loop devices or mounts. If it is missing they
+// are skipped, and `skein test` lists the reason. A reason says what to install, if that helps.
 
 import { describe } from '@jest/globals';
 
@@ -10,5 +10,10 @@ export function describeWherePossible(
   tests: () => void,
 ): void {
   if (lacking === null) describe(title, tests);
-  else describe.skip(`${title} (${lacking})`, tests);
+  else describe.skip(`${title} [skipped: ${lacking}]`, tests);
+}
+
+/** Skips all tests and hooks of the calling file, which environment.mjs carries out. */
+export function skipFileIf(lacking: string | null): void {
+  if (lacking !== null) process.env['TEST_SKIP_REASON'] ??= lacking;
 }

@@ -8,7 +8,9 @@ import { wireguardSupport } from '@skein/netlink';
 export async function lackingWireguard(): Promise<string | null> {
   const support = await wireguardSupport();
   if (support.kind === 'none') return `no module wireguard, and ${support.lack}`;
-  return spawnSync('wg', ['--version']).status === 0 ? null : 'wireguard-tools is not installed';
+  return spawnSync('wg', ['--version']).status === 0
+    ? null
+    : 'not installed: apt install wireguard-tools';
 }
 
 /** By public key. */

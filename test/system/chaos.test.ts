@@ -4,6 +4,10 @@
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { runChaos, type ChaosReport } from '@skein/chaos';
 import { labRun } from '../support/lab-run';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 const seed = 7;
 const enough = { faults: 10, attaches: 30 };

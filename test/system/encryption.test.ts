@@ -5,7 +5,10 @@ import { beforeAll, expect, it } from '@jest/globals';
 import { runEncryption, type EncryptionReport } from '@skein/chaos';
 import { wireguardSupport } from '@skein/netlink';
 import { labRun } from '../support/lab-run';
-import { describeWherePossible } from '../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../support/where-possible';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+
+skipFileIf(await lackingNamespaces());
 
 const support = await wireguardSupport();
 

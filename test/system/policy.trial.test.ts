@@ -6,7 +6,7 @@ import { runPolicy } from '@skein/chaos';
 import { labRun } from '../support/lab-run';
 import { describeWherePossible } from '../support/where-possible';
 
-const noModule = existsSync('/proc/sys/net/bridge') ? null : 'br_netfilter is not loaded';
+const noModule = existsSync('/proc/sys/net/bridge') ? null : 'not loaded: modprobe br_netfilter';
 
 describeWherePossible(noModule, 'a cluster with random rules', () => {
   it('accepts exactly the connections that the model and explain allow (P10)', async () => {

@@ -206,6 +206,8 @@ async function test(copy: Tree, paths: readonly string[]): Promise<Ended> {
   // Not through tools/jest.mjs, since Jest would outlive that process when it is killed at the limit.
   const jest = ['--experimental-vm-modules', '--no-warnings', 'node_modules/jest/bin/jest.js'];
   const options = ['--selectProjects', 'fast', 'system', '--silent', '--bail', '--forceExit'];
+  // A broken rule can make one fast test hang, and a later one fail.
+  if (!paths.some(isSystemTest)) options.push(`--testTimeout=${testLimitMs / 5}`);
   return run(process.execPath, [...jest, ...paths, ...options], copy, paths.length * testLimitMs);
 }
 

@@ -5,6 +5,13 @@ import { join } from 'node:path';
 import { hierarchies } from '@skein/local-cluster';
 
 const programs = ['dockerd', 'docker', 'containerd', 'runc', 'docker-init', 'iptables', 'busybox'];
+/** Debian's packages, for the programs that have another name. */
+const packageOf: Readonly<Record<string, string>> = {
+  dockerd: 'docker.io',
+  docker: 'docker.io',
+  'docker-init': 'docker.io',
+  busybox: 'busybox-static',
+};
 
 /** What is missing, as text, or null. */
 export function lackingForEngines(
@@ -16,7 +23,8 @@ export function lackingForEngines(
   const has = (program: string): boolean =>
     folders.some((folder) => existsSync(join(folder, program)));
   const missing = [...programs, ...more].filter((program) => !has(program));
-  if (missing.length > 0) return `not installed: ${missing.join(', ')}`;
+  const packages = new Set(missing.map((program) => packageOf[program] ?? program));
+  if (packages.size > 0) return `not installed: apt install ${[...packages].join(' ')}`;
   const groups = hierarchies();
   if (groups.length === 0) return 'no control groups are mounted';
   if (!groups.some(isWritable)) return 'control groups are mounted read-only';

@@ -16,7 +16,7 @@ export const lacksEtcd = (process.env['PATH'] ?? '')
   .split(delimiter)
   .some((folder) => existsSync(join(folder, 'etcd')))
   ? null
-  : 'etcd is not installed';
+  : 'not installed: apt install etcd-server etcd-client';
 
 export interface EtcdRelease {
   readonly name: string;

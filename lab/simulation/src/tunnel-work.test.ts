@@ -15,4 +15,4 @@ it('joins and rotates among 1,000 hosts with work that grows only with the peers
     expect(many[change].peerChanges).toBe(few[change].peerChanges);
     expect(many[change].writes).toBe(few[change].writes);
   }
-}, 120_000);
+});

@@ -18,7 +18,7 @@ let root: string;
 beforeAll(async () => {
   const handOut = { folder: '/a', servers: [], managers, joinToken: false, nowMs };
   files = await authorityFiles(await makeKeys({}, [], nowMs), handOut);
-}, 60_000);
+});
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'skein-by-hand-'));
   for (const [name, text] of Object.entries(files)) {

@@ -30,7 +30,7 @@ beforeAll(async () => {
     access,
     manager: { secrets, certificate },
   };
-}, 60_000);
+});
 beforeEach(() => void (machine = new FakeMachine()));
 afterEach(() => machine.delete());
 

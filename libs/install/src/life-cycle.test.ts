@@ -40,7 +40,6 @@ const { withNewAdminToken, withStages } = await import('./rotation');
 const { unitsOf } = await import('./units');
 
 const seed = process.env['SKEIN_SEED'] ?? '1';
-const timeoutMs = 60_000;
 const dayMs = 86_400_000;
 const h1 = { id: 'h1', address: '192.0.2.1' };
 const h2 = { id: 'h2', address: '192.0.2.2' };
@@ -83,7 +82,7 @@ beforeAll(async () => {
   });
   manager = await managerSince(nowMs);
   expiring = await managerSince(nowMs - 350 * dayMs);
-}, timeoutMs);
+});
 afterEach(() => machines.splice(0).forEach((machine) => machine.delete()));
 
 function newMachine(files: Record<string, string>): FakeMachine {
@@ -349,7 +348,6 @@ it.each(Object.entries(commands))(
       }
     }
   },
-  timeoutMs,
 );
 
 it("a manager's agent restarts only when the services of the manager answer again", async () => {

@@ -12,7 +12,7 @@ let files: Record<string, string>;
 beforeAll(async () => {
   const handOut = { folder: '/authority', servers: [], joinToken: false, managers, nowMs };
   files = await authorityFiles(await makeKeys({}, [], nowMs), handOut);
-}, 60_000);
+});
 const linesOf = (name: string) => (files[name] ?? '').trim().split('\n');
 
 describe("a manager's folder", () => {

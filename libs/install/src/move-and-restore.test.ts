@@ -32,7 +32,6 @@ const install = await import('./index');
 const { readSetup, setUpHost } = install;
 
 const seed = process.env['SKEIN_SEED'] ?? '1';
-const timeoutMs = 60_000;
 const h1 = { id: 'h1', address: '192.0.2.1' };
 const h2 = { id: 'h2', address: '192.0.2.2' };
 const list = [h1, h2].map((each): ManagerEntry => ({ ...each, state: 'active' }));
@@ -56,7 +55,7 @@ const described: HostDescription = {
 
 let cluster: Awaited<ReturnType<typeof install.createCluster>>;
 const machines: FakeMachine[] = [];
-beforeAll(async () => void (cluster = await install.createCluster(Date.now())), timeoutMs);
+beforeAll(async () => void (cluster = await install.createCluster(Date.now())));
 afterEach(() => machines.splice(0).forEach((machine) => machine.delete()));
 
 const needsOf = (machine: FakeMachine): HostNeeds => ({
@@ -250,7 +249,6 @@ it.each(Object.entries(commands))(
     const first = await machineOf(command.from);
     await failEachStep(name, first, command, (machine) => demandEnd(command, machine, first));
   },
-  timeoutMs,
 );
 
 describe('a manager with data', () => {
@@ -281,30 +279,22 @@ describe('a manager with data', () => {
     hasEndedHistory: async () => machine.files()[storePath] === 'old',
   }));
 
-  it(
-    'follows a restore on another manager and keeps its former data whole, whichever step fails',
-    async () => {
-      const demand = (machine: FakeMachine): void => {
-        const kept = Object.entries(machine.files()).filter(([, text]) => text === 'old');
-        expect(kept.map(([path]) => dirname(path))).toEqual(Array(2).fill(install.replacedFolder));
-        expect(readSetup(machine.root)!.host.voters).toBeUndefined();
-        demandRunning(machine);
-      };
-      await failEachStep('rejoin', await managerWithLog(), { run: rejoin }, demand, true);
-    },
-    timeoutMs,
-  );
+  it('follows a restore on another manager and keeps its former data whole, whichever step fails', async () => {
+    const demand = (machine: FakeMachine): void => {
+      const kept = Object.entries(machine.files()).filter(([, text]) => text === 'old');
+      expect(kept.map(([path]) => dirname(path))).toEqual(Array(2).fill(install.replacedFolder));
+      expect(readSetup(machine.root)!.host.voters).toBeUndefined();
+      demandRunning(machine);
+    };
+    await failEachStep('rejoin', await managerWithLog(), { run: rejoin }, demand, true);
+  });
 
-  it(
-    'is restored by a repeated command, whichever step has failed',
-    async () => {
-      await failEachStep('restore', await managerWithLog(), { run: restoreLog }, (machine) => {
-        expect(machine.files()[storePath]).toBe('restored');
-        demandRunning(machine);
-      });
-    },
-    timeoutMs,
-  );
+  it('is restored by a repeated command, whichever step has failed', async () => {
+    await failEachStep('restore', await managerWithLog(), { run: restoreLog }, (machine) => {
+      expect(machine.files()[storePath]).toBe('restored');
+      demandRunning(machine);
+    });
+  });
 
   it('starts no empty cluster if it has lost its log and the restore fails', async () => {
     const machine = await managerWithLog();
@@ -336,17 +326,13 @@ describe('a manager with data', () => {
   const tokenOf = (machine: FakeMachine): string =>
     readSetup(machine.root)!.manager!.secrets.keys.adminToken;
 
-  it(
-    'loads a new admin token with a repeated command, whichever step has failed',
-    async () => {
-      const first = await managerWithLog();
-      await failEachStep('token', first, { run: newToken }, (machine) => {
-        expect(tokenOf(machine)).not.toBe(tokenOf(first));
-        expect(machine.outdated()).toEqual([]);
-      });
-    },
-    timeoutMs,
-  );
+  it('loads a new admin token with a repeated command, whichever step has failed', async () => {
+    const first = await managerWithLog();
+    await failEachStep('token', first, { run: newToken }, (machine) => {
+      expect(tokenOf(machine)).not.toBe(tokenOf(first));
+      expect(machine.outdated()).toEqual([]);
+    });
+  });
 
   it('does not get its old admin token back from an upkeep that began before the change', async () => {
     const machine = await managerWithLog();

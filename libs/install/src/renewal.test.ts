@@ -17,7 +17,7 @@ beforeAll(async () => {
   const host = { format: 1, hostId: 'h1', address: h1.address, clusterId: 'c1' } as const;
   const place = { role: 'manager' as const, managers: [h1], ports: defaultPorts };
   setup = { host: { ...host, ...place }, access, manager: { secrets, certificate } };
-}, 60_000);
+});
 
 describe('the renewal of a manager', () => {
   it('changes nothing while all is valid', async () => {

@@ -136,21 +136,17 @@ class Cluster {
   }
 }
 
-it.each(ids.slice(0, 2))(
-  'a killed replacement is finished on %s',
-  async (next) => {
-    const whole = new Cluster();
-    await whole.rotateOn('h1');
-    whole.demandOnlyNewSecrets();
-    for (let killAt = 1; killAt <= whole.steps; killAt += 1) {
-      const cluster = Object.assign(new Cluster(), { killAt });
-      await expect(cluster.rotateOn('h1')).rejects.toThrow('killed');
-      await cluster.rotateOn(next);
-      cluster.demandOnlyNewSecrets();
-    }
-  },
-  30_000,
-);
+it.each(ids.slice(0, 2))('a killed replacement is finished on %s', async (next) => {
+  const whole = new Cluster();
+  await whole.rotateOn('h1');
+  whole.demandOnlyNewSecrets();
+  for (let killAt = 1; killAt <= whole.steps; killAt += 1) {
+    const cluster = Object.assign(new Cluster(), { killAt });
+    await expect(cluster.rotateOn('h1')).rejects.toThrow('killed');
+    await cluster.rotateOn(next);
+    cluster.demandOnlyNewSecrets();
+  }
+});
 
 it.each(['h3', 'w2'])('does not go on while %s gets no new secrets', async (cutOff) => {
   const cluster = Object.assign(new Cluster(), { cutOff });

@@ -32,7 +32,7 @@ export { outerPids } from './outer-pids';
 export { memoryOf } from './memory';
 export { netnsOfContainer, underlayPort } from './network';
 export { credentialsFile, writeNatsFiles } from './nats-configuration';
-export { findProgram, searchPath } from './programs';
+export { findProgram, libraryPath, searchPath } from './programs';
 export { isAlive, listRuns, type RunRecord, runsDir } from './run-record';
 export {
   agentNetnsPrefix,

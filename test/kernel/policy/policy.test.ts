@@ -6,7 +6,7 @@ import type { Observations } from './policy-scenario';
 import { runScenario } from '../support/run-scenario';
 import { toolReleases } from '../support/tool-releases';
 
-const noModule = existsSync('/proc/sys/net/bridge') ? null : 'br_netfilter is not loaded';
+const noModule = existsSync('/proc/sys/net/bridge') ? null : 'not loaded: modprobe br_netfilter';
 const [refused, reset] = ['ECONNREFUSED', 'ECONNRESET'];
 const times = (count: number, value: string) => Array.from({ length: count }, () => value);
 

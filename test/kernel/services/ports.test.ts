@@ -12,7 +12,7 @@ import type { Observations } from './ports-scenario';
 import { runScenario } from '../support/run-scenario';
 import { toolReleases } from '../support/tool-releases';
 
-const noModule = existsSync('/proc/sys/net/bridge') ? null : 'br_netfilter is not loaded';
+const noModule = existsSync('/proc/sys/net/bridge') ? null : 'not loaded: modprobe br_netfilter';
 const from = (...backends: string[]) => answers(backends, '192.0.2.4', 'fd99::4');
 const flowsTo = (backend: string) => ({
   udp4: `${backend} 192.0.2.4 80`,

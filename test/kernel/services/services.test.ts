@@ -6,7 +6,7 @@ import { runScenario } from '../support/run-scenario';
 import type { Observations } from './services-scenario';
 import { toolReleases } from '../support/tool-releases';
 
-const noModule = existsSync('/proc/sys/net/bridge') ? null : 'br_netfilter is not loaded';
+const noModule = existsSync('/proc/sys/net/bridge') ? null : 'not loaded: modprobe br_netfilter';
 const [client4, client6] = ['10.1.0.2', 'fd00:1::2'];
 const from = (...backends: string[]) => answers(backends, client4, client6);
 const one = (backend: string) => ({

@@ -16,9 +16,7 @@ export interface ToolRelease {
 
 const folderOf = (name: string): string => join(home, '.skein', 'tools', name);
 const lackingTools = (name: string): string | null =>
-  existsSync(folderOf(name))
-    ? null
-    : `${name} is not installed: node tools/setup/provide.mjs ${name}`;
+  existsSync(folderOf(name)) ? null : `not installed: node tools/setup/provide.mjs ${name}`;
 
 export const oldNft = join(folderOf('tools-bullseye'), 'nft');
 

@@ -10,7 +10,7 @@ const support = await wireguardSupport();
 const lacking =
   (await lackingNamespaces()) ??
   (support.kind === 'none' ? support.lack : null) ??
-  (existsSync('/proc/sys/net/bridge') ? null : 'br_netfilter is not loaded');
+  (existsSync('/proc/sys/net/bridge') ? null : 'not loaded: modprobe br_netfilter');
 
 const ways = ['direct', 'service', 'published', 'onlyPublished'];
 const answered = Object.fromEntries(

@@ -7,7 +7,7 @@ import { lackingNamespaces, runScenario } from '../support/run-scenario';
 
 const lacking =
   (await lackingNamespaces()) ??
-  (existsSync('/usr/sbin/iptables-legacy') ? null : 'iptables is not installed');
+  (existsSync('/usr/sbin/iptables-legacy') ? null : 'not installed: apt install iptables');
 const [all, none] = [Array(4).fill(true), Array(4).fill(false)];
 
 describeWherePossible(lacking, "uplinks beside the host's firewall", () => {

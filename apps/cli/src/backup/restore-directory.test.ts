@@ -33,7 +33,7 @@ it('sets the owner of the files to that of the folder', () => {
 /** Only root can give a folder to another user. */
 const asRoot = process.getuid?.() === 0 ? it : it.skip;
 
-asRoot('follows no link that the owner of the folder has put there', async () => {
+asRoot('follows no link that the owner of the folder has put there (needs root)', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'skein-restored-'));
   try {
     chownSync(directory, 61_234, -1);

@@ -25,8 +25,8 @@ it('ends a request that can also be canceled', async () => {
   const client = new GatewayClient({ url, token: undefined, name: 'test', send: sendWithNode });
   const answer = client.ask('/v1/tokens/self', {}, 500, new AbortController().signal);
   await expect(answer).rejects.toMatchObject({ code: 'unavailable' });
-}, 30_000);
+});
 
 it("ends doctor's probe", async () => {
   expect(await probeGateway(url, undefined)).toBe('silent');
-}, 30_000);
+});

@@ -48,10 +48,16 @@ export function registerLocalCommands(program: SkeinCommand): void {
       '\nWith --fail-on-skip, a test that this machine cannot run is a failure.\nFurther arguments are passed to Jest: ./skein test libs/consensus/raft',
     )
     .action(async (_options: unknown, command: SkeinCommand) => {
-      process.exitCode = await runProgram(process.execPath, [
-        join(homeFolder(), 'tools', 'test.mjs'),
-        ...command.args,
-      ]);
+      const local = await import('@skein/local-cluster');
+      const home = homeFolder();
+      // The tests use the programs that set-up has unpacked, as a local cluster does.
+      const env = {
+        ...process.env,
+        PATH: local.searchPath(home, searchPath()),
+        LD_LIBRARY_PATH: local.libraryPath(home),
+      };
+      const args = [join(home, 'tools', 'test.mjs'), ...command.args];
+      process.exitCode = await runProgram(process.execPath, args, env);
     });
 }
 

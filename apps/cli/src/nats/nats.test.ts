@@ -57,7 +57,7 @@ function writtenClaims(): { nats: { pub: { allow: string[] } } } {
 beforeAll(async () => {
   cluster = await createCluster(Date.now());
   await writeManager(cluster.secrets);
-}, 60_000);
+});
 afterEach(() => void jest.restoreAllMocks());
 afterAll(() => rmSync(root, { recursive: true }));
 
@@ -93,7 +93,7 @@ it('allows a request to all services only when no server passes it on to hosts',
   expect(await mayAskAll({ ...stages[0]!, upcoming: stages.slice(1) })).toBe(false);
   expect(await mayAskAll({ ...stages[2]!, upcoming: [] })).toBe(true);
   expect(await mayAskAll(secrets)).toBe(true);
-}, 60_000);
+});
 
 it.each([
   [{ output: join(root, 'etc/skein/registry.creds') }, 'exists and has other content'],

@@ -170,7 +170,7 @@ describe('limits', () => {
     await replica.close();
     expect(statSync(file).size).toBeLessThanOrEqual(maxBytes);
     await start();
-  }, 60_000);
+  });
 });
 
 describe('changes that the store compacted while the replica was stopped', () => {

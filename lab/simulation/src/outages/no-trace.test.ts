@@ -94,4 +94,4 @@ it('gives containers the same abilities without a manager, and ends with the sam
   const missing = [...usual].filter((fact) => !alone.has(fact));
   const surplus = [...alone].filter((fact) => !usual.has(fact));
   expect({ missing, surplus }).toEqual({ missing: [], surplus: [] });
-}, 120_000);
+});

@@ -1,14 +1,12 @@
 // Ordinary sequences on a cluster with one manager, in which containers once lost their network.
 
-import { beforeEach, expect, it, jest } from '@jest/globals';
+import { beforeEach, expect, it } from '@jest/globals';
 import { drainHostContract } from '@skein/contracts';
 import { lostBetween, pluggedOn } from '../system/reach';
 import { natsName } from '../system/simulated-nats';
 import type { Container } from './docker/container';
 import type { DockerHost } from './docker/docker-host';
 import { Scenario } from './scenario';
-
-jest.setTimeout(120_000);
 
 let cluster: Scenario;
 let worker: DockerHost;

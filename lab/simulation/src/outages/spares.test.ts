@@ -1,6 +1,6 @@
 // New containers on spare addresses, with the production agent, plugin, registry and actor.
 
-import { describe, expect, it, jest } from '@jest/globals';
+import { describe, expect, it } from '@jest/globals';
 import {
   createEndpointsContract,
   drainHostContract,
@@ -16,8 +16,6 @@ import { lostBetween, pluggedOn } from '../system/reach';
 import { addressesOf, type Container, type ContainerSpec } from './docker/container';
 import type { DockerHost } from './docker/docker-host';
 import { Scenario } from './scenario';
-
-jest.setTimeout(120_000);
 
 let cluster: Scenario;
 let worker: DockerHost;

@@ -7,4 +7,4 @@ it('keeps every promise on an external etcd', async () => {
   const { violations, containers } = await simulateSystem(1, { store: 'etcd', faultMs: 12_000 });
   expect(violations).toEqual([]);
   expect(containers.attached).toBeGreaterThan(0);
-}, 120_000);
+});

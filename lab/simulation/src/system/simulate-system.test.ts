@@ -6,37 +6,27 @@ import { simulateSystem, type SystemSimulationResult } from './simulate-system';
 
 const faultMs = 12_000;
 const seeds = [1, 2, 3, 4, 5, 6, 7];
-/** Long enough for a busy machine. */
-const timeoutMs = 120_000;
 
 describe('the simulated system', () => {
   const results = new Map<number, SystemSimulationResult>();
 
-  it.each(seeds)(
-    'keeps every promise under seed %i',
-    async (seed) => {
-      const result = await simulateSystem(seed, { faultMs });
-      results.set(seed, result);
-      const repeat = `./skein simulate system --seed ${seed}`;
-      expect({ repeat, violations: result.violations }).toEqual({ repeat, violations: [] });
-    },
-    timeoutMs,
-  );
+  it.each(seeds)('keeps every promise under seed %i', async (seed) => {
+    const result = await simulateSystem(seed, { faultMs });
+    results.set(seed, result);
+    const repeat = `./skein simulate system --seed ${seed}`;
+    expect({ repeat, violations: result.violations }).toEqual({ repeat, violations: [] });
+  });
 
   it('starts although the answer to the first read is lost', async () => {
     const { violations } = await simulateSystem(725_247_266);
     expect(violations).toEqual([]);
-  }, 60_000);
+  });
 
-  it(
-    'gives the same run for the same seed, and a different run for another seed',
-    async () => {
-      const again = await simulateSystem(3, { faultMs });
-      expect(again).toEqual(results.get(3));
-      expect(again.traceHash).not.toBe(results.get(4)?.traceHash);
-    },
-    timeoutMs,
-  );
+  it('gives the same run for the same seed, and a different run for another seed', async () => {
+    const again = await simulateSystem(3, { faultMs });
+    expect(again).toEqual(results.get(3));
+    expect(again.traceHash).not.toBe(results.get(4)?.traceHash);
+  });
 
   it('serves many containers while there are many faults', () => {
     const sum = (pick: (result: SystemSimulationResult) => number): number =>

@@ -291,5 +291,5 @@ describe('limits', () => {
     expect(refusalOf(declare('last'))).toMatchObject(refused);
     expect(refusalOf(attach('a', { service: 'last' }))).toMatchObject(refused);
     expect(attach('a', { service: 'se1' })?.ok).toBe(true);
-  }, 120_000);
+  });
 });

@@ -41,7 +41,7 @@ describe('a crash', () => {
     }
     expect(reached).toBe(expectedStates.length - 1);
     await log.close();
-  }, 60_000);
+  });
 
   it('leaves a received snapshot and the truncated log, or neither', async () => {
     const directory = join(root, 'log');

@@ -1,12 +1,10 @@
-import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { NetworkCatalog } from '@skein/address-service';
 import { featureNeeds, SkeinError, type TestProbe, type TestReport } from '@skein/contracts';
 import { defaultPools } from '@skein/ipam';
 import { systemTime } from '@skein/machine';
 import { context, World } from '../../test/world';
 import { networkSpecOf } from './test-plan';
-
-jest.setTimeout(30_000);
 
 let world: World;
 let catalog: NetworkCatalog;

@@ -99,7 +99,7 @@ describe('describe', () => {
       const { endpoints } = world.view.state.shareOf(host);
       expect(endpoints.map(({ aliases }) => aliases)).toEqual(ids.map(() => ['pool']));
     }
-  }, 60_000);
+  });
 
   it('gives shared names to one of the others when their holder is gone', async () => {
     for (const id of ['d1', 'd2', 'd3']) {

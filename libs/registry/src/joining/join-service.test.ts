@@ -68,7 +68,7 @@ describe('a join token', () => {
       await service.create({ ttlMs: hourMs, uses: 1, declares: false }, context());
     const listed = await readLongList('tokens', (part) => service.list(context(), part));
     expect(new Set(listed.tokens.map(({ id }) => id)).size).toBe(5_000);
-  }, 60_000);
+  });
 
   it('admits one host, also when it repeats the request with the same key', async () => {
     const { token } = await create();

@@ -111,7 +111,7 @@ it('of 300 networks, those go that no host lists', async () => {
   await use('h2', ...ids.slice(0, 2));
   await use('h1', ...ids.slice(299));
   expect(names().toSorted()).toEqual(['p0', 'p1', 'p299']);
-}, 60_000);
+});
 
 it.each([
   [{ subnets: [{ cidr: '10.8.0.0/24' }] }, 'has 10.9.0.0/24, not 10.8.0.0/24'],

@@ -200,7 +200,7 @@ it('keeps more endpoints than fit into one answer', async () => {
   await restore();
   expect(before).toHaveLength(2_500);
   expect(await merged()).toEqual(before);
-}, 60_000);
+});
 
 describe('a floating address', () => {
   const allowedAddresses = ['10.1.0.100'];

@@ -157,4 +157,4 @@ it('lists 10,000 services that got their addresses later, one of them with 1,000
   expect((await show('s9999')).backends).toHaveLength(1_000);
   await expect(attach('more', 's9999')).rejects.toMatchObject({ code: 'limit_reached' });
   await expect(attach('more', 'other')).rejects.toMatchObject({ code: 'limit_reached' });
-}, 120_000);
+});

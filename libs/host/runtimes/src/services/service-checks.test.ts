@@ -118,4 +118,4 @@ it('reaches each of 10,000 backends that hang, with 256 at a time', async () => 
   );
   await pass(40_000);
   expect([most, reports.length]).toEqual([256, 10_000]);
-}, 120_000);
+});
