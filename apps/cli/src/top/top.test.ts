@@ -1,6 +1,6 @@
 // The display of `skein top` at each size, and its keys.
 
-import { describe, expect, it } from '@jest/globals';
+import { describe, expect, it, jest } from '@jest/globals';
 import type { Api } from '../client/api';
 import { frame, type FrameState, type Pane } from './frame';
 import { ClusterPoller, type TopView } from './cluster-poller';
@@ -195,6 +195,7 @@ describe('a reading', () => {
     const first = await poller.poll();
     expect(first.networks).toMatchObject([{ name: 'web', used: 2, total: 254 }]);
     expect(first.cluster?.commitsPerSecond).toBeNull();
+    jest.advanceTimersByTime(1_000);
     expect((await poller.poll()).cluster?.commitsPerSecond).toBe(0);
     expect(asked.filter((path) => path.endsWith('/addresses'))).toHaveLength(1);
     network.endpoints = 2;
