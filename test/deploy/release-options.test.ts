@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pinWarnings } from '../../tools/release/src/newer-releases';
 import { home } from '../support/skein-command';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-release-'));
@@ -35,6 +36,17 @@ it.each([
     'signed',
     'signed/SHA256SUMS.sig',
   ]);
+});
+
+it.each([
+  ['nodejs', '26.9.0', [expect.stringContaining('contain nodejs 26.9.0, but')]],
+  ['nats-server', '2.15.1-1', [expect.stringContaining('contain nats-server 2.15.1, but')]],
+  ['nats-server', '2.15.3-1', []],
+  ['nodejs', '26.100.0', []],
+  ['openssl', '1.0.0', []],
+])('skein release warns once if the pin %s %s is behind', (name, version, warnings) => {
+  const component = { name, version };
+  expect(pinWarnings([component, component])).toEqual(warnings);
 });
 
 const installer = readFileSync(join(home, 'deploy/install.sh'), 'utf8');

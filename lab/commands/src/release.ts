@@ -47,11 +47,13 @@ function reportText(
     modified,
     files,
     fingerprint,
+    warnings,
     notPassed,
   }: Release & { readonly notPassed: readonly string[] },
   folder: string,
 ): string {
   const notes = [
+    ...warnings,
     modified && 'The clone has changes that are not committed, so nobody can repeat this build.',
     notPassed.length > 0 &&
       `These trials have not passed on this commit: ${notPassed.join(', ')}. Run ./skein verify all.`,

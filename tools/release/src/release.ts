@@ -18,6 +18,7 @@ import {
   type Job,
   type Package,
 } from './job';
+import { pinWarnings } from './newer-releases';
 import { makeProgramTree, pinnedNode } from './program-tree';
 import { SigningKey } from './signing-key';
 
@@ -45,6 +46,7 @@ export interface ReleaseOptions {
 export interface Release extends Build {
   /** Names of the written files. */
   readonly files: readonly string[];
+  readonly warnings: readonly string[];
   readonly fingerprint?: string;
 }
 
@@ -82,7 +84,8 @@ export async function makeRelease(options: ReleaseOptions): Promise<Release> {
     const job = { home, build, work, out, isQuick, run };
     const packages = await makePackages(job, options);
     const files = await finishFolder(job, packages, options, key);
-    return { ...build, files, ...(key && { fingerprint: key.fingerprint }) };
+    const warnings = pinWarnings(packages.flatMap(({ components }) => components));
+    return { ...build, files, warnings, ...(key && { fingerprint: key.fingerprint }) };
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
