@@ -92,14 +92,24 @@ install_archive() {
   [ -e $commands/skein ] || ln -sf "$home/skein" $commands/skein
 }
 
+# Amazon Linux has no gpgv. The options keep gpg from using any key or setting of this machine.
+check_signature() {
+  set -- --quiet --keyring "$work/skein.gpg" "$work/SHA256SUMS.sig" "$work/SHA256SUMS"
+  if has gpgv; then
+    gpgv "$@"
+  else
+    gpg --no-options --homedir "$work" --no-default-keyring --no-auto-key-retrieve --no-autostart \
+      --batch --trust-model always --verify "$@"
+  fi
+}
+
 unpack_archive() {
   has curl || has wget || fail 'Install curl or wget, and run this script again.'
   has tar && has gzip || fail 'Install tar and gzip, and run this script again.'
-  has gpgv || fail 'Install gpgv, which is part of GnuPG, and run this script again. It checks the signature.'
+  has gpgv || has gpg || fail 'Install GnuPG (gpgv or gpg), and run this script again. It checks the signature.'
   download SHA256SUMS
   download SHA256SUMS.sig
-  gpgv --quiet --keyring "$work/skein.gpg" "$work/SHA256SUMS.sig" "$work/SHA256SUMS" ||
-    fail "$url/SHA256SUMS does not match its signature. Nothing was installed."
+  check_signature || fail "$url/SHA256SUMS does not match its signature. Nothing was installed."
   line=$(grep -e "-linux-$architecture\.tar\.gz\$" "$work/SHA256SUMS") || fail "$url has no archive for $architecture."
   archive=${line##* }
   download "$archive"

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { home } from '../support/skein-command';
+import { describeWherePossible } from '../support/where-possible';
 
 let folder: string;
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'skein-install-'))));
@@ -53,6 +54,45 @@ it.each([
     stderr: expect.stringMatching(expected),
   });
 });
+
+// Two public keys, and the first one's signature of the line `sums`.
+const releaseKey = `
+  mDMEazg2lhYJKwYBBAHaRw8BAQdAM2+m/WxxOCgwflClp0mCfhmvfyOXgdz3w3tm+hnurhq0DWFAZXhhbXBsZS5vcmeIkAQT
+  FggAOBYhBCHCKhwypZQEofSxfR5mVWWH9hGLBQJrODaWAhsDBQsJCAcCBhUKCQgLAgQWAgMBAh4BAheAAAoJEB5mVWWH9hGL
+  /8MA/1AiYHl/7U+CUEUN+CStbvXrp7VkTMFi+qYQoPxbSymRAPwMRWlGXjMMHMVq6PKHW7c4vyhrKAbkb2HIHCU+SdERBg==
+`;
+const otherKey = `
+  mDMEazg2lhYJKwYBBAHaRw8BAQdA8mO2v34iO9XcW10548yAmDgJ8L5gowWHQGTvXxBU7Ki0DWJAZXhhbXBsZS5vcmeIkAQT
+  FggAOBYhBDyQPTOJudiEjUX5axqXakVTq19iBQJrODaWAhsDBQsJCAcCBhUKCQgLAgQWAgMBAh4BAheAAAoJEBqXakVTq19i
+  AvEA/RLARsRhEXv6r/43axObEtfpzjc8Zic5ybCEmlYOKUVmAP9pbahLeGcO8Ydfeg8kIG5oCEJzAlJoaIV1fjabBZaQAA==
+`;
+const signature = `
+  iIQEABYIACwWIQQhwiocMqWUBKH0sX0eZlVlh/YRiwUCazg2lg4cYUBleGFtcGxlLm9yZwAKCRAeZlVlh/YRi/aiAQDRNLJG
+  8ogrQCgqe+TKgjV1dwKFGIccGz8Igg6IjD7hWAD5AXPzXTPa+OExmYejcYLFO8flS7ZnT1B1/XBCwYKtFA0=
+`;
+
+for (const program of ['gpgv', 'gpg']) {
+  const lacking =
+    spawnSync(program, ['--version']).status === 0 ? null : `not installed: ${program}`;
+  describeWherePossible(lacking, `install.sh with only ${program}`, () => {
+    const signed = { key: releaseKey, sums: 'sums\n', signature };
+    it.each([
+      ['accepts signed checksums', signed, true],
+      ['refuses changed checksums', { ...signed, sums: 'other\n' }, false],
+      ['refuses the signature of another key', { ...signed, key: otherKey }, false],
+      ['refuses an empty signature', { ...signed, signature: '' }, false],
+      ['refuses a key in place of a signature', { ...signed, signature: releaseKey }, false],
+    ])('%s', (_name, files, isAccepted) => {
+      writeFileSync(join(folder, 'skein.gpg'), files.key, 'base64');
+      writeFileSync(join(folder, 'SHA256SUMS'), files.sums);
+      writeFileSync(join(folder, 'SHA256SUMS.sig'), files.signature, 'base64');
+      const { status } = inInstaller(
+        `ln -s "$(command -v ${program})"; PATH=$PWD; check_signature`,
+      );
+      expect(status === 0).toBe(isAccepted);
+    });
+  });
+}
 
 it('./skein demo says what to type before it builds, if user namespaces are forbidden', () => {
   mkdirSync(join(folder, 'clone/tools'), { recursive: true });
