@@ -66,6 +66,15 @@ it('Docker needs an agent that answers', async () => {
   expect(await states()).toEqual([['Docker', 'ok']]);
 });
 
+it.each([
+  ['/var/snap/docker/common/var-lib-docker', [['Docker', 'warning']]],
+  ['/var/snapshots/docker', []],
+])('only Docker from snap gets a warning: %s', async (DockerRootDir, warnings) => {
+  await engine({ DockerRootDir });
+  await serve(places.plugin, {});
+  expect(await states()).toEqual([['Docker', 'ok'], ...warnings]);
+});
+
 it('the answer of the proxy does not count as that of the agent', async () => {
   await engine();
   await serve(places.plugin, { Implements: ['NetworkDriver'], IsAgentAway: true });

@@ -8,6 +8,7 @@ import { podmanSetupName, swarmDriver } from '@skein/contracts';
 import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
+import { snapWarning } from '../docker/docker-snap';
 import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
 import { agentUnit } from '../client/local-agent';
 import { finding, run, type Finding } from './finding';
@@ -51,6 +52,7 @@ const pluginUnavailable = {
 
 const infoSchema = z.object({
   ServerVersion: z.string(),
+  DockerRootDir: z.string().optional(),
   Plugins: z.object({ Network: z.array(z.string()).nullish() }).nullish(),
   Swarm: z.object({ LocalNodeState: z.string().default('') }).nullish(),
 });
@@ -96,13 +98,15 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
     const remedy = [run('systemctl restart docker')];
     return [{ check, state: 'broken', detail, problem: 'engine_silent', remedy }];
   }
-  const { ServerVersion: version, Plugins, Swarm } = infoSchema.parse(info);
+  const { ServerVersion: version, DockerRootDir, Plugins, Swarm } = infoSchema.parse(info);
   const answer = await answerOf(plugin, 'POST', '/Plugin.Activate');
   const own: Finding =
     answer === null || proxyAnswerSchema.safeParse(answer).success
       ? { check, detail: `no plugin answers at ${plugin}`, ...pluginUnavailable }
       : { check, state: 'ok', detail: `the plugin answers Docker ${version}` };
-  if (Swarm?.LocalNodeState !== 'active') return [own];
+  const warning = snapWarning(DockerRootDir);
+  const findings = warning === undefined ? [own] : [own, finding(check, 'warning', warning)];
+  if (Swarm?.LocalNodeState !== 'active') return findings;
   const hasPlugin = Plugins?.Network?.includes(swarmDriver) === true;
   const ofServices = hasPlugin
     ? finding('Docker Swarm', 'ok', 'services can use the networks')
@@ -111,7 +115,7 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
         'warning',
         'services cannot use the networks: run skein docker enable-swarm',
       );
-  return [own, ofServices];
+  return [...findings, ofServices];
 }
 
 /** Returns the body of the answer, or null if the request fails. */

@@ -8,17 +8,20 @@ import { dockerSocket, putFile, stateDir, systemctl } from '@skein/install';
 import { homeFolder, readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
+import { snapWarning } from '../docker/docker-snap';
 import { ensureSwarmPlugin } from '../docker/docker-swarm';
 import { hasProgram, outputOf } from '../machine/programs';
 import type { Steps } from '../output/steps';
 
 const infoSchema = z.object({
   ServerVersion: z.string(),
+  DockerRootDir: z.string().optional(),
   Swarm: z.object({ LocalNodeState: z.string(), NodeAddr: z.string() }).partial().nullish(),
 });
 
 export interface Docker {
   readonly version: string;
+  readonly rootDir: string | undefined;
   /** Present on a node of a swarm. */
   readonly swarmAddress: string | undefined;
 }
@@ -29,7 +32,11 @@ export async function findDocker(): Promise<Docker | undefined> {
   const { data } = infoSchema.safeParse(answer?.body);
   if (data === undefined) return undefined;
   const { LocalNodeState: state, NodeAddr: address = '' } = data.Swarm ?? {};
-  return { version: data.ServerVersion, swarmAddress: state === 'active' ? address : undefined };
+  return {
+    version: data.ServerVersion,
+    rootDir: data.DockerRootDir,
+    swarmAddress: state === 'active' ? address : undefined,
+  };
 }
 
 /** Returns the names of the connected runtimes. A runtime that can't be connected is a warning, since the host works without it. */
@@ -46,6 +53,8 @@ export async function connectRuntimes(steps: Steps, docker: Docker | undefined):
   const hasDocker = docker !== undefined || (await hasProgram('dockerd'));
   // Docker finds the agent's socket by itself.
   if (hasDocker) await connect('Docker', () => 'docker run --network NAME …');
+  const warning = snapWarning(docker?.rootDir);
+  if (warning !== undefined) steps.warn(warning);
   if (docker?.swarmAddress !== undefined) {
     await connect('Docker Swarm', async () => {
       await ensureSwarmPlugin(dockerSocket);
