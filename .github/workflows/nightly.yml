@@ -12,7 +12,15 @@ permissions:
 jobs:
   verify:
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    # GitHub ends a job after six hours, which is the time of all trials. So three jobs share them.
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        trials:
+          - --only tests,release,arm64
+          - --only application,clusters
+          - --skip tests,release,arm64,application,clusters
     # The tests need Debian 12, root, and the kernel's namespaces. Docker cannot put its files on the container's own file system.
     container:
       image: node:20-bookworm
@@ -36,10 +44,10 @@ jobs:
           RUNLEVEL=1 apt-get install -y -qq --no-install-recommends
           podman containernetworking-plugins iperf3 keepalived haproxy musl-tools libc6-dev golang-go zsh fish
           e2fsprogs gnupg qemu-system-x86 qemu-system-arm qemu-user-static
-      - run: ./skein verify all
+      - run: ./skein verify all ${{ matrix.trials }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-logs
+          name: test-logs-${{ strategy.job-index }}
           path: .skein/test-logs
           include-hidden-files: true
