@@ -9,6 +9,8 @@ services:
       - data:/prometheus
       # Instead of Docker's socket. Mount the folder: the socket in it is replaced.
       - /run/skein/discovery:/discovery:ro
+    # SELinux would refuse the socket, and the files of this folder.
+    security_opt: ['label=disable']
     restart: unless-stopped
     networks: [monitoring]
 volumes:

@@ -5,6 +5,9 @@ x-etcd: &etcd
   restart: unless-stopped
   labels: { part: etcd }
   environment:
+    # Compose passes the user's proxy to containers, and etcd and curl would use it.
+    NO_PROXY: '*'
+    no_proxy: '*'
     ETCD_DATA_DIR: /data
     ETCD_INITIAL_CLUSTER: etcd1=https://etcd1:2380,etcd2=https://etcd2:2380,etcd3=https://etcd3:2380
     ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
@@ -47,7 +50,7 @@ services:
     <<: *etcd
     hostname: etcd1
     command: etcd --name etcd1 --initial-advertise-peer-urls https://etcd1:2380 --advertise-client-urls https://etcd1:2379
-    volumes: ['etcd1:/data', './secrets/etcd1:/tls:ro']
+    volumes: ['etcd1:/data', './secrets/etcd1:/tls:ro,z']
   patroni1:
     <<: *patroni
     hostname: patroni1
@@ -58,14 +61,14 @@ services:
       PATRONI_POSTGRESQL_CONNECT_ADDRESS: patroni1:5432
     volumes:
       - patroni1:/var/lib/postgresql
-      - ./patroni.yml:/etc/patroni.yml:ro
-      - ./secrets/patroni:/tls:ro
+      - ./patroni.yml:/etc/patroni.yml:ro,z
+      - ./secrets/patroni:/tls:ro,z
 
   etcd2:
     <<: *etcd
     hostname: etcd2
     command: etcd --name etcd2 --initial-advertise-peer-urls https://etcd2:2380 --advertise-client-urls https://etcd2:2379
-    volumes: ['etcd2:/data', './secrets/etcd2:/tls:ro']
+    volumes: ['etcd2:/data', './secrets/etcd2:/tls:ro,z']
   patroni2:
     <<: *patroni
     hostname: patroni2
@@ -76,14 +79,14 @@ services:
       PATRONI_POSTGRESQL_CONNECT_ADDRESS: patroni2:5432
     volumes:
       - patroni2:/var/lib/postgresql
-      - ./patroni.yml:/etc/patroni.yml:ro
-      - ./secrets/patroni:/tls:ro
+      - ./patroni.yml:/etc/patroni.yml:ro,z
+      - ./secrets/patroni:/tls:ro,z
 
   etcd3:
     <<: *etcd
     hostname: etcd3
     command: etcd --name etcd3 --initial-advertise-peer-urls https://etcd3:2380 --advertise-client-urls https://etcd3:2379
-    volumes: ['etcd3:/data', './secrets/etcd3:/tls:ro']
+    volumes: ['etcd3:/data', './secrets/etcd3:/tls:ro,z']
   patroni3:
     <<: *patroni
     hostname: patroni3
@@ -94,8 +97,8 @@ services:
       PATRONI_POSTGRESQL_CONNECT_ADDRESS: patroni3:5432
     volumes:
       - patroni3:/var/lib/postgresql
-      - ./patroni.yml:/etc/patroni.yml:ro
-      - ./secrets/patroni:/tls:ro
+      - ./patroni.yml:/etc/patroni.yml:ro,z
+      - ./secrets/patroni:/tls:ro,z
 
 volumes: { etcd1: {}, etcd2: {}, etcd3: {}, patroni1: {}, patroni2: {}, patroni3: {} }
 

@@ -2,6 +2,8 @@
 # Writes the passwords, and the certificates of etcd and its clients, to `secrets`.
 set -eu
 cd "$(dirname "$0")"
+# Patroni runs as the user postgres, and the umask of the clone may have kept this file from it.
+chmod a+r patroni.yml
 # Only the owner can enter this folder. Each container mounts its own part, and can read that.
 mkdir -m 700 secrets
 cd secrets

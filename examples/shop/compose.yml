@@ -3,7 +3,7 @@ services:
   nginx:
     image: shop
     command: nginx -c /shop/nginx.conf -g 'daemon off;'
-    volumes: ['./:/shop:ro']
+    volumes: ['./:/shop:ro,z']
     labels: { skein.publish: '80' }
     restart: unless-stopped
     networks: [front]
@@ -13,10 +13,10 @@ services:
     init: true
     # nginx resolves this name only once, so it needs a service address from the first replica on.
     labels: { skein.service.address: 'true' }
-    volumes: ['./:/shop:ro']
+    volumes: ['./:/shop:ro,z']
     restart: unless-stopped
     healthcheck:
-      test: [CMD, curl, -fs, 'localhost:8000/health']
+      test: [CMD, curl, -fs, --noproxy, '*', 'localhost:8000/health']
       interval: 2s
     networks: [front, back]
   redis:

@@ -3,7 +3,7 @@ x-app: &app
   image: docker.io/library/python:3-slim
   command: python3 /apps/app.py
   init: true
-  volumes: ['./:/apps:ro']
+  volumes: ['./:/apps:ro,z']
   expose: ['8000']
   restart: unless-stopped
   healthcheck:

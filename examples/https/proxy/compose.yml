@@ -17,6 +17,8 @@ services:
       - /run/skein/discovery:/discovery:ro
       - ./:/proxy:ro
     labels: { skein.publish: '80,443' }
+    # SELinux would refuse the socket, and the files of this folder.
+    security_opt: ['label=disable']
     restart: unless-stopped
     networks: [web]
 networks:

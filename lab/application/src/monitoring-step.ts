@@ -51,6 +51,7 @@ async function start(operator: Operator): Promise<void> {
     'chown 65534 token && chmod 600 token',
     'cp /etc/skein/ca.pem .',
     `sed -i s/MANAGER/${addressOf('h1')}/ prometheus.yml`,
+    'chmod a+rX . *.yml ca.pem',
   ])
     await guide.type(operator, 'h1', command);
   for (const host of exporterHosts) {
