@@ -13,6 +13,12 @@ RUN set -eu; \
     npm ci --workspaces=false --legacy-peer-deps --no-audit --no-fund; \
     node tools/build.mjs; \
     node tools/program-folder.mjs /release
+# The modes of the copied files depend on the umask of the clone.
+RUN set -eu; \
+    mkdir /release/bin; \
+    cp deploy/image/* deploy/welcome/* /release/bin; \
+    cp deploy/nats.conf /release/deploy; \
+    chmod -R a+rX,go-w /release
 
 FROM ${NODE_IMAGE}-slim
 # What an agent programs the kernel with; there already in a base image of one's own.
@@ -29,7 +35,6 @@ RUN set -eu; \
     chmod -R 0770 /authority /hand-out /keys /var/lib/skein; \
     chmod 1777 /tmp
 COPY --from=build /release /opt/skein
-COPY deploy/image /opt/skein/bin
 ENV NODE_ENV=production PATH=/opt/skein/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # Group 0, so that an agent, which is root without root's power over files, reads what is given to it.
 USER 10001:0

@@ -1,13 +1,18 @@
-# A whole Skein: three NATS servers, three managers, the services twice, the gateway, and three hosts that are containers.
-# In the root of the clone, whose .env names this file:
-#   docker-compose up              (Compose 1.29, or `docker compose`)
-#   docker-compose run --rm skein host list
-# docs/guides/test-cluster.md has the rest.
+# Do not edit: `npm run docs` writes this file from docker-compose.yml in the root.
+# It keeps `-f deploy/docker-compose.yml` working, with the volumes of the project `deploy`.
+
+x-image:
+  &image # `up` keeps an image that it has built. Raise the number when this file needs a newer image.
+  image: ${SKEIN_IMAGE:-skein:stack-2}
+  # Compose builds the image for `init`. By default, it would first try to pull it, and warn.
+  pull_policy: never
 
 x-limits: &limits
   read_only: true
   cap_drop: [ALL]
-  security_opt: ['no-new-privileges:true']
+  security_opt:
+    # Docker from snap starts no container with this option.
+    - &no-new-privileges no-new-privileges:${SKEIN_NO_NEW_PRIVILEGES:-true}
   restart: unless-stopped
   pids_limit: 200
   logging:
@@ -15,10 +20,7 @@ x-limits: &limits
     options: { max-size: 10m, max-file: '3' }
 
 x-service: &service
-  <<: *limits
-  image: ${SKEIN_IMAGE:-skein}
-  # Compose pulls or builds the image once, for `init`.
-  pull_policy: never
+  <<: [*image, *limits]
   tmpfs: ['/tmp:size=16m']
   stop_grace_period: 10s
   healthcheck:
@@ -47,12 +49,13 @@ x-nats: &nats
   <<: *limits
   image: ${SKEIN_NATS_IMAGE:-nats:2.15.1-alpine}
   user: '10001:0'
-  entrypoint: [nats-server, -c, /etc/nats/nats.conf]
+  entrypoint: [nats-server, -c, /etc/nats/keys/nats.conf]
   command: []
-  volumes: ['./nats.conf:/etc/nats/nats.conf:ro', 'keys-nats:/etc/nats/keys:ro']
+  volumes: ['keys-nats:/etc/nats/keys:ro']
   mem_limit: 128m
   healthcheck:
-    test: [CMD, wget, -q, -O, /dev/null, 'http://127.0.0.1:8222/healthz']
+    # Compose passes the user's proxy to containers, and BusyBox's wget ignores `no_proxy`.
+    test: [CMD, wget, -Y, 'off', -q, -O, /dev/null, 'http://127.0.0.1:8222/healthz']
     interval: 2s
     timeout: 5s
     retries: 15
@@ -83,14 +86,14 @@ x-registry: &registry
 services:
   # Makes the keys, certificates and tokens, gives each service its own, and ends.
   init:
+    <<: *image
     build: { context: .., dockerfile: deploy/Dockerfile }
-    image: ${SKEIN_IMAGE:-skein}
     entrypoint: [skein-hand-out]
     command: []
     network_mode: none
     read_only: true
     cap_drop: [ALL]
-    security_opt: ['no-new-privileges:true']
+    security_opt: [*no-new-privileges]
     mem_limit: 256m
     tmpfs: ['/tmp:size=16m']
     volumes:
@@ -187,8 +190,9 @@ services:
     scale: 3
     user: '0:0'
     cap_add: [NET_ADMIN, NET_BIND_SERVICE, NET_RAW, SYS_ADMIN]
-    # SYS_ADMIN makes and enters network namespaces; AppArmor's profile for containers forbids the mounts that keep them.
-    security_opt: ['no-new-privileges:true', 'apparmor:unconfined']
+    # SYS_ADMIN makes and enters network namespaces. The rules of AppArmor and SELinux for
+    # containers forbid the mounts that keep them.
+    security_opt: [*no-new-privileges, 'apparmor:unconfined', 'label:disable']
     environment: *environment
     volumes: ['keys-agent:/keys:ro', 'identities:/var/lib/skein']
     # The namespaces of networks and of what is attached by hand are mounted below /run/netns.
@@ -197,18 +201,14 @@ services:
 
   # Ends the output of `up` with the page's address, and hands the credentials to a user.
   welcome:
-    <<: *limits
-    image: ${SKEIN_IMAGE:-skein}
-    pull_policy: never
+    <<: [*image, *limits]
     entrypoint: [welcome]
     command: []
     network_mode: none
     environment:
       SKEIN_URL: http://127.0.0.1:${SKEIN_HTTP_PORT:-8480}
       NATS_URL: tls://127.0.0.1:${SKEIN_NATS_PORT:-4222}
-    # The scripts are not in the image, because `up` keeps an image that an earlier release has
-    # built.
-    volumes: ['./welcome:/opt/skein/bin:ro', 'keys-client:/keys:ro']
+    volumes: ['keys-client:/keys:ro']
     mem_limit: 32m
     depends_on:
       gateway: { condition: service_healthy }
@@ -216,8 +216,7 @@ services:
 
   # The command line, for one command: docker-compose run --rm skein network list
   skein:
-    <<: *limits
-    image: ${SKEIN_IMAGE:-skein}
+    <<: [*image, *limits]
     profiles: [tools]
     restart: 'no'
     entrypoint: [skein-service, cli]

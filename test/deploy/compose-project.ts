@@ -1,7 +1,8 @@
-// deploy/docker-compose.yml on its own Docker engine: the build folder, the commands that users run, and the state of the containers.
+// docker-compose.yml on its own Docker engine: the build folder, the commands that users run, and
+// the state of the containers.
 
 import { execFile, execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { home } from '../support/skein-command';
@@ -10,6 +11,9 @@ import { LoneEngine } from './lone-engine';
 
 const run = promisify(execFile);
 const limitMs = 240_000;
+/** Nothing listens on this port of a container, so each request to the proxy fails. */
+const proxy = 'http://127.0.0.1:3128';
+const proxies = { default: { httpProxy: proxy, httpsProxy: proxy } };
 
 export interface Container {
   readonly name: string;
@@ -25,16 +29,24 @@ export class ComposeProject {
     private readonly clone: string,
   ) {}
 
-  /** Prepares everything before the first `up`: an engine, base images, and a copy of the clone with built bundles instead of sources. */
+  /**
+   * Prepares everything before the first `up`: an engine, base images, and a copy of the clone with
+   * built bundles instead of sources. Its user has the strictest umask, and is behind a proxy.
+   */
   static async prepare(): Promise<ComposeProject> {
     const engine = await LoneEngine.start();
     try {
       const clone = join(engine.folder, 'clone');
       mkdirSync(clone);
       cpSync(join(home, 'deploy'), join(clone, 'deploy'), { recursive: true });
-      for (const file of ['.dockerignore', '.env']) cpSync(join(home, file), join(clone, file));
+      for (const file of ['.dockerignore', 'docker-compose.yml'])
+        cpSync(join(home, file), join(clone, file));
       const prepared = join(clone, 'prepared');
       execFileSync(process.execPath, [join(home, 'tools/program-folder.mjs'), prepared]);
+      execFileSync('chmod', ['-R', 'go=', clone]);
+      execFileSync('chown', ['-R', '1000:1000', clone]);
+      mkdirSync(join(engine.folder, '.docker'));
+      writeFileSync(join(engine.folder, '.docker/config.json'), JSON.stringify({ proxies }));
       await importBaseImages(engine.client);
       return new ComposeProject(engine, clone);
     } catch (thrown) {
@@ -59,9 +71,8 @@ export class ComposeProject {
     return (await run(nsenter, [...inside, 'sh', '-ec', script, 'sh', ...args], options)).stdout;
   }
 
-  /** Names the file, which must give the same project as the README's commands without it. */
   compose(...args: readonly string[]): Promise<string> {
-    return this.type('docker-compose -f deploy/docker-compose.yml "$@"', ...args);
+    return this.type('docker-compose "$@"', ...args);
   }
 
   /** Runs the clone's own command line, with the variables that the README's commands have set. */
@@ -104,8 +115,10 @@ export class ComposeProject {
     const format = '{{json .Config.Labels}}\t{{json .Config.User}}\t{{json .HostConfig}}';
     const found = (await this.#inspect(format)).map((line) => {
       const [labels, user, host] = line.split('\t').map((part) => JSON.parse(part));
-      const { ReadonlyRootfs: isReadOnly, CapAdd, CapDrop, Privileged, Memory } = host;
-      const isBound = CapDrop?.includes('ALL') && !Privileged && Memory > 0;
+      const { ReadonlyRootfs: isReadOnly, CapAdd, CapDrop, Privileged, Memory, SecurityOpt } = host;
+      const gainsNothing =
+        CapDrop?.includes('ALL') && SecurityOpt.includes('no-new-privileges:true');
+      const isBound = gainsNothing && !Privileged && Memory > 0;
       const limits = { user, isReadOnly: isReadOnly && isBound, adds: CapAdd ?? [] };
       return [labels['com.docker.compose.service'], limits] as const;
     });

@@ -80,7 +80,7 @@ describeWherePossible(lacking, 'docker-compose up', () => {
       'NET_RAW',
       'SYS_ADMIN',
     ]);
-    const image = ['run', '--rm', '--entrypoint', 'find', 'skein'];
+    const image = ['run', '--rm', '--entrypoint', 'find', 'skein:stack-2'];
     const keys = await project.engine.client.run(
       ...image,
       '/authority',
@@ -92,11 +92,31 @@ describeWherePossible(lacking, 'docker-compose up', () => {
     expect(keys).toBe('');
   });
 
+  it('mounts no file of the clone, which SELinux would refuse', async () => {
+    const format = '{{range .Mounts}}{{println .Type}}{{end}}';
+    const types = await project.type('docker inspect --format "$1" $(docker ps -aq)', format);
+    expect(new Set(types.trim().split(/\s+/))).toEqual(new Set(['volume']));
+  });
+
+  it('leaves out no-new-privileges if .env says so, as Docker from snap needs', async () => {
+    const run = 'docker-compose run --rm -T --entrypoint grep skein NoNewPrivs /proc/self/status';
+    const line = `echo SKEIN_NO_NEW_PRIVILEGES=false >.env; ${run}; docker-compose config; rm .env`;
+    const output = await project.type(line);
+    expect(output).toContain('NoNewPrivs:\t0');
+    expect(output).not.toContain('no-new-privileges:true');
+  });
+
+  it('keeps the names of the volumes for -f deploy/docker-compose.yml', async () => {
+    const compose = 'docker-compose -f deploy/docker-compose.yml';
+    const line = `${compose} run --rm -T init; docker volume ls -q; ${compose} down -v`;
+    expect((await project.type(line)).split('\n')).toContain('deploy_authority');
+  });
+
   it('encrypts all connections with TLS, and has a separate user for each service', async () => {
     const users = new Set<string>();
     for (const server of ['nats-1', 'nats-2', 'nats-3']) {
       const ask = (path: string) =>
-        project.inside(server, 1, 'wget', '-q', '-O', '-', `http://127.0.0.1:8222/${path}`);
+        project.inside(server, 1, 'wget', '-Y', 'off', '-qO-', `http://127.0.0.1:8222/${path}`);
       const { connections } = JSON.parse(await ask('connz?auth=1'));
       for (const { tls_version, name, name_tag } of connections) {
         expect({ name, tls_version }).toEqual({ name, tls_version: '1.3' });

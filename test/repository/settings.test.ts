@@ -85,7 +85,7 @@ describe('docs/reference/configuration.md', () => {
   });
 
   it('has what Compose reads, with its defaults', () => {
-    const text = read('deploy/docker-compose.yml');
+    const text = read('docker-compose.yml');
     const reads = namesIn(text, /\$\{((?:SKEIN|OTEL)_\w+:-[^}]*)\}/g);
     const shown = rowsBelow('Compose').map(
       ([name, fallback]) => `${bare(name)}:-${bare(fallback).replace('–', '')}`,

@@ -7,7 +7,7 @@ import { demandChecksum, root, run, SetupError } from './process.mjs';
 
 /**
  * The checksums are those of the archives at https://github.com/nats-io/nats-server/releases and of Debian's packages. With a new version,
- * also raise the image in deploy/docker-compose.yml, and check deploy/licenses/nats-server-modules.txt.
+ * also raise the image in docker-compose.yml, and check deploy/licenses/nats-server-modules.txt.
  */
 export const natsPins = {
   version: '2.15.1',
