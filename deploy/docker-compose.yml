@@ -23,8 +23,13 @@ x-service: &service
   <<: [*image, *limits]
   tmpfs: ['/tmp:size=16m']
   stop_grace_period: 10s
-  healthcheck:
-    { test: [CMD, skein-healthy], interval: 5s, timeout: 5s, retries: 6, start_period: 60s }
+  healthcheck: &healthcheck
+    test: [CMD, skein-healthy]
+    interval: 5s
+    retries: 6
+    # `up` fails as soon as a container is unhealthy, so these times must do for a busy machine.
+    timeout: 15s
+    start_period: 3m
   depends_on:
     init: { condition: service_completed_successfully }
     nats-1: { condition: service_healthy }
@@ -174,13 +179,12 @@ services:
     mem_limit: 256m
     # Not only that it runs: that a leader answers through it.
     healthcheck:
+      <<: *healthcheck
       test:
         - CMD
         - node
         - -e
         - "fetch('http://127.0.0.1:8480/readyz').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"
-      interval: 5s
-      timeout: 5s
       retries: 12
 
   # Hosts. Each is root over the network of its container, and nothing more: no power over files, devices or the machine's network.
