@@ -130,6 +130,10 @@ export class HostAgent {
     });
   }
 
+  get canCarryNetworks(): boolean {
+    return this.#underlay.faults.length === 0;
+  }
+
   /** From here on, the runtimes' calls are accepted. */
   async openPlugins(): Promise<void> {
     const { config, logger } = this;
@@ -287,6 +291,7 @@ export class HostAgent {
     const [discovery, hostServices] = [this.#discovery, this.#hostServices];
     return [
       { faults: tunnelCheck(this.config.vtep) },
+      { faults: () => this.#underlay.faults },
       { faults: () => this.unsaved.faults },
       { connect: (peers) => (peers ? this.#gossip.join(peers) : void this.#gossip.search()) },
       this.runtimes,

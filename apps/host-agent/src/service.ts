@@ -23,6 +23,7 @@ export const hostAgent = service({
     return host;
   },
   identify,
+  isWell: (host) => host.canCarryNetworks,
   module: (_config, _parts, host) => ({
     module: HostAgentModule,
     providers: [{ provide: HostAgent, useValue: host }],

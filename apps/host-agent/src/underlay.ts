@@ -5,8 +5,10 @@ import { networkInterfaces } from 'node:os';
 import {
   gsoMaxBytesOf,
   hostFeatures,
+  kernelLimitsOf,
   missingFeatures,
   noAbilities,
+  overlayRefusal,
   underlayTuning,
   type HostFacts,
   type KernelAbilities,
@@ -82,7 +84,15 @@ export class Underlay {
   }
 
   get kernelLimits(): KernelAbilities['limits'] {
-    return this.#facts.limits;
+    return kernelLimitsOf(this.#facts);
+  }
+
+  /** A host that can't carry the overlay has a fault even while it has no networks. */
+  get faults(): AgentFault[] {
+    const reason = overlayRefusal(this.#facts);
+    if (reason === undefined) return [];
+    const message = `the host can't carry any network: ${reason}. Restart the agent when that is fixed`;
+    return [{ code: 'program_failed', message }];
   }
 
   /** The largest packet for the devices of networks. */
@@ -102,6 +112,8 @@ export class Underlay {
     for (const [feature, reason] of Object.entries(missingFeatures(this.#facts)))
       logger.info({ feature, reason }, 'the host lacks a feature');
     await this.#checkLink();
+    for (const { message } of this.faults)
+      logger.error({ fault: message }, 'the kernel lacks a part');
     if (this.#linkMtu === undefined) logger.warn({ vtep }, 'no link carries the tunnel endpoint');
     if (mayTune && !this.features.includes('big-tcp-capable')) {
       logger.warn({ vtep }, 'the underlay is not tuned: the kernel or the card has no BIG TCP');
@@ -130,7 +142,7 @@ export class Underlay {
     const { vtep, mtu, mayTune, onChange } = this.#options;
     let link = await underlayLinkOf(vtep);
     if (link !== null && mayTune && (await this.#tune(link))) link = await underlayLinkOf(vtep);
-    if (link !== null) this.#facts = { ...this.#facts, devices: link.devices };
+    if (link !== null) this.#facts = { ...this.#facts, link, devices: link.devices };
     const found = mtu ?? link?.mtu;
     if (found === undefined || found === this.#linkMtu) return;
     this.#linkMtu = found;

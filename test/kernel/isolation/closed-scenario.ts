@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { vethName, type OverlayShare } from '@skein/dataplane';
 import { eventually } from '@skein/waiting';
-import { borrowers, underlay4, underlay6 } from './borrowed-addresses';
+import { borrowers, underlay4, underlay6, type Underlay } from './borrowed-addresses';
 import {
   forged,
   forgers,
@@ -311,6 +311,19 @@ async function multicast(
   };
 }
 
+/** Other agents take over with the rules for a kernel without `fib`. */
+async function withoutFib(underlay: Underlay, hosts: OverlayShare['hosts'], network = web) {
+  for (const { id, vtep } of hosts) {
+    const underlayVeth = parseInt(sh(`ip -n ${id} link show eth0`), 10);
+    const limits = JSON.stringify({ lacksFib: true, underlayVeth });
+    const host = new HostProcess(id, vtep, ['4789', `sk-${id}-`, limits]);
+    await host.program(shareOf(id, hosts, [a, b, c], network));
+    host.stop();
+    if (nft(id, ['list', 'ruleset']).includes('fib ')) throw new Error(`${id} still uses fib`);
+  }
+  return borrowers(underlay);
+}
+
 async function observe() {
   const observed: Record<string, unknown> = {};
   const all = [a, b, c];
@@ -326,6 +339,7 @@ async function observe() {
   observed['outsider'] = await outsider(h1, { from: '192.0.2.3', to: '192.0.2.1' });
   observed['tracking'] = await tracking(h1);
   observed['borrowers'] = await borrowers(underlay4);
+  observed['without fib'] = await withoutFib(underlay4, v4);
   await Promise.all([h1.check(), h2.check()]);
   observed['multicast'] = await multicast(h1, h2, all);
   await h2.program(onH2);
@@ -375,6 +389,7 @@ async function observe() {
     }),
   };
   observed['borrowers, v6'] = await borrowers(underlay6);
+  observed['without fib, v6'] = await withoutFib(underlay6, v6, loud);
   for (const host of [w1, w2]) {
     await host.program(none);
     host.stop();

@@ -82,7 +82,9 @@ describeWherePossible(await lackingNamespaces(), 'networks with spoofed and fore
   describe.each([
     ['IPv4', 'borrowers'],
     ['IPv6', 'borrowers, v6'],
-  ])('on an %s underlay with NAT', (_, key) => {
+    ['IPv4 without fib', 'without fib'],
+    ['IPv6 without fib', 'without fib, v6'],
+  ])('on an underlay with NAT and %s', (_, key) => {
     const senders = (part: string, isHeard: boolean): string[] =>
       Object.entries(observed[key]?.[part] as Record<string, boolean>)
         .filter(([, found]) => found === isHeard)

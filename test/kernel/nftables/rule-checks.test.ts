@@ -27,10 +27,10 @@ for (const { title, environment, lacking } of [...(await toolReleases()), ...new
   });
 }
 
-/** Checks the kernel with a current nftables that gets the keyword `vxlan` in place of this name. Returns the warnings. */
-async function checkWithKeyword(name: string): Promise<string[]> {
+/** Checks the kernel with a current nftables that gets another word in place of this name. Returns the warnings. */
+async function checkWithKeyword(name: string, word = 'vxlan'): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-nft-'));
-  const script = `#!/bin/bash\nPATH=${newer[0]?.environment['PATH']} exec nft "\${1//${name}/vxlan}"\n`;
+  const script = `#!/bin/bash\nPATH=${newer[0]?.environment['PATH']} exec nft "\${1//${name}/${word}}"\n`;
   const warnings: string[] = [];
   try {
     writeFileSync(join(folder, 'nft'), script, { mode: 0o755 });
@@ -50,6 +50,15 @@ describeWherePossible(
       await expect(checkWithKeyword('sk-vnis')).rejects.toThrow(
         /^nftables refuses rules that every network needs \(table inet skein-members: syntax error/,
       );
+    });
+
+    it('name the missing module, and stop nothing if that is fib', async () => {
+      // The kernel has the same error for a missing counter as for a missing module.
+      const warnings = await checkWithKeyword(' fib ', ' counter name absent fib ');
+      expect(warnings.filter((text) => /nft_fib_inet .*Ubuntu.*RHEL/.test(text)).sort()).toEqual([
+        expect.stringContaining('cannot have policies'),
+        expect.stringContaining('cannot have published ports or --outbound'),
+      ]);
     });
 
     it('are a warning that names the feature otherwise', async () => {

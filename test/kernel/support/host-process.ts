@@ -17,7 +17,7 @@ export type HostRequest = { share: OverlayShare; tunnel: Tunnel | undefined } | 
 export class HostProcess {
   readonly #child: ChildProcess;
 
-  /** `more`: the VXLAN port and the prefix of namespaces. */
+  /** `more`: the VXLAN port, the prefix of namespaces, and imitated `KernelLimits` as JSON. */
   constructor(name: string, vtep: string, more: readonly string[] = []) {
     this.#child = fork(
       new URL('./overlay-host.js', import.meta.url).pathname,

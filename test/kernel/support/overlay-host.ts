@@ -7,12 +7,16 @@ import { NetlinkKernel } from '@skein/netlink';
 import type { HostRequest, Tunnel } from './host-process';
 import { ReconciledHost } from './reconciled-host';
 
-const [, , self = '', vtep = '', port = '4789', netnsPrefix = `sk-${self}-`] = process.argv;
+const [, , self = '', vtep = '', port = '4789', netnsPrefix = `sk-${self}-`, limits = '{}'] =
+  process.argv;
 let tunnel: Tunnel | undefined;
 const privateKeyOf = (publicKey: string) => tunnel?.privateKeys[publicKey];
 const settings = { self, vtep, vxlanPort: Number(port), netnsPrefix };
 const kernel = new NetlinkKernel({ netnsDir: '/run/netns', netnsPrefix, privateKeyOf });
-const host = new ReconciledHost({ ...settings, ...kernelLimits() }, kernel);
+const host = new ReconciledHost(
+  { ...settings, ...kernelLimits(), ...(JSON.parse(limits) as KernelLimits) },
+  kernel,
+);
 
 /** Asks only what the rules depend on. An agent's trials would slow down each scenario. */
 function kernelLimits(): KernelLimits {

@@ -1,6 +1,7 @@
 // The checks of this machine before `init` and `join`. They change nothing.
 
 import { existsSync } from 'node:fs';
+import { installModules } from '@skein/dataplane';
 import { SkeinError } from '@skein/errors';
 import type { Ports } from '@skein/install';
 import { hostRoutes } from '@skein/netlink';
@@ -36,8 +37,7 @@ const kernelFeatures = {
   VXLAN: 'ip link add name vxlan0 type vxlan id 1 dstport 4789',
 };
 
-const modulesHint =
-  "Install the kernel's modules, and reboot if it has been upgraded. In a container, Skein needs all privileges.";
+const modulesHint = `${installModules}. Reboot if the kernel has been upgraded. In a container, Skein needs all privileges.`;
 
 export async function checkKernel(steps: Steps): Promise<{ hasWireguard: boolean }> {
   const packages = { ip: 'iproute2', ss: 'iproute2', nft: 'nftables', unshare: 'util-linux' };
@@ -53,7 +53,9 @@ export async function checkKernel(steps: Steps): Promise<{ hasWireguard: boolean
   const found = { hasWireguard: await checkWireguard(steps) };
   if (existsSync('/proc/sys/net/bridge')) return found;
   if ((await outputOf('modprobe', '--dry-run', 'br_netfilter')) !== undefined) return found;
-  steps.warn('The kernel lacks the module br_netfilter, which service addresses need');
+  steps.warn(
+    `The kernel lacks the module br_netfilter, which service addresses and policies need. ${installModules}`,
+  );
   return found;
 }
 

@@ -4,14 +4,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { demand, demandEqual, soon } from '../checks';
 import { busyboxArchive, joinCommandIn } from '../host-setup';
 import { addressOf, internetAddress } from '../hosts';
-import { guest, manager, patiently, type Container, type Pair } from './pair';
-
-export interface Check {
-  readonly name: string;
-  /** The other checks build on it: `--only` does not leave it out, and its failure ends the run. */
-  readonly isNeeded?: true;
-  readonly run: (pair: Pair) => Promise<string>;
-}
+import { modules } from './modules';
+import { guest, manager, patiently, type Check, type Container, type Pair } from './pair';
 
 const onManager: Container = { host: manager, name: 'on-manager', network: 'clear' };
 const onGuest: Container = { host: guest, name: 'on-guest', network: 'clear' };
@@ -323,12 +317,7 @@ const reboot: Check = {
   run: async (pair) => {
     const { hosts } = pair;
     await pair.skein(`service publish clear web ${publishedPort}:80`);
-    const bootId = (): Promise<string> => hosts.on(guest, 'cat /proc/sys/kernel/random/boot_id');
-    const before = await bootId();
-    // The command can be ended by the shutdown that it starts.
-    await hosts.try(guest, 'systemctl reboot');
-    await patiently(async () => demand((await bootId()) !== before, 'the guest has not rebooted'));
-    await pair.untilBooted();
+    await pair.reboot();
     for (const container of [onGuest, client, secretOnGuest])
       await patiently(() => pair.addressOf(container));
     await exchange(pair, onGuest, onManager);
@@ -359,4 +348,5 @@ export const checks = [
   fence,
   rest,
   reboot,
+  modules,
 ];

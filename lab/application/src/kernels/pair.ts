@@ -1,10 +1,17 @@
 // A manager on this machine's kernel and a worker in a QEMU guest, with the commands that checks share. Each program that starts in the
 // guest takes up to seconds, so `skein` runs on the manager, and containers are entered without Docker.
 
-import { soon } from '../checks';
+import { demand, soon } from '../checks';
 import type { HostId, Hosts } from '../hosts';
 
 export const [manager, guest] = ['h1', 'h2'] as const;
+
+export interface Check {
+  readonly name: string;
+  /** The other checks build on it: `--only` does not leave it out, and its failure ends the run. */
+  readonly isNeeded?: true;
+  readonly run: (pair: Pair) => Promise<string>;
+}
 
 export interface Container {
   readonly host: HostId;
@@ -31,6 +38,16 @@ export class Pair {
   async untilBooted(): Promise<void> {
     await patiently(() => this.hosts.on(guest, 'true'));
     await this.hosts.on(guest, 'systemctl is-system-running --wait || systemctl is-active docker');
+  }
+
+  async reboot(): Promise<void> {
+    const { hosts } = this;
+    const bootId = (): Promise<string> => hosts.on(guest, 'cat /proc/sys/kernel/random/boot_id');
+    const before = await bootId();
+    // The command can be ended by the shutdown that it starts.
+    await hosts.try(guest, 'systemctl reboot');
+    await patiently(async () => demand((await bootId()) !== before, 'the guest has not rebooted'));
+    await this.untilBooted();
   }
 
   async start({ host, name, network }: Container, options = ''): Promise<void> {

@@ -4,8 +4,8 @@ import { runCheck, type CheckReport } from '../check-report';
 import { addSmallHost, versionsOf, warningsOf } from '../host-setup';
 import { Hosts } from '../hosts';
 import { demandMachine, system, withPackage, type RunOptions } from '../systems';
-import { checks, type Check } from './checks';
-import { guest, manager, Pair } from './pair';
+import { checks } from './checks';
+import { guest, manager, Pair, type Check } from './pair';
 
 /** A guest is the whole distribution of its kernel, with its Docker, systemd and nftables. */
 const distributionOf = { '5.10': 'debian-11', '6.1': 'debian-12', '6.12': 'debian-13' } as const;

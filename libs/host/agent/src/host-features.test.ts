@@ -5,7 +5,9 @@ import type { Change } from '@skein/kernel';
 import {
   gsoMaxBytesOf,
   hostFeatures,
+  kernelLimitsOf,
   missingFeatures,
+  overlayRefusal,
   underlayTuning,
   type HostFacts,
 } from './host-features';
@@ -64,6 +66,7 @@ describe('the trials of a kernel', () => {
     [/bridge-nf-call/, ['domains', 'flows', 'policy', 'services'], 'br_netfilter'],
     [/classid/, ['domains', 'policy'], 'table inet skein-policy'],
     [/numgen/, ['ports', 'services'], 'module nft_numgen'],
+    [/fib /, ['domains', 'outbound', 'policy', 'ports'], 'module nft_fib_inet'],
     [/jhash/, ['ports', 'services'], 'module nft_hash'],
     [/"translation"/, ['outbound', 'ports', 'services'], 'module nf_conntrack_netlink'],
     [/masquerade/, ['host-access', 'outbound', 'ports'], 'module nft_masq'],
@@ -83,6 +86,17 @@ describe('the trials of a kernel', () => {
     const reason = expect.stringContaining('user namespace (Operation not permitted)');
     expect(missing).toEqual({ 'header-writes': reason, 'host-access': reason, ports: reason });
     expect(facts.limits).toEqual({ lacksHeaderWrites: true });
+  });
+
+  it.each([
+    [/fib /, 'veth', 7, undefined],
+    [/fib /, 'bond', undefined, undefined],
+    [/fib /, 'bridge', undefined, expect.stringMatching(/on a bridge, .* nft_fib_inet/)],
+    [/numgen/, 'bridge', undefined, undefined],
+    [/"type":"vxlan"/, 'veth', undefined, expect.stringMatching(/vxlan .*Ubuntu.*RHEL/)],
+  ])('that refuses %s decide about the overlay on a %s', async (refused, type, veth, refusal) => {
+    const facts = { ...(await tryRefusing(refused)).facts, link: { index: 7, type } };
+    expect([kernelLimitsOf(facts).underlayVeth, overlayRefusal(facts)]).toEqual([veth, refusal]);
   });
 
   it('blame no module for another error', async () => {

@@ -4,7 +4,7 @@
 // but that is much slower than 64 KiB with the card's help. So Skein's devices never take more than the underlay's do now.
 
 import { maxReasonLength, type Feature, type NeededFeature } from '@skein/contracts';
-import { bigTcpBytes } from '@skein/dataplane';
+import { bigTcpBytes, type KernelLimits } from '@skein/dataplane';
 import type { KernelAbilities } from './kernel-abilities';
 
 /** A device that the underlay's packets pass. */
@@ -19,6 +19,8 @@ export interface HostFacts extends KernelAbilities {
   readonly hasIpv6: boolean;
   /** What runs WireGuard. Absent: nothing can. */
   readonly wireguard?: 'module' | 'program' | undefined;
+  /** The link with the tunnel address. Absent: not found yet. */
+  readonly link?: { readonly index: number; readonly type?: string | undefined };
   /** Empty: unknown. */
   readonly devices: readonly DeviceLimits[];
 }
@@ -40,6 +42,19 @@ export function underlayTuning(facts: HostFacts): number | null {
 /** For Skein's own devices. Undefined: the kernel knows only its default. */
 export function gsoMaxBytesOf(facts: HostFacts): number | undefined {
   return facts.takesBigTcp ? (limitOf(facts, 'gsoMaxBytes') ?? usualBytes) : undefined;
+}
+
+export function kernelLimitsOf({ limits, link }: HostFacts): KernelLimits {
+  if (!limits.lacksFib) return limits;
+  return { ...limits, underlayVeth: link?.type === 'veth' ? link.index : undefined };
+}
+
+/** Returns why the host can't carry any network, or undefined if it can. */
+export function overlayRefusal({ refusals, link }: HostFacts): string | undefined {
+  if (refusals.overlay !== undefined) return refusals.overlay;
+  // Local containers may be on that bridge too, so the filter drops all frames from it.
+  if (refusals.fib === undefined || link?.type !== 'bridge') return undefined;
+  return `its tunnel address is on a bridge, and ${refusals.fib}`;
 }
 
 /** Returns why the host lacks each feature, or undefined. A new feature must name its trial here. */

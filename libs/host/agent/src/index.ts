@@ -27,7 +27,9 @@ export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbe
 export {
   gsoMaxBytesOf,
   hostFeatures,
+  kernelLimitsOf,
   missingFeatures,
+  overlayRefusal,
   underlayTuning,
   type HostFacts,
 } from './host-features';

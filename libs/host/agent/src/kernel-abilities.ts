@@ -1,12 +1,11 @@
 // Finds out what a kernel can do by trying it. Its version does not tell: distributions leave out modules and port features back.
 
-import { isFirewall, type Change, type Kernel, type KernelObject } from '@skein/kernel';
+import { isFirewall, nftScript, type Change, type Kernel, type KernelObject } from '@skein/kernel';
 import {
   deviceTrials,
-  headerWrites,
+  findLimits,
   lackingPart,
   lackOfModule,
-  lackOfPart,
   meansAbsence,
   trials,
   trialSteps,
@@ -23,7 +22,7 @@ export interface KernelAbilities {
   /** The trials ran with these limits, so networks must be programmed with them too. */
   readonly limits: KernelLimits;
   /** The reason for each trial that has failed. */
-  readonly refusals: Readonly<Partial<Record<Trial | 'header-writes', string>>>;
+  readonly refusals: Readonly<Partial<Record<Trial | 'header-writes' | 'fib', string | undefined>>>;
 }
 
 /** Returns the abilities of a kernel that has passed no trial. */
@@ -62,9 +61,8 @@ class TrialRun {
     const takesBigTcp = (await this.#attempt([bigTcp])) === undefined;
     const noDevice = await this.#refusal([takesBigTcp ? [bridge] : [bridge, vxlan]]);
     if (noDevice !== undefined) return noAbilities(noDevice);
-    const noWrites = await lackOfPart(headerWrites, this.netns, this.#attempt);
-    const limits: KernelLimits = noWrites === undefined ? {} : { lacksHeaderWrites: true };
-    const refusals: Record<string, string> = noWrites ? { 'header-writes': noWrites } : {};
+    const { limits, refusals: ofParts } = await findLimits(this.netns, this.#attempt);
+    const refusals: Record<string, string | undefined> = ofParts;
     for (const trial of trials) {
       const refusal = await this.#refusal(trialSteps(trial, this.netns, limits));
       if (refusal === undefined) continue;
@@ -88,7 +86,7 @@ class TrialRun {
   async #reason(changes: readonly Change[], at: number, error: string): Promise<string> {
     const { object } = changes[at] as Change;
     if (isFirewall(object)) {
-      const lack = await lackingPart(changes, this.netns, this.#attempt);
+      const lack = await lackingPart(nftScript(changes), this.netns, this.#attempt);
       return lack ?? `the kernel refuses the table ${object.table} (${error})`;
     }
     const module = moduleOf(object);

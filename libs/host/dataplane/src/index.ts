@@ -60,10 +60,11 @@ export type {
 } from './share';
 export { bigTcpBytes, deviceTrials, trials, trialSteps, tried, type Trial } from './trials';
 export {
+  findLimits,
   headerWrites,
+  installModules,
   lackingPart,
   lackOfModule,
-  lackOfPart,
   meansAbsence,
   type Attempt,
 } from './kernel-parts';

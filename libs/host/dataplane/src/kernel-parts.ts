@@ -1,7 +1,8 @@
 // Names the part that a kernel lacks. For each missing module, nftables only says "No such file or
 // directory". So after a refusal, the parts that the refused rules use are tried one at a time.
 
-import { nftScript, type Change } from '@skein/kernel';
+import type { Change } from '@skein/kernel';
+import type { KernelLimits } from './share';
 import { tableWith } from './tables';
 import { tried } from './trials';
 
@@ -21,6 +22,12 @@ export const headerWrites: KernelPart = {
   rule: 'ip ttl 1 ip ttl set 2',
 };
 
+const fib: KernelPart = {
+  module: 'nft_fib_inet',
+  usedBy: /^add rule inet .* fib /,
+  rule: 'fib daddr type local',
+};
+
 const parts: readonly KernelPart[] = [
   { module: 'nf_tables', usedBy: /^add /, rule: 'accept' },
   ...['netdev', 'bridge'].map((family) => ({
@@ -31,7 +38,7 @@ const parts: readonly KernelPart[] = [
   })),
   headerWrites,
   { module: 'nft_ct', usedBy: / (ct|notrack)\b/, rule: 'ct state new' },
-  { module: 'nft_fib_inet', usedBy: /^add rule inet .* fib /, rule: 'fib daddr type local' },
+  fib,
   { module: 'nft_numgen', usedBy: / numgen /, rule: 'meta mark set numgen random mod 2' },
   { module: 'nft_hash', usedBy: / jhash /, rule: 'meta mark set jhash ip saddr mod 2' },
   { module: 'nft_reject_inet', usedBy: / reject\b/, rule: 'meta mark 1 reject' },
@@ -44,15 +51,17 @@ const parts: readonly KernelPart[] = [
 /** Applies changes in a namespace for trials. Returns the kernel's error, if there is one. */
 export type Attempt = (changes: readonly Change[]) => Promise<string | undefined>;
 
+/** Without the version, a package manager may fetch the modules of a newer kernel. */
+export const installModules =
+  'Install linux-modules-$(uname -r) and linux-modules-extra-$(uname -r) on Ubuntu, ' +
+  'or kernel-modules-extra-$(uname -r) on RHEL';
+
 export function lackOfModule(module: string, error: string): string {
-  return (
-    `the kernel lacks the module ${module} (${error}). Install linux-modules-$(uname -r) and ` +
-    'linux-modules-extra-$(uname -r) on Ubuntu, or kernel-modules-extra-$(uname -r) on RHEL'
-  );
+  return `the kernel lacks the module ${module} (${error}). ${installModules}`;
 }
 
 /** Returns why the kernel refuses the part, or undefined if it has the part. */
-export async function lackOfPart(
+async function lackOfPart(
   { family = 'inet', rule, isNat, module }: KernelPart,
   netns: string,
   attempt: Attempt,
@@ -67,18 +76,28 @@ export async function lackOfPart(
   return module !== undefined && meansAbsence(error) ? lackOfModule(module, error) : error;
 }
 
+/** Tries the parts that the overlay can do without. Also returns why the kernel refuses each. */
+export async function findLimits(netns: string, attempt: Attempt) {
+  const noWrites = await lackOfPart(headerWrites, netns, attempt);
+  const noFib = await lackOfPart(fib, netns, attempt);
+  const limits: KernelLimits = {
+    ...(noWrites !== undefined && { lacksHeaderWrites: true }),
+    ...(noFib !== undefined && { lacksFib: true }),
+  };
+  return { limits, refusals: { 'header-writes': noWrites, fib: noFib } };
+}
+
 /** Other errors, such as a lack of permission or of memory, say nothing about modules. */
 export const meansAbsence = (error: string): boolean =>
   !error.includes('libnftables') &&
   /No such file|not supported|NOSUPPORT|Unknown device type|lacks the setting/i.test(error);
 
-/** Returns why the kernel refuses the first part that these firewall changes use and it lacks. */
+/** Returns why the kernel refuses the first part that these nft commands use and it lacks. */
 export async function lackingPart(
-  refused: readonly Change[],
+  commands: readonly string[],
   netns: string,
   attempt: Attempt,
 ): Promise<string | undefined> {
-  const commands = nftScript(refused);
   for (const part of parts) {
     if (!commands.some((command) => part.usedBy.test(command))) continue;
     const lack = await lackOfPart(part, netns, attempt);

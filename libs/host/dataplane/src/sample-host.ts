@@ -6,6 +6,7 @@ import { bareAddress } from './address-text';
 import { DesiredState } from './desired-state';
 import { guardedNetworks, guardRenewal } from './overlay/fencing';
 import type {
+  KernelLimits,
   OverlayEndpoint,
   OverlayNetwork,
   OverlayService,
@@ -161,8 +162,8 @@ export interface SampleTable {
 }
 
 /** A table that several namespaces have is listed for each. */
-export function sampleTables(): SampleTable[] {
-  const steps = sampleChanges();
+export function sampleTables(limits: KernelLimits = {}): SampleTable[] {
+  const steps = sampleChanges(sampleShare, { ...sampleSettings, ...limits });
   return steps[0].flatMap(({ object: own }) => {
     if (own.kind !== 'table') return [];
     const { netns, table } = own;

@@ -118,6 +118,10 @@ export interface OverlayBackend {
 export interface KernelLimits {
   /** Rules can't write to a packet's headers, as in a user namespace. NAT still works. */
   readonly lacksHeaderWrites?: true | undefined;
+  /** Rules can't look up routes: the module `nft_fib_inet` is missing. */
+  readonly lacksFib?: true | undefined;
+  /** Only without `fib`: the index of the link with the VTEP, if that is a veth. */
+  readonly underlayVeth?: number | undefined;
 }
 
 /** Settings of one host. */

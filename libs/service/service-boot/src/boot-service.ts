@@ -68,6 +68,8 @@ export interface BootOptions<S extends z.ZodObject, Prepared = undefined> {
     logger: ServiceLogger,
     atStop: ServiceParts['atStop'],
   ) => Promise<Prepared>;
+  /** False keeps the health file from being renewed, as a lost connection to NATS does. */
+  readonly isWell?: (prepared: Prepared) => boolean;
   /** The process has work without NATS, so it waits for a server without a limit instead of exiting. */
   readonly runsWithoutNats?: true;
   /** The app's Nest module, with the providers that only this function can make. */
@@ -237,7 +239,10 @@ async function startAll<S extends z.ZodObject, Prepared>(
   await messenger.flush();
   const { healthFile } = common;
   if (healthFile === undefined) return;
-  const end = keepHealthFile(healthFile, () => messenger.connected);
+  const end = keepHealthFile(
+    healthFile,
+    () => messenger.connected && options.isWell?.(prepared) !== false,
+  );
   closers.push(async () => end());
 }
 

@@ -23,6 +23,12 @@ afterEach(() => {
 });
 
 describe('a health file', () => {
+  it('is not written for a service that starts unwell', () => {
+    const end = keepHealthFile(path, () => false);
+    expect(existsSync(path)).toBe(false);
+    end();
+  });
+
   it('is updated only while the service is healthy', () => {
     const end = keepHealthFile(path, () => isWell);
     age();

@@ -9,7 +9,7 @@ export const healthEveryMs = 2_000;
 
 /** Updates the file until the returned function is called, which deletes it. Throws if the file can't be written. */
 export function keepHealthFile(path: string, isWell: () => boolean): () => void {
-  writeMarker(path);
+  if (isWell()) writeMarker(path);
   const timer = setInterval(() => {
     if (!isWell()) return;
     try {

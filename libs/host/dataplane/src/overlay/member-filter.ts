@@ -129,10 +129,10 @@ export function tunnelFilter(vnis: readonly number[], settings: OverlaySettings)
 }
 
 function ofHost(vnis: readonly number[], settings: OverlaySettings): KernelObject[] {
-  const { vtep, vxlanPort } = settings;
+  const { vtep } = settings;
   const own = inHost('underlay', settings);
   const chains = {
-    ...underlayRules(vtep, vxlanPort),
+    ...underlayRules(settings),
     'sk-vxlan': byNetwork(vnis),
     'sk-vnis': [`${vniBits} { ${vnis.join(', ')} } ${dropStranger}`],
   };

@@ -5,6 +5,8 @@
 // Trap: a rule can't rely on the VNI that it sees. Any socket can pass several datagrams as one packet (UDP_SEGMENT),
 // which the kernel splits after the last hook, and a rule sees only the first.
 
+import type { OverlaySettings } from '../share';
+
 /**
  * What the rules have found out about a packet. It is kept in the packet's priority, because the kernel clears the mark
  * when a frame enters a network's namespace. The last four bits, by which queues choose a band, stay 0.
@@ -46,15 +48,25 @@ export function familyOf(address: string): (typeof families)[number] {
 export const strangers = 'sk-strangers';
 export const dropStranger = `counter name ${strangers} drop`;
 
+/** Returns the matches for packets in which a local container claims the address of a peer. */
+function forgedSources({ vtep, lacksFib, underlayVeth }: OverlaySettings): string[] {
+  const { header, peers } = familyOf(vtep);
+  // Only on the kinds of links that containers are behind: other links may have asymmetric routes.
+  const claims = `meta iifkind { "bridge", "veth" } ${header} saddr`;
+  if (!lacksFib) return [`fib saddr . iif oif missing ${claims} @${peers}`];
+  // Without the routes, no such link is trusted, except the one of a host that is a container.
+  if (underlayVeth === undefined) return [`${claims} @${peers}`];
+  return [`iif != ${underlayVeth} ${claims} @${peers}`, `${claims} ${vtep}`];
+}
+
 /**
  * The rules by chain. In each hook, those for real frames come first. Two more chains list the host's networks: `sk-vxlan` checks their frames
  * against their members, and `sk-vnis` drops them.
  */
-export function underlayRules(local: string, vxlanPort: number): Record<string, string[]> {
+export function underlayRules(settings: OverlaySettings): Record<string, string[]> {
+  const { vtep: local, vxlanPort } = settings;
   const { header, peers } = familyOf(local);
   const isVxlan = `udp dport ${vxlanPort}`;
-  // Only on the kinds of links that containers are behind: other links may have asymmetric routes.
-  const isFromWrongLink = 'fib saddr . iif oif missing meta iifkind { "bridge", "veth" }';
   // A VXLAN device wraps an Ethernet frame, whose header stays readable; a socket's packet has none yet. Asking only for
   // a socket would also drop what this host's programs send through the VXLAN devices of other products.
   const isFromDevice = `meta priority != ${tags.forwarded} @ll,0,8 >= 0`;
@@ -71,7 +83,7 @@ export function underlayRules(local: string, vxlanPort: number): Record<string, 
     forward: [`${isVxlan} meta priority set ${tags.forwarded}`],
     postrouting: [`${isVxlan} ${isFromDevice} accept`, `${isVxlan} goto sk-leaving`],
     'sk-arriving': [
-      `${isFromWrongLink} ${header} saddr @${peers} ${dropStranger}`,
+      ...forgedSources(settings).map((match) => `${match} ${dropStranger}`),
       `${header} daddr ${local} notrack meta priority set ${tags.direct} accept`,
     ],
     'sk-leaving': [
