@@ -1,4 +1,4 @@
-// Newer kernels refuse rules that write headers in a user namespace. These tests hold on both kinds.
+// Newer kernels refuse rules that write headers in a user namespace. Older ones pass too.
 
 import { beforeAll, expect, it } from '@jest/globals';
 import { spawnSync } from 'node:child_process';

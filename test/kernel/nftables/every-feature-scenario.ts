@@ -3,6 +3,7 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { tryKernel } from '@skein/agent';
 import { isFirewall, nftScript, type Change, type KernelFault } from '@skein/kernel';
 import { NetlinkKernel } from '@skein/netlink';
 import {
@@ -34,6 +35,7 @@ function startAgent(): ReconciledHost {
 
 async function everyFeature() {
   const host = startAgent();
+  const { refusals } = await tryKernel(host.kernel, sampleSettings);
   host.reconciler.tunnelPlan = sampleTunnel(makeKey);
   const made = await host.program(sampleShare);
   const renewal = await host.openGuards();
@@ -41,7 +43,7 @@ async function everyFeature() {
   host.reconciler.tunnelPlan = undefined;
   const gone = await host.program({ hosts: [], networks: [], endpoints: [] });
   await host.kernel.close();
-  return { made, renewal, again, gone };
+  return { refusals, made, renewal, again, gone };
 }
 
 /** A fenced network with a policy, so that each packet passes a member filter, a source filter, a guard and a policy. */

@@ -40,6 +40,10 @@ for (const { title, environment, lacking } of [oldest, own, ...(await newerNftab
         );
       });
 
+      it('passes the trials of an agent', () => {
+        expect(observed.refusals).toEqual({});
+      });
+
       it('loads, reads back without drift, and is removed', () => {
         expect(observed.made.changes).toContain('put table ip skein-relay');
         expect([observed.made.faults, observed.renewal, observed.gone.faults]).toEqual([

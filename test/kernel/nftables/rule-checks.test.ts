@@ -27,7 +27,7 @@ for (const { title, environment, lacking } of [...(await toolReleases()), ...new
   });
 }
 
-/** Checks the kernel with a current nftables that gets another word in place of this name. Returns the warnings. */
+/** Returns the warnings of the check, if nftables gets another word in place of this name. */
 async function checkWithKeyword(name: string, word = 'vxlan'): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-nft-'));
   const script = `#!/bin/bash\nPATH=${newer[0]?.environment['PATH']} exec nft "\${1//${name}/${word}}"\n`;

@@ -57,7 +57,7 @@ export function overlayRefusal({ refusals, link }: HostFacts): string | undefine
   return `its tunnel address is on a bridge, and ${refusals.fib}`;
 }
 
-/** Returns why the host lacks each feature, or undefined. A new feature must name its trial here. */
+/** Returns why the host lacks each feature, or undefined. A new feature must name its trial. */
 function reasonsOf(facts: HostFacts): Record<NeededFeature, string | undefined> {
   const { refusals, wireguard, hasIpv6 } = facts;
   const noWireguard = 'install the kernel module wireguard, or the package wireguard-go';

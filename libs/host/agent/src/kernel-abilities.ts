@@ -4,6 +4,7 @@ import { isFirewall, nftScript, type Change, type Kernel, type KernelObject } fr
 import {
   deviceTrials,
   findLimits,
+  headerWrites,
   lackingPart,
   lackOfModule,
   meansAbsence,
@@ -64,7 +65,10 @@ class TrialRun {
     const { limits, refusals: ofParts } = await findLimits(this.netns, this.#attempt);
     const refusals: Record<string, string | undefined> = ofParts;
     for (const trial of trials) {
-      const refusal = await this.#refusal(trialSteps(trial, this.netns, limits));
+      const steps = trialSteps(trial, this.netns, limits);
+      // A refused transaction is repeated in many parts, which would slow down each start.
+      const isKnown = limits.lacksHeaderWrites && steps.flat().some(writesHeader);
+      const refusal = isKnown ? ofParts['header-writes'] : await this.#refusal(steps);
       if (refusal === undefined) continue;
       if (trial === 'overlay') return noAbilities(refusal);
       refusals[trial] = refusal;
@@ -91,8 +95,13 @@ class TrialRun {
     }
     const module = moduleOf(object);
     if (module !== undefined && meansAbsence(error)) return lackOfModule(module, error);
+    if (object.kind === 'sysctl') return error;
     return `the kernel refuses a ${object.kind === 'rule' ? 'routing rule' : object.kind} (${error})`;
   }
+}
+
+function writesHeader({ object }: Change): boolean {
+  return object.kind === 'chain' && object.rules.some((rule) => headerWrites.usedBy.test(rule));
 }
 
 function moduleOf(object: KernelObject): string | undefined {

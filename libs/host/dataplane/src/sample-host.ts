@@ -1,4 +1,5 @@
-// A host that uses every feature. `init` and `join` load its rules to find out whether a machine takes them, and tests program it.
+// A host that uses every feature. Agents, `init` and `join` load its rules to find out whether a
+// machine takes them, and tests program it.
 
 import { isFirewall, nftScript, type Change } from '@skein/kernel';
 import { hasPolicy, parseRule, usesTunnel } from '@skein/share';
