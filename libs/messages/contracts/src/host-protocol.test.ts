@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/errors';
 import type { Contract } from './contract';
 import { protocolVersionOf, RegistryProtocol } from './host-protocol';
-import { heartbeatContract } from './hosts';
+import { heartbeatContract, registerHostContract } from './hosts';
 import { declareNetworkContract, describeOwnContract } from './own-endpoints';
 
 /** By version: the fields of these tests that a registry does not know. */
@@ -11,6 +11,7 @@ const unknownFields = [
   ['version', 'listings', 'engine', 'protocolVersion'],
   ['protocolVersion'],
   [],
+  ['missingFeatures'],
 ];
 
 class Host {
@@ -66,6 +67,11 @@ describe('a host', () => {
     host.registryVersion = 3;
     await host.greet();
     expect(await host.describe()).toEqual(['name', 'listings']);
+  });
+
+  it('registers at a registry of version 4 without the reasons for missing features', async () => {
+    const request = { machine: 'a', missingFeatures: {} };
+    expect(await new Host(4).ask(registerHostContract, request)).toEqual(['machine']);
   });
 
   it('does not shorten a request that would get another meaning', async () => {

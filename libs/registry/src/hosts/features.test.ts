@@ -79,6 +79,15 @@ describe.each<[string, Partial<NetworkRecord>]>([
   const others = all.filter((each) => each !== feature);
   beforeEach(() => world.network('n1', 'web', fields));
 
+  it('gives the reason that the host has registered, until it registers without one', async () => {
+    const missingFeatures = { [feature]: 'its own reason' };
+    await world.host('h1', { features: others, missingFeatures });
+    expect(shown('h1').missingFeatures).toEqual(missingFeatures);
+    await expect(world.attach('web', 'h1')).rejects.toThrow(/: its own reason$/);
+    await world.host('h1', { features: all });
+    expect(shown('h1').missingFeatures).toBeUndefined();
+  });
+
   it('refuses endpoints on a host without it, which other networks can still use', async () => {
     await world.network('n2', 'plain', { vni: 101 });
     await world.host('h1', { features: others });
