@@ -71,7 +71,7 @@ describe('the trials of a kernel', () => {
     [/"translation"/, ['outbound', 'ports', 'services'], 'module nf_conntrack_netlink'],
     [/masquerade/, ['host-access', 'outbound', 'ports'], 'module nft_masq'],
     [/"rule".*"routeTable":83/, ['host-access', 'ports'], 'routing rule'],
-    [/"type":"vxlan"/, everything, 'module vxlan'],
+    [/"type":"bridge"/, everything, 'module bridge'],
     [/netdev/, everything, 'family netdev'],
     [/"namespace"/, everything, "can't create a network namespace"],
   ])('that refuses %s leave out %j', async (refused, features, reason) => {
@@ -93,10 +93,16 @@ describe('the trials of a kernel', () => {
     [/fib /, 'bond', undefined, undefined],
     [/fib /, 'bridge', undefined, expect.stringMatching(/on a bridge, .* nft_fib_inet/)],
     [/numgen/, 'bridge', undefined, undefined],
-    [/"type":"vxlan"/, 'veth', undefined, expect.stringMatching(/vxlan .*Ubuntu.*RHEL/)],
   ])('that refuses %s decide about the overlay on a %s', async (refused, type, veth, refusal) => {
     const facts = { ...(await tryRefusing(refused)).facts, link: { index: 7, type } };
     expect([kernelLimitsOf(facts).underlayVeth, overlayRefusal(facts)]).toEqual([veth, refusal]);
+  });
+
+  it.each([
+    ['Unknown device type', expect.stringMatching(/module vxlan .*Ubuntu.*RHEL/)],
+    ['File exists', undefined],
+  ])('tell from "%s" whether it has VXLAN', async (error, refusal) => {
+    expect(overlayRefusal((await tryRefusing(/"type":"vxlan"/, error)).facts)).toEqual(refusal);
   });
 
   it('blame no module for another error', async () => {

@@ -58,9 +58,13 @@ class TrialRun {
   ) {}
 
   async abilities(settings: OverlaySettings): Promise<KernelAbilities> {
-    const { bridge, vxlan, bigTcp } = deviceTrials(this.netns, settings);
-    const takesBigTcp = (await this.#attempt([bigTcp])) === undefined;
-    const noDevice = await this.#refusal([takesBigTcp ? [bridge] : [bridge, vxlan]]);
+    const { bridge, bigTcp } = deviceTrials(this.netns, settings);
+    const noBigTcp = await this.#attempt([bigTcp]);
+    // Other errors concern only the size, or a VNI that another program uses.
+    if (noBigTcp?.includes('Unknown device type'))
+      return noAbilities(lackOfModule('vxlan', noBigTcp));
+    const takesBigTcp = noBigTcp === undefined;
+    const noDevice = await this.#refusal([[bridge]]);
     if (noDevice !== undefined) return noAbilities(noDevice);
     const { limits, refusals: ofParts } = await findLimits(this.netns, this.#attempt);
     const refusals: Record<string, string | undefined> = ofParts;

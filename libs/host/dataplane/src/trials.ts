@@ -70,7 +70,6 @@ export function deviceTrials(netns: string, { vtep, vxlanPort }: OverlaySettings
   const mac = '02:00:00:00:00:01';
   return {
     bridge: tried({ ...link, type: 'bridge', name: bridgeName, mac, isUp: false }),
-    vxlan: tried(vxlan),
     bigTcp: tried({ ...vxlan, gsoMaxBytes: bigTcpBytes }),
   };
 }
