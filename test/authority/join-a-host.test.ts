@@ -20,6 +20,14 @@ import { examineAll } from '../../apps/cli/src/doctor/doctor';
 import { contactCluster, demandDatagrams } from '../../apps/cli/src/machine/gateway-contact';
 import { refusingPort } from '../support/refusing-port';
 import { home } from '../support/skein-command';
+import { itWherePossible } from '../support/where-possible';
+import { lackingWireguard } from '../support/wireguard';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+
+/** The agents run in this machine's own namespaces. Only root can read their firewall. */
+const lackingRights = process.getuid?.() === 0 ? await lackingNamespaces() : 'needs root';
+const itAsRoot = itWherePossible(lackingRights);
+const canEncrypt = (lackingRights ?? (await lackingWireguard())) === null;
 
 const run = promisify(execFile);
 const adminToken = 'an-admin-token-of-this-test';
@@ -136,7 +144,7 @@ describe('a host can join', () => {
     await upWithin('h4');
   });
 
-  it('after `agent install`, started by its systemd unit', async () => {
+  itAsRoot('after `agent install`, started by its systemd unit', async () => {
     const root = join(folder, 'root');
     const token = await tokenFor('h6');
     const files = ['--creds', authority('join.creds'), '--settings', authority('agent.env')];
@@ -206,7 +214,9 @@ describe('a machine with the token of `skein join`', () => {
     const contact = await contactCluster(token, host.vtep);
     const enrol = (more = {}) =>
       contact.api.post('/v1/enrolments', { ...host, token: token.joinToken, ...more });
-    expect(await enrol()).toEqual({
+    const { hostsWithoutTunnel, ...answer } = await enrol();
+    if (canEncrypt) expect(hostsWithoutTunnel).toBeUndefined();
+    expect(answer).toEqual({
       ...enrolment,
       peers: expect.any(Array),
       overlaps: [],

@@ -73,7 +73,7 @@ const signature = `
 
 for (const program of ['gpgv', 'gpg']) {
   const lacking =
-    spawnSync(program, ['--version']).status === 0 ? null : `not installed: ${program}`;
+    spawnSync(program, ['--version']).status === 0 ? null : `not installed: apt install ${program}`;
   describeWherePossible(lacking, `install.sh with only ${program}`, () => {
     const signed = { key: releaseKey, sums: 'sums\n', signature };
     it.each([

@@ -10,18 +10,20 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { keys, type AccessRecord } from '@skein/contracts';
 import { PutRequest } from '@skein/etcd-protocol';
-import { EtcdCluster } from '@skein/harness/etcd';
+import { EtcdCluster, lacksEtcd } from '@skein/harness/etcd';
 import { seededRandom } from '@skein/swim';
 import { eventually } from '@skein/waiting';
 import { freePort } from '@skein/free-port';
 import { BackupReader } from '../../apps/cli/src/backup/backup-reader';
 import { clusterId, ConsensusCluster, replicaIds } from '../consensus/consensus-cluster';
 import { clientProgram } from '../support/client-programs';
-import { describeWherePossible } from '../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../support/where-possible';
 import { compareStores } from './comparison';
 import { EtcdClient } from './etcd-client';
 import { describeLikeEtcd } from './like-etcd';
 import { startTraefik } from './traefik';
+
+skipFileIf(process.env['SKEIN_ETCD'] === undefined ? lacksEtcd : null);
 
 const requests = Number(process.env['SKEIN_ETCD_REQUESTS'] ?? 300);
 const seed = Number(process.env['SKEIN_ETCD_SEED'] ?? 1);

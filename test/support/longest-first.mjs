@@ -4,8 +4,10 @@ import { createRequire } from 'node:module';
 
 const { default: Sequencer } = createRequire(import.meta.url)('@jest/test-sequencer');
 
-/** Files in test/, the longest first. All others follow in Jest's own order. */
+/** The longest files, in order. All others follow in Jest's own order. */
 const longest = [
+  'uses/src/every-order',
+  'outages/sequences',
   'docker/runtimes.trial',
   'docker/swarm.trial',
   'docker/names.trial',
@@ -16,7 +18,7 @@ const longest = [
   'leases/leases',
   'kernel/drift/drift',
   'kernel/isolation/closed',
-].map((name) => `/test/${name}.test.ts`);
+].map((name) => `/${name}.test.ts`);
 
 const placeOf = ({ path }) => {
   const place = longest.findIndex((name) => path.endsWith(name));

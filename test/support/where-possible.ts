@@ -1,7 +1,7 @@
 // Tests that need a feature of the machine, such as loop devices or mounts. If it is missing they
 // are skipped, and `skein test` lists the reason. A reason says what to install, if that helps.
 
-import { describe } from '@jest/globals';
+import { describe, it } from '@jest/globals';
 
 /** `lacking`: what is missing on this machine, or null. */
 export function describeWherePossible(
@@ -16,4 +16,15 @@ export function describeWherePossible(
 /** Skips all tests and hooks of the calling file, which environment.mjs carries out. */
 export function skipFileIf(lacking: string | null): void {
   if (lacking !== null) process.env['TEST_SKIP_REASON'] ??= lacking;
+}
+
+/** Returns an `it` for single tests that need what may be lacking. */
+export function itWherePossible(
+  lacking: string | null,
+): (title: string, test: () => unknown) => void {
+  return (title, test) => {
+    const run = async (): Promise<void> => void (await test());
+    if (lacking === null) it(title, run);
+    else it.skip(`${title} [skipped: ${lacking}]`, run);
+  };
 }

@@ -9,7 +9,8 @@ for (const { title, environment, lacking } of await toolReleases()) {
     let observed: Observations;
 
     beforeAll(async () => {
-      const LD_LIBRARY_PATH = ['/run', environment['LD_LIBRARY_PATH'] ?? []].flat().join(':');
+      const libraries = environment['LD_LIBRARY_PATH'] ?? process.env['LD_LIBRARY_PATH'];
+      const LD_LIBRARY_PATH = ['/run', libraries ?? []].flat().join(':');
       observed = await runScenario('netlink/netlink-scenario', [], {
         ...environment,
         LD_LIBRARY_PATH,

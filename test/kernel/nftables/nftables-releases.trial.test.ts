@@ -1,11 +1,13 @@
 // Programs the kernel with the libnftables of each release of Debian, from 0.9.8 on.
 
 import { beforeAll, expect, it } from '@jest/globals';
-import { describeWherePossible } from '../../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../../support/where-possible';
 import { lackingWireguard } from '../../support/wireguard';
 import type { Observations as OfEveryFeature } from './every-feature-scenario';
-import { runScenario } from '../support/run-scenario';
+import { runScenario, lackingHeaderWrites } from '../support/run-scenario';
 import { newerNftables, oldNft, toolReleases } from '../support/tool-releases';
+
+skipFileIf(await lackingHeaderWrites());
 
 interface Programmed {
   readonly changes: readonly string[];

@@ -11,7 +11,7 @@ import { describeWherePossible } from '../../support/where-possible';
 import { newerNftables, toolReleases } from '../support/tool-releases';
 
 const ownPath = process.env['PATH'];
-const lackingRoot = process.getuid?.() === 0 ? null : 'it needs root';
+const lackingRoot = process.getuid?.() === 0 ? null : 'needs root';
 const newer = await newerNftables();
 
 afterEach(() => {

@@ -1,10 +1,12 @@
 import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
-import { describeWherePossible } from '../../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../../support/where-possible';
 import { resetOrContinued, separateClients } from '../support/answers';
 import type { Observations } from './policy-scenario';
-import { runScenario } from '../support/run-scenario';
+import { runScenario, lackingHeaderWrites } from '../support/run-scenario';
 import { toolReleases } from '../support/tool-releases';
+
+skipFileIf(await lackingHeaderWrites());
 
 const noModule = existsSync('/proc/sys/net/bridge') ? null : 'not loaded: modprobe br_netfilter';
 const [refused, reset] = ['ECONNREFUSED', 'ECONNRESET'];

@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
-import { describeWherePossible } from '../../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../../support/where-possible';
 import {
   answers,
   answersOf,
@@ -9,8 +9,10 @@ import {
   separateClients,
 } from '../support/answers';
 import type { Observations } from './ports-scenario';
-import { runScenario } from '../support/run-scenario';
+import { runScenario, lackingHeaderWrites } from '../support/run-scenario';
 import { toolReleases } from '../support/tool-releases';
+
+skipFileIf(await lackingHeaderWrites());
 
 const noModule = existsSync('/proc/sys/net/bridge') ? null : 'not loaded: modprobe br_netfilter';
 const from = (...backends: string[]) => answers(backends, '192.0.2.4', 'fd99::4');

@@ -1,10 +1,12 @@
 import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
 import { wireguardSupport } from '@skein/netlink';
-import { describeWherePossible } from '../../support/where-possible';
+import { describeWherePossible, skipFileIf } from '../../support/where-possible';
 import { separateClients } from '../support/answers';
-import { lackingNamespaces, runScenario } from '../support/run-scenario';
+import { lackingNamespaces, runScenario, lackingHeaderWrites } from '../support/run-scenario';
 import type { Observations } from './tunnel-scenario';
+
+skipFileIf(await lackingHeaderWrites());
 
 const support = await wireguardSupport();
 const lacking =

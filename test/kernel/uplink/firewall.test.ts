@@ -2,8 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { beforeAll, expect, it } from '@jest/globals';
-import { describeWherePossible } from '../../support/where-possible';
-import { lackingNamespaces, runScenario } from '../support/run-scenario';
+import { describeWherePossible, skipFileIf } from '../../support/where-possible';
+import { lackingNamespaces, runScenario, lackingHeaderWrites } from '../support/run-scenario';
+
+skipFileIf(await lackingHeaderWrites());
 
 const lacking =
   (await lackingNamespaces()) ??

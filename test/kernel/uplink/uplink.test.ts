@@ -1,9 +1,11 @@
 // A network's link to its host on the real kernel: outbound traffic, its guards, the return path, and access from the host.
 
 import { beforeAll, expect, it } from '@jest/globals';
-import { describeWherePossible } from '../../support/where-possible';
-import { runScenario } from '../support/run-scenario';
+import { describeWherePossible, skipFileIf } from '../../support/where-possible';
+import { runScenario, lackingHeaderWrites } from '../support/run-scenario';
 import { toolReleases } from '../support/tool-releases';
+
+skipFileIf(await lackingHeaderWrites());
 
 /** The hosts' ends of the uplinks of the network `web`. */
 const [h1, h1Ipv6, h2] = ['246.0.4.202', 'fd53:6b65:6970:2::4ca', '246.0.4.204'];
