@@ -85,7 +85,7 @@ const steps = {
   denied: () => answersWith('deny'),
   flows: () =>
     sh(
-      'nsenter --net=/run/netns/sk-h1-100 nft list set inet skein-policy sk-flows-denied-ipv4-ports',
+      'nsenter --net=/run/netns/sk-h1-100 nft -n list set inet skein-policy sk-flows-denied-ipv4-ports',
     ),
   repairs: async () => {
     restartAgents();

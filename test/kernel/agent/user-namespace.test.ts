@@ -43,7 +43,7 @@ describeWherePossible(lacking, 'hosts in a user namespace', () => {
 
   it('refuse and count the connections that no rule allows', () => {
     expect(observed.denied).toEqual(['ECONNREFUSED', 'ECONNREFUSED', 'ECONNREFUSED']);
-    expect(observed.flows).toContain('10.1.0.2 . 10.1.0.4 . tcp . 80');
+    expect(observed.flows).toContain('10.1.0.2 . 10.1.0.4 . 6 . 80');
   });
 
   it('stop the open connections that a change forbids', () => {

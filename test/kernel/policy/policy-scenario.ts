@@ -302,7 +302,7 @@ async function furtherAddresses() {
 async function damaged() {
   await program(deny, 'name=one name=a');
   const forbidden = { tcp: toOne.tcp4, udp: toOne.udp6 };
-  inside('sk-h1-100', 'sysctl -w net.bridge.bridge-nf-call-ip{,6}tables=0');
+  inside('sk-h1-100', 'tee /proc/sys/net/bridge/bridge-nf-call-ip{,6}tables <<<0');
   const withoutNetfilter = await ask(a, forbidden, 3, briefMs);
   await agentOf('h1').check();
   inside('h1', 'nft flush ruleset');

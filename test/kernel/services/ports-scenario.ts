@@ -86,7 +86,7 @@ async function forwarding() {
 /** A neighbor routes 127.0.0.1 and the entry addresses to the host. */
 async function closed() {
   const entry = sh(`ip -n h1 route | grep -o '^24[0-3][0-9.]*' | head -1`);
-  sh(`nsenter --net=/run/netns/lan sysctl -qw net.ipv4.conf.all.route_localnet=1
+  sh(`nsenter --net=/run/netns/lan sh -c 'echo 1 >/proc/sys/net/ipv4/conf/all/route_localnet'
     ip -n lan addr del 127.0.0.1/8 dev lo; ip -n lan route add 127.0.0.1 via 192.0.2.1
     ip -n lan route add ${entry} via 192.0.2.1`);
   const tries = {

@@ -132,7 +132,8 @@ async function idling() {
   await open();
   const inside = 'nsenter --net=/run/netns/sk-h1-100';
   const days =
-    Number(sh(`${inside} sysctl -n net.netfilter.nf_conntrack_tcp_timeout_established`)) / 86_400;
+    Number(sh(`${inside} cat /proc/sys/net/netfilter/nf_conntrack_tcp_timeout_established`)) /
+    86_400;
   restartAgents();
   await program(vip, service({ b: 'serving', c: 'serving' }));
   return { days, afterRestart: await say() };
