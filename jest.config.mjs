@@ -31,6 +31,7 @@ const base = {
 };
 
 export default {
+  testResultsProcessor: './test/support/plain-results.mjs',
   testSequencer: './test/support/longest-first.mjs',
   // This limit only ends a test that hangs: no test passes or fails by its speed.
   testTimeout: 360_000,

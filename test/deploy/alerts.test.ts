@@ -3,10 +3,10 @@
 import { expect, it } from '@jest/globals';
 import { spawnSync } from 'node:child_process';
 import { home } from '../support/skein-command';
-import { describeWherePossible } from '../support/where-possible';
+import { describeWherePossible, lackingProgram } from '../support/where-possible';
 
 const promtool = (...args: string[]) => spawnSync('promtool', args, { cwd: home });
-const lacking = promtool('--version').status === 0 ? null : 'not installed: apt install prometheus';
+const lacking = lackingProgram('promtool', 'prometheus');
 
 describeWherePossible(lacking, 'deploy/observability/alerts.yml', () => {
   it.each([

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { home } from '../support/skein-command';
-import { describeWherePossible } from '../support/where-possible';
+import { describeWherePossible, lackingProgram } from '../support/where-possible';
 
 let folder: string;
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'skein-install-'))));
@@ -72,8 +72,7 @@ const signature = `
 `;
 
 for (const program of ['gpgv', 'gpg']) {
-  const lacking =
-    spawnSync(program, ['--version']).status === 0 ? null : `not installed: apt install ${program}`;
+  const lacking = lackingProgram(program);
   describeWherePossible(lacking, `install.sh with only ${program}`, () => {
     const signed = { key: releaseKey, sums: 'sums\n', signature };
     it.each([

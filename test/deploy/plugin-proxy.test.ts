@@ -1,6 +1,6 @@
 // The proxy for Docker's plugin calls as a process, through an upgrade of its Node.
 
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { createServer, request } from 'node:http';
@@ -10,9 +10,9 @@ import { text } from 'node:stream/consumers';
 import { expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
-import { skipFileIf } from '../support/where-possible';
+import { lackingProgram, skipFileIf } from '../support/where-possible';
 
-skipFileIf(spawnSync('pgrep', ['-V']).status === 0 ? null : 'not installed: apt install procps');
+skipFileIf(lackingProgram('pgrep', 'procps'));
 
 it('hands its socket to a successor when its Node is replaced, and answers the call that waits', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-proxy-'));

@@ -1,6 +1,7 @@
 // Tests that need a feature of the machine, such as loop devices or mounts. If it is missing they
 // are skipped, and `skein test` lists the reason. A reason says what to install, if that helps.
 
+import { spawnSync } from 'node:child_process';
 import { describe, it } from '@jest/globals';
 
 /** `lacking`: what is missing on this machine, or null. */
@@ -27,4 +28,10 @@ export function itWherePossible(
     if (lacking === null) it(title, run);
     else it.skip(`${title} [skipped: ${lacking}]`, run);
   };
+}
+
+/** Returns null if the program is on PATH, and otherwise the command that installs it. */
+export function lackingProgram(program: string, debianPackage = program): string | null {
+  const { status } = spawnSync('sh', ['-c', 'command -v "$0"', program]);
+  return status === 0 ? null : `not installed: apt install ${debianPackage}`;
 }

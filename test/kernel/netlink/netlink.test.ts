@@ -1,8 +1,10 @@
 import { beforeAll, expect, it } from '@jest/globals';
-import { describeWherePossible } from '../../support/where-possible';
+import { describeWherePossible, lackingProgram, skipFileIf } from '../../support/where-possible';
 import type { Observations } from './netlink-scenario';
 import { runScenario } from '../support/run-scenario';
 import { toolReleases } from '../support/tool-releases';
+
+skipFileIf(lackingProgram('sysctl', 'procps'));
 
 for (const { title, environment, lacking } of await toolReleases()) {
   describeWherePossible(lacking, `the netlink adapter with the nftables ${title}`, () => {

@@ -2,11 +2,12 @@
 
 import { beforeAll, expect, it } from '@jest/globals';
 import type { Peer } from '@skein/kernel';
-import { describeWherePossible } from '../../support/where-possible';
+import { describeWherePossible, lackingProgram } from '../../support/where-possible';
 import { lackingWireguard } from '../../support/wireguard';
 import { lackingNamespaces, runScenario } from '../support/run-scenario';
 
-const lacking = (await lackingNamespaces()) ?? (await lackingWireguard());
+const lacking =
+  (await lackingNamespaces()) ?? (await lackingWireguard()) ?? lackingProgram('pgrep', 'procps');
 
 describeWherePossible(lacking, 'a WireGuard device', () => {
   let observed: Record<string, Record<string, unknown>>;
