@@ -8,6 +8,10 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
 import { commandLines, interfaceOf, viewerLines } from './interface';
 import { RunningBuild, type Json } from './running-build';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 const root = join(import.meta.dirname, '..', '..');
 let build: RunningBuild;

@@ -8,6 +8,10 @@ import { viewerPermissions } from '@skein/authority';
 import { attachOwnContract, describeOwnContract, keys, roles, type Role } from '@skein/contracts';
 import { Stack } from '@skein/harness';
 import { routes } from '../../apps/gateway/src/controllers/index';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 const sensitive = { label: 'marker-of-a-label', variable: 'marker-of-a-variable' };
 /** By name. Filled when they are made. */

@@ -11,6 +11,10 @@ import { RunningBuild, type Json } from '../compatibility/running-build';
 import { askAll, explainPath, type Answers } from './answers';
 import { differences } from './differences';
 import { agentSettings, engineOf, record, recordedFiles, unpack, type Recorded } from './record';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
 
 const data = join(import.meta.dirname, 'data');
 const root = join(import.meta.dirname, '..', '..');

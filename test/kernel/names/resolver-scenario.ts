@@ -116,7 +116,7 @@ async function status(): Promise<ResolverStatus> {
 }
 
 const hasEnded = (pid: number) => (): boolean =>
-  !existsSync(`/proc/${pid}`) || sh(`ps -o s= -p ${pid} || echo Z`) === 'Z';
+  !existsSync(`/proc/${pid}`) || sh(`cut -d' ' -f3 /proc/${pid}/stat || echo Z`) === 'Z';
 
 function shareOf(count: number): Share {
   const endpoints = Array.from({ length: count }, (_, at): ShareEndpoint => {

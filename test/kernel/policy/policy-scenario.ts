@@ -103,7 +103,7 @@ const pings = (from: string, ...targets: string[]): boolean[] =>
   targets.map((to) => inside(from, `ping -c1 -W1 ${to} >/dev/null && echo yes || true`) === 'yes');
 
 function flowsOn(name: string): string[] {
-  const table = inside(`sk-${name}-100`, 'nft list table inet skein-policy');
+  const table = inside(`sk-${name}-100`, 'nft -p list table inet skein-policy');
   return [...table.matchAll(/set sk-flows-(\w+)-[^}]*?elements = \{([^}]*)\}/g)]
     .flatMap(([, verdict, list = '']) =>
       list.split(',').map((each) => {

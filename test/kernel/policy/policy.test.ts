@@ -127,8 +127,8 @@ for (const { title, environment, lacking } of await toolReleases()) {
 
     it('count each new connection under its verdict, which is no drift', () => {
       const [first, second] = [
-        '10.1.0.2 . 10.1.0.4 . tcp . 80 3',
-        'fd00:1::2 . fd00:1::6 . udp . 80 2',
+        '10.1.0.2 . 10.1.0.4 . 6 . 80 3',
+        'fd00:1::2 . fd00:1::6 . 17 . 80 2',
       ];
       const answers = ['a 10.1.0.2 80', 'c fd00:1::2 80'];
       expect(observed.flows).toEqual({
