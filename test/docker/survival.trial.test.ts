@@ -3,11 +3,12 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { engineCommand, enginePaths } from '@skein/local-cluster';
+import { enginePaths } from '@skein/local-cluster';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
 import { DockerStack, type HostId } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
+import { restartBeside } from './live-restore';
 import { chosenEngine } from './tested-engine';
 
 const { path, major, lacking } = chosenEngine();
@@ -24,26 +25,6 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'containers stay conne
 
   const control = () => docker.stack.cluster.control;
   const addressOf = (host: HostId, name: string) => docker.addressOf(host, name, 'web');
-  /** Restarts an engine next to its running containers. It must see their mounts to find its data. */
-  const restartBeside = async (host: HostId, pid: string) => {
-    const { body } = await docker.stack.call('GET', '/v1/cluster');
-    const { dataDir } = docker.stack.cluster.record;
-    const programs = { unshare: 'unshare', mount: 'mount' };
-    const cgroupParent = `/skein-${body.clusterId}`;
-    const command = engineCommand({ dataDir, host, programs, cgroupParent });
-    const script = [
-      `shim=$(sed -n 's/^PPid:[[:space:]]*//p' /proc/${pid}/status)`,
-      `rm -f ${enginePaths(dataDir, host).execRoot}/containerd/containerd.pid`,
-      `exec nsenter --net=/run/netns/host-${host} --mount=/proc/$shim/ns/mnt -- "$@"`,
-    ].join(' && ');
-    const argv = ['sh', '-c', script, 'sh', ...command.slice(command.indexOf('dockerd'))];
-    const running = control().call('run', { world: true, argv, tag: 'engine', timeoutMs: 600_000 });
-    running.catch(() => undefined);
-    await eventually(async () => {
-      const { code, stderr } = await docker.engines[host].try('ps');
-      expect(code === 0 || stderr).toBe(true);
-    });
-  };
   const holders = async () => (await docker.addresses('web')).toSorted();
 
   it('on a network with both families, by address and by name', async () => {
@@ -102,7 +83,7 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'containers stay conne
     const pid = await docker.engines.h2.run('inspect', '-f', '{{.State.Pid}}', 'two');
     await control().call('kill', { process: 'engine-h2' });
     expect(await docker.unreached('h1', 'one', two)).toEqual([]);
-    await restartBeside('h2', pid);
+    await restartBeside(docker, 'h2', pid);
     expect(await docker.engines.h2.run('inspect', '-f', '{{.State.Running}}', 'two')).toBe('true');
     expect(await addressOf('h2', 'two')).toBe(two);
     expect(await docker.unreached('h2', 'two', one)).toEqual([]);

@@ -9,6 +9,7 @@ import { hostProtocolVersion } from '@skein/contracts';
 import { lackingForEngines } from '@skein/docker-engines';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
+import { ConfinedContainers } from './confined-containers';
 import { RestartedContainers } from './restarted-containers';
 import { clusterOf, thisBuild } from './rolling-cluster';
 
@@ -143,6 +144,31 @@ describeWherePossible(lackingForEngines(), 'a cluster of ad98e7bc whose containe
     expect(await control.call('run', ping)).toMatchObject({ code: 1 });
     await allow('outside');
     expect(await control.call('run', ping)).toMatchObject({ code: 0 });
+  });
+});
+
+describeWherePossible(lackingForEngines(), 'a cluster of 2a4a7073 with confined containers', () => {
+  const rolling = clusterOf('2a4a7073', { engines: true });
+  let containers: ConfinedContainers;
+  const check = (): Promise<void> => containers.check();
+
+  beforeAll(async () => {
+    containers = new ConfinedContainers(rolling().cluster, rolling().control);
+    await containers.prepare();
+  });
+
+  it("is upgraded without losing a connection, and gives them Skein's route", async () => {
+    expect(await containers.defaultRoutesOf('early')).toEqual([expect.stringMatching(/^172\./)]);
+    await rolling().upgradeUnharmed(check);
+    await containers.start('late');
+    for (const name of ['early', 'late'])
+      expect(await containers.defaultRoutesOf(name)).toEqual([containers.gateway]);
+  });
+
+  it('goes back without losing a connection, and they stay confined', async () => {
+    await rolling().returnUnharmed(check);
+    await containers.start('last');
+    await check();
   });
 });
 

@@ -94,7 +94,7 @@ export class HostAgent {
     this.#publicAddress = new PublicAddress(config, () => this.#messenger.current?.seenAddress);
     this.flows = this.#makeFlows();
     this.links = this.#makeLinks();
-    this.#bridgeLinks = new SystemBridgeLinks(config.dockerSocket, logger);
+    this.#bridgeLinks = new SystemBridgeLinks(config.dockerSocket);
     this.#dockerBridge = this.#makeDockerBridge();
     if (discoveryDir !== undefined) {
       const server = new DiscoveryProcess(discoveryDir, config.hostName, logger);
@@ -369,6 +369,7 @@ export class HostAgent {
         return this.agent.reconciler.bridgeGuardFault;
       },
       time,
+      logger: this.logger,
     });
   }
 

@@ -115,7 +115,7 @@ async function copyKeys(operator: Operator): Promise<Installation> {
       `not all hosts are up: ${states}`,
     );
   });
-  await operator.skein('cluster defaults --services auto --outbound --spares 4');
+  await operator.skein('cluster defaults --services auto --outbound --confined --spares 4');
   return { seen: ['with `skein authority create` and copied files'], problems: [] };
 }
 

@@ -88,8 +88,15 @@ export const trials: readonly Trial[] = [
     downloads: testDownloads,
   })),
   {
+    name: 'docker-26',
+    command: 'test test/docker/bridge',
+    env: { SKEIN_DOCKER_RELEASE: 'docker-26' },
+    downloads: ['docker-26'],
+    lacking: async () => lackingForEngines(process.env['PATH'])?.split('\n') ?? [],
+  },
+  {
     name: 'docker-28',
-    command: 'test test/docker/docker.test test/docker/survival',
+    command: 'test test/docker/docker.test test/docker/survival test/docker/bridge',
     env: { SKEIN_DOCKER_RELEASE: 'docker-28' },
     downloads: ['docker-28', 'current-compose'],
     lacking: async () => lackingForEngines(process.env['PATH'])?.split('\n') ?? [],

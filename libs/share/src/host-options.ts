@@ -29,7 +29,7 @@ export const hostOptionsSchema = z.object({
   /** What happens to a connection that no rule allows. `audit`: it is accepted and counted. */
   policy: z.enum(['allow', 'audit', 'deny']).optional(),
   /**
-   * The policy also applies to the connections that containers open through Docker's own bridge.
+   * Containers with `-p` use their address and route in Skein, so the policy applies to them too.
    * It has no row in `featureNeeds`, since a policy turns it on and must work on older agents too.
    */
   confined: z.boolean().optional(),

@@ -67,7 +67,7 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
       // The defaults of a cluster after `skein init`.
       const network = {
         ...documented,
-        driver_opts: { services: 'auto', outbound: 'true', spares: '4' },
+        driver_opts: { services: 'auto', outbound: 'true', confined: 'true', spares: '4' },
       };
       onBridge = new Application({
         ...common,

@@ -80,7 +80,7 @@ export function registerClusterCommands(program: SkeinCommand): void {
     .action(async (folder: string, options: { json?: boolean }) =>
       (await import('./adopt')).adopt(folder, options),
     );
-  withNetworkOptions(group.command('defaults'), 'defaults')
+  withNetworkOptions(group.command('defaults'))
     .description('show or set the options that new networks get')
     .examples('skein cluster defaults', 'skein cluster defaults --services auto --outbound')
     .runs(() => import('../network/network'), 'defaults');

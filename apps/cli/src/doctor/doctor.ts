@@ -33,6 +33,7 @@ import {
   rolloutFindings,
   unregisteredFindings,
 } from './manager-checks';
+import { mappedPortFindings } from './mapped-port-checks';
 import { natsFindings } from './nats-checks';
 import { closedPortFindings, downFindings, faultFindings } from './peer-checks';
 import { subnetUsage } from '../client/subnet-usage';
@@ -394,6 +395,7 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
       });
       hints.push(...unreadyFindings(network, services));
     }
+    hints.push(...mappedPortFindings(network, endpoints));
     const newest = Math.max(0, ...endpoints.map((endpoint) => endpoint.revision));
     const behind = up.filter((host) => taking.includes(host.id) && host.programmed < newest);
     for (const host of behind) {

@@ -19,8 +19,6 @@ interface NetworkOption {
   };
   /** How it is shown when it is off, and when it is on. Default: no and yes. */
   readonly shown?: readonly [string, string];
-  /** The cluster's defaults for new networks do not have this option. */
-  readonly hasNoDefault?: true;
 }
 
 const networkOptions: Record<keyof HostOptions, NetworkOption> = {
@@ -53,8 +51,7 @@ const networkOptions: Record<keyof HostOptions, NetworkOption> = {
   },
   confined: {
     flag: 'confined',
-    help: "apply the policy to outbound traffic through Docker's own bridge too; a change to --policy audit or deny turns it on",
-    hasNoDefault: true,
+    help: "give Docker's containers with -p the address, default route and policy of this network; a change to --policy audit or deny turns it on",
   },
   flows: { flag: 'flows', help: 'count who connects to whom' },
   discovery: { flag: 'discovery', help: 'show its containers to proxies such as Traefik' },
@@ -93,16 +90,8 @@ function refuse(expected: string): never {
   throw new InvalidArgumentError(`Expected ${expected}.`);
 }
 
-type Owner = 'network' | 'defaults';
-
-function optionsOf(owner: Owner): [string, NetworkOption][] {
-  return Object.entries(networkOptions).filter(
-    ([, option]) => owner === 'network' || !option.hasNoDefault,
-  );
-}
-
-export function withNetworkOptions(command: SkeinCommand, owner: Owner = 'network'): SkeinCommand {
-  for (const [, { flag, help, values, argument }] of optionsOf(owner)) {
+export function withNetworkOptions(command: SkeinCommand): SkeinCommand {
+  for (const { flag, help, values, argument } of Object.values(networkOptions)) {
     if (argument !== undefined) {
       const { name, expected, parse } = argument;
       command.option(`--${flag} <${name}>`, help, (text) => parse(text) ?? refuse(expected));
@@ -113,11 +102,8 @@ export function withNetworkOptions(command: SkeinCommand, owner: Owner = 'networ
   return command;
 }
 
-export function optionLines(
-  options: HostOptions,
-  owner: Owner = 'network',
-): [string, string | number | boolean][] {
-  return optionsOf(owner).map(([name, { flag, values, shown, argument }]) => {
+export function optionLines(options: HostOptions): [string, string | number | boolean][] {
+  return Object.entries(networkOptions).map(([name, { flag, values, shown, argument }]) => {
     const off = values?.[0] ?? (argument === undefined ? false : 'none');
     const value = options[name as keyof HostOptions] || off;
     return [flag.replaceAll('-', ' '), shown?.[Number(value)] ?? value];

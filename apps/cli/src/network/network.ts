@@ -132,7 +132,7 @@ export async function defaults({ api, out }: Session, options: HostOptions) {
   const found = await (Object.keys(options).length > 0
     ? api.patch(place, options)
     : api.get(place));
-  out.show(found, () => fields(optionLines(found, 'defaults')));
+  out.show(found, () => fields(optionLines(found)));
 }
 
 export async function list({ api, out }: Session) {

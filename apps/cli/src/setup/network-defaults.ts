@@ -18,6 +18,8 @@ export function isPublic(address: string): boolean {
   return !notPublic.some((each) => containsCidr(cidr(each), own));
 }
 
+const firstDefaults = { services: 'auto', outbound: true, confined: true, spares: 4 } as const;
+
 interface Choice {
   readonly hostId: string;
   readonly address: string;
@@ -30,7 +32,7 @@ export async function setDefaults(api: Api, steps: Steps, choice: Choice): Promi
   const { revision } = await api.get('/v1/cluster/defaults');
   if (revision > 0 && choice.encrypted === undefined) return;
   const { encrypted = choice.publicAddress !== undefined || isPublic(choice.address) } = choice;
-  const first = revision === 0 ? ({ services: 'auto', outbound: true, spares: 4 } as const) : {};
+  const first = revision === 0 ? firstDefaults : {};
   await api.patch('/v1/cluster/defaults', { ...first, encrypted });
   if (!encrypted) return;
   const reason = choice.encrypted === undefined ? ', since this host has a public address' : '';

@@ -36,13 +36,13 @@ export async function readDefaults({ store, options }: Reading): Promise<Version
   return { record: kv ? parseValue<HostOptions>(kv) : {}, modRevision: kv?.modRevision ?? 0 };
 }
 
-/** The reply has every option. `confined` has no default, since it follows a network's policy. */
+/** The reply has every option. */
 export function planDefaults(
   { record, modRevision }: Versioned<HostOptions>,
   { change, ifRevisions }: ParsedRequestOf<typeof networkDefaultsContract>,
 ): Plan<HostOptions> {
   demandRevision(modRevision, ifRevisions);
-  const after = sharedOptionsOf({ ...record, ...change, confined: undefined });
+  const after = sharedOptionsOf({ ...record, ...change });
   const plan = replacing(keys.networkDefaults, { record, modRevision }, after);
   return { ...plan, reply: { ...optionsOff, ...after } };
 }
@@ -51,7 +51,10 @@ export function planDefaults(
 export function optionsOfNew(spec: NetworkSpec, defaults: HostOptions): HostOptions {
   demandCompatible(spec);
   const options = { ...defaults, ...(spec.internal && { outbound: false }), ...spec };
-  return { ...options, confined: spec.confined ?? hasPolicy(options) };
+  return {
+    ...options,
+    confined: spec.confined ?? (defaults.confined === true || hasPolicy(options)),
+  };
 }
 
 export function planChange(
@@ -64,8 +67,8 @@ export function planChange(
   // Invariant (P1): addresses of a lost host are freed only in a network whose hosts all have the guard.
   const isPending = onHostLoss === 'fence' && before.onHostLoss !== 'fence' && !isFenceProgrammed;
   // A network that got its policy in an older release stays as it is until that policy changes.
-  const isPolicyNew = change.policy !== undefined && change.policy !== before.policy;
-  const { confined = isPolicyNew ? hasPolicy(change) : before.confined } = change;
+  const isPolicyNew = hasPolicy(change) && change.policy !== before.policy;
+  const { confined = isPolicyNew || before.confined } = change;
   const options = {
     ...before,
     ...change,

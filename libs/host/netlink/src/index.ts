@@ -1,6 +1,7 @@
 // Reads and changes the Linux kernel's network state by netlink and libnftables, without other programs (ADR 7).
 
-export { attribute, be32, nested, NLM_F, text, type Request } from './codec';
+export { ChangeSocket } from './change-socket';
+export { AF, be32, type Request } from './codec';
 export { defaultRoutesOf } from './default-routes';
 export { detoursOf, hostRoutes } from './host-routes';
 export {
@@ -24,10 +25,11 @@ export {
 export { isNamespace, NamespaceFiles } from './namespace-files';
 export { NetlinkKernel } from './netlink-kernel';
 export { NETLINK, NetlinkSocket } from './netlink-socket';
-export { nftCommit, nftRequest } from './nftables-messages';
+export * as nft from './nft-rules';
+export { nftCommit } from './nftables-messages';
 export { LearnedMaps, pairKey, type LearnedChange } from './learned-maps';
 export { OpenNamespace } from './open-namespace';
-export { bridgePortsOf, linksOfSandbox, outgoingLinkOf } from './sandbox-links';
-export { defaultLinksOf, setDetour, type Detour } from './sandbox-detour';
+export { bridgePortsOf, linksOfSandbox, outgoingLinkOf, type BridgePort } from './sandbox-links';
+export { BridgedSandbox, type Exit } from './bridged-sandbox';
 export { wireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

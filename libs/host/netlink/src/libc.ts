@@ -31,6 +31,15 @@ export interface Libc {
   if_nametoindex(name: string): number;
   errno(): number;
   strerror(errno: number): string;
+  /** Lets Node's event loop wait for a socket of a kind that Node does not know. */
+  poll(descriptor: number, onReadable: () => void): Poll;
+}
+
+export interface Poll {
+  start(onReadable: () => void): void;
+  stop(): void;
+  unref(): void;
+  close(): void;
 }
 
 // From the Linux headers. Equal on all processors that Node has builds for.
@@ -66,6 +75,7 @@ export function loadLibc(): Promise<Libc> {
       if_nametoindex: libc.func('uint32_t if_nametoindex(const char *)'),
       errno: () => koffi.errno(),
       strerror: libc.func('const char *strerror(int)'),
+      poll: (descriptor, onReadable) => koffi.node.poll(descriptor, onReadable),
     } as Libc;
   });
   return loading;

@@ -45,6 +45,7 @@ const IFLA_INET6_ADDR_GEN_MODE = 8;
 const IN6_ADDR_GEN_MODE_NONE = 1;
 const RTEXT_FILTER_SKIP_STATS = 8;
 const IFF_UP = 1;
+const IFF_LOWER_UP = 0x1_0000;
 /** The payload of a TCP segment is larger, also in IPv6 with its least MTU. */
 const leastSegmentBytes = 1_200;
 const ifinfomsgBytes = 16;
@@ -62,6 +63,8 @@ export interface FoundLink {
   /** The most that its driver can segment, by size and by number of segments. 0 before Linux 5.19. */
   readonly tsoMaxBytes: number;
   readonly isUp: boolean;
+  /** A veth has a carrier while both of its ends are up. */
+  readonly hasCarrier: boolean;
   /** Of a veth: the index of its other end, and the id of that end's namespace unless it is the same. Of a VXLAN device: that of its underlay. */
   readonly peerIndex: number;
   readonly peerNamespaceId: number | undefined;
@@ -217,6 +220,7 @@ export function parseLink(body: Buffer): FoundLink {
       (found.number(IFLA.GSO_MAX_SEGS) ?? 0) * leastSegmentBytes,
     ),
     isUp: (numberAt(body, 8, 4) & IFF_UP) !== 0,
+    hasCarrier: (numberAt(body, 8, 4) & IFF_LOWER_UP) !== 0,
     // Older kernels leave it out if both ends have the same index.
     peerIndex: found.number(IFLA.LINK) ?? index,
     peerNamespaceId: found.number(IFLA.LINK_NETNSID),

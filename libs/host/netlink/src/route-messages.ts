@@ -25,15 +25,15 @@ export const RTM = {
   GETRULE: 34,
 };
 export const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6, PREFSRC: 7, TABLE: 15 };
-const FRA = { PRIORITY: 6, FWMARK: 10, FWMASK: 16, PROTOCOL: 21 };
-const RT_SCOPE = { UNIVERSE: 0, LINK: 253, NOWHERE: 255 };
+export const FRA = { PRIORITY: 6, FWMARK: 10, FWMASK: 16, PROTOCOL: 21 };
+export const RT_SCOPE = { UNIVERSE: 0, LINK: 253, NOWHERE: 255 };
 export const RT_TABLE_MAIN = 254;
 const RTN_UNICAST = 1;
-const RTPROT_BOOT = 3;
+export const RTPROT_BOOT = 3;
 const RTM_F_CLONED = 0x200;
 const RTM_F_LOOKUP_TABLE = 0x1000;
 const RTNH_F_ONLINK = 4;
-const FR_ACT_TO_TBL = 1;
+export const FR_ACT_TO_TBL = 1;
 const allBits = 0xffff_ffff;
 /** Also the size of `fib_rule_hdr`. */
 export const rtmsgBytes = 12;
@@ -54,7 +54,7 @@ export interface FoundRoute {
   readonly route: RouteFields;
 }
 
-function routeParts(
+export function routeParts(
   index: number,
   route: RouteFields,
   protocol: number,

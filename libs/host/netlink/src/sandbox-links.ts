@@ -24,13 +24,13 @@ export function linksOfSandbox(host: OpenNamespace, sandbox: OpenNamespace): San
     });
 }
 
-/** Returns the indexes of a bridge's ports. There are none if it does not exist. */
-export function bridgePortsOf(host: OpenNamespace, bridge: string): number[] {
+export type BridgePort = Pick<FoundLink, 'index' | 'hasCarrier'>;
+
+/** Returns the ports of a bridge. There are none if it does not exist. */
+export function bridgePortsOf(host: OpenNamespace, bridge: string): BridgePort[] {
   const index = host.indexOf(bridge);
   if (index === undefined) return [];
-  return host.socket
-    .listNow(getLink(), parseLink)
-    .flatMap((link) => (link.bridgeIndex === index ? link.index : []));
+  return host.socket.listNow(getLink(), parseLink).filter((link) => link.bridgeIndex === index);
 }
 
 /** Returns the index of the link that a new connection to the address would use. */

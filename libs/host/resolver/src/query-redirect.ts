@@ -8,18 +8,14 @@
 // Docker answers again.
 
 import { close } from 'node:fs';
-import { address, addressBytes } from '@skein/ip';
 import {
-  attribute,
+  AF,
   be32,
   inNamespace,
-  nested,
   NETLINK,
   NetlinkSocket,
+  nft,
   nftCommit,
-  nftRequest,
-  NLM_F,
-  text,
   type Libc,
   type Request,
 } from '@skein/netlink';
@@ -32,18 +28,9 @@ export const exemptSource = '127.0.83.107';
 export const redirectedPort = 61_053;
 
 // From linux/netfilter/nfnetlink.h and nf_tables.h.
-const NFPROTO_IPV4 = 2;
 const NFT_TABLE_F_OWNER = 2;
-const NF_INET_LOCAL_OUT = 3;
 const NF_IP_PRI_RAW = -300;
-const verbs = { newTable: 0, deleteTable: 2, newChain: 3, newRule: 6 };
-const operators = { equal: 0, unequal: 1 };
 
-const chain = 'output';
-const register = 1;
-
-/** Position in the IP header (base 1) or the transport header (base 2). */
-type Field = readonly [base: number, offset: number];
 const fields = {
   protocol: [1, 9],
   source: [1, 12],
@@ -66,8 +53,7 @@ export function redirectQueries(libc: Libc, netns: string): () => void {
     if (nftCommit(socket, owned) === undefined)
       return () => close(socket.descriptor, () => undefined);
     // Before Linux 5.12 tables have no owner, and an earlier process may have left one.
-    const name = text(1, 'skein-names');
-    const removal = [message(verbs.newTable, name), message(verbs.deleteTable, name)];
+    const removal = nft.tableRemoval({ family: AF.INET, name: 'skein-names' });
     const refusal = nftCommit(socket, [...removal, ...table('skein-names', 0)]);
     if (refusal !== undefined)
       throw new Error(`the kernel refuses the nftables rules: ${refusal.message}`);
@@ -81,61 +67,38 @@ export function redirectQueries(libc: Libc, netns: string): () => void {
   }
 }
 
-function table(name: string, tableFlags: number): Request[] {
-  const hook = nested(4, be32(1, NF_INET_LOCAL_OUT), be32(2, NF_IP_PRI_RAW));
-  const rule = (...expressions: Buffer[][]): Request =>
-    message(verbs.newRule, text(1, name), text(2, chain), nested(4, ...expressions.flat()));
-  return [
-    message(verbs.newTable, text(1, name), be32(2, tableFlags)),
-    message(verbs.newChain, text(1, name), text(3, chain), hook, text(7, 'filter')),
-    ...protocols.flatMap(({ number: protocol, checksumOffset }) => [
-      rule(
-        match(fields.destination, addressOf(engineResolver)),
-        match(fields.source, addressOf(exemptSource), operators.unequal),
-        match(fields.protocol, Buffer.of(protocol)),
-        match(fields.destinationPort, portOf(resolverPort)),
-        setPort(fields.destinationPort, redirectedPort, checksumOffset),
-      ),
-      rule(
-        match(fields.source, addressOf(engineResolver)),
-        match(fields.protocol, Buffer.of(protocol)),
-        match(fields.sourcePort, portOf(redirectedPort)),
-        setPort(fields.sourcePort, resolverPort, checksumOffset),
-      ),
-    ]),
-  ];
+function table(name: string, flags: number): Request[] {
+  const resolver = nft.bytesOfAddress(engineResolver);
+  const rules = protocols.flatMap(({ number: protocol, checksumOffset }) => [
+    [
+      ...nft.matchField(fields.destination, resolver),
+      ...nft.matchField(fields.source, nft.bytesOfAddress(exemptSource), '!='),
+      ...nft.matchField(fields.protocol, Buffer.of(protocol)),
+      ...nft.matchField(fields.destinationPort, portOf(resolverPort)),
+      ...setPort(fields.destinationPort, redirectedPort, checksumOffset),
+    ],
+    [
+      ...nft.matchField(fields.source, resolver),
+      ...nft.matchField(fields.protocol, Buffer.of(protocol)),
+      ...nft.matchField(fields.sourcePort, portOf(redirectedPort)),
+      ...setPort(fields.sourcePort, resolverPort, checksumOffset),
+    ],
+  ]);
+  return nft.tableRequests(
+    { family: AF.INET, name },
+    [{ name: 'output', type: 'filter', hook: 'output', priority: NF_IP_PRI_RAW, rules }],
+    flags,
+  );
 }
 
-function match([base, offset]: Field, value: Buffer, operator = operators.equal): Buffer[] {
-  const position = [be32(2, base), be32(3, offset), be32(4, value.length)];
-  return [
-    expression('payload', be32(1, register), ...position),
-    expression('cmp', be32(1, register), be32(2, operator), nested(3, attribute(1, value))),
-  ];
-}
-
-function setPort([base, offset]: Field, port: number, checksumOffset: number): Buffer[] {
+function setPort([base, offset]: nft.HeaderField, port: number, checksumOffset: number): Buffer[] {
   const position = [be32(2, base), be32(3, offset), be32(4, 2)];
   const checksum = [be32(6, 1), be32(7, checksumOffset)];
   return [
-    expression('immediate', be32(1, register), nested(2, attribute(1, portOf(port)))),
-    expression('payload', be32(5, register), ...position, ...checksum),
-    expression('notrack'),
+    nft.load(portOf(port)),
+    nft.expression('payload', be32(5, nft.register), ...position, ...checksum),
+    nft.expression('notrack'),
   ];
-}
-
-function message(verb: number, ...attributes: Buffer[]): Request {
-  const flags = verb === verbs.deleteTable ? 0 : NLM_F.CREATE | NLM_F.APPEND;
-  return { ...nftRequest(verb, NFPROTO_IPV4, ...attributes), flags };
-}
-
-/** The attributes' types are their numbers in the `NFTA_…` list of the expression. */
-function expression(name: string, ...attributes: Buffer[]): Buffer {
-  return nested(1, text(1, name), nested(2, ...attributes));
-}
-
-function addressOf(plain: string): Buffer {
-  return Buffer.from(addressBytes(address(plain)));
 }
 
 function portOf(port: number): Buffer {

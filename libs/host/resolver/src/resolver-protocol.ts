@@ -33,8 +33,6 @@ export interface Sandbox {
         readonly dns: readonly string[];
         /** It is also on networks of other drivers, whose names only Docker knows. */
         readonly hasOtherNetworks: boolean;
-        /** Its UDP ports that Docker publishes. */
-        readonly udpPorts: readonly (readonly [first: number, last: number])[];
       }
     | undefined;
 }

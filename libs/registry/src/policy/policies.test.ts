@@ -143,9 +143,9 @@ describe('a rule by domain name', () => {
   });
 });
 
-it('confines a network of an earlier release only when its policy changes', async () => {
+it('confines a network of an earlier release when its policy changes, and keeps it so', async () => {
   const confined = [];
   for (const policy of ['deny', 'allow', 'deny', 'deny', 'allow'] as const)
     confined.push((await update(policy)).network.confined === true);
-  expect(confined).toEqual([false, false, true, true, false]);
+  expect(confined).toEqual([false, false, true, true, true]);
 });

@@ -14,8 +14,8 @@ export const bridgeGuardPurpose = 'confinement';
 export interface BridgeGuard {
   readonly closed: readonly number[];
   /**
-   * Set while a container starts whose port is not known yet: the links that are older than that
-   * start. New connections from all other ports are dropped meanwhile. It is never empty.
+   * Set while a container must be closed: the ports that are known to belong to no such container.
+   * New connections from all other ports are dropped. It is never empty.
    */
   readonly earlier?: readonly number[] | undefined;
 }

@@ -15,7 +15,7 @@ import type { Logger } from '@skein/messaging';
 import { hostnameLabels, ignoredOptionsLabels, isNamedByCompose } from '@skein/share';
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
-import { portLabels, udpRangesOf } from '../services/published-ports';
+import { portLabels } from '../services/published-ports';
 import type { DockerPorts } from './docker-ports';
 import {
   engineIdsOf,
@@ -211,18 +211,24 @@ export class ContainerReporter {
     }
   }
 
-  #noteSettings({ NetworkSettings: { Networks, Ports }, HostConfig }: Container): void {
+  #noteSettings({ NetworkSettings: { Networks }, HostConfig }: Container): void {
     const { pluginState, save } = this.#options;
     const settings = {
       dns: HostConfig.dns ?? [],
       hasOtherNetworks: Networks.some(({ EndpointID }) => this.#holdOf(EndpointID) === undefined),
-      udpPorts: udpRangesOf(Ports),
+      udpPorts: [],
     };
-    for (const { EndpointID: engineId, NetworkID, network, Links } of Networks) {
+    for (const { EndpointID: engineId, NetworkID, network, Links, GwPriority = 0 } of Networks) {
       const hold = this.#holdOf(engineId);
       if (hold === undefined) continue;
       const { isInternal } = pluginState.bindings.get(NetworkID) ?? hold;
-      const next = { ...hold, localNames: localNames(network, Links ?? []), isInternal, settings };
+      const next = {
+        ...hold,
+        localNames: localNames(network, Links ?? []),
+        gatewayRank: { priority: GwPriority, network },
+        isInternal,
+        settings,
+      };
       if (JSON.stringify(next) === JSON.stringify(hold)) continue;
       pluginState.put(next);
       save();

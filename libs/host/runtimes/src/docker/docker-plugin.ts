@@ -12,7 +12,6 @@ import {
 import { SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
-import type { Sandbox } from '@skein/resolver';
 import { RefusedStarts } from '../refused-starts';
 import type { DownContainer, RuntimePlugin } from '../runtime-plugin';
 import {
@@ -21,6 +20,7 @@ import {
   type Attached,
   type AttachOrder,
   type Call,
+  type JoinedSandbox,
   type KnownNetwork,
 } from './plugin-core';
 import { callHandler } from './call-handler';
@@ -36,9 +36,11 @@ export interface DockerPluginOptions extends DockerPorts {
   readonly bootId: string;
   readonly endpoints: HostEndpoints;
   /** Gets all containers on Skein's networks whenever they may have changed. The engine's call waits for it. */
-  readonly onSandboxes?: (sandboxes: readonly Sandbox[]) => Promise<void>;
+  readonly onSandboxes?: (sandboxes: readonly JoinedSandbox[]) => Promise<void>;
   /** The engine may now add its own bridge to this sandbox. A rejection fails the start. */
   readonly beforeBridge?: (sandbox: string) => Promise<void>;
+  /** Returns the prefixes that the host has routes to. */
+  readonly hostRoutes?: () => Promise<readonly string[] | null>;
   readonly onStop?: () => void;
   readonly logger: Logger;
 }
@@ -205,6 +207,7 @@ export class DockerPlugin implements RuntimePlugin {
       time,
       isAttaching: (id) => this.#attaching.has(id),
       onContainers: () => this.#failedStarts?.refresh(),
+      hostRoutes: this.#options.hostRoutes,
       release: (id, network) => this.#detach(id, network),
       save: () => {
         void this.#tellSandboxes();
@@ -242,18 +245,16 @@ export class DockerPlugin implements RuntimePlugin {
     this.#cluster?.engine?.noteActivity();
     try {
       const body = await this.#execute(call, deadline);
+      let bridged: string | undefined;
       if (call.method === 'NetworkDriver.Join') {
         await this.#refuseUnknown(call.body);
         await this.#introduce(call.body, deadline);
+        bridged = await this.#prepareBridge(call.body);
       }
       const told = this.#tellSandboxes();
       this.#file.write(this.#plugin.pluginState);
       await told;
-      if (
-        call.method === 'NetworkDriver.Join' &&
-        !('Gateway' in body || 'DisableGatewayService' in body)
-      )
-        await this.#options.beforeBridge?.(call.body.SandboxKey);
+      if (bridged !== undefined) await this.#options.beforeBridge?.(bridged);
       return body;
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);
@@ -312,6 +313,14 @@ export class DockerPlugin implements RuntimePlugin {
       () => engine.joiningContainer(joining),
       deadline,
     );
+  }
+
+  /** Returns the endpoint's sandbox if the engine may add its own bridge to it. */
+  async #prepareBridge(joining: JoiningEndpoint): Promise<string | undefined> {
+    const hold = this.#plugin.pluginState.byEngineId(joining.EndpointID);
+    if (hold?.sandbox === undefined || hold.needsNoBridge) return undefined;
+    await this.#cluster?.engine?.prepareBridge(joining, hold.sandbox);
+    return hold.sandbox;
   }
 
   #find(reference: string): KnownNetwork | undefined {

@@ -111,6 +111,8 @@ const attachmentSchema = z.object({
   DNSNames: z.array(z.string()).nullish(),
   /** `CONTAINER:ALIAS`, or only the container. */
   Links: z.array(z.string()).nullish(),
+  /** Since 28. */
+  GwPriority: z.int().optional(),
 });
 
 const attachmentsSchema = z
@@ -273,8 +275,9 @@ export class EngineApi {
     });
   }
 
+  /** Without drivers, it returns all. */
   async networks(...drivers: readonly string[]): Promise<EngineNetwork[]> {
-    const query = filters({ driver: drivers });
+    const query = filters(drivers.length > 0 ? { driver: drivers } : {});
     return z.array(networkSchema).parse(await this.#call('GET', `/networks?${query}`));
   }
 

@@ -5,10 +5,11 @@ import type { HostEndpoints, TimeLimit } from '@skein/agent';
 import { elapsed, every, Rounds } from '@skein/basics';
 import { SkeinError, swarmDriver, withRetry } from '@skein/contracts';
 import { EngineNotRunning } from '@skein/machine';
+import { createBridgeApart } from './bridge/bridge-subnet';
 import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
 import { DataRoots } from './data-roots';
 import type { ConnectToEngine } from './docker-ports';
-import { joiningContainer, type JoiningEndpoint } from './early-labels';
+import { joiningContainer, joiningRanks, type JoiningEndpoint } from './early-labels';
 import {
   EngineApi,
   engineIdsOf,
@@ -32,6 +33,7 @@ export interface EngineLinkOptions
   readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'giveBack'>;
   /** Called when a container has started or was removed. */
   readonly onContainers?: () => void;
+  readonly hostRoutes?: (() => Promise<readonly string[] | null>) | undefined;
 }
 
 /** Interval of comparisons if the engine sends no events. */
@@ -69,6 +71,7 @@ export class EngineLink {
   #cancelInterval: (() => void) | undefined;
   /** The engine's endpoints from before this agent that the plugin's state has not had yet. Undefined until the first list. */
   #unclaimed: Set<string> | undefined;
+  #creatingBridge: Promise<void> | undefined;
 
   constructor(options: EngineLinkOptions) {
     this.#options = options;
@@ -155,6 +158,43 @@ export class EngineLink {
 
   joiningContainer(endpoint: JoiningEndpoint): ReturnType<typeof joiningContainer> {
     return joiningContainer(this.#promptApi, endpoint);
+  }
+
+  /**
+   * To be called before the engine may add its own bridge to a sandbox. An engine that is starting
+   * answers no request, so it is not asked. Never rejects.
+   */
+  async prepareBridge(joining: JoiningEndpoint, sandbox: string): Promise<void> {
+    if (!this.#isEngineUp) return;
+    await Promise.all([this.#createBridge(), this.#noteRanks(joining, sandbox)]).then(
+      () => this.#faults.delete('bridge'),
+      (thrown: unknown) => this.#fault('bridge', thrown),
+    );
+  }
+
+  #createBridge(): Promise<void> {
+    const { enrolment, share, hostRoutes = async () => null } = this.#options;
+    const networks = [...(enrolment.networks ?? []), ...(share()?.networks ?? [])];
+    const subnets = networks.flatMap((network) => network.subnets.map(({ cidr }) => cidr));
+    const pools = this.objects.declared.engine?.pools ?? [];
+    // Engines before 25 create two networks with one name if two requests overlap.
+    this.#creatingBridge ??= createBridgeApart(this.#promptApi, pools, subnets, hostRoutes).finally(
+      () => (this.#creatingBridge = undefined),
+    );
+    return this.#creatingBridge;
+  }
+
+  /** The inspection of a container tells the ranks too, but only after its program has started. */
+  async #noteRanks(joining: JoiningEndpoint, sandbox: string): Promise<void> {
+    const { pluginState, enrolment } = this.#options;
+    const joined = pluginState.inSandbox(sandbox);
+    if (joined.length < 2 || !joined.some(({ network }) => enrolment.find(network)?.confined))
+      return;
+    for (const [objectId, gatewayRank] of await joiningRanks(this.#promptApi, joining)) {
+      const network = pluginState.bindings.get(objectId)?.network;
+      const hold = pluginState.inSandbox(sandbox).find((each) => each.network === network);
+      if (hold !== undefined) pluginState.put({ ...hold, gatewayRank });
+    }
   }
 
   async joiningName({ NetworkID, EndpointID }: JoiningEndpoint): Promise<string | undefined> {

@@ -5,6 +5,7 @@ import type { HostEndpoints } from '@skein/agent';
 import type { Logger } from '@skein/messaging';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
+import { hostRoutes } from '@skein/netlink';
 import type { NameFeed } from '@skein/resolver';
 import type { RuntimeSettings } from '../runtime-plugin';
 import type { DockerBridge } from './bridge/docker-bridge';
@@ -42,6 +43,7 @@ export async function openDockerPlugin(
       return names.serveSandboxes(sandboxes);
     },
     beforeBridge: (sandbox) => bridge.expect(sandbox),
+    hostRoutes,
     onStop: () => proxy.stop(),
   });
   await plugin.start();

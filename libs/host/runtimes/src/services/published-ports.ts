@@ -24,17 +24,3 @@ export function portLabels(ports: readonly PublishedPort[]): Record<string, stri
   const shown = unique.length > maxPorts ? [...unique.slice(0, maxPorts), '...'] : unique;
   return { [runtimePortsLabel]: shown.join(',').toLowerCase() };
 }
-
-/** Returns the container's own UDP ports among these, with consecutive ones joined. */
-export function udpRangesOf(ports: readonly PublishedPort[]): [first: number, last: number][] {
-  const numbers = ports.flatMap(({ protocol, containerPort }) =>
-    protocol === 'udp' ? containerPort : [],
-  );
-  const ranges: [number, number][] = [];
-  for (const port of numbers.sort((one, other) => one - other)) {
-    const range = ranges.at(-1);
-    if (range !== undefined && port <= range[1] + 1) range[1] = port;
-    else ranges.push([port, port]);
-  }
-  return ranges;
-}

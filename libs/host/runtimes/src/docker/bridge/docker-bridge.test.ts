@@ -1,6 +1,7 @@
 import { beforeEach, expect, it } from '@jest/globals';
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import type { BridgeGuard } from '@skein/dataplane';
+import type { BridgeLinks, WatchedSandbox } from './bridge-links';
 import { DockerBridge } from './docker-bridge';
 
 const denying = {
@@ -13,16 +14,58 @@ const denying = {
 } as ShareNetwork;
 const stranger = 7;
 
+interface Sandbox {
+  port?: number | undefined;
+  gateway?: string | undefined;
+  hasChanged?: boolean;
+  isBroken?: boolean;
+  onMessages?: (() => void) | undefined;
+}
+
 let bridge: DockerBridge;
 let networks: ShareNetwork[];
-/** All by the name of the container. */
-let ports: Map<string, number>;
-let detours: Map<string, string | undefined>;
+/** By the name of the container. */
+let sandboxes: Map<string, Sandbox>;
+let otherPorts: { index: number; hasCarrier: boolean }[];
+let onHostMessages: (() => void) | undefined;
+let visits: string[];
 let reported: Set<string>;
 let kernel: BridgeGuard;
 let fault: string | undefined;
 let nowMs = 0;
-let due: (() => void) | undefined;
+const timers = new Set<() => void>();
+
+function watch(key: string, sandbox: Sandbox): WatchedSandbox {
+  return {
+    takeChanges: () => {
+      const { hasChanged = false } = sandbox;
+      sandbox.hasChanged = false;
+      return hasChanged;
+    },
+    readPorts: () => {
+      visits.push(key);
+      if (sandbox.isBroken) throw new Error('too many open files');
+      return sandbox.port === undefined ? [] : [sandbox.port];
+    },
+    route: ([exit]) => void (sandbox.gateway = exit?.gateway),
+    close: () => (sandbox.onMessages = undefined),
+  };
+}
+
+const links: BridgeLinks = {
+  watchBridge: (onMessages) => {
+    onHostMessages = onMessages;
+    const own = ({ port }: Sandbox) => (port ? { index: port, hasCarrier: true } : []);
+    return {
+      ports: () => [...otherPorts, ...[...sandboxes.values()].flatMap(own)],
+      close: () => (onHostMessages = undefined),
+    };
+  },
+  watchSandbox: (key, _, onMessages) => {
+    const sandbox = sandboxes.get(key);
+    return sandbox && watch(key, Object.assign(sandbox, { onMessages }));
+  },
+};
 
 function follow(...names: string[]): void {
   bridge.follow(
@@ -31,14 +74,9 @@ function follow(...names: string[]): void {
 }
 
 function startAgent(...known: string[]): void {
+  bridge?.stop();
   bridge = new DockerBridge({
-    links: {
-      ports: () => [stranger, ...ports.values()],
-      visit: ({ key, detour }) => {
-        detours.set(key, detour?.gateway);
-        return ports.has(key) ? { port: ports.get(key), isSettled: true } : undefined;
-      },
-    },
+    links,
     networks: () => networks,
     endpoint: (id) =>
       ({
@@ -52,21 +90,30 @@ function startAgent(...known: string[]): void {
     time: {
       monotonicMs: () => nowMs,
       after: (_, action) => {
-        due = action;
-        return () => (due = undefined);
+        timers.add(action);
+        return () => timers.delete(action);
       },
     },
+    logger: { warn: () => undefined },
   });
   follow(...known);
   bridge.adopt(kernel);
-  kernel = bridge.guard;
 }
 
 function passTime(): void {
   for (let turn = 0; turn < 3; turn += 1) {
     nowMs += 60_000;
-    due?.();
+    for (const action of [...timers]) if (timers.delete(action)) action();
   }
+}
+
+/** Changes the container without telling the agent yet. */
+const change = (key: string, fields: Sandbox): Sandbox =>
+  Object.assign(sandboxes.get(key) ?? {}, fields, { hasChanged: true });
+
+function addStranger(index: number, hasCarrier = true): void {
+  otherPorts = [...otherPorts.filter((port) => port.index !== index), { index, hasCarrier }];
+  onHostMessages?.();
 }
 
 const isOpen = (port: number): boolean =>
@@ -74,8 +121,9 @@ const isOpen = (port: number): boolean =>
 
 beforeEach(() => {
   networks = [denying];
-  ports = new Map([['web', 8]]);
-  detours = new Map();
+  sandboxes = new Map([['web', { port: 8 }]]);
+  otherPorts = [{ index: stranger, hasCarrier: true }];
+  visits = [];
   reported = new Set(['web']);
   kernel = { closed: [] };
   fault = undefined;
@@ -86,13 +134,14 @@ it.each<[Partial<ShareNetwork>, boolean, string | undefined]>([
   [{}, false, '10.1.0.1'],
   [{ outbound: false }, false, undefined],
   [{ policy: 'audit' }, true, '10.1.0.1'],
-  [{ policy: 'allow' }, true, undefined],
+  [{ policy: 'allow' }, true, '10.1.0.1'],
   [{ confined: false }, true, undefined],
   [{ internal: true }, true, undefined],
 ])('with %j, the port is open: %s, and the gateway is %s', (options, open, gateway) => {
   networks = [{ ...denying, ...options }];
   bridge.taken(null);
-  expect([isOpen(8), detours.get('web'), isOpen(stranger)]).toEqual([open, gateway, true]);
+  const found = [isOpen(8), sandboxes.get('web')?.gateway, isOpen(stranger)];
+  expect(found).toEqual([open, gateway, true]);
 });
 
 it.each([
@@ -101,22 +150,56 @@ it.each([
 ])('holds all new ports through %s, until the container has its own', async (_title, event) => {
   follow('web', 'new');
   await bridge.expect('new');
+  addStranger(10);
   event();
   expect([stranger, 9, 10].filter(isOpen)).toEqual([stranger]);
-  ports.set('new', 9);
+  sandboxes.set('new', { port: 9 });
   passTime();
   expect([stranger, 9, 10].filter(isOpen)).toEqual([stranger, 10]);
 });
 
 it.each([
   ['has failed', () => follow('web')],
-  ['has ended without a port', () => reported.add('new')],
-])('holds no port after a start that %s', async (_title, event) => {
+  ['has ended without a sandbox', () => reported.add('new')],
+])('opens the ports of others after a start that %s', async (_title, event) => {
   follow('web', 'new');
   await bridge.expect('new');
+  addStranger(10);
   event();
+  bridge.taken(null);
+  expect([stranger, 8, 10].filter(isOpen)).toEqual([stranger, 10]);
+});
+
+it('never opens the port that a running container gets without a call of the plugin', () => {
+  change('web', { port: undefined }).onMessages?.();
+  addStranger(9, false);
+  expect(isOpen(9)).toBe(false);
+  otherPorts.pop();
+  change('web', { port: 9 });
+  // The host's message comes before the sandbox's.
+  onHostMessages?.();
+  expect(kernel).toEqual({ closed: [9], earlier: [1, stranger] });
+});
+
+it('holds new ports while it cannot read a closed container', () => {
+  change('web', { port: 9, isBroken: true }).onMessages?.();
   passTime();
-  expect(kernel).toEqual({ closed: [8] });
+  expect([stranger, 9].filter(isOpen)).toEqual([stranger]);
+  change('web', { isBroken: false });
+  passTime();
+  expect([kernel.closed, timers.size]).toEqual([[9], 0]);
+});
+
+it('visits no container at rest, and only the new one at a start', () => {
+  const names = Array.from({ length: 300 }, (_, at) => `idle-${at}`);
+  for (const [at, name] of names.entries()) sandboxes.set(name, { port: 100 + at });
+  follow(...names);
+  passTime();
+  visits = [];
+  sandboxes.set('new', { port: 9 });
+  follow(...names, 'new');
+  addStranger(10);
+  expect([visits, timers.size, isOpen(10)]).toEqual([['new'], 0, true]);
 });
 
 it('fails a start if the kernel refuses the guard', async () => {
@@ -131,11 +214,19 @@ it('keeps a port closed whose container or network the agent has lost', () => {
   networks = [];
   startAgent('web');
   passTime();
-  expect(isOpen(8)).toBe(false);
+  expect([isOpen(8), sandboxes.get('web')?.gateway]).toEqual([false, '10.1.0.1']);
 });
 
-it('opens the port of a container that has left, and then does nothing any more', () => {
+it('removes its routes from a container whose confinement has ended while it was away', () => {
+  bridge.stop();
+  networks = [{ ...denying, confined: false }];
+  startAgent('web');
+  expect([kernel, sandboxes.get('web')]).toEqual([{ closed: [] }, { port: 8 }]);
+});
+
+it('frees a container that has left, and then does nothing any more', () => {
   follow();
   passTime();
-  expect([kernel, due]).toEqual([{ closed: [] }, undefined]);
+  expect([kernel, sandboxes.get('web')]).toEqual([{ closed: [] }, { port: 8 }]);
+  expect([timers.size, onHostMessages]).toEqual([0, undefined]);
 });

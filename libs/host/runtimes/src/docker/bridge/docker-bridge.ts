@@ -1,19 +1,21 @@
-// Applies a confined network's policy to the containers that Docker has given its own bridge: those
-// with `-p`, and all of a network without outbound traffic. Their new connections are routed
-// through Skein, and under `deny` their port on that bridge may only reply.
+// Confines the containers that Docker gives its own bridge: those with `-p`, and all of a network
+// without outbound traffic. In a confined network, their address and their default route are
+// Skein's. Under `deny`, their port on that bridge may only reply.
 //
-// Docker creates the port after its last call to the plugin. So from that call on, all new ports
-// are held, until the container's own is known. Invariant (P13): a closed port is opened only when
+// Docker creates a port after its last call to the plugin, and without any call when it disconnects
+// one of its own networks. So while a container must be closed, the kernel holds each new port until
+// it is known to belong to no such container. Invariant (P13): a closed port is opened only when
 // its container is known to be free, and never because a file or the share lacks that container.
 
 import type { BridgeGuardSource, Follower, ShareChanges } from '@skein/agent';
 import type { Time } from '@skein/basics';
 import { SkeinError, type ShareEndpoint, type ShareNetwork } from '@skein/contracts';
-import { bareAddress, hasOutbound, type BridgeGuard } from '@skein/dataplane';
-import { address, cidr, contains } from '@skein/ip';
-import type { Sandbox } from '@skein/resolver';
-import { hasPolicy } from '@skein/share';
-import type { BridgeLinks, Visit } from './bridge-links';
+import type { BridgeGuard } from '@skein/dataplane';
+import type { Logger } from '@skein/messaging';
+import type { BridgePort } from '@skein/netlink';
+import type { JoinedSandbox } from '../plugin-core';
+import type { BridgeLinks, WatchedBridge, WatchedSandbox } from './bridge-links';
+import { confinementOf, type Confinement } from './confinement';
 
 export interface DockerBridgeOptions {
   readonly links: BridgeLinks;
@@ -22,216 +24,281 @@ export interface DockerBridgeOptions {
   /** Programs `guard`. Resolves with the kernel's reason if that has failed. */
   readonly program: () => Promise<string | undefined>;
   readonly time: Pick<Time, 'after' | 'monotonicMs'>;
+  readonly logger: Pick<Logger, 'warn'>;
 }
 
 interface Container {
-  sandbox: Sandbox;
-  port?: number | undefined;
-  /** What was wanted at the last visit, and which ports the bridge had. */
-  visited?: string | undefined;
-  start?: { readonly atMs: number; readonly earlier: readonly number[] } | undefined;
+  readonly key: string;
+  readonly seenAtMs: number;
+  wanted: Confinement;
+  watch?: WatchedSandbox | undefined;
+  ports: readonly number[];
+  /** Set while its ports are not known: the ports that are certainly not its own. */
+  otherPorts?: readonly number[] | undefined;
+  /** The kernel has announced something in its sandbox. */
+  hasMessages: boolean;
+  isVisitDue: boolean;
+  /** Its messages wait until then. */
+  pausedUntilMs: number;
+  /** The last one that was logged. */
+  fault?: string;
 }
 
-interface Wanted extends Visit {
-  /** `unknown`: the share lacks one of the container's networks. */
-  readonly state: 'free' | 'audited' | 'closed' | 'unknown';
-  /** Docker has finished the container's start, or has given it up. */
-  readonly isStarted: boolean;
-}
-
-/** Docker needs many times as long from a container's links to the start of its program. */
+/**
+ * Before Docker 28, a sandbox appears after the last call to the plugin, and a mount sends no
+ * event. Docker needs many times this interval from there to the start of the program.
+ */
 const startLookMs = 2;
-/** A start that takes longer is looked at as seldom as a running container. */
+/** A start that takes longer is looked at as seldom as a failed visit is repeated. */
 const slowStartMs = 30_000;
-/** Docker does not call the plugin when it connects or disconnects one of its own networks. */
-const lookEveryMs = 1_000;
+const retryMs = 1_000;
+/** A container that changes its routes all the time gets a tenth of the agent's time at most. */
+const pausesPerVisit = 9;
 /** The index of `lo`, which keeps the list of earlier links from being empty. */
 const loopback = 1;
 
 export class DockerBridge implements BridgeGuardSource, Follower {
   guard: BridgeGuard = { closed: [] };
+  #sandboxes: readonly JoinedSandbox[] = [];
+  /** By id. */
+  #networks = new Map<string, ShareNetwork>();
   /** By Docker's key of the sandbox. */
-  #containers = new Map<string, Container>();
+  readonly #containers = new Map<string, Container>();
   readonly #closed = new Set<number>();
   /** The ports of containers that have left their last Skein network, with the time of that. */
   readonly #left = new Map<number, number>();
-  /** By id. */
-  #networks = new Map<string, ShareNetwork>();
-  #lookedAtMs = 0;
+  /** Set while ports are closed or held. */
+  #bridge: WatchedBridge | undefined;
+  #ports: readonly BridgePort[] = [];
+  /** The ports that were connected to a container at the last look. */
+  #connected: readonly number[] | undefined;
   #cancel: (() => void) | undefined;
   #isRunning = false;
 
   constructor(private readonly options: DockerBridgeOptions) {}
 
   adopt({ closed, earlier }: BridgeGuard): void {
-    const atMs = this.options.time.monotonicMs();
     for (const port of closed) this.#closed.add(port);
-    for (const container of this.#containers.values()) {
-      // The earlier agent may have left a detour that is no longer wanted.
-      container.visited ??= 'before the start';
-      container.start ??= earlier && { atMs, earlier };
-    }
+    this.#connected ??= earlier;
+    this.guard = { closed, earlier };
     this.#isRunning = true;
-    this.taken(null);
+    this.#readNetworks();
+    this.#decide();
+    // An earlier agent may have left routes that are no longer wanted.
+    for (const container of this.#containers.values()) container.isVisitDue = true;
+    this.#look();
   }
 
+  /** Leaves the kernel as it is (P4). */
   stop(): void {
     this.#isRunning = false;
     this.#cancel?.();
+    this.#unwatchBridge();
+    for (const container of this.#containers.values()) unwatch(container);
   }
 
   /** Takes all Docker containers on Skein's networks. */
-  follow(sandboxes: readonly Sandbox[]): void {
-    const before = this.#containers;
-    this.#containers = new Map(
-      sandboxes.map((sandbox) => [sandbox.key, { ...before.get(sandbox.key), sandbox }]),
+  follow(sandboxes: readonly JoinedSandbox[]): void {
+    this.#sandboxes = sandboxes.filter(({ endpoints }) =>
+      endpoints.some(({ needsNoBridge }) => !needsNoBridge),
     );
-    for (const [key, { port }] of before) {
-      if (port !== undefined && !this.#containers.has(key))
-        this.#left.set(port, this.options.time.monotonicMs());
-    }
+    this.#decide();
+    this.#look();
   }
 
   /** Invariant (P10): the guard changes together with the share, before the push is confirmed. */
   taken(changes: ShareChanges | null): void {
-    if (changes === null)
-      this.#networks = new Map(this.options.networks().map((network) => [network.id, network]));
-    if (changes?.endpoints.some(({ after }) => after?.engine && after.sandbox) ?? true)
-      this.#lookAtAll();
+    if (changes?.endpoints.some(({ after }) => after?.engine) === false) return;
+    if (changes === null) this.#readNetworks();
+    this.#decide();
+    this.#look();
   }
 
   /** Resolves when a port that Docker gives to this sandbox is closed from its first moment. */
   async expect(key: string): Promise<void> {
-    const { links, time, program } = this.options;
-    const container = this.#containers.get(key);
-    const state = container && this.#wanted(container).state;
-    if (container === undefined || state === 'free') return;
-    container.start ??= { atMs: time.monotonicMs(), earlier: [loopback, ...links.ports()] };
-    this.#lookAtStarts();
-    const fault = state === 'audited' ? undefined : await program();
+    const { state = 'unknown' } = this.#containers.get(key)?.wanted ?? {};
+    if (state === 'free' || state === 'routed') return;
+    const fault = await this.options.program();
     if (fault === undefined) return;
-    container.start = undefined;
     throw new SkeinError('unavailable', `failed to apply the policy to Docker's bridge: ${fault}`);
   }
 
-  #wanted({ sandbox: { key, endpoints, settings } }: Container): Wanted {
-    const attachments = endpoints.map(({ id, networkId, isInternal }) => ({
-      endpoint: this.options.endpoint(id),
-      network: this.#networks.get(networkId),
-      isInternal,
-    }));
-    // Without `-p`, Docker would take the gateway of the network with the first name.
-    const external = attachments
-      .flatMap(({ network, endpoint, isInternal }) =>
-        network && !network.internal && !isInternal ? { network, endpoint } : [],
-      )
-      .sort((one, other) => (one.network.name < other.network.name ? -1 : 1));
-    const confining = external.filter(({ network }) => isConfined(network));
-    const [way] = confining.length === 0 ? [] : external.flatMap(wayThrough);
-    const isClosed = confining.some(({ network }) => network.policy === 'deny');
-    const isUnknown = attachments.some(({ network }) => network === undefined);
-    const otherwise = confining.length > 0 ? 'audited' : 'free';
-    return {
-      key,
-      path: attachments.find(({ endpoint }) => endpoint?.sandbox)?.endpoint?.sandbox?.netns,
-      detour: way && { ...way, udpPorts: settings?.udpPorts ?? [] },
-      state: isClosed ? 'closed' : isUnknown ? 'unknown' : otherwise,
-      isStarted: attachments.every(
-        ({ endpoint }) => endpoint === undefined || endpoint.sandbox !== undefined,
-      ),
-    };
+  #readNetworks(): void {
+    this.#networks = new Map(this.options.networks().map((network) => [network.id, network]));
   }
 
-  get #isNeeded(): boolean {
-    const isVisited = [...this.#containers.values()].some(({ visited, start }) => visited ?? start);
-    const mayConfine = this.#containers.size > 0 && [...this.#networks.values()].some(isConfined);
-    return this.#closed.size + this.#left.size > 0 || isVisited || mayConfine;
-  }
-
-  #lookAtAll(): void {
+  #decide(): void {
     if (!this.#isRunning) return;
+    const { endpoint, time } = this.options;
+    const share = { endpoint, network: (id: string) => this.#networks.get(id) };
+    const gone = new Map(this.#containers);
+    for (const sandbox of this.#sandboxes) {
+      const { key } = sandbox;
+      const wanted = confinementOf(sandbox, share);
+      const container = this.#containers.get(key);
+      gone.delete(key);
+      if (container === undefined) {
+        const idle = { ports: [], hasMessages: false, pausedUntilMs: 0 };
+        const isVisitDue = wanted.state !== 'free';
+        this.#containers.set(key, {
+          key,
+          seenAtMs: time.monotonicMs(),
+          wanted,
+          isVisitDue,
+          ...idle,
+        });
+        continue;
+      }
+      const staysFree = wanted.state === 'free' && container.wanted.state === 'free';
+      container.isVisitDue ||=
+        !staysFree && JSON.stringify(wanted) !== JSON.stringify(container.wanted);
+      container.wanted = wanted;
+    }
+    for (const container of gone.values()) this.#release(container);
+  }
+
+  /** A network of Swarm may still need Docker's bridge, so the container gets Docker's routes. */
+  #release(container: Container): void {
+    this.#containers.delete(container.key);
+    for (const port of container.ports) this.#left.set(port, this.options.time.monotonicMs());
+    this.#attempt(container, () => container.watch?.route([]));
+    unwatch(container);
+  }
+
+  /**
+   * The ports are read before the sandboxes. A port has a carrier only after its other end has come
+   * into a sandbox, so the kernel has announced that there by then.
+   */
+  #look(): void {
+    if (!this.#isRunning) return;
+    const containers = [...this.#containers.values()];
+    const mustClose = containers.some(({ wanted }) => wanted.state === 'closed');
+    const ports = mustClose || this.#closed.size > 0 ? this.#readPorts() : [];
+    const connected = ports.flatMap(({ index, hasCarrier }) => (hasCarrier ? index : []));
+    for (const container of containers) {
+      const mayHaveNewPort = ports !== this.#ports && container.wanted.state === 'closed';
+      if (container.hasMessages || mayHaveNewPort) {
+        container.hasMessages = false;
+        if (container.watch?.takeChanges()) container.isVisitDue = true;
+      }
+      if (container.isVisitDue) this.#visit(container, this.#connected ?? connected);
+    }
+    this.#ports = ports;
+    this.#connected = connected;
+    this.#forgetPorts(containers);
+    const isHolding = mustClose || this.#closed.size > 0;
+    if (!isHolding) this.#unwatchBridge();
+    this.#setGuard(isHolding ? [loopback, ...this.#openPorts(containers, connected)] : undefined);
+    this.#planNextLook(containers);
+  }
+
+  #readPorts(): readonly BridgePort[] {
+    this.#bridge ??= this.options.links.watchBridge(() => this.#look());
+    return this.#bridge.ports();
+  }
+
+  #unwatchBridge(): void {
+    this.#bridge?.close();
+    this.#bridge = undefined;
+    this.#connected = undefined;
+  }
+
+  #visit(container: Container, checkedPorts: readonly number[]): void {
     const { links, time } = this.options;
-    this.#lookedAtMs = time.monotonicMs();
-    const ports = this.#isNeeded ? links.ports() : [];
-    for (const port of this.#closed) if (!ports.includes(port)) this.#closed.delete(port);
+    const { state, path, exits, isStarted } = container.wanted;
+    const startMs = time.monotonicMs();
+    container.isVisitDue = state !== 'unknown';
+    if (state === 'unknown') return;
+    container.otherPorts ??= checkedPorts;
+    this.#attempt(container, () => {
+      container.watch ??= links.watchSandbox(container.key, path, () => this.#wake(container));
+      // The sandbox of a container that has started is missing only if the container has ended.
+      if (container.watch === undefined && !isStarted) return;
+      container.ports = container.watch?.readPorts() ?? container.ports;
+      container.otherPorts = undefined;
+      for (const port of container.ports) {
+        this.#left.delete(port);
+        if (state === 'closed') this.#closed.add(port);
+        else this.#closed.delete(port);
+      }
+      container.watch?.route(exits);
+      container.isVisitDue = false;
+      if (state === 'free') unwatch(container);
+    });
+    const endMs = time.monotonicMs();
+    container.pausedUntilMs = isStarted ? endMs + pausesPerVisit * (endMs - startMs) : 0;
+  }
+
+  #wake(container: Container): void {
+    const { time } = this.options;
+    const look = (): void => {
+      container.hasMessages = true;
+      this.#look();
+    };
+    const pauseMs = container.pausedUntilMs - time.monotonicMs();
+    if (pauseMs > 0) time.after(Math.ceil(pauseMs), look);
+    else look();
+  }
+
+  #attempt(container: Container, work: () => void): void {
+    try {
+      work();
+    } catch (thrown) {
+      const facts = { sandbox: container.key, fault: String(thrown) };
+      if (facts.fault !== container.fault)
+        this.options.logger.warn(facts, "failed to route a container past Docker's bridge");
+      container.fault = facts.fault;
+    }
+  }
+
+  #forgetPorts(containers: readonly Container[]): void {
+    // A container may have got its port since the list of ports was read.
+    const existing = new Set([
+      ...this.#ports.map(({ index }) => index),
+      ...containers.flatMap(({ ports }) => ports),
+    ]);
+    for (const port of this.#closed) if (!existing.has(port)) this.#closed.delete(port);
     for (const [port, leftAtMs] of this.#left) {
       // Docker deletes the port just after its call, unless a network of Swarm still needs it.
-      if (this.#lookedAtMs - leftAtMs < lookEveryMs) continue;
+      if (this.#closed.has(port) && this.options.time.monotonicMs() - leftAtMs < retryMs) continue;
       this.#left.delete(port);
       this.#closed.delete(port);
     }
-    for (const container of this.#isNeeded ? this.#containers.values() : []) {
-      const wanted = this.#wanted(container);
-      const visited = wanted.state === 'free' ? undefined : JSON.stringify([wanted, ports]);
-      // A container with a detour may change its default route at any time.
-      const hasDetour = wanted.detour !== undefined && container.port !== undefined;
-      if (visited === container.visited && !hasDetour && !container.start) continue;
-      if (this.#visit(container, wanted) || wanted.state === 'free') container.visited = visited;
-    }
-    this.#settle();
   }
 
-  #lookAtStarts(): void {
-    for (const container of this.#containers.values())
-      if (container.start !== undefined) this.#visit(container, this.#wanted(container));
-    this.#settle();
+  /** Returns the connected ports that belong to no closed container. */
+  #openPorts(containers: readonly Container[], connected: readonly number[]): number[] {
+    const known = new Set(containers.flatMap(({ ports }) => ports));
+    const unseen = containers.flatMap(({ wanted, otherPorts }) =>
+      wanted.state === 'closed' && otherPorts ? [otherPorts] : [],
+    );
+    return connected
+      .filter((port) => !this.#closed.has(port))
+      .filter((port) => known.has(port) || unseen.every((others) => others.includes(port)));
   }
 
-  /** Returns whether the container needs no further visit until something changes. */
-  #visit(container: Container, wanted: Wanted): boolean {
-    const found = wanted.state === 'unknown' ? undefined : this.options.links.visit(wanted);
-    if (found?.isSettled === true || wanted.isStarted) container.start = undefined;
-    if (found === undefined) return false;
-    const { port } = found;
-    container.port = port;
-    if (port !== undefined) {
-      this.#left.delete(port);
-      if (wanted.state === 'closed') this.#closed.add(port);
-      else this.#closed.delete(port);
-    }
-    return found.isSettled;
+  #setGuard(earlier: readonly number[] | undefined): void {
+    const guard = { closed: [...this.#closed], earlier };
+    if (JSON.stringify(guard) === JSON.stringify(this.guard)) return;
+    this.guard = guard;
+    void this.options.program();
   }
 
-  #settle(): void {
-    const { time, program } = this.options;
-    const starting = [...this.#containers.values()].filter(({ start }) => start !== undefined);
-    const [oldest] = starting
-      .filter(
-        (container) => container.port === undefined && this.#wanted(container).state === 'closed',
-      )
-      .flatMap(({ start }) => start ?? [])
-      .sort((one, other) => one.atMs - other.atMs);
-    const guard = { closed: [...this.#closed], earlier: oldest?.earlier };
-    if (JSON.stringify(guard) !== JSON.stringify(this.guard)) {
-      this.guard = guard;
-      void program();
-    }
+  /** At rest there is no next look: the kernel announces each change. */
+  #planNextLook(containers: readonly Container[]): void {
+    const { time } = this.options;
+    const due = containers.filter(({ isVisitDue }) => isVisitDue);
+    const isStarting = due.some(
+      ({ watch, fault, seenAtMs }) =>
+        !watch && !fault && time.monotonicMs() - seenAtMs < slowStartMs,
+    );
     this.#cancel?.();
-    if (!this.#isRunning || !this.#isNeeded) return;
-    const nowMs = time.monotonicMs();
-    const dueInMs = Math.max(0, this.#lookedAtMs + lookEveryMs - nowMs);
-    const isQuick = starting.some(({ start }) => start && nowMs - start.atMs < slowStartMs);
-    this.#cancel =
-      isQuick && dueInMs > startLookMs
-        ? time.after(startLookMs, () => this.#lookAtStarts())
-        : time.after(dueInMs, () => this.#lookAtAll());
+    if (due.length + this.#left.size === 0) return;
+    this.#cancel = time.after(isStarting ? startLookMs : retryMs, () => this.#look());
   }
 }
 
-const isConfined = (network: ShareNetwork): boolean =>
-  network.confined === true && hasPolicy(network);
-
-/** Returns the endpoint's IPv4 gateway, if it has one that leads outside. */
-function wayThrough({
-  network,
-  endpoint,
-}: {
-  network: ShareNetwork;
-  endpoint: ShareEndpoint | undefined;
-}): { mac: string; source: string; gateway: string }[] {
-  const source = endpoint?.addresses.map(bareAddress).find((text) => !text.includes(':'));
-  if (endpoint === undefined || source === undefined || !hasOutbound(network)) return [];
-  return network.subnets
-    .filter((subnet) => contains(cidr(subnet.cidr), address(source)))
-    .map(({ gateway }) => ({ mac: endpoint.mac, source, gateway }));
+function unwatch(container: Container): void {
+  container.watch?.close();
+  container.watch = undefined;
 }

@@ -116,18 +116,21 @@ export function join(body: CallOf<'NetworkDriver.Join'>, known: CallContext): Ac
   let nth = hold.resolverRoute ?? 0;
   while (taken.has(nth)) nth += 1;
   const { isInternal } = known.pluginState.bindings.get(body.NetworkID) ?? {};
+  const gateways = gatewaysOf(body, hold, network, known);
+  const { needsNoBridge: _, ...unjoined } = hold;
   known.pluginState.put({
-    ...hold,
+    ...unjoined,
     sandbox,
     resolverRoute: nth,
     ...(isInternal && { isInternal }),
+    ...(Object.keys(gateways).length > 0 && { needsNoBridge: true }),
   });
   // Otherwise the engine would not find the interface.
   if (!hold.isPlugged) return { kind: 'plug', id: hold.id };
   return reply({
     InterfaceName: { SrcName: sourceName(hold.id), DstPrefix: interfacePrefix },
     StaticRoutes: routesOf(hold, network, nth),
-    ...gatewaysOf(body, hold, network, known),
+    ...gateways,
   });
 }
 

@@ -2,7 +2,7 @@
 
 export type { Action, AttachOrder, Attached, Declaration } from './actions';
 export { PluginStateJournal, readPluginState } from './plugin-state-journal';
-export { PluginState, type Binding, type Hold } from './plugin-state';
+export { PluginState, type Binding, type Hold, type JoinedSandbox } from './plugin-state';
 export type { Circumstances } from './call-context';
 export { PluginCore } from './plugin-core';
 export { addressSpace, fixedReply } from './fixed-replies';

@@ -63,18 +63,28 @@ export const holdSchema = z.object({
     .optional(),
   /** It was joined through an object with `--internal`. */
   isInternal: z.literal(true).optional(),
+  /** The reply to its join has told the engine that it needs no bridge of Docker. */
+  needsNoBridge: z.literal(true).optional(),
+  /** What Docker chooses a gateway by: the network's `gw_priority`, and Docker's name of it. */
+  gatewayRank: z.object({ priority: z.int(), network: z.string() }).optional(),
   /** The container's settings that concern its outbound traffic. `Sandbox` describes them. */
   settings: z
     .object({
       dns: z.array(z.string()),
       hasOtherNetworks: z.boolean(),
-      udpPorts: z.array(z.tuple([z.int(), z.int()])),
+      /** Always empty. Release 0.4.0 can't read the file without it. */
+      udpPorts: z.array(z.unknown()),
     })
     .optional(),
   /** Set during the attach: the endpoint that this one replaces. */
   instead: z.string().optional(),
 });
 export type Hold = z.output<typeof holdSchema>;
+
+export interface JoinedSandbox extends Sandbox {
+  readonly endpoints: readonly (Sandbox['endpoints'][number] &
+    Pick<Hold, 'needsNoBridge' | 'gatewayRank'>)[];
+}
 
 export class PluginState {
   /** By the engine's id of the network. */
@@ -135,13 +145,22 @@ export class PluginState {
   }
 
   /** The sandboxes with a joined endpoint. */
-  sandboxes(): Sandbox[] {
-    const found = new Map<string, Sandbox>();
+  sandboxes(): JoinedSandbox[] {
+    const found = new Map<string, JoinedSandbox>();
     for (const hold of this.holds.values()) {
       const { id, sandbox: key = '', engineId, network: networkId, localNames, isInternal } = hold;
       if (key === '' || engineId === undefined) continue;
       const { endpoints = [], settings = hold.settings } = found.get(key) ?? {};
-      const endpoint = { id, engineId, networkId, localNames, isInternal };
+      const { needsNoBridge, gatewayRank } = hold;
+      const endpoint = {
+        id,
+        engineId,
+        networkId,
+        localNames,
+        isInternal,
+        needsNoBridge,
+        gatewayRank,
+      };
       found.set(key, { key, endpoints: [...endpoints, endpoint], settings });
     }
     return [...found.values()];

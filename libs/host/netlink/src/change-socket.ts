@@ -1,0 +1,93 @@
+// A socket on which the kernel announces changes in the namespace where it was opened. It keeps
+// that namespace alive until it is closed. The numbers are from linux/rtnetlink.h and nfnetlink.h.
+
+import { close } from 'node:fs';
+import { constants } from 'node:os';
+import { AF, messagesIn, struct, type Message } from './codec';
+import { check, openSocket, type Libc, type Poll } from './libc';
+import { NETLINK } from './netlink-socket';
+import { RTM } from './route-messages';
+
+interface Topic {
+  readonly protocol: number;
+  readonly groups: number;
+  readonly matters: (message: Message) => boolean;
+}
+
+const SOCK_RAW = 3;
+const RTMGRP = { LINK: 0x1, IPV4_ROUTE: 0x40, IPV4_RULE: 0x80, IPV6_ROUTE: 0x400 };
+const RTMGRP_IPV6_RULE = 0x4_0000;
+const NFNLGRP_NFTABLES = 0x40;
+const NFT_MSG_DELTABLE = 0xa02;
+
+const isSpecificRoute = ({ type, body: [, prefixLength] }: Message): boolean =>
+  (type === RTM.NEWROUTE || type === RTM.DELROUTE) && prefixLength !== 0;
+
+const topics = {
+  links: { protocol: NETLINK.ROUTE, groups: RTMGRP.LINK, matters: () => true },
+  /** Links, routing rules and default routes. */
+  routing: {
+    protocol: NETLINK.ROUTE,
+    groups:
+      RTMGRP.LINK | RTMGRP.IPV4_ROUTE | RTMGRP.IPV4_RULE | RTMGRP.IPV6_ROUTE | RTMGRP_IPV6_RULE,
+    matters: (message) => !isSpecificRoute(message),
+  },
+  deletedTables: {
+    protocol: NETLINK.NETFILTER,
+    groups: NFNLGRP_NFTABLES,
+    matters: ({ type }) => type === NFT_MSG_DELTABLE,
+  },
+} satisfies Record<string, Topic>;
+
+/** More than a socket's usual buffer holds. This ends the reading if changes arrive faster. */
+const maxDatagramsPerRead = 1_000;
+const received = Buffer.alloc(32 * 1024);
+
+export class ChangeSocket {
+  readonly #libc: Libc;
+  readonly #topic: Topic;
+  readonly #descriptor: number;
+  readonly #poll: Poll;
+  readonly #wake: () => void;
+
+  /** `onMessages` is called once, and then not before the next call of `takeChanges`. */
+  constructor(libc: Libc, topic: keyof typeof topics, onMessages: () => void) {
+    this.#libc = libc;
+    this.#topic = topics[topic];
+    this.#wake = () => {
+      this.#poll.stop();
+      // Node runs no promises after a call from native code.
+      setImmediate(onMessages);
+    };
+    this.#descriptor = openSocket(libc, AF.NETLINK, SOCK_RAW, this.#topic.protocol);
+    try {
+      const groups = struct([2, AF.NETLINK], [2, 0], [4, 0], [4, this.#topic.groups]);
+      check(libc, 'bind', libc.bind(this.#descriptor, groups, groups.length));
+      this.#poll = libc.poll(this.#descriptor, this.#wake);
+      this.#poll.unref();
+    } catch (thrown) {
+      libc.close(this.#descriptor);
+      throw thrown;
+    }
+  }
+
+  /** Empties the socket. Returns whether a message has mattered, or some were lost. */
+  takeChanges(): boolean {
+    const libc = this.#libc;
+    this.#poll.start(this.#wake);
+    let hasChanged = false;
+    for (let taken = 0; taken < maxDatagramsPerRead; taken += 1) {
+      const size = libc.recv(this.#descriptor, received, received.length, 0);
+      if (size < 0 && libc.errno() === constants.errno.EAGAIN) return hasChanged;
+      hasChanged ||=
+        size < 0 || [...messagesIn(received.subarray(0, size))].some(this.#topic.matters);
+    }
+    return true;
+  }
+
+  close(): void {
+    this.#poll.close();
+    // Closing a socket of netfilter waits for the kernel, so another thread does it.
+    close(this.#descriptor, () => undefined);
+  }
+}
