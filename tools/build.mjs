@@ -18,6 +18,7 @@ for (const app of readdirSync(`${root}apps`)) {
 // plugin calls while the agent restarts; the DNS resolver and the socket for proxies, which outlive the agent too.
 entryPoints['raft-log-worker'] = `${root}libs/consensus/raft-sqlite/src/log-worker.ts`;
 entryPoints['history-worker'] = `${root}apps/registry/src/history/history-worker.ts`;
+entryPoints['start-worker'] = `${root}libs/host/runtimes/src/docker/bridge/start-worker.ts`;
 entryPoints['netlink-worker'] = `${root}libs/host/netlink/src/netlink-worker.ts`;
 entryPoints['local-supervisor'] = `${root}libs/local-cluster/src/supervisor-main.ts`;
 entryPoints['plugin-proxy'] = `${root}libs/host/runtimes/src/docker/plugin-proxy-main.ts`;

@@ -21,7 +21,7 @@ import { buildInfo, systemTime as time } from '@skein/machine';
 import { tunnelMtuOf } from '@skein/share';
 import { isNamespace, tcpSocketIn } from '@skein/netlink';
 import { NameFeed } from '@skein/resolver';
-import { DockerBridge, Runtimes, SystemBridgeLinks } from '@skein/runtimes';
+import { DockerBridge, Runtimes, StartRouter, SystemBridgeLinks } from '@skein/runtimes';
 import { bridgeGuardIn } from '@skein/dataplane';
 import { agentFiles, type AgentFiles } from './agent-files';
 import { AgentReport } from './agent-report';
@@ -362,6 +362,7 @@ export class HostAgent {
   #makeDockerBridge(): DockerBridge {
     return new DockerBridge({
       links: this.#bridgeLinks,
+      starts: new StartRouter(this.config.dockerSocket, this.logger),
       networks: () => this.agent.current.share.networks,
       endpoint: (id) => this.agent.current.endpoint(id),
       program: async () => {

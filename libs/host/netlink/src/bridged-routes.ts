@@ -11,8 +11,10 @@
 // set or has gone with its link. A deleted route is not set again.
 
 import { constants } from 'node:os';
+import { address as addressOf, cidrAround, cidrText } from '@skein/ip';
 import { routeProtocol } from '@skein/kernel';
-import { AF, Attributes, NLM_F, u32, u8, type Request } from './codec';
+import { split, type FoundAddress } from './address-messages';
+import { AF, Attributes, familyOf, NLM_F, u32, u8, type Request } from './codec';
 import {
   FR_ACT_TO_TBL,
   FRA,
@@ -67,19 +69,31 @@ interface Route {
   readonly source?: string;
 }
 
-/** Returns Docker's default route through this link. */
-export function dockerRouteOf(
-  { defaultPrefix, metrics }: Family,
+/** Finds Docker's default route through one of `gateways`, which are the addresses of its bridge. */
+export function bridgeEndOf(
+  { number, defaultPrefix, metrics }: Family,
   routes: readonly FoundRoute[],
-  link: number,
-): Pick<BridgeEnd, 'link' | 'gateway' | 'isDefault'> | undefined {
-  const found = routes.filter(
-    ({ index, metric, route }) =>
-      index === link && route.prefix === defaultPrefix && metric === metrics.default,
+  addresses: readonly FoundAddress[],
+  gateways: readonly string[],
+): BridgeEnd | undefined {
+  const candidates = routes
+    .filter(({ route, metric }) => route.prefix === defaultPrefix && metric === metrics.default)
+    .filter(({ route }) => gateways.includes(route.gateway ?? ''));
+  const main = candidates.find(({ table }) => table === RT_TABLE_MAIN);
+  const { index: link, route } = main ?? candidates.find(({ table }) => table === replyTable) ?? {};
+  const own = addresses.find(
+    ({ index, address }) => index === link && familyOf(address) === number,
   );
-  const main = found.find(({ table }) => table === RT_TABLE_MAIN);
-  const gateway = (main ?? found.find(({ table }) => table === replyTable))?.route.gateway;
-  return gateway === undefined ? undefined : { link, gateway, isDefault: main !== undefined };
+  if (own === undefined || route?.gateway === undefined) return undefined;
+  const [address, prefixLength] = split(own.address);
+  const subnet = cidrText(cidrAround(addressOf(address), prefixLength));
+  return {
+    link: own.index,
+    gateway: route.gateway,
+    address,
+    subnet,
+    isDefault: main !== undefined,
+  };
 }
 
 /** Returns the requests that give one family the `wanted` default route, or else Docker's. */
@@ -117,11 +131,11 @@ export function routeRequests(
   const isRecorded = isSame(wanted, recorded);
   if (!wasDeleted && !(isSet && isRecorded))
     requests.push(add(RT_TABLE_MAIN, asDefault(wanted), isSet));
-  if (!isRecorded) requests.push(add(recordTable, asRecord(wanted), true));
   if (subnet && gateway && bridge?.isDefault) {
-    requests.push(add(replyTable, subnet), add(replyTable, gateway, true));
-    requests.push(remove(RT_TABLE_MAIN, gateway), remove(RT_TABLE_MAIN, subnet));
+    requests.push(remove(RT_TABLE_MAIN, gateway), add(replyTable, subnet));
+    requests.push(add(replyTable, gateway, true), remove(RT_TABLE_MAIN, subnet));
   }
+  if (!isRecorded) requests.push(add(recordTable, asRecord(wanted), true));
   return requests;
 }
 
@@ -192,7 +206,7 @@ export function ruleRequests(
   { number }: Family,
   all: readonly FoundRule[],
   isWanted: boolean,
-): { additions: Request[]; removals: Request[] } {
+): Request[] {
   const rules = all.filter((rule) => rule.family === number);
   const firstOfOthers = rules
     .filter((rule) => !rule.isOwn && rule.priority > 0)
@@ -209,9 +223,8 @@ export function ruleRequests(
     u32(FRA.FWMASK, replyMark),
     u8(FRA.PROTOCOL, routeProtocol),
   ];
-  const addition = { type: RTM.NEWRULE, flags: NLM_F.CREATE | NLM_F.EXCL, parts };
-  return {
-    additions: isWanted && kept === undefined ? [addition] : [],
-    removals: own.filter((rule) => rule !== kept).map(({ removal }) => removal),
-  };
+  const flags = NLM_F.CREATE | NLM_F.EXCL;
+  const addition = { type: RTM.NEWRULE, flags, parts, tolerates: [EEXIST] };
+  const removals = own.filter((rule) => rule !== kept).map(({ removal }) => removal);
+  return isWanted && kept === undefined ? [addition, ...removals] : removals;
 }

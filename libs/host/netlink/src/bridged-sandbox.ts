@@ -2,11 +2,9 @@
 // It stays open, and the kernel announces its changes. bridged-routes.ts and mapped-ports.ts
 // describe what Skein puts into it.
 
-import { close } from 'node:fs';
-import { cidrAround, cidrText, address as parsed } from '@skein/ip';
-import { getAddresses, parseAddress, split, type FoundAddress } from './address-messages';
+import { getAddresses, parseAddress, split } from './address-messages';
 import {
-  dockerRouteOf,
+  bridgeEndOf,
   families,
   parseAnyRule,
   routeRequests,
@@ -15,7 +13,7 @@ import {
   type Family,
 } from './bridged-routes';
 import { ChangeSocket } from './change-socket';
-import { AF, familyOf } from './codec';
+import { familyOf } from './codec';
 import { ownNamespace, type Libc } from './libc';
 import {
   forgetOtherFlows,
@@ -27,12 +25,11 @@ import { NETLINK, NetlinkSocket } from './netlink-socket';
 import { familyAndName, nftCommit, tablesOf } from './nftables-messages';
 import { OpenNamespace } from './open-namespace';
 import { getRoutes, getRules, parseRouteOfAnyTable, type FoundRoute } from './route-messages';
-import { linksOfSandbox, type SandboxLink } from './sandbox-links';
+import { linksOfSandbox } from './sandbox-links';
 import { readSysctl, writeSysctl } from './sysctls';
 
 /** An address of the container in one of Skein's networks. */
 export interface Exit {
-  readonly mac: string;
   readonly address: string;
   /** Absent: the network does not lead outside. */
   readonly gateway?: string | undefined;
@@ -49,9 +46,9 @@ export class BridgedSandbox {
   readonly #namespace: OpenNamespace;
   readonly #bridge: string;
   readonly #changes: ChangeSocket[] = [];
-  #links: readonly SandboxLink[] = [];
   /** The translations that this process has written last. */
   #written: string | undefined;
+  #retranslated: readonly FamilyPlan[] = [];
 
   /** Takes the namespace over. `onMessages` is called once after each call of `takeChanges`. */
   constructor(libc: Libc, namespace: OpenNamespace, bridge: string, onMessages: () => void) {
@@ -77,56 +74,84 @@ export class BridgedSandbox {
     return this.#changes.map((socket) => socket.takeChanges()).includes(true);
   }
 
-  /** Reads the container's links, and returns the indexes of its ports on the bridge. */
+  /** Returns the indexes of the container's ports on the bridge. */
   readPorts(): number[] {
-    const host = new OpenNamespace(this.#libc, ownNamespace);
-    try {
-      this.#links = linksOfSandbox(host, this.#namespace);
-    } finally {
-      host.close();
-    }
-    return this.#links.flatMap(({ port }) => (port?.bridge === this.#bridge ? port.index : []));
+    const links = this.#inHost((host) => linksOfSandbox(host, this.#namespace));
+    return links.flatMap(({ port }) => (port?.bridge === this.#bridge ? port.index : []));
   }
 
   /**
-   * Routes the container through the first of `exits` that `readPorts` has found, for each family.
-   * Without exits, or without a port on the bridge, the container gets Docker's routes.
+   * Routes the container through the first of `exits` that it has, for each family. Without exits,
+   * or without a route through the bridge, the container gets Docker's routes.
+   *
+   * It asks for no links, since those requests wait while the kernel changes any link on the host.
+   * With `isStarting`, the routes come first: the program may read them at any moment.
    */
-  route(exits: readonly Exit[]): void {
+  route(exits: readonly Exit[], isStarting = false): void {
     const { socket } = this.#namespace;
     const routes = socket.listNow(getRoutes, parseRouteOfAnyTable);
+    if (isStarting && !routes.some(({ route }) => route.prefix.endsWith('/0'))) return;
     const rules = socket.listNow(getRules, parseAnyRule);
-    const plans = this.#plan(exits, routes, socket.listNow(getAddresses, parseAddress));
-    const translations = plans.flatMap(({ bridge, exit }): Translation | [] =>
-      bridge && exit ? { from: bridge.address, to: exit.address, includesUdp: !!exit.gateway } : [],
-    );
+    const plans = this.#plan(exits, routes);
     const requests = plans.flatMap(({ family, bridge, exit }) => {
-      const hop =
-        exit?.gateway === undefined ? undefined : { link: exit.link, gateway: exit.gateway };
-      const { additions, removals } = ruleRequests(family, rules, !!bridge && !!hop);
-      return [...additions, ...routeRequests(family, routes, bridge, hop), ...removals];
+      const hop = exit?.gateway ? { link: exit.link, gateway: exit.gateway } : undefined;
+      const wantsRule = bridge !== undefined && hop !== undefined;
+      return [
+        ...routeRequests(family, routes, bridge, hop),
+        ...ruleRequests(family, rules, wantsRule),
+      ];
     });
-    // Skein's routes would lose the replies of mapped ports without the translations.
-    if (translations.length === 0) socket.run(...requests);
-    const hasTranslated = this.#translate(translations);
-    if (translations.length > 0) socket.run(...requests);
-    if (hasTranslated) this.#forgetFlows(plans).catch(() => undefined);
+    const areRoutesFirst = isStarting || exits.length === 0;
+    if (areRoutesFirst) socket.run(...requests);
+    try {
+      this.#translate(plans);
+    } catch (thrown) {
+      // Skein's routes would lose the replies of mapped ports without the translations.
+      if (exits.length > 0) this.route([]);
+      throw thrown;
+    }
+    if (!areRoutesFirst) socket.run(...requests);
   }
 
-  #plan(
-    exits: readonly Exit[],
-    routes: readonly FoundRoute[],
-    addresses: readonly FoundAddress[],
-  ): FamilyPlan[] {
-    const bridges = families.map((family) => this.#bridgeEnd(family, routes, addresses));
+  /** Lets the UDP flows of mapped ports follow a translation that `route` has changed. */
+  async moveFlows(): Promise<void> {
+    const plans = this.#retranslated;
+    this.#retranslated = [];
+    if (plans.length === 0) return;
+    await this.#namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
+      for (const { bridge, exit } of plans) {
+        if (bridge === undefined) continue;
+        const target = exit?.gateway ? exit.address : bridge.address;
+        await forgetOtherFlows(socket, bridge.address, target);
+      }
+    });
+  }
+
+  #inHost<T>(work: (host: OpenNamespace) => T): T {
+    const host = new OpenNamespace(this.#libc, ownNamespace);
+    try {
+      return work(host);
+    } finally {
+      host.close();
+    }
+  }
+
+  #plan(exits: readonly Exit[], routes: readonly FoundRoute[]): FamilyPlan[] {
+    const addresses = this.#namespace.socket.listNow(getAddresses, parseAddress);
+    const gateways = this.#inHost((host) => {
+      const bridge = host.indexOf(this.#bridge);
+      const all = host.socket.listNow(getAddresses, parseAddress);
+      return all.flatMap(({ index, address }) => (index === bridge ? split(address)[0] : []));
+    });
+    const bridges = families.map((family) => bridgeEndOf(family, routes, addresses, gateways));
     // Docker needs its route to the subnet until it has added its default route.
     const isBridged = bridges.some((bridge) => bridge !== undefined);
     const usable = (isBridged ? exits : []).flatMap((exit) => {
-      const link = this.#links.find(({ mac, isUp }) => isUp && mac === exit.mac)?.index;
-      const hasAddress = addresses.some(
-        ({ index, address }) => index === link && split(address)[0] === exit.address,
-      );
-      return link !== undefined && hasAddress ? { ...exit, link } : [];
+      const link = addresses.find(({ address }) => split(address)[0] === exit.address)?.index;
+      // A link has routes only while it is up.
+      return link !== undefined && routes.some(({ index }) => index === link)
+        ? { ...exit, link }
+        : [];
     });
     return families.map((family, at) => {
       const own = usable.filter(({ address }) => familyOf(address) === family.number);
@@ -134,63 +159,37 @@ export class BridgedSandbox {
     });
   }
 
-  #bridgeEnd(
-    family: Family,
-    routes: readonly FoundRoute[],
-    addresses: readonly FoundAddress[],
-  ): BridgeEnd | undefined {
-    const link = this.#links.find(({ port }) => port?.bridge === this.#bridge)?.index;
-    const route = link === undefined ? undefined : dockerRouteOf(family, routes, link);
-    const own = addresses.find(
-      ({ index, address }) => index === link && familyOf(address) === family.number,
+  /** It looks for its tables each time, since a container may flush its firewall. */
+  #translate(plans: readonly FamilyPlan[]): void {
+    const translations = plans.flatMap(({ bridge, exit }): Translation | [] =>
+      bridge && exit ? { from: bridge.address, to: exit.address, includesUdp: !!exit.gateway } : [],
     );
-    if (route === undefined || own === undefined) return undefined;
-    const [address, prefixLength] = split(own.address);
-    return { ...route, address, subnet: cidrText(cidrAround(parsed(address), prefixLength)) };
-  }
-
-  /** Returns whether it has changed the firewall. A container may have flushed it. */
-  #translate(translations: readonly Translation[]): boolean {
-    const wanted = JSON.stringify(translations);
-    if (translations.length === 0 && wanted === this.#written) return false;
+    const wanted = JSON.stringify([translations, plans.map(({ bridge }) => bridge?.link)]);
+    if (translations.length === 0 && wanted === this.#written) return;
     const socket = this.#namespace.inside(() => new NetlinkSocket(this.#libc, NETLINK.NETFILTER));
     try {
       const found = tablesOf(socket, mappedPortsTable).map(({ table }) => familyAndName(table)[0]);
       if (translations.length + found.length === 0) this.#written = wanted;
-      if (wanted === this.#written && found.length === translations.length) return false;
+      if (wanted === this.#written && found.length === translations.length) return;
       const refusal = nftCommit(socket, translationRequests(translations, found));
       if (refusal !== undefined)
         throw new Error(`the kernel refuses the nftables rules: ${refusal.message}`);
-      if (translations.some(({ from }) => familyOf(from) === AF.INET)) this.#acceptAnySource();
+      for (const { bridge, exit } of plans) if (bridge && exit) this.#acceptAnySource(bridge.link);
       this.#written = wanted;
-      return true;
+      this.#retranslated = plans;
     } finally {
-      // Closing waits for the kernel, so another thread does it.
-      close(socket.descriptor, () => undefined);
+      this.#libc.closeLater(socket.descriptor);
     }
   }
 
   /** A strict check of the reverse path would drop clients, since their route is Skein's. */
-  #acceptAnySource(): void {
+  #acceptAnySource(link: number): void {
     const [strict, loose] = ['1', '2'];
-    const name = this.#links.find(({ port }) => port?.bridge === this.#bridge)?.name ?? '';
     const settingOf = (device: string): string => `net/ipv4/conf/${device}/rp_filter`;
+    const isStrict = (device: string): boolean => readSysctl(settingOf(device)) === strict;
     this.#namespace.inside(() => {
-      if (['all', name].some((device) => readSysctl(settingOf(device)) === strict))
-        writeSysctl(settingOf(name), loose);
-    });
-  }
-
-  #forgetFlows(plans: readonly FamilyPlan[]): Promise<void> {
-    return this.#namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-      for (const { bridge, exit } of plans) {
-        if (bridge === undefined) continue;
-        await forgetOtherFlows(
-          socket,
-          bridge.address,
-          exit?.gateway ? exit.address : bridge.address,
-        );
-      }
+      const name = ['all', 'default'].some(isStrict) && this.#namespace.link(link)?.name;
+      if (name) writeSysctl(settingOf(name), loose);
     });
   }
 }

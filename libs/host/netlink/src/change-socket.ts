@@ -1,7 +1,6 @@
 // A socket on which the kernel announces changes in the namespace where it was opened. It keeps
 // that namespace alive until it is closed. The numbers are from linux/rtnetlink.h and nfnetlink.h.
 
-import { close } from 'node:fs';
 import { constants } from 'node:os';
 import { AF, messagesIn, struct, type Message } from './codec';
 import { check, openSocket, type Libc, type Poll } from './libc';
@@ -87,7 +86,6 @@ export class ChangeSocket {
 
   close(): void {
     this.#poll.close();
-    // Closing a socket of netfilter waits for the kernel, so another thread does it.
-    close(this.#descriptor, () => undefined);
+    this.#libc.closeLater(this.#descriptor);
   }
 }

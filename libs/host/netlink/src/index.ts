@@ -23,7 +23,7 @@ export {
   type Libc,
 } from './libc';
 export { isNamespace, NamespaceFiles } from './namespace-files';
-export { NetlinkKernel } from './netlink-kernel';
+export { NetlinkKernel, workerUrl } from './netlink-kernel';
 export { NETLINK, NetlinkSocket } from './netlink-socket';
 export * as nft from './nft-rules';
 export { nftCommit } from './nftables-messages';

@@ -11,6 +11,8 @@ export interface Libc {
   umount2(target: string, flags: number): number;
   /** For sockets in a worker thread, where Node warns about closing a descriptor that it has not opened. */
   close(descriptor: number): number;
+  /** Closes in the background. A socket of netfilter waits for the kernel when it is closed. */
+  closeLater(descriptor: number): void;
   socket(family: number, kind: number, protocol: number): number;
   setsockopt(socket: number, level: number, option: number, value: Buffer, size: number): number;
   bind(socket: number, address: Buffer, size: number): number;
@@ -53,6 +55,7 @@ let loading: Promise<Libc> | undefined;
 export function loadLibc(): Promise<Libc> {
   loading ??= import('koffi').then(({ default: koffi }) => {
     const libc = koffi.load(null);
+    const close = libc.func('int close(int)');
     return {
       setns: libc.func('int setns(int, int)'),
       unshare: libc.func('int unshare(int)'),
@@ -60,7 +63,8 @@ export function loadLibc(): Promise<Libc> {
         'int mount(const char *, const char *, const char *, unsigned long, void *)',
       ),
       umount2: libc.func('int umount2(const char *, int)'),
-      close: libc.func('int close(int)'),
+      close,
+      closeLater: (descriptor) => close.async(descriptor, () => undefined),
       socket: libc.func('int socket(int, int, int)'),
       setsockopt: libc.func('int setsockopt(int, int, int, const uint8_t *, uint32_t)'),
       bind: libc.func('int bind(int, const uint8_t *, uint32_t)'),

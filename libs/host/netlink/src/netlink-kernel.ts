@@ -124,7 +124,7 @@ export class NetlinkKernel implements Kernel, FlowReader {
   }
 
   #start(): Worker {
-    const worker = new Worker(workerUrl(), {
+    const worker = new Worker(workerUrl('netlink-worker'), {
       workerData: this.#settings,
       // Its garbage is short-lived, and the default would grow to 48 MB.
       resourceLimits: { maxYoungGenerationSizeMb: 3 },
@@ -143,8 +143,8 @@ export class NetlinkKernel implements Kernel, FlowReader {
   }
 }
 
-/** The build puts the worker beside the app, or one folder above the chunk with this code. */
-function workerUrl(): URL {
-  const beside = new URL('./netlink-worker.js', import.meta.url);
-  return existsSync(beside) ? beside : new URL('../netlink-worker.js', import.meta.url);
+/** The build puts a worker beside the app, or one folder above the chunk with this code. */
+export function workerUrl(name: string): URL {
+  const beside = new URL(`./${name}.js`, import.meta.url);
+  return existsSync(beside) ? beside : new URL(`../${name}.js`, import.meta.url);
 }

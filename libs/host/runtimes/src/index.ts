@@ -2,5 +2,6 @@
 
 export { DockerBridge } from './docker/bridge/docker-bridge';
 export { SystemBridgeLinks } from './docker/bridge/bridge-links';
+export { StartRouter } from './docker/bridge/start-router';
 export { Runtimes } from './runtimes';
 export { runCheck } from './services/run-check';

@@ -13,7 +13,10 @@ import {
 } from '@skein/netlink';
 import { sandboxMount } from '@skein/resolver';
 
-export type WatchedSandbox = Pick<BridgedSandbox, 'takeChanges' | 'readPorts' | 'route' | 'close'>;
+export type WatchedSandbox = Pick<
+  BridgedSandbox,
+  'takeChanges' | 'readPorts' | 'route' | 'moveFlows' | 'close'
+>;
 
 export interface WatchedBridge {
   /** Returns the same list as long as no link of the host has changed. */

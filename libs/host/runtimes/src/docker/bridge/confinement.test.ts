@@ -8,7 +8,10 @@ interface Joined {
   readonly hasIpv6?: true;
 }
 
-/** Returns the network of the first exit. The networks are called `a` and `b`. */
+/** The last byte of the container's address, by the name of the network. */
+const ownNumbers: Readonly<Record<string, number>> = { a: 2, b: 3 };
+
+/** Returns the network of the first exit. */
 function firstOf(joined: Readonly<Record<string, Joined>>): string | undefined {
   const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }];
   const endpoints = Object.entries(joined).map(([id, { priority, objectName = id }]) => ({
@@ -23,12 +26,14 @@ function firstOf(joined: Readonly<Record<string, Joined>>): string | undefined {
       network: (name) => ({ name, confined: true, outbound: true, subnets }) as ShareNetwork,
       endpoint: (id) =>
         ({
-          mac: id,
-          addresses: ['10.1.0.2/24', ...(joined[id]?.hasIpv6 ? ['fd00::2/64'] : [])],
+          addresses: [
+            `10.1.0.${ownNumbers[id]}/24`,
+            ...(joined[id]?.hasIpv6 ? ['fd00::2/64'] : []),
+          ],
         }) as ShareEndpoint,
     },
   );
-  return exits[0]?.mac;
+  return Object.keys(ownNumbers).find((id) => exits[0]?.address === `10.1.0.${ownNumbers[id]}`);
 }
 
 it.each<[string, Record<string, Joined>, string]>([

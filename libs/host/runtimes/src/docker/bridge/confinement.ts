@@ -71,10 +71,10 @@ function inDockersOrder(one: Candidate, other: Candidate): number {
   );
 }
 
-function exitsOf(network: ShareNetwork, { mac, addresses }: ShareEndpoint): Exit[] {
+function exitsOf(network: ShareNetwork, { addresses }: ShareEndpoint): Exit[] {
   return addresses.map(bareAddress).map((own) => {
     const subnet = network.subnets.find((each) => contains(cidr(each.cidr), address(own)));
     const gateway = subnet && hasOutbound(network) && formatAddress(address(subnet.gateway));
-    return { mac, address: own, ...(gateway && { gateway }) };
+    return { address: own, ...(gateway && { gateway }) };
   });
 }

@@ -29,6 +29,7 @@ let sandboxes: Map<string, Sandbox>;
 let otherPorts: { index: number; hasCarrier: boolean }[];
 let onHostMessages: (() => void) | undefined;
 let visits: string[];
+let starting: string[];
 let reported: Set<string>;
 let kernel: BridgeGuard;
 let fault: string | undefined;
@@ -48,6 +49,7 @@ function watch(key: string, sandbox: Sandbox): WatchedSandbox {
       return sandbox.port === undefined ? [] : [sandbox.port];
     },
     route: ([exit]) => void (sandbox.gateway = exit?.gateway),
+    moveFlows: async () => undefined,
     close: () => (sandbox.onMessages = undefined),
   };
 }
@@ -77,6 +79,10 @@ function startAgent(...known: string[]): void {
   bridge?.stop();
   bridge = new DockerBridge({
     links,
+    starts: {
+      follow: async (wanted) => void (starting = wanted.map(({ key }) => key)),
+      stop: () => undefined,
+    },
     networks: () => networks,
     endpoint: (id) =>
       ({
@@ -200,6 +206,15 @@ it('visits no container at rest, and only the new one at a start', () => {
   follow(...names, 'new');
   addStranger(10);
   expect([visits, timers.size, isOpen(10)]).toEqual([['new'], 0, true]);
+});
+
+it('leaves a container to the thread for starts until it has started', () => {
+  sandboxes.set('new', { port: 9 });
+  follow('web', 'new');
+  expect([starting, sandboxes.get('new')?.gateway]).toEqual([['new'], undefined]);
+  reported.add('new');
+  bridge.taken(null);
+  expect([starting, sandboxes.get('new')?.gateway]).toEqual([[], '10.1.0.1']);
 });
 
 it('fails a start if the kernel refuses the guard', async () => {

@@ -16,9 +16,12 @@ import type { BridgePort } from '@skein/netlink';
 import type { JoinedSandbox } from '../plugin-core';
 import type { BridgeLinks, WatchedBridge, WatchedSandbox } from './bridge-links';
 import { confinementOf, type Confinement } from './confinement';
+import type { StartRouter } from './start-router';
 
 export interface DockerBridgeOptions {
   readonly links: BridgeLinks;
+  /** Routes a container until it has started. */
+  readonly starts: Pick<StartRouter, 'follow' | 'stop'>;
   readonly networks: () => readonly ShareNetwork[];
   readonly endpoint: (id: string) => ShareEndpoint | undefined;
   /** Programs `guard`. Resolves with the kernel's reason if that has failed. */
@@ -29,7 +32,6 @@ export interface DockerBridgeOptions {
 
 interface Container {
   readonly key: string;
-  readonly seenAtMs: number;
   wanted: Confinement;
   watch?: WatchedSandbox | undefined;
   ports: readonly number[];
@@ -44,13 +46,7 @@ interface Container {
   fault?: string;
 }
 
-/**
- * Before Docker 28, a sandbox appears after the last call to the plugin, and a mount sends no
- * event. Docker needs many times this interval from there to the start of the program.
- */
-const startLookMs = 2;
-/** A start that takes longer is looked at as seldom as a failed visit is repeated. */
-const slowStartMs = 30_000;
+/** For a visit that has failed, or has not found the sandbox yet. */
 const retryMs = 1_000;
 /** A container that changes its routes all the time gets a tenth of the agent's time at most. */
 const pausesPerVisit = 9;
@@ -93,6 +89,7 @@ export class DockerBridge implements BridgeGuardSource, Follower {
   stop(): void {
     this.#isRunning = false;
     this.#cancel?.();
+    this.options.starts.stop();
     this.#unwatchBridge();
     for (const container of this.#containers.values()) unwatch(container);
   }
@@ -114,11 +111,12 @@ export class DockerBridge implements BridgeGuardSource, Follower {
     this.#look();
   }
 
-  /** Resolves when a port that Docker gives to this sandbox is closed from its first moment. */
+  /** Resolves when Docker may give this sandbox a port and a default route. */
   async expect(key: string): Promise<void> {
     const { state = 'unknown' } = this.#containers.get(key)?.wanted ?? {};
-    if (state === 'free' || state === 'routed') return;
-    const fault = await this.options.program();
+    const mayBeClosed = state === 'closed' || state === 'unknown';
+    const fault = mayBeClosed ? await this.options.program() : undefined;
+    await this.#followStarts();
     if (fault === undefined) return;
     throw new SkeinError('unavailable', `failed to apply the policy to Docker's bridge: ${fault}`);
   }
@@ -129,7 +127,7 @@ export class DockerBridge implements BridgeGuardSource, Follower {
 
   #decide(): void {
     if (!this.#isRunning) return;
-    const { endpoint, time } = this.options;
+    const { endpoint } = this.options;
     const share = { endpoint, network: (id: string) => this.#networks.get(id) };
     const gone = new Map(this.#containers);
     for (const sandbox of this.#sandboxes) {
@@ -142,7 +140,6 @@ export class DockerBridge implements BridgeGuardSource, Follower {
         const isVisitDue = wanted.state !== 'free';
         this.#containers.set(key, {
           key,
-          seenAtMs: time.monotonicMs(),
           wanted,
           isVisitDue,
           ...idle,
@@ -155,6 +152,14 @@ export class DockerBridge implements BridgeGuardSource, Follower {
       container.wanted = wanted;
     }
     for (const container of gone.values()) this.#release(container);
+    void this.#followStarts();
+  }
+
+  #followStarts(): Promise<void> {
+    const starting = [...this.#containers.values()].filter(({ wanted }) => isStarting(wanted));
+    return this.options.starts.follow(
+      starting.map(({ key, wanted: { path, exits } }) => ({ key, path, exits })),
+    );
   }
 
   /** A network of Swarm may still need Docker's bridge, so the container gets Docker's routes. */
@@ -189,7 +194,10 @@ export class DockerBridge implements BridgeGuardSource, Follower {
     const isHolding = mustClose || this.#closed.size > 0;
     if (!isHolding) this.#unwatchBridge();
     this.#setGuard(isHolding ? [loopback, ...this.#openPorts(containers, connected)] : undefined);
-    this.#planNextLook(containers);
+    this.#cancel?.();
+    // At rest there is no next look: the kernel announces each change.
+    if (this.#left.size > 0 || containers.some(({ isVisitDue }) => isVisitDue))
+      this.#cancel = this.options.time.after(retryMs, () => this.#look());
   }
 
   #readPorts(): readonly BridgePort[] {
@@ -207,8 +215,9 @@ export class DockerBridge implements BridgeGuardSource, Follower {
     const { links, time } = this.options;
     const { state, path, exits, isStarted } = container.wanted;
     const startMs = time.monotonicMs();
-    container.isVisitDue = state !== 'unknown';
-    if (state === 'unknown') return;
+    const needsGuard = state === 'closed' || container.ports.length > 0;
+    container.isVisitDue = state !== 'unknown' && (needsGuard || !isStarting(container.wanted));
+    if (!container.isVisitDue) return;
     container.otherPorts ??= checkedPorts;
     this.#attempt(container, () => {
       container.watch ??= links.watchSandbox(container.key, path, () => this.#wake(container));
@@ -221,7 +230,8 @@ export class DockerBridge implements BridgeGuardSource, Follower {
         if (state === 'closed') this.#closed.add(port);
         else this.#closed.delete(port);
       }
-      container.watch?.route(exits);
+      if (!isStarting(container.wanted)) container.watch?.route(exits);
+      container.watch?.moveFlows().catch((thrown: unknown) => this.#warn(container, thrown));
       container.isVisitDue = false;
       if (state === 'free') unwatch(container);
     });
@@ -244,11 +254,15 @@ export class DockerBridge implements BridgeGuardSource, Follower {
     try {
       work();
     } catch (thrown) {
-      const facts = { sandbox: container.key, fault: String(thrown) };
-      if (facts.fault !== container.fault)
-        this.options.logger.warn(facts, "failed to route a container past Docker's bridge");
-      container.fault = facts.fault;
+      this.#warn(container, thrown);
     }
+  }
+
+  #warn(container: Container, thrown: unknown): void {
+    const facts = { sandbox: container.key, fault: String(thrown) };
+    if (facts.fault !== container.fault)
+      this.options.logger.warn(facts, "failed to route a container past Docker's bridge");
+    container.fault = facts.fault;
   }
 
   #forgetPorts(containers: readonly Container[]): void {
@@ -283,19 +297,10 @@ export class DockerBridge implements BridgeGuardSource, Follower {
     this.guard = guard;
     void this.options.program();
   }
+}
 
-  /** At rest there is no next look: the kernel announces each change. */
-  #planNextLook(containers: readonly Container[]): void {
-    const { time } = this.options;
-    const due = containers.filter(({ isVisitDue }) => isVisitDue);
-    const isStarting = due.some(
-      ({ watch, fault, seenAtMs }) =>
-        !watch && !fault && time.monotonicMs() - seenAtMs < slowStartMs,
-    );
-    this.#cancel?.();
-    if (due.length + this.#left.size === 0) return;
-    this.#cancel = time.after(isStarting ? startLookMs : retryMs, () => this.#look());
-  }
+function isStarting({ state, isStarted }: Confinement): boolean {
+  return !isStarted && (state === 'routed' || state === 'closed');
 }
 
 function unwatch(container: Container): void {
