@@ -1,4 +1,5 @@
 // Starts many containers with `-p`, whose programs read their default route at once.
+// Runs alone: the agent must replace each route in the time that Docker needs to start a program.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { imageName, lackingForEngines } from '@skein/docker-engines';

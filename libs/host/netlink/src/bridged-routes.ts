@@ -25,6 +25,7 @@ import {
   RTM,
   rtmsgBytes,
   RTPROT_BOOT,
+  RTPROT_KERNEL,
   type FoundRoute,
 } from './route-messages';
 
@@ -33,7 +34,6 @@ export const replyMark = 0x1000_0000;
 const recordTable = 83;
 const replyTable = 84;
 const mainRulePriority = 32_766;
-const RTPROT_KERNEL = 2;
 const { EEXIST, ENOENT, ESRCH } = constants.errno;
 
 export interface Family {

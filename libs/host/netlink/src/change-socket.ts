@@ -5,7 +5,7 @@ import { constants } from 'node:os';
 import { AF, messagesIn, struct, type Message } from './codec';
 import { check, openSocket, type Libc, type Poll } from './libc';
 import { NETLINK } from './netlink-socket';
-import { RTM } from './route-messages';
+import { RTM, RTPROT_KERNEL } from './route-messages';
 
 interface Topic {
   readonly protocol: number;
@@ -19,17 +19,21 @@ const RTMGRP_IPV6_RULE = 0x4_0000;
 const NFNLGRP_NFTABLES = 0x40;
 const NFT_MSG_DELTABLE = 0xa02;
 
-const isSpecificRoute = ({ type, body: [, prefixLength] }: Message): boolean =>
-  (type === RTM.NEWROUTE || type === RTM.DELROUTE) && prefixLength !== 0;
+/** A routing daemon may add such routes all the time. */
+function isSpecificRouteOfProgram({ type, body }: Message): boolean {
+  const [, prefixLength, , , , protocol] = body;
+  const isRoute = type === RTM.NEWROUTE || type === RTM.DELROUTE;
+  return isRoute && prefixLength !== 0 && protocol !== RTPROT_KERNEL;
+}
 
 const topics = {
   links: { protocol: NETLINK.ROUTE, groups: RTMGRP.LINK, matters: () => true },
-  /** Links, routing rules and default routes. */
+  /** Links with their own routes, routing rules and default routes. */
   routing: {
     protocol: NETLINK.ROUTE,
     groups:
       RTMGRP.LINK | RTMGRP.IPV4_ROUTE | RTMGRP.IPV4_RULE | RTMGRP.IPV6_ROUTE | RTMGRP_IPV6_RULE,
-    matters: (message) => !isSpecificRoute(message),
+    matters: (message) => !isSpecificRouteOfProgram(message),
   },
   deletedTables: {
     protocol: NETLINK.NETFILTER,

@@ -29,6 +29,7 @@ export const FRA = { PRIORITY: 6, FWMARK: 10, FWMASK: 16, PROTOCOL: 21 };
 export const RT_SCOPE = { UNIVERSE: 0, LINK: 253, NOWHERE: 255 };
 export const RT_TABLE_MAIN = 254;
 const RTN_UNICAST = 1;
+export const RTPROT_KERNEL = 2;
 export const RTPROT_BOOT = 3;
 const RTM_F_CLONED = 0x200;
 const RTM_F_LOOKUP_TABLE = 0x1000;
