@@ -30,7 +30,7 @@ const droppedSchema = z.object({
   strangers: z.int().min(0),
 });
 
-export const hostViewSchema = hostRecordSchema.extend({
+export const hostViewSchema = hostRecordSchema.omit({ soleContainers: true }).extend({
   revision: revisionSchema,
   /** Its agent has reported no features, so `features` has those of the releases that report none. */
   areFeaturesAssumed: z.literal(true).optional(),

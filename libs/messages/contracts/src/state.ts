@@ -167,6 +167,10 @@ export const hostRecordSchema = z.object({
   isTrafficDrained: z.literal(true).optional(),
   /** How often it went down recently. Decreases while it stays up. */
   flaps: z.int().min(1).optional(),
+  /** Only while it is down: the short ids of containers whose names no other host had before. */
+  soleContainers: z.array(z.string()).optional(),
+  /** The short ids of its containers whose names another host got while this one was down. */
+  replacedContainers: z.array(z.string()).optional(),
   /** Earlier boot ids, the newest last. They can't register again. */
   formerBoots: z.array(z.string()).optional(),
 });

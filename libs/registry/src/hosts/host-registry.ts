@@ -47,6 +47,7 @@ import {
   type Registration,
 } from './host-record';
 import type { HostRelease } from './host-release';
+import { noteReplaced, noteSole } from './replaced-containers';
 import type { Heartbeat, Roster } from './roster';
 
 export interface HostRegistryOptions {
@@ -171,6 +172,7 @@ export class HostRegistry {
       success: entries.map(({ entry, reason }) =>
         putHost({
           ...recordOf(entry),
+          ...noteSole(view.state, entry.id),
           state: 'down',
           since: time.wallMs(),
           reason,
@@ -287,7 +289,7 @@ export class HostRegistry {
     known: HostEntry | undefined,
     context: RequestContext,
   ): Promise<number | undefined> {
-    const { store, release, time, fence } = this.#options;
+    const { store, view, release, time, fence } = this.#options;
     const removed = known === undefined ? await this.#removed(registration.id, context) : undefined;
     refuseRemoved(registration, removed?.record);
     refuseDeadBoot(registration, known ?? removed?.record);
@@ -296,6 +298,7 @@ export class HostRegistry {
     const pending = admission?.pending;
     const record = {
       ...registered(registration, known, removed?.record, time.wallMs()),
+      ...(known && noteReplaced(view.state, known)),
       ...(pending && { trustedLabels: pending.trustedLabels }),
     };
     if (known !== undefined && pending === undefined && isSameRecord(recordOf(known), record)) {

@@ -100,8 +100,9 @@ export class Queries {
       ...this.#faultsOf(host.id),
     ];
     const faults = all.slice(0, maxListedFaults);
+    const { soleContainers: _, ...shown } = host;
     return {
-      ...host,
+      ...shown,
       features: [...featuresOf(host)],
       ...(host.features === undefined ? { areFeaturesAssumed: true } : {}),
       programmed: this.#programmed(host.id),

@@ -35,6 +35,17 @@ export function chosenAliasesOf({
   return aliases.filter((alias) => !shortId.test(alias) && alias !== labels?.[hostnameLabel]);
 }
 
+/** Returns the start of the id of the endpoint's container, as `docker ps` shows it. */
+export function shortIdOf(endpoint: { readonly container?: { id: string } | undefined }): string {
+  return endpoint.container?.id.slice(0, 12) ?? '';
+}
+
+/** Returns the name that a copy of the container on another host would have too. */
+export function placedNameOf(endpoint: Named & Pick<EndpointFact, 'name' | 'shared'>): string {
+  const service = isOneOff(endpoint) ? undefined : endpoint.service;
+  return service ?? endpoint.shared?.name ?? endpoint.name;
+}
+
 /** Whether the container has been told to end, or has ended. */
 export function isEnding({ unready }: { readonly unready?: string | undefined }): boolean {
   return unready === 'stopping' || unready === 'stopped';
