@@ -53,6 +53,25 @@ export function describeClusterMembers(stack: () => DockerStack): void {
       expect(await get(`networks/${network}/services/db1`)).toMatchObject({ live: 0 });
     });
 
+    it('reach an unhealthy member after a second copy of it has come and gone', async () => {
+      const network = 'members-copied';
+      await stack().network(network, '10.78.4.0/24', { services: 'auto' });
+      const unhealthy = [`--network=${network}`, '--health-cmd=false', '--health-interval=1h'];
+      const show = () => get(`networks/${network}/services/db2`);
+      await Promise.all(members.map(({ host, name }) => start(host, name, unhealthy)));
+      await start('h3', 'db2', unhealthy);
+      const addresses = [expect.any(String)];
+      await eventually(async () => expect(await show()).toMatchObject({ addresses, suspended: 2 }));
+      await stack().engines.h3.run('rm', '-f', 'db2-1');
+      started.pop();
+      const hostname = await inside('h2', 'db2', 'hostname');
+      await eventually(async () =>
+        expect(await inside('h1', 'db1', 'wget -qO- http://db2/hostname')).toBe(hostname),
+      );
+      const backends = [{ host: 'h2', state: 'live', reason: 'starting' }];
+      expect(await show()).toMatchObject({ addresses, backends });
+    });
+
     it('have one name for their leader, which pools and suggested rules follow', async () => {
       await stack().network('roles', '10.78.3.0/24', { services: 'auto', policy: 'audit' });
       const options = [

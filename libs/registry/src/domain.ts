@@ -42,7 +42,7 @@ import { PortLabels } from './services/port-labels';
 import { PortRecords } from './services/port-records';
 import { PublishedPorts } from './services/published-ports';
 import { withServiceFacts } from './services/service-facts';
-import { UnreadyServices } from './services/unready-services';
+import { ServiceDurations } from './services/service-durations';
 import { RestoreMerge } from './restore/restore-merge';
 import { ServiceCatalog } from './services/service-catalog';
 import { defaultKeepMs, ServiceUpkeep } from './services/service-upkeep';
@@ -209,8 +209,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const { serviceKeepMs: keepMs = defaultKeepMs } = config;
   const waysOut = new WaysOut({ view, messenger });
   const flows = new FlowQuery({ view, messenger });
-  const unready = new UnreadyServices(time);
-  const services = new ServiceCatalog({ ports, unready, store, view, time, send, keepMs });
+  const durations = new ServiceDurations(time);
+  const services = new ServiceCatalog({ ports, durations, store, view, time, send, keepMs });
   const policies = new PolicyService({ store, view, feeds, flows, time, fence, restore });
   return {
     view,
@@ -274,7 +274,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       time,
       logger,
     }),
-    serviceUpkeep: new ServiceUpkeep({ view, unready, send, keepMs, time, logger }),
+    serviceUpkeep: new ServiceUpkeep({ view, durations, send, keepMs, time, logger }),
     explainer: new Explainer({ store, view, feeds, services, waysOut, messenger }),
     liveness: new LivenessLoop({
       view,

@@ -222,7 +222,7 @@ const changes: fc.Arbitrary<StateChange> = fc.oneof(
     .record({
       id: names,
       mtu: maybe(1300, 1400),
-      services: maybe('vip' as const),
+      services: maybe('vip' as const, 'auto' as const),
       policy: maybe('deny' as const),
       internal: fc.boolean(),
     })

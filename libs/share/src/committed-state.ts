@@ -240,7 +240,10 @@ export class CommittedState<
   }
 
   #putNetwork(id: string, record: Network | undefined, touched?: TouchedByHost): void {
-    this.#networkState(id).record = record;
+    const network = this.#networkState(id);
+    if (network.record?.services !== record?.services)
+      for (const service of network.services.values()) this.#services.changed(service);
+    network.record = record;
     this.#refreshNetwork(id, touched);
     this.#services.networkChanged(id);
     this.#refreshPolicy(id, touched);

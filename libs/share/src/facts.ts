@@ -244,6 +244,10 @@ export interface SharedService {
   standby?: string[] | undefined;
   /** The name is an alias with its own check, which says who has a role such as `primary`. */
   isRole?: true | undefined;
+  /** `--services auto` has given it its addresses, and no label or command has asked for them. */
+  isAutomatic?: true | undefined;
+  /** Only with `isAutomatic`: why backends are unready, by id. Their states do not tell it. */
+  unready?: Record<string, UnreadyFact> | undefined;
   /** Only with the option `resetsOnFailure`: the backends whose open connections are reset. */
   toReset?: string[] | undefined;
   /** Only with published ports: by first address, the backends that have a stamp or are kept. */

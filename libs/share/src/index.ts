@@ -5,6 +5,7 @@ export {
   allNamesOf,
   backendStates,
   backendsToReset,
+  isLive,
   isUnready,
   serviceNamesOf,
   type ServiceBackend,

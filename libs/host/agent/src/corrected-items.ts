@@ -5,6 +5,7 @@ import type { ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts
 import {
   backendStates,
   backendsToReset,
+  hasNoAddressWish,
   labeledService,
   type EndpointFact,
   type HostFact,
@@ -59,7 +60,10 @@ export function withCorrectedBackends(
     state: hosts.down.has(id) && !hosts.revived.includes(id) ? 'down' : 'up',
     isTrafficDrained: hosts.drained.includes(id) || undefined,
   });
-  const states = backendStates({ ...service, isBalanced: true }, candidates, hostOf);
+  // A container that has started since the commit may ask for the address by a label.
+  const members = corrections.filter(({ services }) => services?.includes(service.name));
+  const isAutomatic = service.isAutomatic && hasNoAddressWish(members, service.name);
+  const states = backendStates({ ...service, isBalanced: true, isAutomatic }, candidates, hostOf);
   const backends = states
     .map(({ endpoint: { unready: _, checks: __, ...backend }, state }) => ({ ...backend, state }))
     .sort((one, other) => (one.endpointId < other.endpointId ? -1 : 1));
@@ -90,11 +94,14 @@ function withLabeledOptions(
 /** Returns a committed backend with the facts that explain its state. */
 function withHealth(
   { state, ...backend }: SharedBackend,
-  { name, standby = [], toReset = [] }: ShareService,
+  { name, standby = [], toReset = [], unready = {} }: ShareService,
   { down, drained }: HostStates,
 ): Candidate {
-  if (state !== 'serving' && !standby.includes(backend.endpointId)) {
-    if (toReset.includes(backend.endpointId)) return { ...backend, checks: { [name]: 'failing' } };
+  const { endpointId: id } = backend;
+  if (toReset.includes(id) && !standby.includes(id))
+    return { ...backend, checks: { [name]: 'failing' } };
+  if (Object.hasOwn(unready, id)) return { ...backend, unready: unready[id] };
+  if (state !== 'serving' && !standby.includes(id)) {
     return { ...backend, unready: state === 'gone' ? 'stopped' : 'unhealthy' };
   }
   const isUnchecked =

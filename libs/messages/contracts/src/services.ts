@@ -34,7 +34,7 @@ export const backendSchema = z.object({
   addresses: z.array(cidrSchema),
   /** The service's name resolves only to `live` backends. */
   state: z.enum(['live', 'suspended']),
-  /** Why it is suspended. */
+  /** Why it is suspended. With `live`: it is unready, but the only container of the name. */
   reason: z
     .enum(['host_down', 'host_drained', ...unreadySchema.options, 'check_failing', 'check_pending'])
     .optional(),
@@ -59,6 +59,8 @@ export const serviceViewSchema = z.object({
   resolvesTo: idSchema.optional(),
   /** For how long the active registry has seen all of its running backends unready. */
   unreadyForMs: z.int().optional(),
+  /** For how long the active registry has seen one container behind an address that nobody has asked for. */
+  aloneForMs: z.int().optional(),
   /** Why it does not work as configured. */
   faults: z.array(z.string()).optional(),
   /** Who declared it, and when. Absent: it exists only because of its backends. */

@@ -169,6 +169,10 @@ export const shareServiceSchema = z.object({
   standby: z.array(idSchema).optional(),
   /** The name is an alias with its own check, which says who has a role such as `primary`. */
   isRole: z.literal(true).optional(),
+  /** `--services auto` has given it its addresses, and no label or command has asked for them. */
+  isAutomatic: z.literal(true).optional(),
+  /** Only with `isAutomatic`: why backends are unready, by id. Their states do not tell it. */
+  unready: z.record(z.string(), unreadySchema).optional(),
   /** Only with the option `resetsOnFailure`: the backends whose open connections are reset. */
   toReset: z.array(idSchema).optional(),
   /** Only with published ports: by first address, the backends that have a stamp or are kept. */

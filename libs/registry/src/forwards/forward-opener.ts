@@ -12,7 +12,7 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { allowCommand, allowsForward, forwardKey, shownNameOf } from '@skein/share';
+import { allowCommand, allowsForward, forwardKey, isLive, shownNameOf } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import type { Fence } from '../ports';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
@@ -70,7 +70,7 @@ export class ForwardOpener {
     const isOwnName = holder?.name === name && backends.every((each) => each.endpoint !== holder);
     if (service === undefined || isOwnName)
       return [await view.findEndpoint(network.id, target, deadline)];
-    const serving = backends.filter(({ reason }) => reason === undefined);
+    const serving = backends.filter(isLive);
     if (serving.length > 0) return serving.map(({ endpoint }) => endpoint);
     const hint = `See skein service show ${network.name} ${name}. A container that is not ready can be reached by its own name.`;
     throw new SkeinError('connect_failed', `Service '${name}' has no backend that serves`, {

@@ -81,7 +81,17 @@ describe('with --services auto', () => {
       start('job', { aliases: ['db'], labels: { 'com.docker.compose.oneoff': 'True' } }),
     'a gets SIGTERM': () => tell('a', { readiness: 'stopping' }),
     'a is removed': () => remove('a'),
+    'a is unhealthy': () => tell('a', { readiness: 'unhealthy' }),
+    'a is paused': () => tell('a', { readiness: 'paused' }),
+    'a has ended': () => tell('a', { readiness: 'stopped' }),
+    'b is unhealthy': () => tell('b', { readiness: 'unhealthy' }),
+    'b gets SIGTERM': () => tell('b', { readiness: 'stopping' }),
+    'b has ended': () => tell('b', { readiness: 'stopped' }),
+    'b comes and goes': () => start('b').then(() => remove('b')),
     'the host of a is lost': () => takeDown('h1'),
+    'the host of b is lost': () => takeDown('h2'),
+    'a asks for its alias': () =>
+      start('a', { aliases: ['db'], labels: { 'skein.alias.db.affinity': 'client' } }),
     'service create': () =>
       world.domain.services.declare({ network, name: 'db', labels: {} }, context()),
     'update --label': () => update({ labels: { team: 'data' } }),
@@ -119,6 +129,75 @@ describe('with --services auto', () => {
     await world.takeOver();
     await upkeep();
     expect(await hasAddress()).toBe(expected);
+  });
+
+  it.each([
+    ['a starts, b comes and goes, a is unhealthy', 'a', 'a'],
+    ['a starts, b comes and goes, a is paused', 'a', 'a'],
+    ['a starts, b comes and goes, a gets SIGTERM', 'a', 'a'],
+    ['a starts, b comes and goes, a is unhealthy, update --label', 'a', 'a'],
+    ['a publishes, b comes and goes, a is unhealthy', 'a', 'a'],
+    ['a starts, b comes and goes, a is unhealthy, the host of a is lost', 'a', ''],
+    ['both start at once, a is unhealthy, b gets SIGTERM', 'a', 'a'],
+    ['both start at once, a is unhealthy, b has ended', 'a', 'a'],
+    ['both start at once, a is unhealthy, b is unhealthy, the host of b is lost', 'a', 'a'],
+    // Only the agent of b may have ended, so b stays a last choice.
+    ['both start at once, a is unhealthy, the host of b is lost', 'a b', 'a'],
+    ['both start at once, a gets SIGTERM, the host of b is lost', 'b', ''],
+    ['both start at once, a is unhealthy', 'b', 'b'],
+    ['both start at once, a is unhealthy, b is unhealthy', '', ''],
+    ['a starts, b comes and goes, a has ended', '', ''],
+    ['a asks, b comes and goes, a is unhealthy', '', ''],
+    ['a asks for its alias, b comes and goes, a is unhealthy', '', ''],
+    ['a has a check, b comes and goes, a is unhealthy', '', ''],
+    ['service create, a starts, a is unhealthy', '', ''],
+    ['a starts, b comes and goes, a is unhealthy, update --address', '', ''],
+    ['a starts, b comes and goes, a is unhealthy, vip', '', ''],
+  ])("%s: the address leads to '%s', and '%s' is live", async (sequence, serving, live) => {
+    for (const step of sequence.split(', ')) await steps[step]!();
+    await upkeep();
+    const idsOf = (backends: readonly { endpointId: string; state: string }[], wanted: string) =>
+      backends.flatMap(({ endpointId, state }) => (state === wanted ? endpointId : [])).join(' ');
+    const { services = [] } = world.view.state.shareOf('h1');
+    expect(services).toMatchObject([{ addresses: [expect.any(String)] }]);
+    expect(idsOf(services[0]!.backends, 'serving')).toBe(serving);
+    expect(idsOf((await show()).backends, 'live')).toBe(live);
+  });
+
+  it('explain traces the only container, and the service tells how long it is alone', async () => {
+    await start('client', { service: 'app' });
+    for (const step of ['a starts', 'b comes and goes', 'a is unhealthy']) await steps[step]!();
+    await upkeep();
+    world.now += 180_000;
+    expect(await show()).toMatchObject({
+      aloneForMs: 180_000,
+      unreadyForMs: 180_000,
+      backends: [{ state: 'live', reason: 'unhealthy' }],
+    });
+    const question = { network, from: 'client', to: 'db' };
+    const explained = await world.domain.explainer.explain(question, context());
+    expect(explained.steps.find(({ step }) => step === 'service')?.detail).toMatch(
+      /1 of 1 backends. Traced: a.*--no-address/,
+    );
+  });
+
+  it.each(['update --address', 'update --no-address', 'b starts'])(
+    'a container is no longer alone behind an automatic address after: %s',
+    async (step) => {
+      await start('c');
+      await start('a').then(() => remove('c'));
+      await upkeep();
+      world.now += 1_000;
+      expect(await show()).toHaveProperty('aloneForMs');
+      await steps[step]!();
+      expect(await show()).not.toHaveProperty('aloneForMs');
+    },
+  );
+
+  it("a container's own name resolves to it, although the name has an address", async () => {
+    for (const id of ['a', 'b']) await start(id, { name: 'db', service: undefined });
+    await remove('b');
+    expect(await show()).toMatchObject({ addresses: [expect.any(String)], resolvesTo: 'a' });
   });
 
   it('earlier releases get a value that they know', async () => {

@@ -6,7 +6,7 @@ import { matches } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import { context, World } from '../../test/world';
 import { ServiceCatalog } from './service-catalog';
-import { UnreadyServices } from './unready-services';
+import { ServiceDurations } from './service-durations';
 
 let world: World;
 let catalog: ServiceCatalog;
@@ -187,7 +187,7 @@ describe('services', () => {
       view,
       send,
       keepMs: 1,
-      unready: new UnreadyServices({ monotonicMs: () => 1 }),
+      durations: new ServiceDurations({ monotonicMs: () => 1 }),
       time: { wallMs: () => 1 },
     });
     const { revision } = await repeating.withdraw({ network: 'web', service: 'api' }, context());

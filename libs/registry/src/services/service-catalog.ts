@@ -28,7 +28,7 @@ import type { PublishedPorts } from './published-ports';
 import type { KnownService, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { serviceView } from './service-view';
-import type { UnreadyServices } from './unready-services';
+import type { ServiceDurations } from './service-durations';
 
 export interface ServiceCatalogOptions {
   readonly store: Store;
@@ -36,7 +36,7 @@ export interface ServiceCatalogOptions {
   readonly time: Pick<Time, 'wallMs'>;
   readonly send: SendCommand;
   readonly ports: Pick<PublishedPorts, 'describe' | 'clear'>;
-  readonly unready: UnreadyServices;
+  readonly durations: ServiceDurations;
   /** How long an implied service keeps its addresses without backends. */
   readonly keepMs: number;
 }
@@ -180,11 +180,10 @@ export class ServiceCatalog {
   }
 
   #view(network: NetworkEntry, service: KnownService): ServiceView {
-    const { time, keepMs, ports, unready } = this.#options;
+    const { time, keepMs, ports, durations } = this.#options;
     const publishing = ports.describe(network, service.name);
     const view = serviceView(network, service, { nowMs: time.wallMs(), keepMs });
-    const unreadyForMs = unready.durationMsOf(service);
-    return { ...view, ...(publishing && { publishing }), ...(unreadyForMs && { unreadyForMs }) };
+    return { ...view, ...(publishing && { publishing }), ...durations.durationsOf(service) };
   }
 
   #cause({ requestId }: RequestContext): ServiceRecord['created'] {

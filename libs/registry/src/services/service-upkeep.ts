@@ -8,12 +8,12 @@ import type { Logger } from '@skein/messaging';
 import { batchesOf, type SendCommand } from '../network-commands';
 import type { KnownService } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import type { UnreadyServices } from './unready-services';
+import type { ServiceDurations } from './service-durations';
 
 export interface ServiceUpkeepOptions {
   readonly view: FreshView;
   readonly send: SendCommand;
-  readonly unready: UnreadyServices;
+  readonly durations: ServiceDurations;
   /** How long an implied service keeps its addresses without backends. */
   readonly keepMs: number;
   readonly time: Time;
@@ -56,13 +56,13 @@ export class ServiceUpkeep {
 
   /** Never rejects. */
   async settleDue(): Promise<void> {
-    const { view, unready, keepMs, time } = this.#options;
+    const { view, durations, keepMs, time } = this.#options;
     if (view.isRestored) return;
     if (view.revision !== this.#settledRevision) {
       this.#settledRevision = view.revision;
       const services = view.state.services();
       this.#noteIdle(services);
-      unready.note(services);
+      durations.note(services);
       await this.#settle(services.filter((service) => this.#differs(service)));
     }
     const [nowMs, idleBefore] = [time.monotonicMs(), time.wallMs() - keepMs];

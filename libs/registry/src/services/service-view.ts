@@ -6,6 +6,7 @@ import {
   allNamesOf,
   composeWarnings,
   faultsOfLabels,
+  isLive,
   sharedEndpoint,
   soleOwnerOf,
   usedAddressesOf,
@@ -58,11 +59,14 @@ function ownerIdOf(
   const bearers = backends
     .filter(({ reason }) => reason !== 'host_down')
     .map(({ endpoint }) => sharedEndpoint(endpoint, endpoint.host));
+  const [first] = bearers;
+  if (bearers.length === 1 && first && (first.given ?? first).name === name) return first.id;
   const isUnbalanced = network.services === 'auto' && record?.addresses === undefined;
   return soleOwnerOf(name, bearers, isUnbalanced)?.id;
 }
 
-function backendOf(service: string, { endpoint, reason }: ServiceBackend<EndpointEntry>): Backend {
+function backendOf(service: string, described: ServiceBackend<EndpointEntry>): Backend {
+  const { endpoint, reason } = described;
   const { id: endpointId, name, host, checkFaults = {} } = endpoint;
   const sharedName = endpoint.shared?.name;
   const backend = {
@@ -72,7 +76,7 @@ function backendOf(service: string, { endpoint, reason }: ServiceBackend<Endpoin
     host,
     addresses: usedAddressesOf(endpoint),
   };
-  if (reason === undefined) return { ...backend, state: 'live' };
+  if (isLive(described)) return { ...backend, state: 'live', ...(reason && { reason }) };
   const hasDetail = reason === 'check_failing' && Object.hasOwn(checkFaults, service);
   return {
     ...backend,

@@ -38,6 +38,14 @@ export function addressWishOf(labels: NameBearer['labels'], name: string): boole
   return ofAlias === undefined ? optionsOfLabels(labels)?.hasAddress : (ofAlias.hasAddress ?? true);
 }
 
+/** Whether no label asks for an address of the name, or refuses one. */
+export function hasNoAddressWish(
+  bearers: readonly Pick<NameBearer, 'labels'>[],
+  name: string,
+): boolean {
+  return bearers.every(({ labels }) => addressWishOf(labels, name) === undefined);
+}
+
 /** Returns only the labels that this rule and the options of services read. */
 export function serviceLabelsOf(labels: NameBearer['labels'] = {}): NameBearer['labels'] {
   const read = Object.entries(labels).filter(([key]) => key === oneOffLabel || isOptionLabel(key));

@@ -5,7 +5,7 @@ import { sharedNamesOf } from '../items';
 import { isNamedByCompose, isOneOff } from './compose-labels';
 import type { ServiceOptions } from './service-options';
 import { addressWishOf } from './address-rule';
-import { chosenAliasesOf } from './member-names';
+import { chosenAliasesOf, isEnding } from './member-names';
 
 /** `check_pending`: its check has no result yet, and another backend passes. `host_drained`: a backend on another host serves. */
 export type BackendReason =
@@ -20,10 +20,12 @@ type Health = Pick<EndpointFact, 'host' | 'unready' | 'checks'>;
 export interface ServiceBackend<Endpoint extends Health = EndpointFact> {
   readonly endpoint: Endpoint;
   readonly state: BackendState;
-  /** Why it does not serve, or only for lack of others. */
+  /** Why it does not serve, or only for lack of others, or only because of `isSole`. */
   readonly reason?: BackendReason;
   /** It has no fault of its own, and would serve if the preferred backends did not. */
   readonly isStandby?: true;
+  /** It serves although it is unready, as the only container behind an automatic address. */
+  readonly isSole?: true;
 }
 
 /**
@@ -79,10 +81,12 @@ interface Described {
   readonly options?: ServiceOptions | undefined;
   readonly isBalanced: boolean;
   readonly isRole?: boolean | undefined;
+  /** `--services auto` has given it its addresses, and no label or command has asked for them. */
+  readonly isAutomatic?: boolean | undefined;
 }
 
 export function backendStates<Endpoint extends Health>(
-  { name, options, isBalanced, isRole }: Described,
+  { name, options, isBalanced, isRole, isAutomatic }: Described,
   endpoints: readonly Endpoint[],
   hostOf: (hostId: string) => Pick<HostFact, 'state' | 'isTrafficDrained'> | undefined,
 ): ServiceBackend<Endpoint>[] {
@@ -98,8 +102,9 @@ export function backendStates<Endpoint extends Health>(
   };
   const ownFaultOf = (endpoint: Endpoint): BackendReason | undefined =>
     endpoint.unready ?? checkFaultOf(endpoint);
+  const isHostUp = ({ host }: Endpoint): boolean => hostOf(host)?.state === 'up';
   const faultOf = (endpoint: Endpoint): BackendReason | undefined =>
-    hostOf(endpoint.host)?.state === 'up' ? ownFaultOf(endpoint) : 'host_down';
+    isHostUp(endpoint) ? ownFaultOf(endpoint) : 'host_down';
   const onePasses = endpoints.some((each) => resultOf(each) === 'passing' && !faultOf(each));
   const oneServes = endpoints.some((each) => !faultOf(each));
   const reasonOf = (endpoint: Endpoint): BackendReason | undefined =>
@@ -107,11 +112,14 @@ export function backendStates<Endpoint extends Health>(
     (onePasses && resultOf(endpoint) === undefined ? 'check_pending' : undefined);
   const isDrained = ({ host }: Endpoint): boolean => hostOf(host)?.isTrafficDrained === true;
   const oneStays = endpoints.some((each) => !isDrained(each) && !reasonOf(each));
+  const sole = isAutomatic && !isChecked ? soleOf(endpoints, isHostUp) : undefined;
   return endpoints.map((endpoint) => {
     const reason =
       reasonOf(endpoint) ?? (oneStays && isDrained(endpoint) ? 'host_drained' : undefined);
     if (reason === undefined) return { endpoint, state: 'serving' };
     if (endpoint.unready === 'stopped') return { endpoint, state: 'gone', reason };
+    if (endpoint === sole && endpoint.unready)
+      return { endpoint, state: 'serving', reason, isSole: true };
     if (ownFaultOf(endpoint)) return { endpoint, state: 'draining', reason };
     // A host is also down if only its agent has ended, and its containers then run on (P4). Nothing watches them, so they are the last
     // choice. Each host finds out by itself whether they are gone (libs/host/agent/src/services/lost-hosts.ts).
@@ -119,6 +127,26 @@ export function backendStates<Endpoint extends Health>(
     if (isLastChoice) return { endpoint, state: 'serving', reason };
     return { endpoint, state: 'draining', reason, isStandby: true };
   });
+}
+
+/**
+ * Returns the only container of a name. Without an address, the name would lead to it whatever its
+ * health, and a member of a cluster becomes healthy only after its peers have reached it. A
+ * container that is stopping, or whose host is down, gives way to its replacement.
+ */
+function soleOf<Endpoint extends Health>(
+  endpoints: readonly Endpoint[],
+  isHostUp: (endpoint: Endpoint) => boolean,
+): Endpoint | undefined {
+  const running = endpoints.filter(({ unready }) => unready !== 'stopped');
+  const staying = running.filter((endpoint) => !isEnding(endpoint));
+  const candidates = [staying.filter(isHostUp), staying, running].find(({ length }) => length > 0);
+  return candidates?.length === 1 ? candidates[0] : undefined;
+}
+
+/** Whether users see the backend as `live`. A last choice on a host that is down is not. */
+export function isLive({ reason, isSole }: ServiceBackend<Health>): boolean {
+  return reason === undefined || (isSole === true && reason !== 'host_down');
 }
 
 /**

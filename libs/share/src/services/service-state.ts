@@ -17,13 +17,14 @@ import { stampOf } from '../stamp';
 import type { SharedPort } from './published-port';
 import { labeledService } from './service-labels';
 import type { ServiceOptions } from './service-options';
-import { needsAddresses } from './address-rule';
+import { hasNoAddressWish, needsAddresses } from './address-rule';
 
 /** Twice the limit of a service, for a redeploy. It keeps an item smaller than a message. */
 const maxSharedBackends = 2_000;
 
 /** What the state around a service knows. */
 export interface Surroundings<Endpoint> {
+  network(id: string): HostOptions | undefined;
   holderOf(networkId: string, name: string): Endpoint | undefined;
   keptOf(networkId: string): ReadonlyMap<string, Endpoint>;
   servicesOf(
@@ -90,6 +91,7 @@ export class ServiceState<
   describe(): {
     options: ServiceOptions | undefined;
     isRole: boolean;
+    isAutomatic: boolean;
     backends: ServiceBackend<Endpoint>[];
   } {
     const { name, isBalanced } = this;
@@ -105,9 +107,17 @@ export class ServiceState<
     );
     const merged = { ...labeled, ...this.record?.options };
     const options = Object.keys(merged).length === 0 ? undefined : merged;
-    const service = { name, options, isBalanced, isRole };
+    const isAutomatic = this.#isAutomatic(all);
+    const service = { name, options, isBalanced, isRole, isAutomatic };
     const backends = backendStates(service, endpoints, (id) => this.around.host(id));
-    return { options, isRole, backends };
+    return { options, isRole, isAutomatic, backends };
+  }
+
+  /** Whether `--services auto` has given it addresses that no label or command has asked for. */
+  #isAutomatic(endpoints: readonly Endpoint[]): boolean {
+    const { networkId, name, record, around } = this;
+    if (record?.addresses === undefined || record.options?.hasAddress !== undefined) return false;
+    return around.network(networkId)?.services === 'auto' && hasNoAddressWish(endpoints, name);
   }
 
   /** Invariant (P13): the port of a label leads only to containers of the project that has asked for it. */
@@ -127,7 +137,8 @@ export class ServiceState<
 
   /** Derives the item again. */
   refresh(): void {
-    const { options: all = {}, isRole, backends = [] } = this.isBalanced ? this.describe() : {};
+    const described = this.isBalanced ? this.describe() : undefined;
+    const { options: all = {}, isRole, isAutomatic, backends = [] } = described ?? {};
     // An older agent would drop these two from the options, and then calculate another digest.
     const { hasAddress: _, resetsOnFailure, ...options } = all;
     const { id, networkId, name } = this;
@@ -144,6 +155,13 @@ export class ServiceState<
     const item: SharedService = { id, networkId, name, addresses, backends: listed };
     if (Object.keys(options).length > 0) item.options = options;
     if (isRole) item.isRole = true;
+    if (isAutomatic) {
+      item.isAutomatic = true;
+      const unready = chosen.flatMap(({ endpoint }) =>
+        endpoint.unready ? [[endpoint.id, endpoint.unready] as const] : [],
+      );
+      if (unready.length > 0) item.unready = Object.fromEntries(unready);
+    }
     if (resetsOnFailure && options.check)
       item.toReset = backendsToReset(name, chosen).map((each) => each.id);
     const kept = this.published ? [...this.around.keptOf(networkId).values()] : [];

@@ -3,7 +3,7 @@
 
 import type { Share } from '@skein/contracts';
 import { targetsIn } from '@skein/dataplane';
-import { canonicalJson } from '@skein/share';
+import { addressWishOf, canonicalJson, isEnding } from '@skein/share';
 import { bare } from '../../system/committed';
 import { netnsPrefix } from '../../system/host';
 import { lostBetween, pluggedOn } from '../../system/reach';
@@ -81,7 +81,8 @@ export class PeersFollow {
       if (container !== undefined) this.checkRunning(view, container);
       if (isDrained === undefined) continue;
       for (const [service, targets] of balanced) {
-        const canServe = container !== undefined && isBackend(container, service);
+        const canServe = container !== undefined && this.canServe(view, container, service);
+        if (canServe === undefined) continue;
         // A drained host goes on serving if no other does.
         if (canServe && isDrained && targets.size > 0 && !this.hasUndrained(view, targets))
           continue;
@@ -95,6 +96,36 @@ export class PeersFollow {
           );
       }
     }
+  }
+
+  /**
+   * An unhealthy container serves if it is the only one behind an automatic address. Undefined if
+   * that depends on whether the viewer takes the hosts of the others for down.
+   */
+  private canServe(view: View, container: Container, service: string): boolean | undefined {
+    const { viewer, host, networkId, shares } = view;
+    const { spec, run, isHealthy, isListening } = container;
+    // A name that several containers share is a service too.
+    if (![spec.service, spec.name, ...(spec.aliases ?? [])].includes(service)) return false;
+    const isChecked =
+      service === spec.service && spec.labels?.['skein.service.check'] !== undefined;
+    if (isHealthy) return isListening || !isChecked;
+    const items = shares.map(({ services }) =>
+      services?.find((item) => item.networkId === networkId && item.name === service),
+    );
+    const automatic = items.filter((item) => item?.isAutomatic && !item.options?.check);
+    if (automatic.length === 0 || addressWishOf(spec.labels, service)) return false;
+    if (automatic.length < items.length || isChecked) return undefined;
+    const others = [...viewer.names.endpoints.values()].filter((other) => {
+      const { name, aliases, service: ofOther } = other.given ?? other;
+      const isOther = other.networkId === networkId && other.addresses[0] !== addressesOf(run)[0];
+      return isOther && [name, ofOther, ...aliases].includes(service);
+    });
+    if (others.length === 0) return true;
+    const isCertain = others.some(
+      (other) => [viewer.id, host.id].includes(other.host) && !isEnding(other),
+    );
+    return isCertain ? false : undefined;
   }
 
   private hasUndrained({ viewer }: View, targets: ReadonlySet<string>): boolean {
@@ -144,13 +175,6 @@ export class PeersFollow {
         );
     }
   }
-}
-
-/** A name that several containers share is a service too. */
-function isBackend({ spec, isHealthy, isListening }: Container, service: string): boolean {
-  const isChecked = service === spec.service && spec.labels?.['skein.service.check'] !== undefined;
-  const names = [spec.service, spec.name, ...(spec.aliases ?? [])];
-  return names.includes(service) && isHealthy && (isListening || !isChecked);
 }
 
 const holdersByShare = new WeakMap<Share, ReadonlyMap<string, string>>();

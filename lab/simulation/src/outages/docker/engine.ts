@@ -232,8 +232,10 @@ export class Engine {
     };
   }
 
+  /** An id has twelve characters, as a short one of Docker has. */
   private newId(): string {
     this.ids += 1;
-    return `${this.options.place.name}-${String(this.ids).padStart(3, '0')}`;
+    const host = this.options.place.name.replace('docker-', '');
+    return `${host}-${String(this.ids).padStart(9, '0')}`;
   }
 }
