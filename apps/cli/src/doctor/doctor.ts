@@ -38,7 +38,12 @@ import { natsFindings } from './nats-checks';
 import { closedPortFindings, downFindings, faultFindings } from './peer-checks';
 import { subnetUsage } from '../client/subnet-usage';
 import { poolFindings } from './pool-checks';
-import { containerFindings, removedOptionFindings, unreadyFindings } from './project-checks';
+import {
+  containerFindings,
+  removedOptionFindings,
+  returnedFindings,
+  serviceFindings,
+} from './project-checks';
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from '../backup/recovery-key';
 import { limitMs } from './time-limits';
@@ -389,13 +394,9 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
       network: id,
     });
     hints.push(...containerFindings(name, endpoints, upIds));
-    if (endpoints.some(({ unready, checks }) => unready ?? checks)) {
-      const services = await api.list('/v1/networks/{network}/services', 'services', {
-        network: id,
-      });
-      hints.push(...unreadyFindings(network, services));
-    }
     hints.push(...mappedPortFindings(network, endpoints));
+    hints.push(...returnedFindings(name, endpoints, up));
+    hints.push(...(await serviceFindings(api, network, endpoints)));
     const newest = Math.max(0, ...endpoints.map((endpoint) => endpoint.revision));
     const behind = up.filter((host) => taking.includes(host.id) && host.programmed < newest);
     for (const host of behind) {
