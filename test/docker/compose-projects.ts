@@ -85,6 +85,56 @@ export async function shareAndRemove(
   await isDeleted(docker, `${name}-default`);
 }
 
+/** The steps of "Which service runs where" in docs/guides/compose.md. */
+async function placeByProfiles(docker: DockerStack, program: string): Promise<void> {
+  const folder = mkdtempSync(join(docker.stack.cluster.record.dataDir, 'project-'));
+  const networks = { default: documented };
+  const write = (web: object, db: object): void => {
+    const services = { web: { ...sleeper, ...web }, db: { ...sleeper, ...db } };
+    writeFileSync(join(folder, 'compose.yml'), JSON.stringify({ services, networks }));
+  };
+  // The tests' client sets COMPOSE_PROFILES, which would win over the file.
+  const compose = (host: HostId, ...args: string[]): Promise<DockerAnswer> => {
+    writeFileSync(join(folder, '.env'), `COMPOSE_PROFILES=${host}\n`);
+    const line = ['-u', 'COMPOSE_PROFILES', program, '-p', 'placed', ...args];
+    return docker.engines[host].command('env', line, folder);
+  };
+  const servicesOn = async (host: HostId): Promise<string[]> => {
+    const filter = '--filter=label=com.docker.compose.project=placed';
+    const format = '--format={{.Label "com.docker.compose.service"}}';
+    return (await docker.engines[host].run('ps', '-a', filter, format)).split('\n').sort();
+  };
+
+  write({ depends_on: ['db'] }, {});
+  expect(faultsOf([await compose('h1', 'up', '-d', '--no-deps', 'web')])).toEqual([]);
+  expect(await servicesOn('h1')).toEqual(['web']);
+  expect(faultsOf([await compose('h1', 'up', '-d', 'web')])).toEqual([]);
+  expect(await servicesOn('h1')).toEqual(['db', 'web']);
+  expect(faultsOf([await compose('h1', 'down')])).toEqual([]);
+
+  const web = { profiles: ['h1', 'h2'] };
+  const db = { profiles: ['h3'] };
+  write({ ...web, depends_on: ['db'] }, db);
+  const refused = await compose('h1', 'up', '-d', 'web');
+  expect(refused.stderr).toContain('depends on undefined service');
+
+  write({ ...web, depends_on: { db: { condition: 'service_healthy', required: false } } }, db);
+  expect((await compose('h1', 'up', '-d', 'web')).code).toBe(0);
+  for (const host of hostIds) expect((await compose(host, 'up', '-d')).code).toBe(0);
+  expect(await Promise.all(hostIds.map(servicesOn))).toEqual([['web'], ['web'], ['db']]);
+  expect(await unreached(docker, 'h1', 'db')).toEqual([]);
+
+  // A service that has moved in the file stays on its former host until it is removed there.
+  write(web, { profiles: ['h2'] });
+  await compose('h3', 'up', '-d', '--remove-orphans');
+  expect(await servicesOn('h3')).toEqual(['db']);
+  expect((await compose('h3', 'rm', '-sf', 'db')).code).toBe(0);
+  expect((await compose('h2', 'up', '-d')).code).toBe(0);
+  expect(await Promise.all(hostIds.map(servicesOn))).toEqual([['web'], ['db', 'web'], ['']]);
+  for (const host of hostIds) expect((await compose(host, 'down')).code).toBe(0);
+  await isDeleted(docker, 'placed-default');
+}
+
 export function describeComposeProjects(stack: () => DockerStack): void {
   it('hosts that start a project of Compose at once share its network, which goes with the last', () =>
     shareAndRemove(stack(), composePrograms.own, 'store', documented));
@@ -92,6 +142,9 @@ export function describeComposeProjects(stack: () => DockerStack): void {
   describeWherePossible(lackingCurrentCompose, 'the current Compose', () => {
     it('shares a network likewise', () =>
       shareAndRemove(stack(), composePrograms.current, 'depot', documented));
+
+    it('runs each service on the hosts that its profiles name', () =>
+      placeByProfiles(stack(), composePrograms.current));
 
     it('gives a network its subnet and options in both forms, and other options are refused while it has users', async () => {
       const docker = stack();
