@@ -25,7 +25,7 @@ image) packages='nginx-light redis-server python3 python3-redis curl iputils-pin
 # The packages of examples/postgres/Dockerfile, the other clustered systems, and their clients.
 clusters)
   packages='etcd-server patroni python3-etcd postgresql curl redis-server redis-sentinel rabbitmq-server mariadb-server galera-4'
-  packages+=' python3-psycopg2 python3-redis python3-pika python3-pymysql'
+  packages+=' prometheus-alertmanager python3-psycopg2 python3-redis python3-pika python3-pymysql'
   ;;
 # A newcomer's machine, to which fresh-machine.sh adds Node.
 minimal) packages='git ca-certificates' ;;

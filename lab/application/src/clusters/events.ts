@@ -1,8 +1,9 @@
 // The events that a clustered system goes through. The leader is the member that takes the client's
 // writes. Up to the lost host, each event begins with the first member as the leader.
 
+import type { ServiceView } from '@skein/contracts';
 import { demand, demandEqual, soon } from '../checks';
-import { bridgeHost, managerHost, type Member, type Project } from './project';
+import { bridgeHost, managerHost, members, type Member, type Project } from './project';
 
 /** Takes the writes away from the leader: to the first member, unless that one leads. */
 export type FailOver = (project: Project, leader: Member) => Promise<void>;
@@ -85,6 +86,61 @@ async function loseContainers(project: Project): Promise<void> {
 export const lostHost: ClusterEvent = {
   name: 'lost host',
   run: (project) => (project.driver === 'skein' ? loseHost(project) : loseContainers(project)),
+};
+
+/** `doctor` waits two minutes before it names a service. */
+const doctorLimitMs = 200_000;
+
+const namesOf = (services: readonly string[]): string[] =>
+  services.flatMap((service) => members.map((member) => `${service}${member}`));
+
+const showService = async (project: Project, name: string): Promise<ServiceView> =>
+  JSON.parse(await project.skein(`service show ${project.network} ${name} --json`)) as ServiceView;
+
+/** Runs the command that `doctor` names, for each member that needs its name to be its address. */
+async function followDoctor(project: Project): Promise<void> {
+  for (const name of namesOf(project.files.refusesTwoAddresses ?? [])) {
+    if ((await showService(project, name)).resolvesTo !== undefined) continue;
+    const command = `service update ${project.network} ${name} --no-address`;
+    await soon(async () => {
+      const report = await project.skein('doctor --json');
+      demand(report.includes(command), `doctor does not name ${name}: ${report}`);
+    }, doctorLimitMs);
+    await project.skein(command);
+  }
+}
+
+/**
+ * Each service has a second container for a moment, which leaves it a service address. The copies
+ * only sleep, since a real member without its data could harm the cluster on a bridge too.
+ */
+export const secondCopy: ClusterEvent = {
+  name: 'a second copy comes and goes',
+  run: async (project) => {
+    const { driver, files } = project;
+    const names = namesOf(files.services);
+    const host = project.hostOf(2);
+    const untilEach = async (count: number): Promise<void> => {
+      for (const name of driver === 'skein' ? names : [])
+        await soon(async () => {
+          const { backends, addresses = [] } = await showService(project, name);
+          demandEqual(`the containers of ${name}`, String(backends.length), String(count));
+          demand(addresses.length > 0, `${name} has no service address`);
+        });
+    };
+    await project.on(
+      host,
+      `for name in ${names.join(' ')}; do
+         docker run -d --name copy-$name --network ${files.name}_default --network-alias $name \
+           --label com.docker.compose.service=$name --health-cmd false --health-interval 1h \
+           clusters sleep infinity
+       done`,
+    );
+    await untilEach(2);
+    await project.on(host, `docker rm -f ${names.map((name) => `copy-${name}`).join(' ')}`);
+    await untilEach(1);
+    if (driver === 'skein') await followDoctor(project);
+  },
 };
 
 /** The manager stays off until the project is removed. */

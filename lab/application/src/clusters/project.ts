@@ -20,6 +20,10 @@ export interface ProjectFiles {
   readonly name: string;
   /** A member's services, without its number. The first takes the writes. */
   readonly services: readonly [string, ...string[]];
+  /** For each of those services, a port on which it listens. */
+  readonly ports: readonly number[];
+  /** Those of the services that refuse a peer whose name resolves to a service address. */
+  readonly refusesTwoAddresses?: readonly string[];
   /** A module in lab/application/clusters/client. */
   readonly client: string;
   /** More options of `docker run`. */

@@ -7,10 +7,12 @@ import {
   lostHost,
   powerCut,
   recreatedMember,
+  secondCopy,
   stopLeader,
   type ClusterEvent,
   type FailOver,
 } from './events';
+import { demandOneAddress } from './mapped-ports';
 import { demandDenied, denyAfterAudit, switchOver } from './patroni';
 import type { Project, ProjectFiles } from './project';
 
@@ -18,9 +20,11 @@ interface Variant {
   readonly name: string;
   /** Whether the Compose file keeps its lines `hostname:`. */
   readonly hasHostnames: boolean;
+  /** Whether each container of a member publishes a port with `ports:`. */
+  readonly hasPorts?: true;
   /** Default: Compose creates the network. */
   readonly createNetwork?: (project: Project) => Promise<unknown>;
-  /** Throws if the started project lacks the protection that `createNetwork` has asked for. */
+  /** Throws if the started project lacks what the variant is about. */
   readonly checkNetwork?: (project: Project) => Promise<unknown>;
 }
 
@@ -40,9 +44,16 @@ export interface Row {
   readonly variant: Variant;
 }
 
+const ports: Variant = {
+  name: 'ports',
+  hasHostnames: true,
+  hasPorts: true,
+  checkNetwork: demandOneAddress,
+};
 const variants: readonly Variant[] = [
   { name: 'hostname', hasHostnames: true },
   { name: 'no-hostname', hasHostnames: false },
+  ports,
 ];
 const encrypted: Variant = {
   name: 'encrypted',
@@ -59,12 +70,13 @@ const deny: Variant = {
 };
 
 const eventsWithoutBoot = [firstStart, recreatedMember, failoverAndBack];
-const events = [...eventsWithoutBoot, lostHost, powerCut];
+const events = [...eventsWithoutBoot, lostHost, secondCopy, powerCut];
 const usual = { failOver: stopLeader, events, variants };
 const redis = {
   ...usual,
   folder: 'lab/application/clusters/redis',
   services: ['redis', 'sentinel'],
+  ports: [6_379, 26_379],
   client: 'redis_client',
 } as const;
 
@@ -74,6 +86,9 @@ const systems: readonly ClusteredSystem[] = [
     folder: 'examples/postgres',
     setup: 'rm -rf secrets; ./make-secrets.sh',
     services: ['patroni', 'etcd'],
+    ports: [5_432, 2_379],
+    // etcd looks for a peer's source address among those of the names in its certificate.
+    refusesTwoAddresses: ['etcd'],
     client: 'patroni_client',
     clientOptions: '--env-file secrets/passwords.env',
     failOver: switchOver,
@@ -94,6 +109,7 @@ const systems: readonly ClusteredSystem[] = [
     name: 'rabbitmq',
     folder: 'lab/application/clusters/rabbitmq',
     services: ['rabbit'],
+    ports: [5_672],
     client: 'rabbitmq_client',
   },
   {
@@ -101,7 +117,17 @@ const systems: readonly ClusteredSystem[] = [
     name: 'galera',
     folder: 'lab/application/clusters/galera',
     services: ['galera'],
+    ports: [3_306],
     client: 'galera_client',
+  },
+  {
+    ...usual,
+    name: 'alertmanager',
+    folder: 'lab/application/clusters/alertmanager',
+    services: ['alertmanager'],
+    ports: [9_093],
+    client: 'alertmanager_client',
+    variants: [ports],
   },
 ];
 

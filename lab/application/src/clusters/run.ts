@@ -7,6 +7,7 @@ import { warningsOf } from '../host-setup';
 import { Hosts } from '../hosts';
 import { demandMachine, system as rootFileSystem, withPackage, type RunOptions } from '../systems';
 import { firstStart } from './events';
+import { fileWithPorts } from './mapped-ports';
 import { outcomeText, problemOf, tally, type EventOutcome, type History } from './outcomes';
 import { Project, type Driver } from './project';
 import { rows, type Row } from './rows';
@@ -60,7 +61,7 @@ class Trial {
   ) {}
 
   async compare(row: Row): Promise<EventReport[]> {
-    const files = `${row.system.name} ${row.variant.hasHostnames}`;
+    const files = `${row.system.name} ${row.variant.hasHostnames} ${row.variant.hasPorts}`;
     await this.#writeFiles(row);
     const [onSkein, onBridge] = await Promise.all([
       this.#run(row, 'skein'),
@@ -80,10 +81,12 @@ class Trial {
     await this.hosts.outside(
       `mkdir -p "$world/projects/$1"; cd "$world/projects/$1"; cp -r "$2/." "$3" .; chmod -R a+rX .
        ${row.system.setup ?? ''}
-       ${row.variant.hasHostnames ? '' : "sed -i '/^ *hostname:/d' compose.yml"}`,
+       ${row.variant.hasHostnames ? '' : "sed -i '/^ *hostname:/d' compose.yml"}
+       ${row.variant.hasPorts ? 'echo "$4" >compose.override.yml' : ''}`,
       projectNameOf(row),
       join(home, row.system.folder),
       join(home, 'lab/application/clusters/client'),
+      fileWithPorts(row.system),
     );
   }
 
