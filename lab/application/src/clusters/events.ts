@@ -99,7 +99,7 @@ const showService = async (project: Project, name: string): Promise<ServiceView>
 
 /** Runs the command that `doctor` names, for each member that needs its name to be its address. */
 async function followDoctor(project: Project): Promise<void> {
-  for (const name of namesOf(project.files.refusesTwoAddresses ?? [])) {
+  for (const name of namesOf(project.files.needsOneAddress ?? [])) {
     if ((await showService(project, name)).resolvesTo !== undefined) continue;
     const command = `service update ${project.network} ${name} --no-address`;
     await soon(async () => {

@@ -22,8 +22,8 @@ export interface ProjectFiles {
   readonly services: readonly [string, ...string[]];
   /** For each of those services, a port on which it listens. */
   readonly ports: readonly number[];
-  /** Those of the services that refuse a peer whose name resolves to a service address. */
-  readonly refusesTwoAddresses?: readonly string[];
+  /** Those of the services that fail if a member's name resolves to a service address. */
+  readonly needsOneAddress?: readonly string[];
   /** A module in lab/application/clusters/client. */
   readonly client: string;
   /** More options of `docker run`. */

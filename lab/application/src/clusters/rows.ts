@@ -88,7 +88,7 @@ const systems: readonly ClusteredSystem[] = [
     services: ['patroni', 'etcd'],
     ports: [5_432, 2_379],
     // etcd looks for a peer's source address among those of the names in its certificate.
-    refusesTwoAddresses: ['etcd'],
+    needsOneAddress: ['etcd'],
     client: 'patroni_client',
     clientOptions: '--env-file secrets/passwords.env',
     failOver: switchOver,
@@ -118,6 +118,8 @@ const systems: readonly ClusteredSystem[] = [
     folder: 'lab/application/clusters/galera',
     services: ['galera'],
     ports: [3_306],
+    // While their names have service addresses, the nodes form no cluster after a power cut.
+    needsOneAddress: ['galera'],
     client: 'galera_client',
   },
   {
