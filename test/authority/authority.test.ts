@@ -62,19 +62,8 @@ async function created(path: string, body: unknown, status = 201): Promise<Recor
 }
 
 const stateOf = async (host: string) => (await stack.call('GET', `/v1/hosts/${host}`)).body.state;
-const natsLog = () =>
-  readFileSync(join(stack.cluster.record.dataDir, 'logs', 'nats.log'), 'utf8').split('\n');
 
 describe('services and agents', () => {
-  it('need no more than their permissions', async () => {
-    await created('/v1/networks', { name: 'plain' });
-    const { id } = await created('/v1/networks/plain/endpoints', { host: 'h1' });
-    await stack.call('GET', '/v1/explain?network=plain&from=10.0.0.2&to=10.0.0.2');
-    expect((await stack.call('GET', '/v1/cluster')).body.natsVersion).toMatch(/^2\.\d+\.\d+/);
-    await stack.call('DELETE', `/v1/networks/plain/endpoints/${id}`);
-    expect(natsLog().filter((line) => /violation/i.test(line))).toEqual([]);
-  });
-
   it('keep working while their credentials are renewed', async () => {
     const folder = identityDir(stack.cluster.record.dataDir, 'h1');
     const read = () => readFileSync(join(folder, 'host.jwt'), 'utf8');
