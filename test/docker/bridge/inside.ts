@@ -94,7 +94,9 @@ export class Inside {
     return this.#echo(place, 'ask', targets);
   }
 
-  /** Asks on one socket until the cluster ends. Returns a function that tells all answers so far. */
+  /**
+   * Asks on one socket until the cluster ends. Returns a function that tells all answers so far.
+   */
   async keepAsking(place: Place, target: string): Promise<() => string[]> {
     const file = await this.#inBackground([...this.#enter(place), ...echo, 'keep', target]);
     return () => readFileSync(file, 'utf8').trim().split('\n');

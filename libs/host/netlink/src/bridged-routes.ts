@@ -1,4 +1,5 @@
-// Gives a container Skein's default route in place of that of Docker's bridge. In the words of `ip`:
+// Gives a container Skein's default route in place of that of Docker's bridge.
+// In the words of `ip`:
 //
 //   default via SKEIN-GATEWAY dev eth0 metric 1
 //   default via SKEIN-GATEWAY dev eth0 table 83     records that Skein has set the route above
@@ -69,7 +70,9 @@ interface Route {
   readonly source?: string;
 }
 
-/** Finds Docker's default route through one of `gateways`, which are the addresses of its bridge. */
+/**
+ * Finds Docker's default route through one of `gateways`, which are the addresses of its bridge.
+ */
 export function bridgeEndOf(
   { number, defaultPrefix, metrics }: Family,
   routes: readonly FoundRoute[],

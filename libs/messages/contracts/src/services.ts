@@ -59,7 +59,10 @@ export const serviceViewSchema = z.object({
   resolvesTo: idSchema.optional(),
   /** For how long the active registry has seen all of its running backends unready. */
   unreadyForMs: z.int().optional(),
-  /** For how long the active registry has seen one container behind an address that nobody has asked for. */
+  /**
+   * For how long the active registry has seen one container behind an address that nobody has
+   * asked for.
+   */
   aloneForMs: z.int().optional(),
   /** Why it does not work as configured. */
   faults: z.array(z.string()).optional(),

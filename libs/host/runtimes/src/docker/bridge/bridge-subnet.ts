@@ -17,7 +17,9 @@ const builtInPools: Pools = [
   { base: '192.168.0.0/16', size: 20 },
 ];
 
-/** Creates the bridge as Docker would, if it is missing and Docker might choose one of `subnets`. */
+/**
+ * Creates the bridge as Docker would, if it is missing and Docker might choose one of `subnets`.
+ */
 export async function createBridgeApart(
   api: Pick<EngineApi, 'networks' | 'createNetwork'>,
   configured: Pools,

@@ -3,9 +3,10 @@
 // Skein's. Under `deny`, their port on that bridge may only reply.
 //
 // Docker creates a port after its last call to the plugin, and without any call when it disconnects
-// one of its own networks. So while a container must be closed, the kernel holds each new port until
-// it is known to belong to no such container. Invariant (P13): a closed port is opened only when
-// its container is known to be free, and never because a file or the share lacks that container.
+// one of its own networks. So while a container must be closed, the kernel holds each new port
+// until it is known to belong to no such container. Invariant (P13): a closed port is opened only
+// when its container is known to be free, and never because a file or the share lacks that
+// container.
 
 import type { BridgeGuardSource, Follower, ShareChanges } from '@skein/agent';
 import type { Time } from '@skein/basics';
