@@ -13,7 +13,7 @@ import {
   type Family,
 } from './bridged-routes';
 import { ChangeSocket } from './change-socket';
-import { familyOf } from './codec';
+import { familyOf, type Request } from './codec';
 import { ownNamespace, type Libc } from './libc';
 import {
   forgetOtherFlows,
@@ -39,6 +39,24 @@ interface FamilyPlan {
   readonly family: Family;
   readonly bridge: BridgeEnd | undefined;
   readonly exit: (Exit & { readonly link: number }) | undefined;
+}
+
+/**
+ * A list of all families waits while the kernel changes any link on the host, often for tens of
+ * milliseconds. Newer kernels list a single family without that lock.
+ */
+function listByFamily<T>(
+  socket: NetlinkSocket,
+  { type, parts: [header = Buffer.of()] }: Request,
+  parse: (body: Buffer) => T | undefined,
+): T[] {
+  return families.flatMap(({ number }) => {
+    const parts = [Buffer.from(header).fill(number, 0, 1)];
+    // A kernel without IPv6 answers with the other families.
+    return socket.listNow({ type, parts }, (body) =>
+      body[0] === number ? parse(body) : undefined,
+    );
+  });
 }
 
 export class BridgedSandbox {
@@ -89,7 +107,7 @@ export class BridgedSandbox {
    */
   route(exits: readonly Exit[], isStarting = false): void {
     const { socket } = this.#namespace;
-    const routes = socket.listNow(getRoutes, parseRouteOfAnyTable);
+    const routes = listByFamily(socket, getRoutes, parseRouteOfAnyTable);
     if (isStarting && !routes.some(({ route }) => route.prefix.endsWith('/0'))) return;
     const rules = socket.listNow(getRules, parseAnyRule);
     const plans = this.#plan(exits, routes);
@@ -137,10 +155,10 @@ export class BridgedSandbox {
   }
 
   #plan(exits: readonly Exit[], routes: readonly FoundRoute[]): FamilyPlan[] {
-    const addresses = this.#namespace.socket.listNow(getAddresses, parseAddress);
+    const addresses = listByFamily(this.#namespace.socket, getAddresses, parseAddress);
     const gateways = this.#inHost((host) => {
       const bridge = host.indexOf(this.#bridge);
-      const all = host.socket.listNow(getAddresses, parseAddress);
+      const all = listByFamily(host.socket, getAddresses, parseAddress);
       return all.flatMap(({ index, address }) => (index === bridge ? split(address)[0] : []));
     });
     const bridges = families.map((family) => bridgeEndOf(family, routes, addresses, gateways));
