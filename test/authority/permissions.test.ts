@@ -305,6 +305,7 @@ describe('a service', () => {
     ['gateway', 'receive', 'skein.v1.registry.join'],
     ['gateway', 'send', 'skein.v1.host-agent.h1.program'],
     ['gateway', 'send', 'skein.v1.host-agent.h1.probe-test'],
+    ['gateway', 'send', 'skein.v1.host-agent.h1.connect-traced'],
     ['gateway', 'send', 'skein.v1.registry.h1.heartbeat'],
     ['gateway', 'send', 'skein.v1.event.host.down'],
     ['consensus', 'receive', 'skein.v1.registry.join'],

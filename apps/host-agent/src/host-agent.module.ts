@@ -15,6 +15,9 @@ import type { Meter } from '@skein/telemetry';
 import { measureAgent } from './agent-metrics';
 import { AgentTestController } from './cluster-test/cluster-test.controller';
 import { TestSandboxes } from './cluster-test/test-sandboxes';
+import { ContainerClient } from './explain/container-client';
+import { AgentExplainController } from './explain/explain.controller';
+import { Traces } from './explain/traces';
 import { Forwards } from './forwards/forwards';
 import { AgentForwardsController } from './forwards/forwards.controller';
 import { HostAgent } from './host-agent';
@@ -42,6 +45,7 @@ function partOfAgent(
     AgentRuntimesController,
     AgentTestController,
     AgentForwardsController,
+    AgentExplainController,
   ],
   providers: [
     TestSandboxes,
@@ -50,6 +54,8 @@ function partOfAgent(
     partOfAgent(Tunnel, ({ agent }) => agent.tunnel),
     partOfAgent(HostEndpoints, ({ agent }) => agent.endpoints),
     partOfAgent(Forwards, ({ forwards }) => forwards),
+    partOfAgent(Traces, ({ traces }) => traces),
+    partOfAgent(ContainerClient, ({ agent }) => new ContainerClient(() => agent.current.share)),
     partOfAgent(Runtimes, ({ runtimes }) => runtimes),
   ],
 })

@@ -25,6 +25,7 @@ import { DockerBridge, Runtimes, StartRouter, SystemBridgeLinks } from '@skein/r
 import { bridgeGuardIn } from '@skein/dataplane';
 import { agentFiles, type AgentFiles } from './agent-files';
 import { AgentReport } from './agent-report';
+import { Traces } from './explain/traces';
 import { Forwards } from './forwards/forwards';
 import type { HostAgentConfig } from './host-agent.config';
 import { machineId } from './identity/machine-id';
@@ -54,6 +55,7 @@ export class HostAgent {
   readonly flows: FlowCollector;
   readonly report: AgentReport;
   readonly forwards: Forwards;
+  readonly traces: Traces;
   readonly links: ContainerLinks;
   readonly #bridgeLinks: SystemBridgeLinks;
   readonly #dockerBridge: DockerBridge;
@@ -112,6 +114,7 @@ export class HostAgent {
         }),
       flush: async () => this.#messenger.current?.flush(),
     });
+    this.traces = new Traces({ ...config, share, pathOf: (netns) => kernel.pathOf(netns), logger });
     this.agent = assembleAgent(this.#ports());
     this.#sites = new Sites({
       tunnel: this.agent.tunnel,
@@ -200,6 +203,7 @@ export class HostAgent {
     await this.#started;
     for (const close of this.#closeSockets) close();
     this.forwards.stop();
+    this.traces.stop();
     await Promise.all([this.runtimes.stop(), this.agent.heartbeats.announceStop()]);
     const parts = [this.agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.#names]) part.stop();
@@ -304,6 +308,7 @@ export class HostAgent {
       },
       { share: (changes) => this.flows.follow(changes) },
       { share: () => this.forwards.closeForbidden() },
+      { share: () => void this.traces.cleanUp() },
       {
         share: (changes) => discovery?.follow(changes?.endpoints ?? null),
         programmed: () => discovery?.started(),
@@ -345,6 +350,7 @@ export class HostAgent {
       kernel: this.#kernel,
       share: () => this.agent.current.share,
       namesOf: (netns, pairs) => this.#names.process.ask('namesOf', netns, pairs),
+      isTracing: () => this.traces.isTracing,
       time,
       logger: this.logger,
     });

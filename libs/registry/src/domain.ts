@@ -16,6 +16,7 @@ import { ReportedUses } from './endpoints/reported-uses';
 import { releasingKept } from './hosts/kept-endpoints';
 import { LastHolder } from './endpoints/last-holder';
 import { NameHandover } from './endpoints/name-handover';
+import { ConnectionAttempts } from './explain/connection-attempts';
 import { Explainer } from './explain/explainer';
 import { Feeds } from './feeds/feeds';
 import type { Program } from './feeds/agent-programs';
@@ -212,6 +213,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const durations = new ServiceDurations(time);
   const services = new ServiceCatalog({ ports, durations, store, view, time, send, keepMs });
   const policies = new PolicyService({ store, view, feeds, flows, time, fence, restore });
+  const explainer = new Explainer({ store, view, feeds, services, waysOut, messenger });
   return {
     view,
     feeds,
@@ -275,7 +277,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       logger,
     }),
     serviceUpkeep: new ServiceUpkeep({ view, durations, send, keepMs, time, logger }),
-    explainer: new Explainer({ store, view, feeds, services, waysOut, messenger }),
+    explainer,
+    attempts: new ConnectionAttempts({ view, store, fence, explainer, messenger }),
     liveness: new LivenessLoop({
       view,
       roster,

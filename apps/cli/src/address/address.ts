@@ -1,9 +1,17 @@
 // skein address show, skein address audit, skein explain
 
-import type { HistoryGap, Holding } from '@skein/contracts';
+import {
+  notCheckedText,
+  SkeinError,
+  type HistoryGap,
+  type Holding,
+  type TriedConnection,
+} from '@skein/contracts';
 import { colors, time } from '@skein/cli-output';
 import { parseMoment } from '../output/moment';
 import type { Session } from '../framework/session';
+
+type Step = TriedConnection['steps'][number];
 
 export async function show(
   { api, out }: Session,
@@ -76,27 +84,44 @@ export async function audit(
 
 /** Exit code 4 if the path is broken, 5 if a part of it is unknown. */
 export async function explain(
-  { api, out }: Session,
+  session: Session,
   network: string,
   from: string,
   to: string,
-  { port }: { port?: string },
+  { port, connect }: { port?: string; connect?: boolean },
 ) {
-  const asked = api.get('/v1/explain', { network, from, to, port });
-  const found = await out.progress('asking all hosts on the path', asked);
+  const path = { network, from, to, port };
+  if (connect === true) return tryConnection(session, path);
+  const { api, out } = session;
+  const found = await out.progress('asking all hosts on the path', api.get('/v1/explain', path));
   out.show(found, () => {
-    const steps = found.steps.map((each, at) => {
-      const mark = each.ok
-        ? colors.green('✔')
-        : each.isUnknown
-          ? colors.yellow('?')
-          : colors.red('✘');
-      const look = at === found.firstWrong ? colors.red('   ← look here first') : '';
-      return `${mark} ${colors.bold(each.step)}${look}\n    ${each.detail}`;
-    });
-    return `${steps.join('\n')}\n\n${verdictText(found)} at revision ${found.revision}`;
+    const steps = found.steps.map((each, at) => stepText(each, at === found.firstWrong));
+    const unchecked = `${notCheckedText} To check them, add --connect and a TCP port.`;
+    return `${steps.join('\n')}\n\n${unchecked}\n${verdictText(found)} at revision ${found.revision}`;
   });
   if (!found.ok) process.exitCode = found.isUnknown === true ? 5 : 4;
+}
+
+/** Exit code 4 unless it has connected. */
+async function tryConnection({ api, out }: Session, path: { port: string | undefined }) {
+  if (path.port === undefined) {
+    const message = '--connect needs a TCP port: add --port, such as --port 5432';
+    throw new SkeinError('invalid_request', message, { field: 'port' });
+  }
+  const found = await out.progress('connecting', api.post('/v1/explain:connect', path));
+  out.show(found, () => {
+    const shown = found.steps.filter(({ ok, step }) => !ok || step === 'connection');
+    const { outcome } = found.connection;
+    const verdict = found.ok ? colors.green(outcome) : colors.red(`not connected: ${outcome}`);
+    return `${shown.map((step) => stepText(step, false)).join('\n')}\n\n${verdict}`;
+  });
+  if (!found.ok) process.exitCode = 4;
+}
+
+function stepText({ ok, isUnknown, step, detail }: Step, isFirstWrong: boolean): string {
+  const mark = ok ? colors.green('✔') : isUnknown ? colors.yellow('?') : colors.red('✘');
+  const look = isFirstWrong ? colors.red('   ← look here first') : '';
+  return `${mark} ${colors.bold(step)}${look}\n    ${detail}`;
 }
 
 interface Verdict {

@@ -34,9 +34,13 @@ export function registerAddressCommands(program: SkeinCommand): void {
       'trace the path between endpoints, services, addresses inside and outside, domain names, and the host',
     )
     .option('--port <port>', 'name the rule that allows this port, such as 5432, 53/udp or icmp')
+    .option(
+      '--connect',
+      'open one TCP connection from the container to --port, and tell what has happened to it; exit code 4 if it has failed',
+    )
     .examples(
+      'skein explain shop web db --port 5432 --connect',
       'skein explain web a b',
-      'skein explain shop web db --port 5432',
       'skein explain shop web api.stripe.com --port 443',
       'skein explain web 203.0.113.9 api',
     )

@@ -6,13 +6,15 @@ import {
   addressSchema,
   eventsContract,
   explainContract,
+  notCheckedText,
   referenceSchema,
   SkeinError,
+  tryConnectionContract,
 } from '@skein/contracts';
 import * as z from 'zod';
 import { EventFeed } from '../streams/event-feed';
 import { preferred } from '../http/preference';
-import type { Params, Query, RouteContext } from '../routes/route';
+import type { Body, Params, Query, RouteContext } from '../routes/route';
 import { Route, Tag } from '../routes/route.decorator';
 import { maxRevision, networkParam, queryInteger } from '../routes/shapes';
 import { resumeRevision, Streams } from '../streams/streams';
@@ -29,6 +31,8 @@ const holdingExample = {
   since: 1_795_000_000_000,
   sinceRevision: 19,
 };
+
+const closedPortText = 'Nothing listens on port 5432 in container db on h2';
 
 /** Digits are a revision; anything else must be an RFC 3339 time with its offset. */
 export function parseAt(text: string): { atRevision: number } | { atTime: number } {
@@ -74,6 +78,7 @@ const explainQuery = z.strictObject({
     example: '5432',
   }),
 });
+const connectBody = tryConnectionContract.request.omit({ by: true, client: true });
 
 @Controller()
 @Tag('history')
@@ -111,7 +116,7 @@ export class HistoryController {
       'Traces the path between two endpoints, services or addresses, to a domain name, or from an outside address to a published service: checks the committed state and what the hosts have programmed.',
     role: 'viewer',
     query: explainQuery,
-    returns: 'The checks in order. `ok` is true if all of them passed.',
+    returns: `The checks in order. \`ok\` is true if all of them passed. ${notCheckedText}`,
     reply: explainContract.reply,
     example: {
       revision: 21,
@@ -122,6 +127,43 @@ export class HistoryController {
   })
   explain({ query }: Query<typeof explainQuery>, { ask }: RouteContext) {
     return ask(explainContract, query);
+  }
+
+  @Route('POST', '/v1/explain:connect', {
+    summary:
+      'Opens one TCP connection from a container, sends no data, and tells what has happened to it.',
+    role: 'operator',
+    body: connectBody,
+    bodyExample: { network: 'web', from: 'a', to: 'db', port: 5432 },
+    returns:
+      'The checks of `GET /v1/explain`, and the connection. `ok` is true if it was accepted.',
+    reply: tryConnectionContract.reply,
+    example: {
+      revision: 21,
+      ok: false,
+      firstWrong: 0,
+      steps: [{ step: 'connection', ok: false, detail: closedPortText, facts: {} }],
+      connection: {
+        outcome: 'nothing-listens',
+        detail: closedPortText,
+        source: { endpoint: 'a', host: 'h1' },
+        address: '10.1.0.5',
+        port: 5432,
+        backend: { endpoint: 'db', host: 'h2' },
+        gaps: [],
+      },
+    },
+    errors: [
+      'network_not_found',
+      'endpoint_not_found',
+      'sandbox_not_found',
+      'version_unsupported',
+      'limit_reached',
+    ],
+    resume: (earlier) => earlier.run(),
+  })
+  tryConnection({ body }: Body<typeof connectBody>, { ask, caller, request }: RouteContext) {
+    return ask(tryConnectionContract, { ...body, by: caller.name, client: request.ip });
   }
 
   @Route('GET', '/v1/events', {

@@ -113,6 +113,7 @@ describe('route table', () => {
       'POST /v1/cluster/tests',
       'POST /v1/enrolments',
       'POST /v1/exclusions',
+      'POST /v1/explain:connect',
       'POST /v1/host-keys:rotate',
       'POST /v1/hosts/{host}/forwards/{forward}:read',
       'POST /v1/hosts/{host}/forwards/{forward}:read-bytes',

@@ -94,7 +94,7 @@ export async function keepFirewall(
 }
 
 export function hasLegacyTables(family: 'ip' | 'ip6'): boolean {
-  const names = `/proc/self/net/${family}_tables_names`;
+  const names = `/proc/thread-self/net/${family}_tables_names`;
   return existsSync(names) && readOwnFile(names).includes('filter');
 }
 

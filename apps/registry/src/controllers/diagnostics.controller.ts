@@ -11,6 +11,7 @@ import {
   startTestContract,
   suggestPolicyContract,
   trafficContract,
+  tryConnectionContract,
   waysOutContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -31,6 +32,11 @@ export class DiagnosticsController {
   @Serve(explainContract, { role: 'active' })
   explain(request: ParsedRequestOf<typeof explainContract>, context: RequestContext) {
     return this.current.domain.explainer.explain(request, context);
+  }
+
+  @Serve(tryConnectionContract, { role: 'active' })
+  tryConnection(request: ParsedRequestOf<typeof tryConnectionContract>, context: RequestContext) {
+    return this.current.domain.attempts.attempt(request, context);
   }
 
   @Serve(reachabilityContract, { role: 'active' })

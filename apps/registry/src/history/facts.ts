@@ -5,6 +5,8 @@ import {
   endpointAttachedEvent,
   endpointDetachedEvent,
   endpointUpdatedEvent,
+  attemptRecordSchema,
+  connectionTriedEvent,
   forwardOpenedEvent,
   forwardRecordSchema,
   hostContainerStartedEvent,
@@ -78,6 +80,7 @@ function factOf(event: StoreEvent): FactContent | FactContent[] | null {
   if (event.kv.key.startsWith(keys.allServices)) return serviceFact(read<ServiceRecord>(event));
   if (event.kv.key.startsWith(keys.policies)) return policyFacts(read<PolicyRecord>(event));
   if (event.kv.key === keys.lastForward) return forwardFact(event);
+  if (event.kv.key === keys.lastAttempt) return attemptFact(event);
   if (event.kv.key === keys.lastStart) return startFact(event);
   switch (parseStateKey(event.kv.key).kind) {
     case 'network':
@@ -208,6 +211,15 @@ function forwardFact({ kv }: StoreEvent): FactContent | null {
     return { event: forwardOpenedEvent, subject: facts.endpointId, facts };
   } catch {
     // The key was deleted, or its value is invalid.
+    return null;
+  }
+}
+
+function attemptFact({ kv }: StoreEvent): FactContent | null {
+  try {
+    const facts = attemptRecordSchema.parse(JSON.parse(kv.value));
+    return { event: connectionTriedEvent, subject: facts.endpointId, facts };
+  } catch {
     return null;
   }
 }

@@ -11,3 +11,4 @@ export type { Ownership } from './namespace-state';
 export * from './objects';
 export { KernelState } from './kernel-state';
 export * from './flow-reading';
+export * from './traced-sequences';

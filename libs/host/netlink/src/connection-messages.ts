@@ -67,6 +67,8 @@ export interface Connection {
   readonly isWaiting: boolean;
   /** It is a TCP connection whose start was not seen, so its ends may be mixed up. */
   readonly isPickedUp: boolean;
+  /** It is a TCP connection whose handshake is not complete. */
+  readonly isOpening: boolean;
   readonly removal: Request;
 }
 
@@ -117,6 +119,7 @@ export function parseConnection(
     ...(isTranslated && { target: endOf(found.nested(CTA.TUPLE_REPLY), 'SRC') }),
     isWaiting: state >= TCP_STATE.FIN_WAIT ? hasClientClosed !== 0 : state >= TCP_STATE.SYN_RECV,
     isPickedUp: (flags & IP_CT_TCP_FLAG_BE_LIBERAL) !== 0,
+    isOpening: number === protocolNumbers.tcp && state < TCP_STATE.ESTABLISHED,
     removal: { ...removal, tolerates: [constants.errno.ENOENT] },
   };
 }

@@ -20,6 +20,7 @@ export {
   loadLibc,
   openSocket,
   ownNamespace,
+  setReceiveBytes,
   type Libc,
 } from './libc';
 export { isNamespace, NamespaceFiles } from './namespace-files';
@@ -28,6 +29,9 @@ export { NETLINK, NetlinkSocket } from './netlink-socket';
 export * as nft from './nft-rules';
 export { nftCommit } from './nftables-messages';
 export { LearnedMaps, pairKey, type LearnedChange } from './learned-maps';
+export { PacketTrace, removeTraceTables, type Drop, type SeenRequest } from './packet-trace';
+export type { TraceTarget } from './trace-rules';
+export { listenersOf, tracedSocket } from './traced-socket';
 export { OpenNamespace } from './open-namespace';
 export { bridgePortsOf, linksOfSandbox, outgoingLinkOf, type BridgePort } from './sandbox-links';
 export { BridgedSandbox, type Exit } from './bridged-sandbox';

@@ -48,6 +48,9 @@ export interface Poll {
 const CLONE_NEWNET = 0x4000_0000;
 const SOCK_NONBLOCK = 0x800;
 const SOCK_CLOEXEC = 0x8_0000;
+const SOL_SOCKET = 1;
+const SO_RCVBUF = 8;
+const SO_RCVBUFFORCE = 33;
 
 let loading: Promise<Libc> | undefined;
 
@@ -130,6 +133,13 @@ export function openSocket(libc: Libc, family: number, kind: number, protocol = 
 export function enableOption(libc: Libc, socket: number, level: number, option: number): void {
   const yes = Buffer.from(new Int32Array([1]).buffer);
   check(libc, 'setsockopt', libc.setsockopt(socket, level, option, yes, yes.length));
+}
+
+/** Without the privilege to exceed it, the system's limit counts. */
+export function setReceiveBytes(libc: Libc, socket: number, bytes: number): void {
+  const size = Buffer.from(Int32Array.of(bytes).buffer);
+  if (libc.setsockopt(socket, SOL_SOCKET, SO_RCVBUFFORCE, size, size.length) !== 0)
+    libc.setsockopt(socket, SOL_SOCKET, SO_RCVBUF, size, size.length);
 }
 
 export function check(libc: Libc, call: string, result: number): number {

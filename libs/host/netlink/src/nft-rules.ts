@@ -1,4 +1,4 @@
-// Tables, chains and rules of nftables as netlink messages, for the few rules inside containers.
+// Tables, chains and rules of nftables as netlink messages, for containers and for traces.
 // libnftables would take too long for a container that is starting. The numbers are from
 // linux/netfilter/nf_tables.h, and the type of an attribute is its number in the `NFTA_…` list.
 
@@ -7,7 +7,7 @@ import { attribute, be32, nested, NLM_F, text, type Request } from './codec';
 import { nftRequest } from './nftables-messages';
 
 export interface NftTable {
-  /** NFPROTO_IPV4 or NFPROTO_IPV6, which equal the address families. */
+  /** Such as NFPROTO_IPV4 and NFPROTO_IPV6, which equal the address families. */
   readonly family: number;
   readonly name: string;
 }
@@ -16,12 +16,14 @@ export interface NftChain {
   readonly name: string;
   readonly type: 'filter' | 'nat' | 'route';
   readonly hook: keyof typeof hooks;
+  /** For the hook `ingress`. */
+  readonly device?: string | undefined;
   readonly priority: number;
   /** Each is a list of expressions. */
   readonly rules: readonly (readonly Buffer[])[];
 }
 
-const hooks = { prerouting: 0, output: 3 };
+const hooks = { ingress: 0, prerouting: 0, input: 1, output: 3, postrouting: 4 };
 const verbs = { newTable: 0, deleteTable: 2, newChain: 3, newRule: 6 };
 const operators = { '==': 0, '!=': 1 };
 
@@ -35,8 +37,9 @@ export function tableRequests(table: NftTable, chains: readonly NftChain[], flag
   });
   return [
     add(verbs.newTable, be32(2, flags)),
-    ...chains.flatMap(({ name, type, hook, priority, rules }) => {
-      const position = nested(4, be32(1, hooks[hook]), be32(2, priority));
+    ...chains.flatMap(({ name, type, hook, device, priority, rules }) => {
+      const ofDevice = device === undefined ? [] : [text(3, device)];
+      const position = nested(4, be32(1, hooks[hook]), be32(2, priority), ...ofDevice);
       return [
         add(verbs.newChain, text(3, name), position, text(7, type)),
         ...rules.map((rule) => add(verbs.newRule, text(2, name), nested(4, ...rule))),

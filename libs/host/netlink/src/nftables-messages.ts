@@ -51,6 +51,10 @@ export function familyAndName(table: string): [family: number, name: string] {
   return [families[family] ?? 0, name];
 }
 
+export function familyName(family: number): string {
+  return Object.keys(families).find((name) => families[name] === family) ?? String(family);
+}
+
 /** None if the kernel lacks nftables. */
 export function tablesOf(
   socket: NetlinkSocket,
@@ -61,7 +65,7 @@ export function tablesOf(
     const found = new Attributes(body, nfgenmsgBytes);
     const name = found.text(NFTA_TABLE.NAME) ?? '';
     if (!name.startsWith(prefix)) return undefined;
-    const family = Object.keys(families).find((each) => families[each] === body[0]);
+    const family = familyName(body[0] ?? 0);
     const flags = found.bytes(NFTA_TABLE.FLAGS)?.readUInt32BE() ?? 0;
     return { table: `${family} ${name}`, isDormant: (flags & NFT_TABLE_F_DORMANT) !== 0 };
   });

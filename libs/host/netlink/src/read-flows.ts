@@ -59,7 +59,7 @@ async function openFlows(
   await namespace.withSocket(NETLINK.NETFILTER, (socket) =>
     socket.list(getConnections, (body) => {
       const found = parseConnection(body, () => true);
-      if (found === undefined || found.isPickedUp) return undefined;
+      if (found === undefined || found.isPickedUp || found.isOpening) return undefined;
       const { protocol, client, target, destination } = found;
       if (target !== undefined) asCalled.add(protocolNumbers[protocol], client, destination);
       return flows.add(protocolNumbers[protocol], client, target ?? destination);

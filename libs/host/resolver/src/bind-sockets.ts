@@ -6,7 +6,15 @@ import { closeSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { constants } from 'node:os';
 import { address, addressBytes } from '@skein/ip';
-import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from '@skein/netlink';
+import {
+  check,
+  enableOption,
+  inNamespace,
+  loadLibc,
+  openSocket,
+  setReceiveBytes,
+  type Libc,
+} from '@skein/netlink';
 import type { Via } from './forwarder';
 
 export interface BoundSockets {
@@ -38,11 +46,9 @@ const SOCK_STREAM = 1;
 const SOCK_DGRAM = 2;
 const SOL_SOCKET = 1;
 const SO_REUSEADDR = 2;
-const SO_RCVBUF = 8;
 const SO_REUSEPORT = 15;
 const SO_PEERCRED = 17;
 const SO_BINDTODEVICE = 25;
-const SO_RCVBUFFORCE = 33;
 const SOL_IP = 0;
 const IP_FREEBIND = 15;
 
@@ -141,12 +147,6 @@ export function peerProcess(libc: Libc, path: string): number | null {
   } finally {
     closeSync(socket);
   }
-}
-
-function setReceiveBytes(libc: Libc, socket: number, bytes: number): void {
-  const size = Buffer.from(Int32Array.of(bytes).buffer);
-  if (libc.setsockopt(socket, SOL_SOCKET, SO_RCVBUFFORCE, size, size.length) !== 0)
-    libc.setsockopt(socket, SOL_SOCKET, SO_RCVBUF, size, size.length);
 }
 
 function boundSocket(

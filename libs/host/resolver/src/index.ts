@@ -9,6 +9,7 @@ export {
   type BoundSockets,
 } from './bind-sockets';
 export { sandboxMount } from './docker-files';
+export { Forwarder, isFailure } from './forwarder';
 export { NameFeed } from './name-feed';
 export { NameserversFile } from './nameservers-file';
 export { resolverPort } from './resolver';

@@ -152,9 +152,12 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
         anyInbox,
       ],
       // The gateway may ask hosts for their status, but only the registry may program them, or make them send traffic.
-      deny: ['program', 'connect-forward', 'open-test', 'probe-test', 'close-test'].map(
-        (verb) => `${subjectPrefix}.host-agent.*.${verb}`,
-      ),
+      deny: [
+        'program',
+        'connect-forward',
+        ...['open-test', 'probe-test', 'close-test'],
+        ...['resolve-name', 'begin-trace', 'connect-traced', 'end-trace'],
+      ].map((verb) => `${subjectPrefix}.host-agent.*.${verb}`),
     },
     subscribe: {
       allow: [

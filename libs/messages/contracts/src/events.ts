@@ -3,6 +3,7 @@
 import { serviceOptionsSchema } from '@skein/share';
 import * as z from 'zod';
 import { defineEvent, subjectPrefix, type EventContract } from './contract';
+import { attemptRecordSchema } from './connection-attempts';
 import { forwardRecordSchema } from './forwards';
 import { idSchema, revisionSchema, timeSchema } from './names';
 import { ruleTextSchema } from './policies';
@@ -146,6 +147,13 @@ export const forwardOpenedEvent = defineEvent({
   body: forwardRecordSchema.extend(committed),
 });
 
+/** Somebody has tried a connection from a container with `skein explain --connect`. */
+export const connectionTriedEvent = defineEvent({
+  noun: 'connection',
+  verb: 'tried',
+  body: attemptRecordSchema.extend(committed),
+});
+
 const hostBody = z.object({ ...committed, hostId: idSchema, reason: z.string().optional() });
 export const hostUpEvent = defineEvent({ noun: 'host', verb: 'up', body: hostBody });
 export const hostDownEvent = defineEvent({ noun: 'host', verb: 'down', body: hostBody });
@@ -177,7 +185,16 @@ export const kernelRepairedEvent = defineEvent({
   }),
 });
 
-const historyNouns = ['network', 'endpoint', 'service', 'policy', 'forward', 'host', 'history'];
+const historyNouns = [
+  'network',
+  'endpoint',
+  'service',
+  'policy',
+  'forward',
+  'connection',
+  'host',
+  'history',
+];
 
 /** Whether the history includes events of this type. Others are published but not stored. */
 export function isInHistory(type: string): boolean {

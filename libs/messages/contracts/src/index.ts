@@ -25,6 +25,7 @@ export * from './manager-features';
 export * from './flows';
 export * from './ways-out';
 export * from './forwards';
+export * from './connection-attempts';
 export * from './restore';
 export * from './runtimes';
 export * from './metrics';

@@ -66,6 +66,8 @@ export const keys = {
   managers: `${stateRoot}managers`,
   /** The last connection of `skein forward`. */
   lastForward: `${stateRoot}last-forward`,
+  /** The last connection of `skein explain --connect`. */
+  lastAttempt: `${stateRoot}last-attempt`,
   /** The last report of containers that a host ran without a manager. */
   lastRuns: `${stateRoot}last-runs`,
   /** The last container that an agent has started by itself. */

@@ -29,6 +29,7 @@ import type {
   eventsContract,
   excludeContract,
   explainContract,
+  TriedConnection,
   FlowList,
   grantLeaseContract,
   historyContract,
@@ -148,6 +149,7 @@ export interface PostReplies {
   '/v1/cluster/settings': ReplyOf<typeof settingsContract>;
   '/v1/enrolments': EnrolmentReply;
   '/v1/exclusions': ReplyOf<typeof excludeContract>;
+  '/v1/explain:connect': TriedConnection;
   '/v1/host-keys:rotate': ReplyOf<typeof rotateHostKeysContract>;
   '/v1/hosts/{host}/forwards/{forward}:read': ForwardChunk;
   '/v1/hosts/{host}/forwards/{forward}:read-bytes': {

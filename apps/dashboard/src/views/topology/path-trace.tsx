@@ -1,9 +1,11 @@
 // Traces the path between two endpoints, and highlights the first step that has failed.
 
 import { useEffect, useState } from 'react';
-import type { ReplyOf, explainContract } from '@skein/contracts';
+import { notCheckedText, type ReplyOf, type explainContract } from '@skein/contracts';
+import { tryConnection } from '../../actions/connection-actions';
 import { useSource } from '../../gateway/live-context';
 import type { Endpoint } from '../../model/world';
+import { Permitted, useActions } from '../../parts/actions';
 import { StateMark } from '../../parts/state-mark';
 
 type Explained = ReplyOf<typeof explainContract>;
@@ -19,6 +21,7 @@ export function PathTrace(props: {
 }) {
   const { from, to, revision } = props;
   const { client } = useSource();
+  const actions = useActions();
   const [explained, setExplained] = useState<Explained | Error>();
   useEffect(() => {
     const ended = new AbortController();
@@ -52,6 +55,15 @@ export function PathTrace(props: {
         )}
         <span className="soft"> at revision {explained.revision}</span>
       </p>
+      <p className="soft">{notCheckedText}</p>
+      <p>
+        <Permitted>
+          <button onClick={() => actions.open(tryConnection(client, from, to))}>
+            Try a connection
+          </button>
+        </Permitted>
+      </p>
+      {actions.dialog}
       <ol className="steps" tabIndex={0} aria-label="Steps of the path">
         {explained.steps.map(({ step, ok, isUnknown, detail }, index) => (
           <li key={index} className={index === firstWrong ? 'first-wrong' : ''}>

@@ -30,6 +30,8 @@ export interface FlowCollectorOptions {
   readonly share: () => Share;
   /** Returns for each pair of client and server the names that the client has looked up. */
   readonly namesOf?: (netns: string, pairs: [string, string][]) => Promise<string[][] | null>;
+  /** While this is true, an open connection may be one of `skein explain --connect`. */
+  readonly isTracing?: () => boolean;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -181,7 +183,8 @@ export class FlowCollector {
     const reading = collecting.reading.then(async () => {
       const { network, listedAt, peers } = collecting;
       const now = time.monotonicMs();
-      const isListDue = listedAt === undefined || now - listedAt >= listAfterMs;
+      const isListOld = listedAt === undefined || now - listedAt >= listAfterMs;
+      const isListDue = isListOld && this.#options.isTracing?.() !== true;
       const request = { netns: `${netnsPrefix}${network.vni}`, table: policyTable };
       const done = peers.reading();
       if (isListDue) collecting.listedAt = now;

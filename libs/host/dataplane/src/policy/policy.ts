@@ -9,6 +9,7 @@ import {
   firstClientPort,
   markText,
   midwayMark,
+  tracedSequences,
   type KernelObject,
 } from '@skein/kernel';
 import { hasPolicy } from '@skein/share';
@@ -201,6 +202,8 @@ function flowCounts(netns: string, verdict: Verdict): KernelObject[] {
   });
   const rules = [
     'tcp flags & (syn | ack) != syn return',
+    // No rule may be suggested for a connection of `skein explain --connect`.
+    `tcp sequence ${tracedSequences} return`,
     'meta l4proto != tcp ct direction reply return',
     ...upkeep.map((match) => `${match} return`),
     ...ofFamilies.flatMap((each) => each.rules),

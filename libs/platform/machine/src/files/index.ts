@@ -3,6 +3,7 @@
 // A file that a setting or an option names, or that people edit, is read with `readText` or a function for its format. These
 // take it as editors leave it, check it, and throw an error that names the setting, the file and the cause.
 
+export * from './foreign-file';
 export * from './journal';
 export * from './own-file';
 export * from './pem';

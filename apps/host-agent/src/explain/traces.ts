@@ -1,0 +1,219 @@
+// The traces that run on this host. Each follows one connection through the host's namespace, and
+// through those of some networks and containers.
+
+import { release } from 'node:os';
+import { compareVersions } from '@skein/basics';
+import {
+  attemptLimits,
+  SkeinError,
+  type beginTraceContract,
+  type ParsedRequestOf,
+  type Share,
+  type TracedPlace,
+} from '@skein/contracts';
+import { bareAddress, vethName } from '@skein/dataplane';
+import { sequenceOfTrace } from '@skein/kernel';
+import type { Logger } from '@skein/messaging';
+import {
+  inspect,
+  interfacesOf,
+  linksOfSandbox,
+  listenersOf,
+  loadLibc,
+  OpenNamespace,
+  ownNamespace,
+  PacketTrace,
+  removeTraceTables,
+  type SeenRequest,
+  type TraceTarget,
+} from '@skein/netlink';
+import { hasLegacyTables } from '../uplink/host-firewall';
+import { findProgram, runProgram } from '../uplink/programs';
+import { containerProcesses } from './container-processes';
+import { ruleText } from './rule-text';
+
+export interface TracesOptions {
+  readonly hostId: string;
+  readonly netnsPrefix: string;
+  readonly vxlanPort: number;
+  readonly share: () => Share;
+  /** Returns the path of a network's namespace. */
+  readonly pathOf: (netns: string) => string;
+  readonly logger: Logger;
+}
+
+type Request = ParsedRequestOf<typeof beginTraceContract>;
+
+interface Place extends Pick<TraceTarget, 'vxlanPort' | 'devices'> {
+  readonly identity: Pick<TracedPlace, 'namespace' | 'name' | 'id'>;
+  readonly path: string;
+}
+
+interface Watched extends Pick<Place, 'identity'> {
+  readonly namespace: OpenNamespace;
+  readonly trace: PacketTrace;
+}
+
+export class Traces {
+  readonly #running = new Map<number, { watched: Watched[]; timer: NodeJS.Timeout }>();
+  /** It differs from the prefix of Skein's other tables, so the agent sees no drift. */
+  readonly #tablePrefix: string;
+  #cleaned: Promise<void> | undefined;
+
+  constructor(private readonly options: TracesOptions) {
+    this.#tablePrefix = `trace-${options.netnsPrefix}`;
+  }
+
+  get isTracing(): boolean {
+    return this.#running.size > 0;
+  }
+
+  async begin(request: Request): Promise<void> {
+    const { trace: number } = request;
+    const [libc, isOwned] = await Promise.all([loadLibc(), canOwnTables(), this.cleanUp()]);
+    this.#close(number);
+    const watched: Watched[] = [];
+    const timer = setTimeout(() => this.#close(number), attemptLimits.traceMs);
+    this.#running.set(number, { watched, timer });
+    const target = { table: `${this.#tablePrefix}${number}`, sequence: sequenceOfTrace(number) };
+    for (const { identity, path, ...matches } of this.#places(request)) {
+      const namespace = OpenNamespace.at(libc, path);
+      if (namespace === undefined) continue;
+      try {
+        // A container is in the list once for each of its networks.
+        if (watched.some((other) => other.namespace.inode === namespace.inode)) namespace.close();
+        else {
+          const trace = new PacketTrace(libc, namespace, { ...target, ...matches, isOwned });
+          watched.push({ identity, namespace, trace });
+        }
+      } catch (thrown) {
+        namespace.close();
+        this.#close(number);
+        throw new SkeinError('program_failed', `Failed to begin a trace: ${String(thrown)}`);
+      }
+    }
+  }
+
+  async end(number: number): Promise<TracedPlace[]> {
+    const watched = this.#take(number);
+    if (watched === undefined)
+      throw new SkeinError('unavailable', 'The agent has restarted during the trace');
+    const reports = await Promise.allSettled(watched.map((place) => this.#report(place)));
+    for (const { namespace } of watched) namespace.close();
+    return reports.map((report) => {
+      if (report.status === 'rejected') throw report.reason;
+      return report.value;
+    });
+  }
+
+  /**
+   * Deletes the tables that a killed agent or a saved ruleset has left. Only the first call does
+   * that, and it must know the share. Never rejects.
+   */
+  cleanUp(): Promise<void> {
+    return (this.#cleaned ??= this.#removeLeftTables().catch((thrown: unknown) =>
+      this.options.logger.warn({ fault: String(thrown) }, 'failed to delete the tables of traces'),
+    ));
+  }
+
+  stop(): void {
+    for (const number of this.#running.keys()) this.#close(number);
+  }
+
+  async #removeLeftTables(): Promise<void> {
+    const libc = await loadLibc();
+    const { networks, endpoints } = this.options.share();
+    const removeIn = (path: string) =>
+      inspect(path, async (namespace) => removeTraceTables(libc, namespace, this.#tablePrefix));
+    // The host's tables are the first that a trace creates, and the last that it deletes.
+    if ((await removeIn(ownNamespace)) !== true) return;
+    const networkIds = networks.map(({ id }) => id);
+    const endpointIds = endpoints.map(({ id }) => id);
+    for (const { path } of this.#places({ networkIds, endpointIds })) await removeIn(path);
+  }
+
+  #places({ networkIds, endpointIds }: Omit<Request, 'trace'>): Place[] {
+    const { hostId, vxlanPort, netnsPrefix, share, pathOf } = this.options;
+    const local = share().endpoints.filter(({ host }) => host === hostId);
+    const endpoints = endpointIds.flatMap((id) => local.find((other) => other.id === id) ?? []);
+    const networks = share().networks.filter(({ id }) => networkIds.includes(id));
+    return [
+      { identity: { namespace: 'host', name: hostId }, path: ownNamespace, vxlanPort },
+      ...networks.map(({ id, name, vni }): Place => ({
+        identity: { namespace: 'network', name, id },
+        path: pathOf(`${netnsPrefix}${vni}`),
+        devices: endpoints.flatMap((own) => (own.networkId === id ? vethName(own.id) : [])),
+      })),
+      ...endpoints.flatMap(({ id, name, sandbox }): Place | [] =>
+        sandbox ? { identity: { namespace: 'container', name, id }, path: sandbox.netns } : [],
+      ),
+    ];
+  }
+
+  /** Ends a trace in the kernel. The caller must close its namespaces. */
+  #take(number: number): Watched[] | undefined {
+    const { watched, timer } = this.#running.get(number) ?? {};
+    this.#running.delete(number);
+    clearTimeout(timer);
+    for (const { trace } of watched?.toReversed() ?? []) trace.close();
+    return watched;
+  }
+
+  #close(number: number): void {
+    for (const { namespace } of this.#take(number) ?? []) namespace.close();
+  }
+
+  async #report({ identity, namespace, trace }: Watched): Promise<TracedPlace> {
+    const { request, drop } = trace;
+    const isHost = identity.namespace === 'host';
+    const rule = drop && {
+      ...drop,
+      text: await ruleText(namespace, drop),
+      isOfSkein: drop.table.startsWith(isHost ? this.options.netnsPrefix : 'skein-'),
+    };
+    const family = request?.address.includes(':') === true ? 'ip6' : 'ip';
+    const hasLegacy = request !== undefined && namespace.inside(() => hasLegacyTables(family));
+    const gap = hasLegacy ? `the rules of ${family}tables-legacy leave no trace` : trace.gap;
+    return {
+      ...identity,
+      request,
+      rule,
+      gap,
+      listeners: await listeners(namespace, request, isHost),
+    };
+  }
+}
+
+async function listeners(
+  namespace: OpenNamespace,
+  request: SeenRequest | undefined,
+  isHost: boolean,
+) {
+  if (request === undefined || request.isInVxlan) return undefined;
+  if (request.state === 'delivered') return listenersOf(namespace, request.port);
+  return isHost && request.state === 'left' ? listenersOnBridge(namespace, request) : undefined;
+}
+
+/** Looks into the container of another runtime to which a bridge of the host has led the request. */
+async function listenersOnBridge(host: OpenNamespace, { address, port, device }: SeenRequest) {
+  for (const folder of containerProcesses().values()) {
+    const path = `${folder}/ns/net`;
+    const found = await inspect(path, async (sandbox) => {
+      const links = linksOfSandbox(host, sandbox);
+      if (!links.some((link) => link.port?.bridge === device)) return undefined;
+      const own = (await interfacesOf(path))?.flatMap(({ addresses }) => addresses) ?? [];
+      return own.map(bareAddress).includes(address) ? listenersOf(sandbox, port) : undefined;
+    });
+    if (found) return found;
+  }
+  return undefined;
+}
+
+/** nftables 0.9.8 would list a table with an owner in a form that it cannot load again. */
+async function canOwnTables(): Promise<boolean> {
+  const nft = findProgram('nft');
+  const [line = ''] = nft === undefined ? [] : await runProgram(nft, ['--version']);
+  const versionIn = (text: string): string => /\d+\.\d+\.\d+/.exec(text)?.[0] ?? '0.0.0';
+  const isNftOld = nft !== undefined && compareVersions(versionIn(line), '0.9.9') < 0;
+  return !isNftOld && compareVersions(versionIn(release()), '5.12.0') >= 0;
+}
