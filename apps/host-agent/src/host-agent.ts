@@ -203,8 +203,11 @@ export class HostAgent {
     await this.#started;
     for (const close of this.#closeSockets) close();
     this.forwards.stop();
-    this.traces.stop();
-    await Promise.all([this.runtimes.stop(), this.agent.heartbeats.announceStop()]);
+    await Promise.all([
+      this.runtimes.stop(),
+      this.traces.stop(),
+      this.agent.heartbeats.announceStop(),
+    ]);
     const parts = [this.agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.#names]) part.stop();
     this.#dockerBridge.stop();

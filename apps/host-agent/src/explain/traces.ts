@@ -58,6 +58,8 @@ export class Traces {
   readonly #running = new Map<number, { watched: Watched[]; timer: NodeJS.Timeout }>();
   /** It differs from the prefix of Skein's other tables, so the agent sees no drift. */
   readonly #tablePrefix: string;
+  #turn: Promise<unknown> = Promise.resolve();
+  #canOwnTables: Promise<boolean> | undefined;
   #cleaned: Promise<void> | undefined;
 
   constructor(private readonly options: TracesOptions) {
@@ -68,34 +70,24 @@ export class Traces {
     return this.#running.size > 0;
   }
 
-  async begin(request: Request): Promise<void> {
-    const { trace: number } = request;
-    const [libc, isOwned] = await Promise.all([loadLibc(), canOwnTables(), this.cleanUp()]);
-    this.#close(number);
-    const watched: Watched[] = [];
-    const timer = setTimeout(() => this.#close(number), attemptLimits.traceMs);
-    this.#running.set(number, { watched, timer });
-    const target = { table: `${this.#tablePrefix}${number}`, sequence: sequenceOfTrace(number) };
-    for (const { identity, path, ...matches } of this.#places(request)) {
-      const namespace = OpenNamespace.at(libc, path);
-      if (namespace === undefined) continue;
+  begin(request: Request): Promise<void> {
+    return this.#inTurn(async () => {
+      const { trace: number } = request;
+      await Promise.all([this.#close(number), this.cleanUp()]);
+      const watched: Watched[] = [];
+      const close = () => void this.#inTurn(() => this.#close(number));
+      this.#running.set(number, { watched, timer: setTimeout(close, attemptLimits.traceMs) });
       try {
-        // A container is in the list once for each of its networks.
-        if (watched.some((other) => other.namespace.inode === namespace.inode)) namespace.close();
-        else {
-          const trace = new PacketTrace(libc, namespace, { ...target, ...matches, isOwned });
-          watched.push({ identity, namespace, trace });
-        }
+        for (const place of this.#places(request)) await this.#watch(number, place, watched);
       } catch (thrown) {
-        namespace.close();
-        this.#close(number);
+        await this.#close(number);
         throw new SkeinError('program_failed', `Failed to begin a trace: ${String(thrown)}`);
       }
-    }
+    });
   }
 
   async end(number: number): Promise<TracedPlace[]> {
-    const watched = this.#take(number);
+    const watched = await this.#inTurn(() => this.#take(number));
     if (watched === undefined)
       throw new SkeinError('unavailable', 'The agent has restarted during the trace');
     const reports = await Promise.allSettled(watched.map((place) => this.#report(place)));
@@ -116,15 +108,46 @@ export class Traces {
     ));
   }
 
-  stop(): void {
-    for (const number of this.#running.keys()) this.#close(number);
+  stop(): Promise<void> {
+    return this.#inTurn(async () => {
+      for (const number of this.#running.keys()) await this.#close(number);
+    });
+  }
+
+  /** Changes of the kernel take turns, since each occupies one of Node's few background threads. */
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#turn.then(work);
+    this.#turn = done.catch(() => undefined);
+    return done;
+  }
+
+  async #watch(number: number, { identity, path, ...matches }: Place, watched: Watched[]) {
+    const [libc, isOwned] = await Promise.all([
+      loadLibc(),
+      (this.#canOwnTables ??= canOwnTables()),
+    ]);
+    const namespace = OpenNamespace.at(libc, path);
+    if (namespace === undefined) return;
+    // A container is listed once for each of its networks.
+    if (watched.some((other) => other.namespace.inode === namespace.inode))
+      return namespace.close();
+    const target = { table: `${this.#tablePrefix}${number}`, sequence: sequenceOfTrace(number) };
+    let trace: PacketTrace;
+    try {
+      trace = new PacketTrace(libc, namespace, { ...target, ...matches, isOwned });
+    } catch (thrown) {
+      namespace.close();
+      throw thrown;
+    }
+    watched.push({ identity, namespace, trace });
+    await trace.start();
   }
 
   async #removeLeftTables(): Promise<void> {
     const libc = await loadLibc();
     const { networks, endpoints } = this.options.share();
     const removeIn = (path: string) =>
-      inspect(path, async (namespace) => removeTraceTables(libc, namespace, this.#tablePrefix));
+      inspect(path, (namespace) => removeTraceTables(libc, namespace, this.#tablePrefix));
     // The host's tables are the first that a trace creates, and the last that it deletes.
     if ((await removeIn(ownNamespace)) !== true) return;
     const networkIds = networks.map(({ id }) => id);
@@ -151,16 +174,16 @@ export class Traces {
   }
 
   /** Ends a trace in the kernel. The caller must close its namespaces. */
-  #take(number: number): Watched[] | undefined {
+  async #take(number: number): Promise<Watched[] | undefined> {
     const { watched, timer } = this.#running.get(number) ?? {};
     this.#running.delete(number);
     clearTimeout(timer);
-    for (const { trace } of watched?.toReversed() ?? []) trace.close();
+    for (const { trace } of watched?.toReversed() ?? []) await trace.close();
     return watched;
   }
 
-  #close(number: number): void {
-    for (const { namespace } of this.#take(number) ?? []) namespace.close();
+  async #close(number: number): Promise<void> {
+    for (const { namespace } of (await this.#take(number)) ?? []) namespace.close();
   }
 
   async #report({ identity, namespace, trace }: Watched): Promise<TracedPlace> {
@@ -212,7 +235,7 @@ async function listenersOnBridge(host: OpenNamespace, { address, port, device }:
 /** nftables 0.9.8 would list a table with an owner in a form that it cannot load again. */
 async function canOwnTables(): Promise<boolean> {
   const nft = findProgram('nft');
-  const [line = ''] = nft === undefined ? [] : await runProgram(nft, ['--version']);
+  const [line = ''] = nft === undefined ? [] : await runProgram(nft, ['--version']).catch(() => []);
   const versionIn = (text: string): string => /\d+\.\d+\.\d+/.exec(text)?.[0] ?? '0.0.0';
   const isNftOld = nft !== undefined && compareVersions(versionIn(line), '0.9.9') < 0;
   return !isNftOld && compareVersions(versionIn(release()), '5.12.0') >= 0;

@@ -1,7 +1,7 @@
 // System calls for network namespaces, and for sockets in them (ADR 7).
 
 import { closeSync, openSync } from 'node:fs';
-import { getSystemErrorName } from 'node:util';
+import { getSystemErrorName, promisify } from 'node:util';
 
 /** The functions of libc that Node does not provide. Each returns -1 on failure. */
 export interface Libc {
@@ -28,6 +28,8 @@ export interface Libc {
     to: Buffer,
     toSize: number,
   ): number;
+  /** Sends in the background. The kernel may take long over a transaction of netfilter. */
+  sendtoLater(...args: Parameters<Libc['sendto']>): Promise<number>;
   ioctl(descriptor: number, request: number, data: Buffer): number;
   /** Returns 0 on failure. */
   if_nametoindex(name: string): number;
@@ -59,6 +61,9 @@ export function loadLibc(): Promise<Libc> {
   loading ??= import('koffi').then(({ default: koffi }) => {
     const libc = koffi.load(null);
     const close = libc.func('int close(int)');
+    const sendto = libc.func(
+      'long sendto(int, const uint8_t *, size_t, int, const uint8_t *, uint32_t)',
+    );
     return {
       setns: libc.func('int setns(int, int)'),
       unshare: libc.func('int unshare(int)'),
@@ -75,9 +80,8 @@ export function loadLibc(): Promise<Libc> {
       connect: libc.func('int connect(int, const uint8_t *, uint32_t)'),
       listen: libc.func('int listen(int, int)'),
       recv: libc.func('long recv(int, void *, size_t, int)'),
-      sendto: libc.func(
-        'long sendto(int, const uint8_t *, size_t, int, const uint8_t *, uint32_t)',
-      ),
+      sendto,
+      sendtoLater: promisify(sendto.async.bind(sendto)),
       ioctl: libc.func('int ioctl(int, unsigned long, void *)'),
       if_nametoindex: libc.func('uint32_t if_nametoindex(const char *)'),
       errno: () => koffi.errno(),

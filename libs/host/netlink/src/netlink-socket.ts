@@ -57,13 +57,19 @@ export class NetlinkSocket {
     const errors = new Map<number, Error>();
     for (let first = 0; first < requests.length; first += maxRequestsPerSend) {
       this.#send(requests.slice(first, first + maxRequestsPerSend), first);
-      for (let messages; (messages = this.#receive());) {
-        for (const message of messages) {
-          const error = this.#errorIn(message, requests[message.sequence]);
-          if (error !== undefined) errors.set(message.sequence, error);
-        }
-      }
+      this.#takeErrors(requests, errors);
     }
+    return errors;
+  }
+
+  /** Like `tryAll`, but another thread waits for the kernel. The requests must fit into one send. */
+  async tryAllLater(requests: readonly Request[]): Promise<Map<number, Error>> {
+    const bytes = encode(requests, 0);
+    const to = [kernelAddress, kernelAddress.length] as const;
+    const sent = await this.#libc.sendtoLater(this.descriptor, bytes, bytes.length, 0, ...to);
+    const errors = new Map<number, Error>();
+    if (sent < 0) errors.set(0, new Error('the kernel has not taken the requests'));
+    this.#takeErrors(requests, errors);
     return errors;
   }
 
@@ -115,6 +121,15 @@ export class NetlinkSocket {
         }
       }
       if (!hasChanged || attempt === maxDumpAttempts) return items;
+    }
+  }
+
+  #takeErrors(requests: readonly Request[], errors: Map<number, Error>): void {
+    for (let messages; (messages = this.#receive());) {
+      for (const message of messages) {
+        const error = this.#errorIn(message, requests[message.sequence]);
+        if (error !== undefined) errors.set(message.sequence, error);
+      }
     }
   }
 

@@ -36,14 +36,22 @@ export function nftRequest(verb: number, family: number, ...attributes: Buffer[]
 
 /** Makes all changes or none, and returns the kernel's first error. They must fit into one send. */
 export function nftCommit(socket: NetlinkSocket, changes: readonly Request[]): Error | undefined {
+  const [refusal] = socket.tryAll(batchOf(changes)).values();
+  return refusal;
+}
+
+/** Like `nftCommit`, but the calling thread does not wait for the kernel. */
+export async function nftCommitLater(socket: NetlinkSocket, changes: readonly Request[]) {
+  const [refusal] = (await socket.tryAllLater(batchOf(changes))).values();
+  return refusal;
+}
+
+function batchOf(changes: readonly Request[]): Request[] {
   const mark = (type: number): Request => ({
     type,
     parts: [Buffer.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)],
   });
-  const [refusal] = socket
-    .tryAll([mark(NFNL_MSG_BATCH.BEGIN), ...changes, mark(NFNL_MSG_BATCH.END)])
-    .values();
-  return refusal;
+  return [mark(NFNL_MSG_BATCH.BEGIN), ...changes, mark(NFNL_MSG_BATCH.END)];
 }
 
 export function familyAndName(table: string): [family: number, name: string] {

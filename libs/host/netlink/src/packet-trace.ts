@@ -7,7 +7,13 @@ import { AF, Attributes, ipText, messagesIn, struct } from './codec';
 import { check, openSocket, setReceiveBytes, type Libc } from './libc';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
 import { tableRemoval, type NftTable } from './nft-rules';
-import { familyAndName, familyName, nfgenmsgBytes, nftCommit, tablesOf } from './nftables-messages';
+import {
+  familyAndName,
+  familyName,
+  nfgenmsgBytes,
+  nftCommitLater,
+  tablesOf,
+} from './nftables-messages';
 import type { OpenNamespace } from './open-namespace';
 import {
   directions,
@@ -61,11 +67,10 @@ const readEveryMs = 20;
 const received = Buffer.alloc(32 * 1024);
 
 export class PacketTrace {
-  /** The last that was seen of the request. */
-  request: SeenRequest | undefined;
   drop: Drop | undefined;
   /** Why events may be missing. */
   gap: string | undefined;
+  #seen: (SeenRequest & { readonly link: number | undefined }) | undefined;
   readonly #socket: NetlinkSocket;
   readonly #events: number;
   readonly #timer: NodeJS.Timeout;
@@ -85,16 +90,25 @@ export class PacketTrace {
       this.#socket.close();
       throw thrown;
     }
-    this.#timer = setInterval(() => this.read(), readEveryMs);
-    for (const table of traceTables(target)) {
-      const refusal = nftCommit(this.#socket, traceRequests(table, target));
+    this.#timer = setInterval(() => this.#read(), readEveryMs);
+  }
+
+  /** The last that was seen of the request. */
+  get request(): SeenRequest | undefined {
+    if (this.#seen === undefined) return undefined;
+    const { link, ...seen } = this.#seen;
+    return { ...seen, device: link === undefined ? undefined : this.namespace.link(link)?.name };
+  }
+
+  async start(): Promise<void> {
+    for (const table of traceTables(this.target)) {
+      const refusal = await nftCommitLater(this.#socket, traceRequests(table, this.target));
       if (refusal === undefined) this.#tables.push(table);
-      else this.gap ??= `the kernel refuses a table of the family ${familyName(table.family)}`;
+      else this.gap ??= `the kernel refuses a trace in the family ${familyName(table.family)}`;
     }
   }
 
-  /** Takes the events that are waiting. */
-  read(): void {
+  #read(): void {
     for (;;) {
       const size = this.libc.recv(this.#events, received, received.length, 0);
       if (size >= 0)
@@ -104,10 +118,10 @@ export class PacketTrace {
     }
   }
 
-  close(): void {
+  async close(): Promise<void> {
     clearInterval(this.#timer);
-    this.read();
-    nftCommit(this.#socket, this.#tables.flatMap(tableRemoval));
+    this.#read();
+    await nftCommitLater(this.#socket, this.#tables.flatMap(tableRemoval));
     for (const socket of [this.#events, this.#socket.descriptor]) this.libc.closeLater(socket);
   }
 
@@ -129,7 +143,7 @@ export class PacketTrace {
     if (direction === undefined) return void this.#packets.delete(id);
     this.#packets.set(id, direction);
     if (isOwnTable && direction === 'request' && ofChain === direction && header !== undefined)
-      this.request = this.#sighting(event, hook, header.readUInt16BE(2), !isTcp);
+      this.#see(event, hook, header.readUInt16BE(2), !isTcp);
     if (!isDropped(event) || this.drop?.isReply === false) return;
     this.drop = {
       family: familyName(body[0] ?? 0),
@@ -149,22 +163,28 @@ export class PacketTrace {
     });
   }
 
-  #sighting(event: Attributes, hook: string | undefined, port: number, isInVxlan: boolean) {
+  #see(event: Attributes, hook: string | undefined, port: number, isInVxlan: boolean): void {
     const ip = event.bytes(NFTA_TRACE.NETWORK_HEADER) ?? Buffer.alloc(0);
     const address = ipText(isVersion4(ip) ? ip.subarray(16, 20) : ip.subarray(24, 40));
     const state = hook === 'input' ? 'delivered' : hook === 'postrouting' ? 'left' : 'entered';
-    const index = event.bigEndian(NFTA_TRACE.OIF);
-    const device = state === 'left' && index ? this.namespace.link(index)?.name : undefined;
-    return { state, address, port, device, isInVxlan } as const;
+    // A packet that leaves through a bridge then leaves through its port, whose name tells less.
+    if (state === 'left' && this.#seen?.state === 'left') return;
+    const link = state === 'left' ? event.bigEndian(NFTA_TRACE.OIF) : undefined;
+    this.#seen = { state, address, port, link, isInVxlan };
   }
 }
 
 /** Deletes the tables whose names begin with `prefix`. Returns whether there were any. */
-export function removeTraceTables(libc: Libc, namespace: OpenNamespace, prefix: string): boolean {
+export async function removeTraceTables(
+  libc: Libc,
+  namespace: OpenNamespace,
+  prefix: string,
+): Promise<boolean> {
   const socket = namespace.inside(() => new NetlinkSocket(libc, NETLINK.NETFILTER));
   try {
     const tables = tablesOf(socket, prefix).map(({ table }) => familyAndName(table));
-    for (const [family, name] of tables) nftCommit(socket, tableRemoval({ family, name }));
+    for (const [family, name] of tables)
+      await nftCommitLater(socket, tableRemoval({ family, name }));
     return tables.length > 0;
   } finally {
     libc.closeLater(socket.descriptor);

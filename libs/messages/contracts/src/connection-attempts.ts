@@ -12,7 +12,7 @@ export const attemptLimits = {
   /** For all queries of one name. The C library waits as long for one server. */
   resolveMs: 5_000,
   /** A host ends a trace after this time if the registry has not done so. */
-  traceMs: 15_000,
+  traceMs: 20_000,
   /** The number of different traces. */
   traces: 256,
   /** The most endpoints, and the most hosts, that one attempt traces. */
@@ -125,7 +125,7 @@ export const tryConnectionContract = defineContract({
   /** `ok` tells whether it has connected. The last step is about the connection. */
   reply: explainContract.reply.extend({ connection: attemptSchema }),
   idempotent: false,
-  timeoutMs: 20_000,
+  timeoutMs: 25_000,
 });
 export type TriedConnection = ReplyOf<typeof tryConnectionContract>;
 
@@ -155,7 +155,6 @@ export const beginTraceContract = defineContract({
   }),
   reply: z.object({}),
   idempotent: true,
-  timeoutMs: 3_000,
 });
 
 export const connectTracedContract = defineContract({

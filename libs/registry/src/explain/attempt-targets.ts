@@ -1,7 +1,6 @@
 // Which containers a connection may reach, and so which hosts must trace it. Pure.
 
 import { attemptLimits } from '@skein/contracts';
-import { bareAddress } from '@skein/dataplane';
 import { runtimePortsOf } from '@skein/share';
 import type { EndpointEntry, EntryState, HostEntry } from '../state/entries';
 import { publishedAt } from './policy-step';
@@ -17,6 +16,11 @@ export interface TracePlan {
   readonly others: readonly HostEntry[];
 }
 
+/** The addresses of an endpoint have a prefix length, and those of a service have none. */
+export function hasAddress(addresses: readonly string[], address: string): boolean {
+  return addresses.some((text) => text.split('/')[0] === address);
+}
+
 export function backendsOf(service: Service | undefined): EndpointEntry[] {
   return service?.describe().backends.map(({ endpoint }) => endpoint) ?? [];
 }
@@ -30,12 +34,12 @@ export function isSameContainer(one: EndpointEntry, other: EndpointEntry): boole
 
 /** Returns the endpoints that have the address in the source's networks, or serve it there. */
 export function endpointsAt(state: EntryState, source: EndpointEntry, address: string) {
-  const hasAddress = (addresses: readonly string[] = []): boolean =>
-    addresses.some((text) => bareAddress(text) === address);
   return endpointsOfContainer(state, source).flatMap(({ networkId }) => [
-    ...[...state.endpointsOf(networkId).values()].filter(({ addresses }) => hasAddress(addresses)),
+    ...[...state.endpointsOf(networkId).values()].filter(({ addresses }) =>
+      hasAddress(addresses, address),
+    ),
     ...[...state.servicesOf(networkId).values()]
-      .filter(({ record }) => hasAddress(record?.addresses))
+      .filter(({ record }) => hasAddress(record?.addresses ?? [], address))
       .flatMap(backendsOf),
   ]);
 }
@@ -65,8 +69,7 @@ function endpointsOfContainer(state: EntryState, endpoint: EndpointEntry): Endpo
 function endpointsOutside(state: EntryState, address: string, port: number): EndpointEntry[] {
   const asked = { protocol: 'tcp', port } as const;
   const isTarget = ({ addresses, labels }: EndpointEntry): boolean =>
-    addresses.some((text) => bareAddress(text) === address) ||
-    publishedAt(runtimePortsOf(labels), asked) !== undefined;
+    hasAddress(addresses, address) || publishedAt(runtimePortsOf(labels), asked) !== undefined;
   return [
     ...[...state.endpoints()].filter(isTarget),
     ...[...state.publishedServices()]

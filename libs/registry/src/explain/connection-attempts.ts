@@ -28,6 +28,7 @@ import type { FreshView } from '../state/fresh-view';
 import {
   backendsOf,
   endpointsAt,
+  hasAddress,
   isSameContainer,
   tracePlan,
   type TracePlan,
@@ -89,7 +90,7 @@ export class ConnectionAttempts {
     const parsed = parseAddress(from);
     const named = parsed.ok
       ? [...view.state.endpointsOf(network.id).values()].filter(({ addresses }) =>
-          addresses.map(bareAddress).includes(formatAddress(parsed.value)),
+          hasAddress(addresses, formatAddress(parsed.value)),
         )
       : this.#endpointsNamed(network, from);
     const notFound = (thrown: unknown): never => {
