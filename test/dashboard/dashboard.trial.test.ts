@@ -58,6 +58,11 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await page.getByText('The path is complete').waitFor();
     const steps = page.getByLabel('Steps of the path').getByRole('listitem');
     expect(await steps.count()).toBeGreaterThan(6);
+    await page.getByRole('button', { name: 'Try a connection' }).click();
+    await page.getByLabel('TCP port').fill('80');
+    await page.getByRole('button', { name: 'Connect', exact: true }).click();
+    await page.getByText('Nothing listens on port 80 in container b').waitFor();
+    await page.getByRole('button', { name: 'Close' }).click();
     // A tunnel shows its traffic. An idle one has probes only every 30 s.
     const labels = () =>
       page.evaluate<string[]>(

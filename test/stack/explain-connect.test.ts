@@ -1,13 +1,17 @@
 // `skein explain --connect` on a whole cluster: each outcome, with the rules of Skein and of an
 // operator, and what an attempt leaves behind.
 
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals';
 import type { Attempt, FlowList } from '@skein/contracts';
 import { Stack } from '@skein/harness';
 import { netnsOfContainer, netnsOfHost } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { lackingNamespaces } from '../kernel/support/run-scenario';
-import { lackingProgram, skipFileIf } from '../support/where-possible';
+import { oldNft } from '../kernel/support/tool-releases';
+import { itWherePossible, lackingProgram, skipFileIf } from '../support/where-possible';
 
 skipFileIf(
   (await lackingNamespaces()) ??
@@ -19,10 +23,13 @@ const hosts = { h1: '192.0.2.1', h2: '192.0.2.2', h3: '192.0.2.3', neighbor: '19
 const db = { ipv4: '10.87.0.20', ipv6: 'fd00:87::20' };
 
 let stack: Stack;
+/** The first folder in the PATH of the cluster. */
+let programs: string;
 const undoing: (() => Promise<unknown>)[] = [];
 
 beforeAll(async () => {
-  stack = await Stack.start({ managers: 1 });
+  programs = mkdtempSync(join(tmpdir(), 'skein-programs-'));
+  stack = await Stack.start({ managers: 1, path: `${programs}:${process.env['PATH']}` });
   const subnets = [{ cidr: '10.87.0.0/24' }, { cidr: 'fd00:87::/64' }];
   await stack.createNetwork({
     name: 'shop',
@@ -57,7 +64,10 @@ afterEach(async () => {
   for (const undo of undoing.splice(0)) await undo();
 });
 
-afterAll(() => stack?.stop());
+afterAll(async () => {
+  await stack?.stop();
+  rmSync(programs, { recursive: true, force: true });
+});
 
 async function attach(network: string, name: string, fields: object): Promise<void> {
   const { netns } = await stack.cluster.control.call('addContainer', { name });
@@ -78,6 +88,7 @@ async function addBridgedContainer(): Promise<void> {
   await runIn(
     'h1',
     `ip link add plain up type bridge; ip addr add 172.30.0.1/24 dev plain
+    echo 1 >/proc/sys/net/ipv4/conf/plain/forwarding
     ip link add port up master plain type veth peer name eth0 netns ${inside}
     ip -n ${inside} addr add 172.30.0.9/24 dev eth0; ip -n ${inside} link set eth0 up
     ip -n ${inside} route add default via 172.30.0.1
@@ -188,6 +199,7 @@ it('names the rules that drop connections, also of several attempts at once', as
     attempt('host', 8080),
     attempt('db', 86),
     attempt('10.87.0.77', 80),
+    attempt('10.87.0.99', 80),
     attempt('db', 80),
   ]);
   const ofIptables = {
@@ -217,6 +229,7 @@ it('names the rules that drop connections, also of several attempts at once', as
       lastSeen: { isInVxlan: true },
     },
     { outcome: 'dropped', rule: { family: 'netdev', table: 'skein-sources', isOfSkein: true } },
+    { outcome: 'unreachable', lastSeen: { name: 'web', state: 'left' } },
     { outcome: 'connected', backend: inDb },
   ]);
   expect(await traceTables()).toEqual([]);
@@ -265,15 +278,48 @@ it('counts as no flow and as no drift, while the same connection of a program is
   expect(body.hosts.map(({ repairs }: { repairs: number }) => repairs)).toEqual([0, 0, 0]);
 });
 
-it('leaves nothing if the agent is killed, and a ruleset that was saved meanwhile loads', async () => {
-  await addChain('db', 'input', 'tcp dport 87 drop');
-  const answer = post({ port: 87 });
-  const list = () => stack.output(['nft', 'list', 'ruleset'], netnsOfHost('h1'));
-  let saved = '';
-  await eventually(async () => expect((saved = await list())).toContain('table bridge trace-'));
-  await Promise.all([stack.kill('agent-h1'), stack.kill('agent-h2')]);
+/** Kills the agent of h3 during an attempt, and loads the tables that were saved just before. */
+async function killDuringAttempt(): Promise<void> {
+  await addChain('vault', 'output', 'drop');
+  await stack.skein('policy allow closed --from job --to vault --port 87');
+  // The request ends only at its timeout, or with the cluster.
+  post({ network: 'closed', from: 'job', to: 'vault', port: 87 }).catch(() => undefined);
+  await eventually(async () =>
+    expect(await runIn('vault', 'nft list tables')).toContain('bridge trace-'),
+  );
+  const saved = await runIn(
+    'h3',
+    'nft list tables | grep trace- | while read t; do nft list $t; done',
+  );
+  await stack.kill('agent-h3');
+  expect(saved).toContain('nftrace');
+  await stack.output(['unshare', '--net', 'sh', '-ec', 'echo "$0" | nft -f -', saved]);
+}
+
+it('leaves nothing if the agent is killed, and its saved tables load', async () => {
+  await killDuringAttempt();
   await eventually(async () => expect(await traceTables()).toEqual([]));
-  const tables = saved.match(/^table \w+ trace-.*?^\}$/gms)?.join('\n') ?? '';
-  await stack.output(['unshare', '--net', 'sh', '-ec', 'echo "$0" | nft -f -', tables]);
-  expect((await answer).body).toMatchObject({ code: 'unavailable' });
+  const { body } = await post({ network: 'closed', from: 'job', to: 'vault' });
+  expect(body).toMatchObject({ code: 'unavailable', detail: expect.stringContaining('host h3') });
 });
+
+const lackingOldNft = existsSync(oldNft)
+  ? null
+  : 'not installed: node tools/setup/provide.mjs tools-bullseye';
+
+itWherePossible(lackingOldNft)(
+  'cleans up at its next start if tables can have no owner',
+  async () => {
+    writeFileSync(join(programs, 'nft'), `#!/bin/sh\nexec ${oldNft} "$@"\n`, { mode: 0o755 });
+    await stack.kill('agent-h3');
+    await stack.start('agent-h3');
+    await eventually(async () => {
+      const { rule } = await attempt('vault', 80, { network: 'closed', from: 'job' });
+      expect(rule?.text).toContain('reject with tcp reset');
+    });
+    await killDuringAttempt();
+    expect(await traceTables()).not.toEqual([]);
+    await stack.start('agent-h3');
+    await eventually(async () => expect(await traceTables()).toEqual([]));
+  },
+);

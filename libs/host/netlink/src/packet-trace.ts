@@ -101,10 +101,13 @@ export class PacketTrace {
   }
 
   async start(): Promise<void> {
-    for (const table of traceTables(this.target)) {
-      const refusal = await nftCommitLater(this.#socket, traceRequests(table, this.target));
-      if (refusal === undefined) this.#tables.push(table);
-      else this.gap ??= `the kernel refuses a trace in the family ${familyName(table.family)}`;
+    const all = traceTables(this.target);
+    // The kernel may lack the other families, and a device may be gone.
+    for (const tables of [all, all.slice(0, 1)]) {
+      const requests = tables.flatMap((table) => traceRequests(table, this.target));
+      const refusal = await nftCommitLater(this.#socket, requests);
+      if (refusal === undefined) return void this.#tables.push(...tables);
+      this.gap = `the kernel refuses tables of the trace (${refusal.message})`;
     }
   }
 

@@ -48,6 +48,7 @@ export function identifierOf(direction: Direction, sequence: number): [number, B
   return [direction === 'request' ? 4 : 8, bytes];
 }
 
+/** The first table is of the family `inet`, which sees all that is routed. */
 export function traceTables({ table: name, devices = [] }: TraceTarget): NftTable[] {
   const families = [NFPROTO.INET, AF.BRIDGE, ...(devices.length > 0 ? [NFPROTO.NETDEV] : [])];
   return families.map((family) => ({ family, name }));

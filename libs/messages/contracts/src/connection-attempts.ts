@@ -12,7 +12,7 @@ export const attemptLimits = {
   /** For all queries of one name. The C library waits as long for one server. */
   resolveMs: 5_000,
   /** A host ends a trace after this time if the registry has not done so. */
-  traceMs: 20_000,
+  traceMs: 30_000,
   /** The number of different traces. */
   traces: 256,
   /** The most endpoints, and the most hosts, that one attempt traces. */
@@ -22,6 +22,9 @@ export const attemptLimits = {
 /** Shown with a path that was traced without a connection. */
 export const notCheckedText =
   "Not checked: names inside the container, whether a server listens, and firewalls other than Skein's.";
+
+/** A host begins and ends its traces one after the other. */
+const traceChangeMs = 10_000;
 
 const portSchema = z.int().min(1).max(65_535);
 const traceSchema = z
@@ -125,7 +128,7 @@ export const tryConnectionContract = defineContract({
   /** `ok` tells whether it has connected. The last step is about the connection. */
   reply: explainContract.reply.extend({ connection: attemptSchema }),
   idempotent: false,
-  timeoutMs: 25_000,
+  timeoutMs: 35_000,
 });
 export type TriedConnection = ReplyOf<typeof tryConnectionContract>;
 
@@ -155,6 +158,7 @@ export const beginTraceContract = defineContract({
   }),
   reply: z.object({}),
   idempotent: true,
+  timeoutMs: traceChangeMs,
 });
 
 export const connectTracedContract = defineContract({
@@ -181,6 +185,7 @@ export const endTraceContract = defineContract({
   request: z.strictObject({ trace: traceSchema }),
   reply: z.object({ places: z.array(tracedPlaceSchema) }),
   idempotent: false,
+  timeoutMs: traceChangeMs,
 });
 
 /** The last attempt. It is stored so that the history has an event for each. */

@@ -1,0 +1,59 @@
+// Attempts whose hosts cannot all trace. test/stack/explain-connect.test.ts has the real traces.
+
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { hostProtocolVersion, SkeinError, type TracedPlace } from '@skein/contracts';
+import { context, World } from '../../test/world';
+
+let world: World;
+let asked: string[];
+let silentHost: string | undefined;
+
+const request = { state: 'left', address: '192.0.2.2', port: 4_789, isInVxlan: true } as const;
+const places: TracedPlace[] = [{ namespace: 'host', name: 'h1', request }];
+
+beforeEach(async () => {
+  world = await World.open();
+  [asked, silentHost] = [[], undefined];
+  world.askAgent = async ({ verb }, _, { instance } = {}) => {
+    if (/trace/.test(verb)) asked.push(`${instance} ${verb}`);
+    if (instance === silentHost || !/trace/.test(verb)) throw new SkeinError('unavailable', 'none');
+    return { places, elapsedMs: 3_500, error: 'ETIMEDOUT' } as never;
+  };
+});
+
+afterEach(() => world.close());
+
+async function attempt(olderHost?: string, policy: 'allow' | 'audit' = 'allow') {
+  await world.network('n1', 'web', { policy });
+  for (const host of ['h1', 'h2']) {
+    const protocolVersion = host === olderHost ? 4 : hostProtocolVersion;
+    await world.host(host, { protocolVersion, features: ['policy'] });
+    const endpoint = { network: 'web', host, endpointId: `e-${host}`, waitMs: 300 };
+    const sandbox = { netns: '/run/netns/a' };
+    await world.domain.ownEndpoints.attach({ ...endpoint, sandbox }, context());
+  }
+  const question = { network: 'web', from: 'e-h1', to: 'e-h2', port: 80, by: 'ann', client: '::1' };
+  return (await world.domain.attempts.attempt(question, context())).connection;
+}
+
+it('tells how far the request came if the agent of the target is older', async () => {
+  expect(await attempt('h2')).toMatchObject({
+    outcome: 'no-answer',
+    detail: expect.stringMatching(/has left host h1, inside a VXLAN packet.*older release$/),
+    lastSeen: { host: 'h1', state: 'left' },
+  });
+  expect(asked).toEqual(['h1 begin-trace', 'h1 connect-traced', 'h1 end-trace']);
+});
+
+it('names the host of the target if its agent does not answer', async () => {
+  silentHost = 'h2';
+  expect((await attempt()).gaps).toEqual(['Host h2 has not traced it: its agent does not answer']);
+});
+
+it.each([
+  ['h1', 'allow', 'host h1 is too old to open the connection'],
+  ['h2', 'audit', 'host h2 is too old to keep the connection out of suggested rules'],
+] as const)('sends nothing if %s is older, under %s', async (host, policy, message) => {
+  await expect(attempt(host, policy)).rejects.toThrow(message);
+  expect(asked).toEqual([]);
+});
