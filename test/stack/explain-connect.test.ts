@@ -278,8 +278,8 @@ it('counts as no flow and as no drift, while the same connection of a program is
   expect(body.hosts.map(({ repairs }: { repairs: number }) => repairs)).toEqual([0, 0, 0]);
 });
 
-/** Kills the agent of h3 during an attempt, and loads the tables that were saved just before. */
-async function killDuringAttempt(): Promise<void> {
+/** Kills the agent of h3 during an attempt, and loads the tables that `place` had just before. */
+async function killDuringAttempt(place: string): Promise<void> {
   await addChain('vault', 'output', 'drop');
   await stack.skein('policy allow closed --from job --to vault --port 87');
   // The request ends only at its timeout, or with the cluster.
@@ -288,7 +288,7 @@ async function killDuringAttempt(): Promise<void> {
     expect(await runIn('vault', 'nft list tables')).toContain('bridge trace-'),
   );
   const saved = await runIn(
-    'h3',
+    place,
     'nft list tables | grep trace- | while read t; do nft list $t; done',
   );
   await stack.kill('agent-h3');
@@ -297,7 +297,7 @@ async function killDuringAttempt(): Promise<void> {
 }
 
 it('leaves nothing if the agent is killed, and its saved tables load', async () => {
-  await killDuringAttempt();
+  await killDuringAttempt('h3');
   await eventually(async () => expect(await traceTables()).toEqual([]));
   const { body } = await post({ network: 'closed', from: 'job', to: 'vault' });
   expect(body).toMatchObject({ code: 'unavailable', detail: expect.stringContaining('host h3') });
@@ -317,7 +317,8 @@ itWherePossible(lackingOldNft)(
       const { rule } = await attempt('vault', 80, { network: 'closed', from: 'job' });
       expect(rule?.text).toContain('reject with tcp reset');
     });
-    await killDuringAttempt();
+    // This release cannot list the rules that a newer library has written on the host.
+    await killDuringAttempt('vault');
     expect(await traceTables()).not.toEqual([]);
     await stack.start('agent-h3');
     await eventually(async () => expect(await traceTables()).toEqual([]));
