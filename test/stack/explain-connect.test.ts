@@ -138,9 +138,10 @@ function addChain(place: string, hook: string, rules: string): Promise<void> {
   return change(place, `nft '${table}'`, 'nft delete table inet mine');
 }
 
-/** The tables of traces in all namespaces of the cluster. */
+/** Lists the tables of traces in all namespaces, with this machine's own nft. */
 async function traceTables(): Promise<string[]> {
-  const script = 'for path in /run/netns/*; do nsenter --net=$path nft list tables; done';
+  const script = `PATH='${process.env['PATH']}'
+    for path in /run/netns/*; do nsenter --net=$path nft list tables; done`;
   return (await stack.sh(script)).split('\n').filter((line) => line.includes(' trace-'));
 }
 
@@ -177,13 +178,11 @@ it('names the rules of Skein that refuse a connection', async () => {
 });
 
 it('names the rules that drop connections, also of several attempts at once', async () => {
-  const iptables = (verb: string, rule: string) => `iptables-nft -${verb} FORWARD ${rule}`;
-  const [dropping, rejecting] = [
-    '83 -j DROP',
-    '84 -j REJECT --reject-with icmp-port-unreachable',
-  ].map((end) => `-p tcp -m tcp --dport ${end}`) as [string, string];
-  for (const rule of [dropping, rejecting])
-    await change('h1', iptables('I', rule), iptables('D', rule));
+  const dropping = '-A DOCKER-USER -p tcp -m tcp --dport 83 -j DROP';
+  const rejecting = '-A DOCKER-USER -p tcp -m tcp --dport 84 -j REJECT --reject-with tcp-reset';
+  const commands = ['-N DOCKER-USER', '-I FORWARD -j DOCKER-USER', dropping, rejecting];
+  const script = commands.map((command) => `iptables-nft ${command}`).join('; ');
+  await change('h1', script, 'iptables-nft -F DOCKER-USER');
   const legacy = 'INPUT -p tcp --dport 85 -j DROP';
   await change('h3', `iptables-legacy -A ${legacy}`, `iptables-legacy -D ${legacy}`);
   await addChain('db', 'input', 'policy drop; tcp dport 80 accept; meta l4proto != tcp accept');
@@ -207,12 +206,12 @@ it('names the rules that drop connections, also of several attempts at once', as
     namespace: 'host',
     family: 'ip',
     table: 'filter',
-    chain: 'FORWARD',
+    chain: 'DOCKER-USER',
   };
   const mine = { family: 'inet', table: 'mine', chain: 'guard', isOfSkein: false };
   expect(found).toMatchObject([
-    { outcome: 'dropped', rule: { ...ofIptables, text: `-A FORWARD ${dropping}` } },
-    { outcome: 'refused-by-rule', rule: { ...ofIptables, text: `-A FORWARD ${rejecting}` } },
+    { outcome: 'dropped', rule: { ...ofIptables, text: dropping } },
+    { outcome: 'refused-by-rule', rule: { ...ofIptables, text: rejecting } },
     {
       outcome: 'no-answer',
       lastSeen: { host: 'h3', namespace: 'host', state: 'entered' },

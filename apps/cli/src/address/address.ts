@@ -1,12 +1,7 @@
 // skein address show, skein address audit, skein explain
 
-import {
-  notCheckedText,
-  SkeinError,
-  type HistoryGap,
-  type Holding,
-  type TriedConnection,
-} from '@skein/contracts';
+import type { HistoryGap, Holding, TriedConnection } from '@skein/contracts';
+import { notCheckedText, SkeinError } from '@skein/errors';
 import { colors, time } from '@skein/cli-output';
 import { parseMoment } from '../output/moment';
 import type { Session } from '../framework/session';

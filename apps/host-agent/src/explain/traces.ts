@@ -217,7 +217,7 @@ async function listeners(
   return isHost && request.state === 'left' ? listenersOnBridge(namespace, request) : undefined;
 }
 
-/** Looks into the container of another runtime to which a bridge of the host has led the request. */
+/** Looks into another runtime's container, to which a bridge of the host has led the request. */
 async function listenersOnBridge(host: OpenNamespace, { address, port, device }: SeenRequest) {
   for (const folder of containerProcesses().values()) {
     const path = `${folder}/ns/net`;

@@ -81,7 +81,7 @@ export function loadLibc(): Promise<Libc> {
       listen: libc.func('int listen(int, int)'),
       recv: libc.func('long recv(int, void *, size_t, int)'),
       sendto,
-      sendtoLater: promisify(sendto.async.bind(sendto)),
+      sendtoLater: promisify(sendto.async.bind(sendto)) as Libc['sendtoLater'],
       ioctl: libc.func('int ioctl(int, unsigned long, void *)'),
       if_nametoindex: libc.func('uint32_t if_nametoindex(const char *)'),
       errno: () => koffi.errno(),

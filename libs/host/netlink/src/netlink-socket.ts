@@ -62,7 +62,7 @@ export class NetlinkSocket {
     return errors;
   }
 
-  /** Like `tryAll`, but another thread waits for the kernel. The requests must fit into one send. */
+  /** Like `tryAll`, but another thread waits for the kernel. All must fit into one send. */
   async tryAllLater(requests: readonly Request[]): Promise<Map<number, Error>> {
     const bytes = encode(requests, 0);
     const to = [kernelAddress, kernelAddress.length] as const;

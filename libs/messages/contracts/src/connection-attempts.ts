@@ -19,10 +19,6 @@ export const attemptLimits = {
   places: 32,
 } as const;
 
-/** Shown with a path that was traced without a connection. */
-export const notCheckedText =
-  "Not checked: names inside the container, whether a server listens, and firewalls other than Skein's.";
-
 /** A host begins and ends its traces one after the other. */
 const traceChangeMs = 10_000;
 

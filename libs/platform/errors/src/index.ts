@@ -5,4 +5,4 @@ export * from './error-codes';
 export * from './error-help';
 export * from './retry-policy';
 export * from './skein-error';
-export { pathRemedy, spoofingRemedy } from './path-remedy';
+export { notCheckedText, pathRemedy, spoofingRemedy } from './path-remedy';

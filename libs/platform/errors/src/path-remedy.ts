@@ -41,3 +41,7 @@ export function pathRemedy({ state, mtu, network, path }: ProbedPath): string {
 /** For frames that a source filter has dropped. */
 export const spoofingRemedy =
   'a container that routes or shares an address needs `skein endpoint update --allow-address`';
+
+/** Shown with a path that was traced without a connection. */
+export const notCheckedText =
+  "Not checked: names inside the container, whether a server listens, and firewalls other than Skein's.";
