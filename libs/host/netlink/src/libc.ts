@@ -1,7 +1,7 @@
 // System calls for network namespaces, and for sockets in them (ADR 7).
 
 import { closeSync, openSync } from 'node:fs';
-import { getSystemErrorName } from 'node:util';
+import { getSystemErrorName, promisify } from 'node:util';
 
 /** The functions of libc that Node does not provide. Each returns -1 on failure. */
 export interface Libc {
@@ -28,6 +28,8 @@ export interface Libc {
     to: Buffer,
     toSize: number,
   ): number;
+  /** Sends in the background. The kernel may take long over a transaction of netfilter. */
+  sendtoLater(...args: Parameters<Libc['sendto']>): Promise<number>;
   ioctl(descriptor: number, request: number, data: Buffer): number;
   /** Returns 0 on failure. */
   if_nametoindex(name: string): number;
@@ -48,6 +50,9 @@ export interface Poll {
 const CLONE_NEWNET = 0x4000_0000;
 const SOCK_NONBLOCK = 0x800;
 const SOCK_CLOEXEC = 0x8_0000;
+const SOL_SOCKET = 1;
+const SO_RCVBUF = 8;
+const SO_RCVBUFFORCE = 33;
 
 let loading: Promise<Libc> | undefined;
 
@@ -56,6 +61,9 @@ export function loadLibc(): Promise<Libc> {
   loading ??= import('koffi').then(({ default: koffi }) => {
     const libc = koffi.load(null);
     const close = libc.func('int close(int)');
+    const sendto = libc.func(
+      'long sendto(int, const uint8_t *, size_t, int, const uint8_t *, uint32_t)',
+    );
     return {
       setns: libc.func('int setns(int, int)'),
       unshare: libc.func('int unshare(int)'),
@@ -72,9 +80,8 @@ export function loadLibc(): Promise<Libc> {
       connect: libc.func('int connect(int, const uint8_t *, uint32_t)'),
       listen: libc.func('int listen(int, int)'),
       recv: libc.func('long recv(int, void *, size_t, int)'),
-      sendto: libc.func(
-        'long sendto(int, const uint8_t *, size_t, int, const uint8_t *, uint32_t)',
-      ),
+      sendto,
+      sendtoLater: promisify(sendto.async.bind(sendto)) as Libc['sendtoLater'],
       ioctl: libc.func('int ioctl(int, unsigned long, void *)'),
       if_nametoindex: libc.func('uint32_t if_nametoindex(const char *)'),
       errno: () => koffi.errno(),
@@ -130,6 +137,13 @@ export function openSocket(libc: Libc, family: number, kind: number, protocol = 
 export function enableOption(libc: Libc, socket: number, level: number, option: number): void {
   const yes = Buffer.from(new Int32Array([1]).buffer);
   check(libc, 'setsockopt', libc.setsockopt(socket, level, option, yes, yes.length));
+}
+
+/** Without the privilege to exceed it, the system's limit counts. */
+export function setReceiveBytes(libc: Libc, socket: number, bytes: number): void {
+  const size = Buffer.from(Int32Array.of(bytes).buffer);
+  if (libc.setsockopt(socket, SOL_SOCKET, SO_RCVBUFFORCE, size, size.length) !== 0)
+    libc.setsockopt(socket, SOL_SOCKET, SO_RCVBUF, size, size.length);
 }
 
 export function check(libc: Libc, call: string, result: number): number {

@@ -36,19 +36,31 @@ export function nftRequest(verb: number, family: number, ...attributes: Buffer[]
 
 /** Makes all changes or none, and returns the kernel's first error. They must fit into one send. */
 export function nftCommit(socket: NetlinkSocket, changes: readonly Request[]): Error | undefined {
+  const [refusal] = socket.tryAll(batchOf(changes)).values();
+  return refusal;
+}
+
+/** Like `nftCommit`, but the calling thread does not wait for the kernel. */
+export async function nftCommitLater(socket: NetlinkSocket, changes: readonly Request[]) {
+  const [refusal] = (await socket.tryAllLater(batchOf(changes))).values();
+  return refusal;
+}
+
+function batchOf(changes: readonly Request[]): Request[] {
   const mark = (type: number): Request => ({
     type,
     parts: [Buffer.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)],
   });
-  const [refusal] = socket
-    .tryAll([mark(NFNL_MSG_BATCH.BEGIN), ...changes, mark(NFNL_MSG_BATCH.END)])
-    .values();
-  return refusal;
+  return [mark(NFNL_MSG_BATCH.BEGIN), ...changes, mark(NFNL_MSG_BATCH.END)];
 }
 
 export function familyAndName(table: string): [family: number, name: string] {
   const [family = '', name = ''] = table.split(' ');
   return [families[family] ?? 0, name];
+}
+
+export function familyName(family: number): string {
+  return Object.keys(families).find((name) => families[name] === family) ?? String(family);
 }
 
 /** None if the kernel lacks nftables. */
@@ -61,7 +73,7 @@ export function tablesOf(
     const found = new Attributes(body, nfgenmsgBytes);
     const name = found.text(NFTA_TABLE.NAME) ?? '';
     if (!name.startsWith(prefix)) return undefined;
-    const family = Object.keys(families).find((each) => families[each] === body[0]);
+    const family = familyName(body[0] ?? 0);
     const flags = found.bytes(NFTA_TABLE.FLAGS)?.readUInt32BE() ?? 0;
     return { table: `${family} ${name}`, isDormant: (flags & NFT_TABLE_F_DORMANT) !== 0 };
   });
