@@ -19,9 +19,15 @@ import { resolverPrefix } from '@skein/names';
 import { hostNetns, tunnelNetns } from '@skein/kernel';
 import { buildInfo, systemTime as time } from '@skein/machine';
 import { tunnelMtuOf } from '@skein/share';
-import { isNamespace, tcpSocketIn } from '@skein/netlink';
+import { hostBridges, isNamespace, tcpSocketIn } from '@skein/netlink';
 import { NameFeed } from '@skein/resolver';
-import { DockerBridge, Runtimes, StartRouter, SystemBridgeLinks } from '@skein/runtimes';
+import {
+  DockerBridge,
+  runtimeBridges,
+  Runtimes,
+  StartRouter,
+  SystemBridgeLinks,
+} from '@skein/runtimes';
 import { bridgeGuardIn } from '@skein/dataplane';
 import { agentFiles, type AgentFiles } from './agent-files';
 import { AgentReport } from './agent-report';
@@ -45,6 +51,7 @@ import { Sites } from './tunnel/sites';
 import { tunnelCheck, Underlay } from './underlay';
 import { UnsavedFiles } from './unsaved-files';
 import { HostServices } from './uplink/host-services';
+import { OpenBridges } from './uplink/open-bridges';
 import { ContainerLinks } from './policy/container-links';
 import { domainLimitFaults } from './policy/domain-limit';
 
@@ -68,6 +75,7 @@ export class HostAgent {
   readonly #prober: Prober;
   readonly #underlay: Underlay;
   readonly #hostServices: HostServices;
+  readonly #openBridges: OpenBridges;
   readonly #discovery: DiscoveryFeed | undefined;
   readonly #sites: Sites;
   readonly #gossip: Gossip;
@@ -93,6 +101,13 @@ export class HostAgent {
     this.#prober = this.#makeProber();
     this.#underlay = this.#makeUnderlay();
     this.#hostServices = this.#makeHostServices();
+    this.#openBridges = new OpenBridges({
+      bridges: hostBridges,
+      askRuntimes: () => runtimeBridges(config),
+      onChange: () => void this.agent.programmer.followSettings(),
+      time,
+      logger,
+    });
     this.#publicAddress = new PublicAddress(config, () => this.#messenger.current?.seenAddress);
     this.flows = this.#makeFlows();
     this.links = this.#makeLinks();
@@ -184,7 +199,8 @@ export class HostAgent {
     const { config, logger } = this;
     const { hostId, identityDir } = config;
     if (identityDir !== undefined) this.#watchAddress(identityDir);
-    await Promise.all([this.#underlay.start(), this.#watch.start(), this.#firewallWatch.start()]);
+    const parts = [this.#underlay, this.#watch, this.#firewallWatch, this.#openBridges];
+    await Promise.all(parts.map((part) => part.start()));
     const sources = { ...this.agent, hostId, prober: this.#prober, gossip: this.#gossip };
     if (identityDir !== undefined)
       this.#closeSockets = await Promise.all([
@@ -210,6 +226,7 @@ export class HostAgent {
     ]);
     const parts = [this.agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.#names]) part.stop();
+    this.#openBridges.stop();
     this.#dockerBridge.stop();
     this.#sites.sockets.close();
     this.#discovery?.stop();
@@ -260,6 +277,7 @@ export class HostAgent {
       sealing: sealingWith(() => this.#gossip.keys),
       hasSandbox: isNamespace,
       gsoMaxBytes: () => underlay.gsoMaxBytes,
+      openBridges: () => this.#openBridges.names,
       kernelLimits: () => underlay.kernelLimits,
       tunnelMtu: () => tunnelMtuOf({ vtep, underlayMtu: underlay.mtu }),
       registration: () => ({

@@ -314,8 +314,7 @@ async function multicast(
 /** Other agents take over with the rules for a kernel without `fib`. */
 async function withoutFib(underlay: Underlay, hosts: OverlayShare['hosts'], network = web) {
   for (const { id, vtep } of hosts) {
-    const underlayVeth = parseInt(sh(`ip -n ${id} link show eth0`), 10);
-    const limits = JSON.stringify({ lacksFib: true, underlayVeth });
+    const limits = JSON.stringify({ lacksFib: true, underlayVeth: 'eth0' });
     const host = new HostProcess(id, vtep, ['4789', `sk-${id}-`, limits]);
     await host.program(shareOf(id, hosts, [a, b, c], network));
     host.stop();

@@ -122,7 +122,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
         ipv4: 'b 198.51.100.1 200000',
         ipv6: 'b 2001:db8:ff::1 200000',
         loopback: `b ${h1} 200000`,
-        'same network': `b ${h1} 200000`,
+        'same network': 'b 192.0.2.1 200000',
       });
     });
 

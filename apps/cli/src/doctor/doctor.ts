@@ -23,6 +23,7 @@ import { checkAddress, checkAgent, isWorker, usualPlaces, type AgentPlaces } fro
 import { causesOf, reportText } from './causes';
 import { checkEngines } from './engine-checks';
 import { finding, isProgrammingError, run, type Finding, type Problem } from './finding';
+import { checkInputFilter } from './firewall-checks';
 import { droppedText } from '../host/host';
 import { sentence } from '../host/host-matrix';
 import { layoutFindings } from './layout-checks';
@@ -91,6 +92,7 @@ async function examineHost(api: Api, host: HostDescription): Promise<Finding[]> 
     examined('services', () => checkServices(host)),
     isManager ? examineCluster(api, host) : authorityFindings(ca, Date.now()),
     examined('agent', () => checkAgent(usualPlaces, host, manager)),
+    examined('firewall', checkInputFilter),
   ]);
   const renewal = isManager
     ? undefined

@@ -16,7 +16,7 @@ export interface ContainerLinksOptions {
   readonly netnsPrefix: string;
   readonly share: () => Share;
   /** Returns the ports of Docker's bridge that the kernel has closed. */
-  readonly closedPorts: () => Promise<readonly number[]>;
+  readonly closedPorts: () => Promise<readonly string[]>;
   readonly resolver: NameFeed['process'];
 }
 
@@ -95,14 +95,14 @@ interface Container {
 function linksByIndex(
   links: ReturnType<typeof linksOfSandbox>,
   endpoints: readonly ShareEndpoint[],
-  closed: readonly number[],
+  closed: readonly string[],
 ): Map<number, ContainerLink> {
   return new Map(
     links
       .filter(({ isUp, port }) => isUp || port !== undefined)
       .map(({ index, name, mac, port }) => {
         const where = port
-          ? { bridge: port.bridge, isClosed: closed.includes(port.index) }
+          ? { bridge: port.bridge, isClosed: closed.includes(port.name) }
           : { endpointId: endpoints.find((endpoint) => endpoint.mac === mac)?.id };
         return [index, { interface: name, ...where }];
       }),

@@ -3,11 +3,8 @@
 // host.
 
 import type { AgentFault, ShareNetwork } from '@skein/contracts';
-import { uplinkOf } from '@skein/dataplane';
+import { hostRanges, uplinkOf } from '@skein/dataplane';
 import { detoursOf } from '@skein/netlink';
-
-/** These contain the addresses of all uplinks and published ports. */
-const ownPrefixes = { ipv4: '240.0.0.0/5', ipv6: 'fd53:6b65:6970::/48' } as const;
 
 export async function divertedUplinks(
   networks: readonly ShareNetwork[],
@@ -19,7 +16,7 @@ export async function divertedUplinks(
       ...families.map(({ family, inner }) => ({
         hostDevice,
         address: inner,
-        prefix: ownPrefixes[family],
+        prefix: hostRanges[family],
         traffic: 'the replies to containers, and connections to published ports,',
       })),
       ...(network.hostAccess === true ? network.subnets : []).map(({ cidr, gateway }) => ({

@@ -6,6 +6,7 @@ import { hostLinkPrefix } from '@skein/kernel';
 import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { forwardChains } from '@skein/netlink';
+import { addressRules, mayHaveAddressRules } from './address-rules';
 import {
   dropsByPolicy,
   iptablesChanges,
@@ -59,7 +60,11 @@ export async function keepFirewall(
         logger.warn({ program, fault: (thrown as Error).message }, 'failed to change iptables');
         hasChain = false;
       }
-      findings.push(...iptablesFindings(program, listing, use, hasChain));
+      const byAddress =
+        isUsed(use) && mayHaveAddressRules(listing)
+          ? addressRules(listing, await runProgram(path, ['-w', '-t', 'nat', '-S']).catch(() => []))
+          : undefined;
+      findings.push(...iptablesFindings(program, listing, use, hasChain, byAddress));
     }
   }
   const either = {

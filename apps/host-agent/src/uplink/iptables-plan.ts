@@ -5,6 +5,7 @@
 
 import { hostLinkPrefix } from '@skein/kernel';
 import { formatPort, type SharedPort } from '@skein/share';
+import { copyingCommand, type AddressRules } from './address-rules';
 import { asIptables } from './nftables-rules';
 import { portVerdicts, type NamedRule } from './port-rules';
 
@@ -48,7 +49,9 @@ export function iptablesChanges(listing: Listing, isWanted: boolean): string[] {
   const rules = [
     ...ofDocker.map((bridge) => `-o ${bridge} -j RETURN`),
     `-i ${uplinks} -j ACCEPT`,
-    `-o ${uplinks} -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT`,
+    // Skein's own table admits only replies and published ports. A match of the connection's state
+    // would not survive `nft list ruleset` in a form that iptables reads.
+    `-o ${uplinks} -j ACCEPT`,
   ].map((rule) => `-A ${chain} ${rule}`);
   const isInPlace =
     jumps.length === 1 &&
@@ -116,6 +119,7 @@ export function iptablesFindings(
   listing: Listing,
   use: UplinkUse,
   hasChain: boolean,
+  byAddress?: AddressRules,
 ): FirewallFinding[] {
   const isUfw = listing.some((line) => /^-A FORWARD -j ufw6?-before-forward$/.test(line));
   // Docker sets the policy to protect its own networks, not because the operator wants the host closed.
@@ -149,11 +153,39 @@ export function iptablesFindings(
         { code: 'firewall_blocks', message: `\`${rule}\` blocks ${traffic}: run \`${allow}\`` },
       ];
     }
-    if (isOfDocker) return [];
+    // Rules that know containers by their addresses must decide, and the advice would bypass them.
+    if (isOfDocker || byAddress) return [];
     const message = `Skein lets ${traffic} pass the DROP policy of ${isUfw ? 'ufw' : program}: run \`${allow}\` to confirm it, or set SKEIN_IPTABLES=false`;
     return [{ code: 'firewall_opened', message }];
   });
-  return [...ofAll, ...ofPorts];
+  const ofAddresses = byAddress ? addressFindings(program, listing, byAddress, isUfw) : [];
+  return [...ofAll, ...ofPorts, ...ofAddresses];
+}
+
+function addressFindings(
+  program: string,
+  listing: Listing,
+  byAddress: AddressRules,
+  isUfw: boolean,
+): FirewallFinding[] {
+  const { prefix, range, missing } = byAddress;
+  const rules = `the rules of ${program} in DOCKER-USER`;
+  const messages = [];
+  if (missing.length > 0) {
+    const command = copyingCommand(program, byAddress, isUfw);
+    messages.push(
+      `${rules} know containers as ${prefix}, and miss those of Skein, which the host sees as ${range}: run \`${command}\`${isUfw ? '' : ', and save the rules'}`,
+    );
+  }
+  // ufw-docker asks the rules of `ufw route` first.
+  const asksUfw = listing.includes('-A DOCKER-USER -j ufw-user-forward');
+  if (asksUfw && listing.includes(`-A ufw-user-forward -o ${uplinks} -j ACCEPT`)) {
+    const allowance = `allow out on ${uplinks}`;
+    messages.push(
+      `\`ufw route ${allowance}\` lets all published ports pass ${rules}: run \`ufw route delete ${allowance}\``,
+    );
+  }
+  return messages.map((message) => ({ code: 'firewall_opened', message }));
 }
 
 /** A base chain of nftables at the forward hook. */

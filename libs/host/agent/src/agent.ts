@@ -76,6 +76,7 @@ export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | '
   readonly peers: PeerLink;
   readonly sealing: Sealing;
   readonly gsoMaxBytes: () => number | undefined;
+  readonly openBridges?: () => readonly string[];
   readonly kernelLimits?: () => KernelLimits;
   readonly tunnelMtu: () => number;
   /** If a file is absent, its content is lost when the agent ends. */
@@ -165,6 +166,7 @@ export function assembleAgent(ports: AgentPorts) {
     names: ports.names,
     dockerBridge: ports.dockerBridge,
     gsoMaxBytes: ports.gsoMaxBytes,
+    openBridges: ports.openBridges,
     kernelLimits: ports.kernelLimits,
     renewGuards: () => guard.reopen(),
   });

@@ -89,12 +89,12 @@ describe('the trials of a kernel', () => {
   });
 
   it.each([
-    [/fib /, 'veth', 7, undefined],
+    [/fib /, 'veth', 'eth0', undefined],
     [/fib /, 'bond', undefined, undefined],
     [/fib /, 'bridge', undefined, expect.stringMatching(/on a bridge, .* nft_fib_inet/)],
     [/numgen/, 'bridge', undefined, undefined],
   ])('that refuses %s decide about the overlay on a %s', async (refused, type, veth, refusal) => {
-    const facts = { ...(await tryRefusing(refused)).facts, link: { index: 7, type } };
+    const facts = { ...(await tryRefusing(refused)).facts, link: { name: 'eth0', type } };
     expect([kernelLimitsOf(facts).underlayVeth, overlayRefusal(facts)]).toEqual([veth, refusal]);
   });
 

@@ -20,7 +20,7 @@ export interface HostFacts extends KernelAbilities {
   /** What runs WireGuard. Absent: nothing can. */
   readonly wireguard?: 'module' | 'program' | undefined;
   /** The link with the tunnel address. Absent: not found yet. */
-  readonly link?: { readonly index: number; readonly type?: string | undefined };
+  readonly link?: { readonly name: string; readonly type?: string | undefined };
   /** Empty: unknown. */
   readonly devices: readonly DeviceLimits[];
 }
@@ -46,7 +46,7 @@ export function gsoMaxBytesOf(facts: HostFacts): number | undefined {
 
 export function kernelLimitsOf({ limits, link }: HostFacts): KernelLimits {
   if (!limits.lacksFib) return limits;
-  return { ...limits, underlayVeth: link?.type === 'veth' ? link.index : undefined };
+  return { ...limits, underlayVeth: link?.type === 'veth' ? link.name : undefined };
 }
 
 /** Returns why the host can't carry any network, or undefined if it can. */

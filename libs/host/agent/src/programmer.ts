@@ -222,6 +222,11 @@ export class Programmer {
   /** Refuses new connections to this host's published ports, so that a load balancer turns to other hosts. Open ones go on. */
   closePorts(): Promise<void> {
     this.#options.reconciler.arePortsClosed = true;
+    return this.followSettings();
+  }
+
+  /** Programs the whole share again, with the present settings of the host. */
+  followSettings(): Promise<void> {
     this.#isWholeDue = this.#intake.isKnown;
     return this.refresh();
   }

@@ -57,6 +57,8 @@ export interface ReconcilerOptions {
   readonly settings: OverlaySettings;
   /** The setting that may change while the agent runs. Devices follow it with the next share or check. */
   readonly gsoMaxBytes?: () => number | undefined;
+  /** Returns the same list as long as it does not change. */
+  readonly openBridges?: (() => readonly string[]) | undefined;
   /** Known once the kernel has been tried. */
   readonly kernelLimits?: (() => KernelLimits) | undefined;
   readonly kernel: Kernel;
@@ -250,6 +252,7 @@ export class Reconciler {
     return this.#desired.setSettings({
       ...this.#options.kernelLimits?.(),
       gsoMaxBytes,
+      openBridges: this.#options.openBridges?.(),
       arePortsClosed: this.arePortsClosed,
     });
   }

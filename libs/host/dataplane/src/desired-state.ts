@@ -48,7 +48,8 @@ interface KnownNetwork extends HostedNetwork {
   hasTunnel: boolean;
 }
 
-type ChangingSettings = KernelLimits & Pick<OverlaySettings, 'gsoMaxBytes' | 'arePortsClosed'>;
+type ChangingSettings = KernelLimits &
+  Pick<OverlaySettings, 'gsoMaxBytes' | 'arePortsClosed' | 'openBridges'>;
 type Verb = 'want' | 'drop';
 
 export class DesiredState {

@@ -45,6 +45,7 @@ export { mainDevice } from './overlay/paths';
 export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './overlay/row-text';
 export {
+  sampleChanges,
   sampleSettings,
   sampleShare,
   sampleTables,
@@ -75,6 +76,7 @@ export {
   hasOutbound,
   hasUplink,
   hostLinkName,
+  hostRanges,
   isUplinkAddress,
   uplinkOf,
 } from './uplink-plan';

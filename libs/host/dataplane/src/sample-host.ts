@@ -23,6 +23,7 @@ export const sampleSettings = {
   netnsPrefix: 'skein-',
   hasProbes: true,
   anycast: ['169.254.83.107/32'],
+  openBridges: ['br0'],
 } as const;
 
 export const sampleNetwork = {
@@ -145,7 +146,7 @@ export function sampleChanges(
   desired.policies.setRules(share.rules);
   desired.policies.settle();
   if (share.networks.some(({ policy }) => policy === 'deny'))
-    desired.setBridgeGuard({ closed: [1_000], earlier: [1] });
+    desired.setBridgeGuard({ closed: ['veth1234567'], earlier: ['lo'] });
   const renewal = guardedNetworks(desired.networks).flatMap((guard) =>
     guardRenewal({ ...guard, leftMs: 1_000, endWallMs: 1_000 }),
   );

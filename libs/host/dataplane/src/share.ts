@@ -120,8 +120,8 @@ export interface KernelLimits {
   readonly lacksHeaderWrites?: true | undefined;
   /** Rules can't look up routes: the module `nft_fib_inet` is missing. */
   readonly lacksFib?: true | undefined;
-  /** Only without `fib`: the index of the link with the VTEP, if that is a veth. */
-  readonly underlayVeth?: number | undefined;
+  /** Only without `fib`: the name of the link with the VTEP, if that is a veth. */
+  readonly underlayVeth?: string | undefined;
 }
 
 /** Settings of one host. */
@@ -140,6 +140,8 @@ export interface OverlaySettings extends KernelLimits {
   readonly gsoMaxBytes?: number | undefined;
   /** The host shuts down, so its published ports take no new connections from other machines. */
   readonly arePortsClosed?: true | undefined;
+  /** The host's bridges that belong to no container runtime. Default: none. */
+  readonly openBridges?: readonly string[] | undefined;
   /** The devices from which the host would not forward without Skein. Only for parts of the type `network`. Default: none. */
   readonly lanDevices?: Readonly<Partial<Record<Family, readonly LanDevice[]>>>;
 }

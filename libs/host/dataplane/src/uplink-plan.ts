@@ -25,6 +25,9 @@ export const uplinkRanges = { ipv4: '246.0.0.0/7', ipv6: 'fd53:6b65:6970:2::/64'
 /** The host translates each published port to an address in these. */
 export const entryRanges = { ipv4: '240.0.0.0/6', ipv6: 'fd53:6b65:6970:e::/64' } as const;
 
+/** These contain the addresses of all uplinks and published ports. */
+export const hostRanges = { ipv4: '240.0.0.0/5', ipv6: 'fd53:6b65:6970::/48' } as const;
+
 export const hasOutbound = ({ outbound, internal }: OverlayNetwork): boolean =>
   outbound === true && internal !== true;
 

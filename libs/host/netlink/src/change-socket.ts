@@ -28,6 +28,11 @@ function isSpecificRouteOfProgram({ type, body }: Message): boolean {
 
 const topics = {
   links: { protocol: NETLINK.ROUTE, groups: RTMGRP.LINK, matters: () => true },
+  bridgePorts: {
+    protocol: NETLINK.ROUTE,
+    groups: RTMGRP.LINK,
+    matters: ({ body: [family] }) => family === AF.BRIDGE,
+  },
   /** Links with their own routes, routing rules and default routes. */
   routing: {
     protocol: NETLINK.ROUTE,

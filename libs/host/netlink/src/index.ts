@@ -33,7 +33,14 @@ export { PacketTrace, removeTraceTables, type Drop, type SeenRequest } from './p
 export type { TraceTarget } from './trace-rules';
 export { listenersOf, tracedSocket } from './traced-socket';
 export { OpenNamespace } from './open-namespace';
-export { bridgePortsOf, linksOfSandbox, outgoingLinkOf, type BridgePort } from './sandbox-links';
+export {
+  bridgePortsOf,
+  hostBridges,
+  linksOfSandbox,
+  outgoingLinkOf,
+  type BridgePort,
+  type HostBridge,
+} from './sandbox-links';
 export { BridgedSandbox, type Exit } from './bridged-sandbox';
 export { wireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

@@ -5,6 +5,7 @@
 // Trap: a rule can't rely on the VNI that it sees. Any socket can pass several datagrams as one packet (UDP_SEGMENT),
 // which the kernel splits after the last hook, and a rule sees only the first.
 
+import { isQuotable } from '../link-match';
 import type { OverlaySettings } from '../share';
 
 /**
@@ -55,8 +56,8 @@ function forgedSources({ vtep, lacksFib, underlayVeth }: OverlaySettings): strin
   const claims = `meta iifkind { "bridge", "veth" } ${header} saddr`;
   if (!lacksFib) return [`fib saddr . iif oif missing ${claims} @${peers}`];
   // Without the routes, no such link is trusted, except the one of a host that is a container.
-  if (underlayVeth === undefined) return [`${claims} @${peers}`];
-  return [`iif != ${underlayVeth} ${claims} @${peers}`, `${claims} ${vtep}`];
+  if (underlayVeth === undefined || !isQuotable(underlayVeth)) return [`${claims} @${peers}`];
+  return [`iifname != "${underlayVeth}" ${claims} @${peers}`, `${claims} ${vtep}`];
 }
 
 /**

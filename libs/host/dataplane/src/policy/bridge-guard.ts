@@ -10,14 +10,14 @@ import { tableWith } from '../tables';
 export const dockerBridge = 'docker_gwbridge';
 export const bridgeGuardPurpose = 'confinement';
 
-/** Ports are named by the index of their link, which the kernel does not use again. */
+/** It has the names of ports, which Docker chooses at random. */
 export interface BridgeGuard {
-  readonly closed: readonly number[];
+  readonly closed: readonly string[];
   /**
    * Set while a container must be closed: the ports that are known to belong to no such container.
    * New connections from all other ports are dropped. It is never empty.
    */
-  readonly earlier?: readonly number[] | undefined;
+  readonly earlier?: readonly string[] | undefined;
 }
 
 export function bridgeGuardTables(netnsPrefix: string): [bridge: string, inet: string] {
@@ -29,8 +29,8 @@ const fromBridge = `iifname "${dockerBridge}"`;
 const refused = markText(0x534b_0001);
 
 /** Only the family `bridge` sees the port, and only `inet` has connection tracking everywhere. */
-const tagging = `iif @sk-closed meta priority set ${tags.confined} accept`;
-const holding = `iif != @sk-earlier meta priority set ${tags.unclassified}`;
+const tagging = `iifname @sk-closed-ports meta priority set ${tags.confined} accept`;
+const holding = `iifname != @sk-earlier-ports meta priority set ${tags.unclassified}`;
 const sorting = [
   `iifname != "${dockerBridge}" accept`,
   'ct direction reply accept',
@@ -55,9 +55,9 @@ export function bridgeGuardObjects(
     protects: 'nothing',
     table,
   } as const;
-  const setOf = (set: string, ports: readonly number[] = []): KernelObject[] => [
-    { kind: 'set', ...own, name: set, type: 'iface_index' },
-    ...ports.map((port): KernelObject => ({ kind: 'element', ...own, set, key: String(port) })),
+  const setOf = (set: string, ports: readonly string[] = []): KernelObject[] => [
+    { kind: 'set', ...own, name: set, type: 'ifname' },
+    ...ports.map((key): KernelObject => ({ kind: 'element', ...own, set, key })),
   ];
   return [
     ...tableWith(own, {
@@ -68,8 +68,8 @@ export function bridgeGuardObjects(
         earlier ? [tagging, holding] : [tagging],
       ],
     }),
-    ...setOf('sk-closed', closed),
-    ...setOf('sk-earlier', earlier),
+    ...setOf('sk-closed-ports', closed),
+    ...setOf('sk-earlier-ports', earlier),
     ...tableWith(
       { ...own, table: inet },
       {
@@ -81,11 +81,14 @@ export function bridgeGuardObjects(
   ];
 }
 
-/** Returns the guard that an earlier agent has left in the host's namespace. */
+/**
+ * Returns the guard that an earlier agent has left in the host's namespace. That of release 0.4.0
+ * has the indexes of ports instead, in sets with shorter names.
+ */
 export function bridgeGuardIn(found: readonly KernelObject[]): BridgeGuard {
-  const portsIn = (set: string): number[] =>
+  const portsIn = (set: string): string[] =>
     found.flatMap((object) =>
-      object.kind === 'element' && object.set === set ? Number(object.key) : [],
+      object.kind === 'element' && object.set.startsWith(set) ? object.key : [],
     );
   const earlier = portsIn('sk-earlier');
   return { closed: portsIn('sk-closed'), earlier: earlier.length > 0 ? earlier : undefined };

@@ -4,7 +4,7 @@
 import { hostLinkPrefix, hostNetns, keyOf, type Claim, type KernelObject } from '@skein/kernel';
 import { anyAddress, entriesOf, type Entry } from './entry-plan';
 import type { Feature, InNetwork, OverlaySettings } from '../share';
-import { nftNames, uplinkName, uplinkOf } from '../uplink-plan';
+import { nftNames, uplinkName, uplinkOf, uplinkRanges } from '../uplink-plan';
 import { priorities } from '../marks';
 import { tableWith } from '../tables';
 
@@ -58,8 +58,13 @@ const toPorts = [
   'fib daddr type local goto sk-ports',
 ];
 
-// The kernel refuses a loopback address from outside only after destination NAT.
-const arriving = ['ip daddr 127.0.0.0/8 return', ...toPorts];
+const arriving = [
+  // The kernel refuses a loopback address from outside only after destination NAT.
+  'ip daddr 127.0.0.0/8 return',
+  // A container would get this address as its source, and so count as `host`.
+  ...families.map((family) => `${nftNames[family].header} daddr ${uplinkRanges[family]} return`),
+  ...toPorts,
+];
 
 // An entry address leads to all ports of its backends.
 const fromHost = [...isEntry.map((match) => `${match} drop`), ...toPorts];

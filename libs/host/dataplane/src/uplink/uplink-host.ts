@@ -1,4 +1,5 @@
-// The host's side of all uplinks: forwarding, masquerading, and the guards between networks, the LAN and the VXLAN port.
+// The host's side of all uplinks: forwarding, masquerading, and the guards between networks, the
+// bridges of container runtimes, the LAN and the VXLAN port.
 
 import {
   hostLinkPrefix,
@@ -9,6 +10,7 @@ import {
 } from '@skein/kernel';
 import type { Feature, OverlaySettings } from '../share';
 import { entryRanges, familiesOf, hasUplink, nftNames, uplinkRanges } from '../uplink-plan';
+import { fromLink, isQuotable } from '../link-match';
 import { priorities } from '../marks';
 import { tableWith } from '../tables';
 
@@ -17,8 +19,6 @@ export const uplinkTable = (netnsPrefix: string): string => `inet ${netnsPrefix}
 const purpose = 'uplink';
 const [from, to] = [`iifname "${hostLinkPrefix}*"`, `oifname "${hostLinkPrefix}*"`];
 const families = ['ipv4', 'ipv6'] as const;
-/** The bridges of container runtimes, as far as their names tell. */
-const runtimeBridges = ['docker*', 'podman*', 'cni*'];
 /** Replies, and connections to a port that somebody has published. */
 const acceptInvited = ['ct state established,related accept', 'ct status dnat accept'];
 
@@ -38,11 +38,12 @@ export const uplinkHost: Feature = (part, settings) => {
       devices: lanDevices[family] ?? [],
     })),
     { kind: 'chain', ...place, name: 'sk-invited', rules: [...acceptInvited, 'drop'] },
-    { kind: 'chain', ...place, name: 'sk-leaving', rules: leavingRules },
+    { kind: 'chain', ...place, name: 'sk-leaving', rules: leavingRules(settings) },
   ];
 };
 
-function firewall({ netnsPrefix, vxlanPort, lanDevices = {} }: OverlaySettings): KernelObject[] {
+function firewall(settings: OverlaySettings): KernelObject[] {
+  const { netnsPrefix, vxlanPort, lanDevices = {} } = settings;
   const clamp = 'tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu';
   return tableWith(
     { netns: hostNetns, purpose, table: uplinkTable(netnsPrefix) },
@@ -69,36 +70,54 @@ function firewall({ netnsPrefix, vxlanPort, lanDevices = {} }: OverlaySettings):
           ...families.flatMap((family) => lanRules(family, lanDevices[family] ?? [])),
         ],
       ],
-      postrouting: [
-        'nat',
-        'postrouting',
-        priorities.sourceNat,
-        [
-          ...families.map(
-            (family) => `${nftNames[family].header} saddr ${uplinkRanges[family]} masquerade`,
-          ),
-          // Programs of the host: a network could not answer the first, and admits only the uplink's address for the second.
-          `${to} ip saddr 127.0.0.0/8 masquerade`,
-          `${to} ct status & dnat == 0 masquerade`,
-        ],
-      ],
+      postrouting: ['nat', 'postrouting', priorities.sourceNat, translatingRules(settings)],
     },
   );
 }
 
-const leavingRules = [
-  ...families.map((family) => {
-    const source = `${nftNames[family].header} saddr !=`;
-    return `${source} ${uplinkRanges[family]} ${source} ${entryRanges[family]} drop`;
-  }),
-  ...runtimeBridges.map((name) => `oifname "${name}" goto sk-invited`),
-];
+/**
+ * Matches the bridges of containers. A bridge counts as one until the agent knows better, so a
+ * runtime's new network is closed from its first moment.
+ */
+function containerBridge(side: 'iif' | 'oif', { openBridges = [] }: OverlaySettings): string {
+  const others = openBridges.filter(isQuotable).map((name) => ` ${side}name != "${name}"`);
+  return `meta ${side}kind "bridge"${others.join('')}`;
+}
 
-/** The host does not become a router for its neighbors. By index, since a name may have any character. */
+function leavingRules(settings: OverlaySettings): string[] {
+  return [
+    ...families.map((family) => {
+      const source = `${nftNames[family].header} saddr !=`;
+      return `${source} ${uplinkRanges[family]} ${source} ${entryRanges[family]} drop`;
+    }),
+    `${containerBridge('oif', settings)} goto sk-invited`,
+  ];
+}
+
+/** A policy takes the address of the uplink for `host`, so only the host's programs may get it. */
+function translatingRules(settings: OverlaySettings): string[] {
+  const inBoth = (rule: (ip: string, uplinks: string) => string): string[] =>
+    families.map((family) => rule(nftNames[family].header, uplinkRanges[family]));
+  const asCalled = (ip: string): string => `snat ${ip} to ct original ${ip} daddr`;
+  return [
+    // A container that calls its own host gets the host's address, as it does at any other host.
+    ...inBoth((ip, uplinks) => `${to} ct status dnat ${ip} saddr ${uplinks} ${asCalled(ip)}`),
+    ...inBoth((ip) => `${to} ${containerBridge('iif', settings)} ${asCalled(ip)}`),
+    ...inBoth((ip, uplinks) => `${ip} saddr ${uplinks} masquerade`),
+    // A network could not answer this address of the host.
+    `${to} ip saddr 127.0.0.0/8 masquerade`,
+    // Host access admits only the address of the uplink.
+    `${to} ct status & dnat == 0 masquerade`,
+    // Other clients keep their address, also if a later rule of the host would masquerade them.
+    ...inBoth((ip) => `${to} snat ${ip} to ${ip} saddr`),
+  ];
+}
+
+/** The host does not become a router for its neighbors. */
 function lanRules(family: Family, devices: readonly LanDevice[]): string[] {
-  return devices.map(({ index, isBridge }) => {
+  return devices.map(({ name, isBridge }) => {
     // With `br_netfilter`, frames that only cross a bridge pass this hook too.
-    const isRouted = isBridge ? ` oif != ${index}` : '';
-    return `meta nfproto ${family} iif ${index}${isRouted} goto sk-invited`;
+    const isRouted = isBridge && isQuotable(name) ? ` oifname != "${name}"` : '';
+    return `meta nfproto ${family} ${fromLink(name)}${isRouted} goto sk-invited`;
   });
 }

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, rmSync, watch, type FSWatcher } from 'node:fs';
 import { join } from 'node:path';
 import { cniConfigurationOf } from '@skein/basics';
-import type { PodmanSetup } from '@skein/contracts';
+import { podmanSetupName, podmanSetupSchema, type PodmanSetup } from '@skein/contracts';
 import { ensureFolder, readOwnFile, replaceFile } from '@skein/machine';
 import * as z from 'zod';
 import { keptLabel } from '../docker/plugin-core';
@@ -33,7 +33,16 @@ const fileSchema = z.object({
 /** It has no file. */
 const defaultNetwork: PodmanNetwork = { name: 'podman', network: undefined, isKept: false };
 
-const isNetworkFile = (file: string): boolean => /\.(json|conflist|conf)$/.test(file);
+export const isNetworkFile = (file: string): boolean => /\.(json|conflist|conf)$/.test(file);
+
+/** The setup of a host that was connected with `skein cni install`. The agent only reads it. */
+export const usualSetup: PodmanSetup = { backend: 'netavark', folder: '/etc/containers/networks' };
+
+/** Call it each time: `init` and `join` write the file after they have started the agent. */
+export function readPodmanSetup(stateDir: string): PodmanSetup | undefined {
+  const path = join(stateDir, podmanSetupName);
+  return existsSync(path) ? podmanSetupSchema.parse(JSON.parse(readOwnFile(path))) : undefined;
+}
 
 export class PodmanFolder {
   constructor(private readonly setup: PodmanSetup) {}

@@ -2,25 +2,16 @@
 // podman-compose declares, and tells the registry which of those Podman still has. Podman tells no plugin when it removes a network, so
 // its folder is watched, and also read regularly.
 
-import { existsSync, type FSWatcher } from 'node:fs';
-import { join } from 'node:path';
+import type { FSWatcher } from 'node:fs';
 import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { Mutex, Rounds, type Time } from '@skein/basics';
-import {
-  goesWithLastUser,
-  podmanSetupName,
-  podmanSetupSchema,
-  SkeinError,
-  type EnrolledNetwork,
-  type PodmanSetup,
-} from '@skein/contracts';
-import { readOwnFile } from '@skein/machine';
+import { goesWithLastUser, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { Enrolment } from '../enrolment';
 import type { Declaration } from '../docker/plugin-core';
 import { noteFile } from '../note-file';
 import { UsedNetworks } from '../used-networks';
-import { PodmanFolder, type PodmanNetwork } from './podman-folder';
+import { PodmanFolder, readPodmanSetup, usualSetup, type PodmanNetwork } from './podman-folder';
 
 export interface PodmanNetworksOptions {
   readonly hostId: string;
@@ -33,8 +24,6 @@ export interface PodmanNetworksOptions {
 }
 
 const passEveryMs = 2_000;
-/** The setup that is assumed for a host that was connected with `skein cni install`. The agent only reads this folder. */
-const usualSetup: PodmanSetup = { backend: 'netavark', folder: '/etc/containers/networks' };
 
 export class PodmanNetworks {
   readonly #options: PodmanNetworksOptions;
@@ -93,7 +82,7 @@ export class PodmanNetworks {
 
   /** Resolves when Podman has the network, or at once if the agent does not keep Podman's networks. */
   async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
-    const setup = this.#readSetup();
+    const setup = readPodmanSetup(this.#options.stateDir);
     if (setup === undefined) return;
     this.#isOutdated = true;
     await this.#options.endpoints.cluster.ask(() => this.#mutex.pass(() => this.#pass()), limit);
@@ -120,7 +109,7 @@ export class PodmanNetworks {
   async #pass(): Promise<void> {
     if (this.#cluster === undefined) return;
     const { side, enrolment, used } = this.#cluster;
-    const setup = this.#readSetup();
+    const setup = readPodmanSetup(this.#options.stateDir);
     const folder = new PodmanFolder(setup ?? usualSetup);
     if (setup === undefined && (this.#options.podmanSocket === undefined || !folder.exists)) return;
     this.#watcher ??= folder.watch(() => void this.#passes.run());
@@ -165,12 +154,6 @@ export class PodmanNetworks {
       }
     }
     if (faults.length > 0) throw faults[0];
-  }
-
-  /** Read each time, since `init` and `join` write it after they have started the agent. */
-  #readSetup(): PodmanSetup | undefined {
-    const path = join(this.#options.stateDir, podmanSetupName);
-    return existsSync(path) ? podmanSetupSchema.parse(JSON.parse(readOwnFile(path))) : undefined;
   }
 }
 

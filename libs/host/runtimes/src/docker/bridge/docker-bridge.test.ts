@@ -13,6 +13,7 @@ const denying = {
   subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }],
 } as ShareNetwork;
 const stranger = 7;
+const nameOf = (port: number): string => `veth${port}`;
 
 interface Sandbox {
   port?: number | undefined;
@@ -59,7 +60,11 @@ const links: BridgeLinks = {
     onHostMessages = onMessages;
     const own = ({ port }: Sandbox) => (port ? { index: port, hasCarrier: true } : []);
     return {
-      ports: () => [...otherPorts, ...[...sandboxes.values()].flatMap(own)],
+      ports: () =>
+        [...otherPorts, ...[...sandboxes.values()].flatMap(own)].map((port) => ({
+          ...port,
+          name: nameOf(port.index),
+        })),
       close: () => (onHostMessages = undefined),
     };
   },
@@ -123,7 +128,7 @@ function addStranger(index: number, hasCarrier = true): void {
 }
 
 const isOpen = (port: number): boolean =>
-  !kernel.closed.includes(port) && (kernel.earlier?.includes(port) ?? true);
+  !kernel.closed.includes(nameOf(port)) && (kernel.earlier?.includes(nameOf(port)) ?? true);
 
 beforeEach(() => {
   networks = [denying];
@@ -134,6 +139,21 @@ beforeEach(() => {
   kernel = { closed: [] };
   fault = undefined;
   startAgent('web');
+});
+
+it.each([
+  ['an earlier agent', nameOf(8)],
+  ['release 0.4.0', '8'],
+])('keeps a port closed that %s has closed, although its container is not known', (_, port) => {
+  kernel = { closed: [port] };
+  startAgent();
+  expect([isOpen(8), isOpen(stranger)]).toEqual([false, true]);
+});
+
+it("forgets a saved ruleset's ports of an earlier boot", () => {
+  kernel = { closed: ['veth99'], earlier: ['lo', 'veth98'] };
+  startAgent();
+  expect(kernel).toEqual({ closed: [] });
 });
 
 it.each<[Partial<ShareNetwork>, boolean, string | undefined]>([
@@ -184,7 +204,7 @@ it('never opens the port that a running container gets without a call of the plu
   change('web', { port: 9 });
   // The host's message comes before the sandbox's.
   onHostMessages?.();
-  expect(kernel).toEqual({ closed: [9], earlier: [1, stranger] });
+  expect(kernel).toEqual({ closed: [nameOf(9)], earlier: ['lo', nameOf(stranger)] });
 });
 
 it('holds new ports while it cannot read a closed container', () => {
@@ -193,7 +213,7 @@ it('holds new ports while it cannot read a closed container', () => {
   expect([stranger, 9].filter(isOpen)).toEqual([stranger]);
   change('web', { isBroken: false });
   passTime();
-  expect([kernel.closed, timers.size]).toEqual([[9], 0]);
+  expect([kernel.closed, timers.size]).toEqual([[nameOf(9)], 0]);
 });
 
 it('visits no container at rest, and only the new one at a start', () => {

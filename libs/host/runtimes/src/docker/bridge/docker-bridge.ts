@@ -51,8 +51,6 @@ interface Container {
 const retryMs = 1_000;
 /** A container that changes its routes all the time gets a tenth of the agent's time at most. */
 const pausesPerVisit = 9;
-/** The index of `lo`, which keeps the list of earlier links from being empty. */
-const loopback = 1;
 
 export class DockerBridge implements BridgeGuardSource, Follower {
   guard: BridgeGuard = { closed: [] };
@@ -75,8 +73,12 @@ export class DockerBridge implements BridgeGuardSource, Follower {
   constructor(private readonly options: DockerBridgeOptions) {}
 
   adopt({ closed, earlier }: BridgeGuard): void {
-    for (const port of closed) this.#closed.add(port);
-    this.#connected ??= earlier;
+    const indexesOf = (keys: readonly string[]): number[] =>
+      (keys.length === 0 ? [] : this.#readPorts())
+        .filter(({ name, index }) => keys.includes(name) || keys.includes(String(index)))
+        .map(({ index }) => index);
+    for (const port of indexesOf(closed)) this.#closed.add(port);
+    this.#connected ??= earlier && indexesOf(earlier);
     this.guard = { closed, earlier };
     this.#isRunning = true;
     this.#readNetworks();
@@ -194,7 +196,7 @@ export class DockerBridge implements BridgeGuardSource, Follower {
     this.#forgetPorts(containers);
     const isHolding = mustClose || this.#closed.size > 0;
     if (!isHolding) this.#unwatchBridge();
-    this.#setGuard(isHolding ? [loopback, ...this.#openPorts(containers, connected)] : undefined);
+    this.#setGuard(isHolding ? this.#openPorts(containers, connected) : undefined);
     this.#cancel?.();
     // At rest there is no next look: the kernel announces each change.
     if (this.#left.size > 0 || containers.some(({ isVisitDue }) => isVisitDue))
@@ -292,8 +294,13 @@ export class DockerBridge implements BridgeGuardSource, Follower {
       .filter((port) => known.has(port) || unseen.every((others) => others.includes(port)));
   }
 
-  #setGuard(earlier: readonly number[] | undefined): void {
-    const guard = { closed: [...this.#closed], earlier };
+  /** A closed port that is newer than `#ports` is held until the next look. */
+  #setGuard(open: readonly number[] | undefined): void {
+    const namesOf = (indexes: ReadonlySet<number>): string[] =>
+      this.#ports.flatMap(({ index, name }) => (indexes.has(index) ? name : []));
+    // `lo` keeps the list from being empty.
+    const earlier = open && ['lo', ...namesOf(new Set(open))];
+    const guard = { closed: namesOf(this.#closed), earlier };
     if (JSON.stringify(guard) === JSON.stringify(this.guard)) return;
     this.guard = guard;
     void this.options.program();

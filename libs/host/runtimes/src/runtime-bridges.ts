@@ -1,0 +1,44 @@
+// Asks the container runtimes of this host which bridges are theirs.
+
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { readOwnFile } from '@skein/machine';
+import { isNetworkFile, readPodmanSetup, usualSetup } from './cni/podman-folder';
+import { EngineApi } from './docker/engine-api';
+import { EngineSocket } from './docker/engine-socket';
+import type { RuntimeSettings } from './runtime-plugin';
+
+const usualDockerSocket = '/run/docker.sock';
+const cniFolder = '/etc/cni/net.d';
+/** Podman's default network has no file, and flannel's file does not name its bridge. */
+const unlisted = ['podman0', 'cni-podman0', 'cni0'];
+/** The field of netavark, and that of the CNI plugin `bridge`. */
+const bridgeField = /"(?:network_interface|bridge)"\s*:\s*"([^"]+)"/g;
+
+/** Returns the names of the bridges. Rejects if a runtime does not answer. */
+export async function runtimeBridges({
+  dockerSocket,
+  stateDir,
+}: Pick<RuntimeSettings, 'dockerSocket' | 'stateDir'>): Promise<string[]> {
+  // Docker may have been installed after Skein.
+  const socket = dockerSocket ?? [usualDockerSocket].find(existsSync);
+  const ofDocker = socket === undefined ? [] : await dockerBridges(socket);
+  const folders = [(readPodmanSetup(stateDir) ?? usualSetup).folder, cniFolder];
+  return [...ofDocker, ...folders.filter(existsSync).flatMap(bridgesInFolder), ...unlisted];
+}
+
+async function dockerBridges(socket: string): Promise<string[]> {
+  const api = new EngineApi(new EngineSocket(socket));
+  const networks = await api.networks('bridge').finally(() => api.close());
+  return networks.map(
+    ({ id, options }) => options['com.docker.network.bridge.name'] || `br-${id.slice(0, 12)}`,
+  );
+}
+
+/** nerdctl has a subfolder for each of its namespaces. */
+function bridgesInFolder(folder: string): string[] {
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter(isNetworkFile)
+    .flatMap((file) => [...readOwnFile(join(folder, file)).matchAll(bridgeField)])
+    .map(([, name = '']) => name);
+}
