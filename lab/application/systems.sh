@@ -20,6 +20,8 @@ guest) base=$("$0" host "$suite") packages='udev kmod initramfs-tools linux-imag
 arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping busybox-static nodejs udev kmod initramfs-tools linux-image-cloud-arm64' ;;
 # A host for the examples of cloud-init and Ansible.
 cloud) base=$("$0" host "$suite") packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
+# A host with the firewalls that people install.
+firewalls) base=$("$0" host "$suite") packages='ufw firewalld' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
 # The packages of examples/postgres/Dockerfile, the other clustered systems, and their clients.

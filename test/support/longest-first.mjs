@@ -12,6 +12,7 @@ const longest = [
   'docker/swarm.trial',
   'docker/names.trial',
   'bench/stack-bench.trial',
+  'firewalls/who-reaches-what',
   'docker/docker',
   'deploy/debian-package',
   'stack/recovery',

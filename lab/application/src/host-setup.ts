@@ -9,6 +9,23 @@ export const busyboxArchive = `(
   chroot . /bin/busybox --install -s /bin; tar -c .; rm -r /tmp/image
 )`;
 
+const bootUnit = `
+[Unit]
+Wants=network.target
+Before=network.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=sh -e /etc/at-boot
+[Install]
+WantedBy=multi-user.target`;
+
+/** Returns a script for `prepareDisk`, after which the host runs `script` early in each boot. */
+export function runAtBoot(script: string): string {
+  return `cat >etc/at-boot <<'END'\n${script}\nEND
+    echo '${bootUnit}' >etc/systemd/system/at-boot.service; chroot . systemctl -q enable at-boot`;
+}
+
 /** Boots a new machine with Docker, the image `busybox` and the package. */
 export async function addSmallHost(
   hosts: Hosts,
@@ -40,7 +57,7 @@ export function versionsOf(hosts: Hosts, host: HostId): Promise<string> {
 
 /** The last warnings and errors of Skein and Docker. */
 export async function warningsOf(hosts: Hosts, host: HostId): Promise<string[]> {
-  const warnings = `grep -E '"level":"(warn|error|fatal)"|level=error|Failed' | grep -vE 'registry.heartbeat|kernel parameter|default vlan|/archive|GOMAXPROCS'`;
+  const warnings = `grep -E '"level":"(warn|error|fatal)"|level=error|Failed' | grep -vE 'registry.heartbeat|route to IPv6 network|kernel parameter|default vlan|/archive|GOMAXPROCS'`;
   const script = `journalctl --no-pager -q -u 'skein*' -u docker --since -3min | ${warnings} | tail -n 10 | cut -c -400`;
   const { stdout } = await hosts.try(host, script);
   return stdout.split('\n').filter((line) => line !== '');

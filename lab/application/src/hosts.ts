@@ -40,7 +40,7 @@ export class Hosts {
 
   constructor(options: HostsOptions) {
     this.#options = options;
-    this.#script = this.#file('hosts.sh');
+    this.#script = this.file('hosts.sh');
   }
 
   /** Leaves nothing behind if it fails. */
@@ -77,16 +77,17 @@ export class Hosts {
 
   /** Calls a function of sites.sh. A site has the name of its host. */
   async site(name: string, host: HostId, ...args: readonly string[]): Promise<void> {
-    succeeded(await this.#inWorld(this.#file('sites.sh'), name, host, ...args));
+    succeeded(await this.#inWorld(this.file('sites.sh'), name, host, ...args));
   }
 
   /** Slows the link of a site until the input of the process is closed. */
   delay(host: HostId, { delayMs, lossPercent }: { delayMs: number; lossPercent: number }) {
-    const call = [this.#file('sites.sh'), 'delay', host, String(delayMs), String(lossPercent)];
-    return this.startOutside([...call, process.execPath, this.#file('delay.mjs')]);
+    const call = [this.file('sites.sh'), 'delay', host, String(delayMs), String(lossPercent)];
+    return this.startOutside([...call, process.execPath, this.file('delay.mjs')]);
   }
 
-  #file(name: string): string {
+  /** Returns the path of a script of the lab. */
+  file(name: string): string {
     return join(this.#options.home, 'lab/application', name);
   }
 
@@ -130,7 +131,7 @@ export class Hosts {
   /** Starts a QEMU guest with the kernel of its system, and with the package installed if one is given. Resolves before it has booted. */
   async startGuest(host: HostId, system: string, debianPackage = ''): Promise<void> {
     const args = [host, system, addressOf(host), internetAddress, debianPackage];
-    succeeded(await this.#inWorld(this.#file('guest.sh'), 'boot', ...args));
+    succeeded(await this.#inWorld(this.file('guest.sh'), 'boot', ...args));
     this.#guests.add(host);
   }
 
@@ -160,7 +161,7 @@ export class Hosts {
     const call = ['on', host, 'sh', '-ec', script];
     if (!this.#guests.has(host)) return this.#inWorld(this.#script, ...call);
     const options = { signal: this.#options.signal, env: this.#env, timeoutMs: guestTimeoutMs };
-    return execute([...this.#enter, this.#file('guest.sh'), ...call], options);
+    return execute([...this.#enter, this.file('guest.sh'), ...call], options);
   }
 
   /** Returns the output. Throws if the script fails. */
@@ -179,7 +180,7 @@ export class Hosts {
 
   /** Runs a script of this folder with Node, as another machine on the hosts' link. Returns the output. */
   async runBeside(address: string, script: string, ...args: readonly string[]): Promise<string> {
-    const command = [process.execPath, this.#file(script), ...args];
+    const command = [process.execPath, this.file(script), ...args];
     return succeeded(await this.#inWorld(this.#script, 'beside', address, ...command));
   }
 
@@ -208,7 +209,7 @@ export class Hosts {
 
   /** Starts a name server in the internet. It knows the records `NAME=ADDRESS`, and denies all other names. */
   serveNames(address: string, ...records: readonly string[]): void {
-    this.startOutside([process.execPath, this.#file('name-server.mjs'), address, ...records]);
+    this.startOutside([process.execPath, this.file('name-server.mjs'), address, ...records]);
   }
 
   #inWorld(...command: readonly string[]): Promise<Outcome> {

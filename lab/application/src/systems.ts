@@ -31,7 +31,16 @@ const downloadTimeoutMs = 1_800_000;
 
 /** Returns the folder of a root file system of systems.sh. */
 export async function system(
-  kind: 'host' | 'guest' | 'arm64' | 'cloud' | 'image' | 'clusters' | 'laptop' | 'minimal',
+  kind:
+    | 'host'
+    | 'firewalls'
+    | 'guest'
+    | 'arm64'
+    | 'cloud'
+    | 'image'
+    | 'clusters'
+    | 'laptop'
+    | 'minimal',
   distribution: Distribution,
   { home, signal, step }: Pick<RunOptions, 'home' | 'signal' | 'step'>,
 ): Promise<string> {

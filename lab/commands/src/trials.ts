@@ -136,6 +136,7 @@ export const trials: readonly Trial[] = [
   })),
   { name: 'fresh', command: 'verify fresh', lacking: toBoot('git') },
   { name: 'underlays', command: 'verify underlays', lacking: toBoot(...programsForUnderlays) },
+  { name: 'firewalls', command: 'verify firewalls', lacking: toBoot() },
   {
     name: 'oldest-kernel',
     command: 'verify kernels --kernel 5.10',

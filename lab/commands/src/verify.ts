@@ -71,6 +71,7 @@ export type Verifiable =
   | 'clusters'
   | 'kernels'
   | 'underlays'
+  | 'firewalls'
   | 'fresh'
   | 'release';
 
@@ -87,6 +88,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   clusters: ['only', 'package'],
   kernels: ['only', 'package', 'kernel'],
   underlays: ['only', 'package'],
+  firewalls: ['only', 'package'],
   fresh: ['only'],
   release: ['only'],
 };
@@ -133,6 +135,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   if (what === 'underlays') {
     const { verifyUnderlays } = await import('./verify-underlays');
     return verifyUnderlays({ ...options, json });
+  }
+  if (what === 'firewalls') {
+    const { verifyFirewalls } = await import('./verify-firewalls');
+    return verifyFirewalls({ ...options, json });
   }
   if (what === 'system') {
     const { verifySystem } = await import('./verify-system');

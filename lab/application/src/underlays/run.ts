@@ -1,7 +1,7 @@
 // Boots a new cluster on each underlay, and runs the checks.
 
 import { runCheck, type CheckReport } from '../check-report';
-import { warningsOf } from '../host-setup';
+import { runAtBoot, warningsOf } from '../host-setup';
 import { hostIds, Hosts, internetAddress } from '../hosts';
 import { demandMachine, system, withPackage, type RunOptions } from '../systems';
 import { checksOf } from './checks';
@@ -23,16 +23,6 @@ export interface UnderlaysReport {
   readonly underlays: readonly UnderlayReport[];
 }
 
-const bootUnit = `
-[Unit]
-Wants=network.target
-Before=network.target
-[Service]
-Type=oneshot
-RemainAfterExit=yes
-ExecStart=sh -e /etc/underlay
-[Install]
-WantedBy=multi-user.target`;
 /** A veth would pass packets of any size as long as they are not segmented. */
 const segmentEarly = 'ip link set eth0 gso_max_segs 1';
 
@@ -62,11 +52,8 @@ async function prepare({ hosts, underlay }: Cluster, home: string): Promise<void
   await hosts.start();
   hosts.serveNames(internetAddress);
   for (const host of hostIds) {
-    await hosts.prepareDisk(
-      host,
-      `cat >etc/underlay <<'END'\nn=${host.slice(1)}; ${segmentEarly}\n${underlay.atBoot ?? ''}\nEND
-       echo '${bootUnit}' >etc/systemd/system/underlay.service; chroot . systemctl -q enable underlay`,
-    );
+    const script = `n=${host.slice(1)}; ${segmentEarly}\n${underlay.atBoot ?? ''}`;
+    await hosts.prepareDisk(host, runAtBoot(script));
   }
   await underlay.prepare?.(hosts, home);
 }
