@@ -222,6 +222,12 @@ export class HostAgent {
     void this.#gossip.stop();
   }
 
+  #stopManaging(): void {
+    const { hostId, identityDir } = this.config;
+    if (identityDir === undefined) return;
+    this.unsaved.save('the list of managers', () => new ManagerFolder(identityDir).resign(hostId));
+  }
+
   #ports(): AgentPorts {
     const { config, logger, runtimes } = this;
     const { hostId, bootId, vtep, vxlanPort, netnsPrefix, reconcileMs, tunnelPort } = config;
@@ -279,6 +285,7 @@ export class HostAgent {
         ...runtimes.heartbeatFields,
       }),
       onRegistered: ({ host }) => this.#prober.narrowPaths.restore(host.pathMtus),
+      onDismissed: () => this.#stopManaging(),
       onEnrolment: () => runtimes.followEnrolment(),
       onManagers: (areNew) => void this.#managers?.answered(areNew),
       onRepair: (repair) => this.#reportRepair(repair),

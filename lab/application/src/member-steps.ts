@@ -141,3 +141,48 @@ export const removeWorker: Step = {
     await hosts.destroy('h4');
   },
 };
+
+const secretsWarning = /h4.* was a manager, and has the cluster's secrets/;
+
+export const removedManager: Step = {
+  name: 'removed-manager',
+  title: 'remove a lost manager, which then boots again',
+  prepare: async (operator) => {
+    await joinNew(operator, 'h4', 'manager');
+    await operator.hosts.shutDown('h4');
+  },
+  run: async (operator) => {
+    const { hosts } = operator;
+    const removal = await soon(() => hosts.on('h2', 'skein host remove h4 --yes 2>&1'));
+    await hosts.bootAgain('h4');
+    const stopped = await within(commandSeconds, 'its services had stopped', () =>
+      soon(async () => {
+        const units = "systemctl list-units --state=active,activating --no-legend 'skein@*'";
+        demandEqual('the services on h4', await hosts.on('h4', units), '');
+        await hosts.on('h4', '! ls /etc/skein/manager-secrets.json');
+      }),
+    );
+    const change = await hosts.try('h4', 'skein network create of-removed');
+    demand(change.code !== 0, 'h4 can still change the cluster');
+    for (const command of ['status', 'doctor']) {
+      const { stdout } = await hosts.try('h4', `skein ${command} 2>&1`);
+      demand(stdout.includes('Host h4 was removed'), `${command} on h4 says: ${stdout}`);
+    }
+    demand(secretsWarning.test(removal), `host remove says: ${removal}`);
+    const doctor = async () => (await operator.trySkein('doctor', 'h2')).stdout;
+    demand(secretsWarning.test(await doctor()), 'doctor does not warn of the secrets');
+    await hosts.on('h4', joinCommandIn(await operator.skein('host token create')));
+    await hosts.on('h2', 'skein cluster rotate-secrets --all');
+    demand(!secretsWarning.test(await doctor()), 'doctor still warns of the secrets');
+    await hosts.on('h4', 'skein leave --yes');
+    return [
+      stopped,
+      'it knew of its removal, and joined again as a worker',
+      'doctor warned of its secrets until they were replaced',
+    ];
+  },
+  tidy: async ({ hosts, variant }) => {
+    if (variant.swarm) await hosts.on('h2', 'docker node demote h4; docker node rm --force h4');
+    await hosts.destroy('h4');
+  },
+};

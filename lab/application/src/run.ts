@@ -19,7 +19,7 @@ import { keepsNetwork } from './keeps-network/step';
 import { dump, laptop } from './laptop-steps';
 import { changeLayout } from './layout-step';
 import { loadBalancer } from './load-balancer-step';
-import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
+import { adopt, promote, removedManager, removeWorker, replaceFirst } from './member-steps';
 import { monitoring } from './monitoring-step';
 import { patchNight } from './patch-night-step';
 import { podman } from './podman-step';
@@ -58,6 +58,7 @@ const steps = [
   clientAddress,
   replaceFirst,
   removeWorker,
+  removedManager,
   replaceSecrets,
   changeLayout,
   besideSwarm,

@@ -21,7 +21,7 @@ export type RestoredPlace = Move &
  */
 export async function restoredHost(
   { host: writer, ...backup }: BackupKeys,
-  { managers: list, rollout: before }: Omit<ManagerList, 'revision'>,
+  { managers: list, rollout: before, removed }: Omit<ManagerList, 'revision'>,
   { hostId, address, ports, restoredFrom, ...move }: RestoredPlace,
   nowMs: number,
 ): Promise<{ readonly setup: HostSetup; readonly writes: Write[] }> {
@@ -64,7 +64,7 @@ export async function restoredHost(
       {
         type: 'put',
         key: keys.managers,
-        value: JSON.stringify({ managers: [own, ...others], rollout }),
+        value: JSON.stringify({ managers: [own, ...others], rollout, removed }),
       },
       // The new agent joins with this token, which a lost manager with the same id may have used up.
       { type: 'delete', key: keys.joinToken(token.id) },

@@ -89,7 +89,8 @@ export async function restoreCluster(
   // The user may have taken long to confirm, so the current state is read again.
   const final = protectionsFor((await readToday(hostId)) ?? today);
   // The cluster keeps its secrets, so it keeps what is known about their replacement.
-  const value = JSON.stringify({ managers, rollout: savedList().rollout });
+  const { rollout, removed } = savedList();
+  const value = JSON.stringify({ managers, rollout, removed });
   const list = { type: 'put', key: keys.managers, value } as const;
   if (!markRestored(loaded.store, [list, ...final.writes])) {
     if (final.kept.length > 0) {

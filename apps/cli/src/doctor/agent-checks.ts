@@ -123,7 +123,7 @@ function troubleFindings(
     detail: `host ${host} is not up: ${trouble}`,
     hosts: [host],
   } as const;
-  // The registry's text offers two remedies, and both end the host's containers.
+  // The registry's text offers two remedies, and only the operator can choose one.
   if (troubleCode === 'host_removed') return [{ ...about, problem: 'host_removed' }];
   const mayAsk = manager !== undefined && unansweredCodes.includes(troubleCode);
   return [

@@ -44,7 +44,7 @@ const effects: Readonly<Partial<Record<Problem, Effects>>> = {
   agent_silent: ofAgent,
   certificate_unknown: { anywhere: [...ofNoCluster, 'host_off', ...ofPaths] },
   token_refused: { anywhere: ['request_failed'] },
-  host_removed: { anywhere: ['agent_cut_off', 'host_off', ...ofPaths] },
+  host_removed: { anywhere: ['agent_cut_off', 'plugin_unavailable', 'host_off', ...ofPaths] },
   quorum_lost: { anywhere: ofNoCluster, onItsHosts: unreached },
   not_promoted: { onItsHosts: [...unreached, 'member_unhealthy'] },
   nats_port_closed: { anywhere: ['agent_cut_off'] },

@@ -30,6 +30,7 @@ import {
   authorityFindings,
   backupFindings,
   managerFindings,
+  removedManagerFindings,
   rolloutFindings,
   unregisteredFindings,
 } from './manager-checks';
@@ -331,7 +332,7 @@ async function hosts(
   mayProbe: boolean,
 ): Promise<Finding[]> {
   const probing = listing.then((listed) => downFindings(listed, mayProbe));
-  const [known, down, { managers, rollout }] = await Promise.all([
+  const [known, down, { managers, rollout, removed }] = await Promise.all([
     listing,
     probing,
     managersOf(api),
@@ -351,6 +352,7 @@ async function hosts(
     ...managerFindings(managers, known),
     ...layoutFindings(managers, known),
     ...rolloutFindings(rollout),
+    ...removedManagerFindings(removed),
     ...featureFindings(known),
     ...bigTcpFindings(known),
     // Dropped frames caused no harm, and their sender may no longer exist.
@@ -373,7 +375,7 @@ async function backups(api: Api): Promise<Finding[]> {
 
 /** Returns no managers if the cluster runs a release that keeps no list of them. */
 const managersOf = (api: Api) =>
-  api.get('/v1/managers').catch(() => ({ managers: [], rollout: undefined }));
+  api.get('/v1/managers').catch(() => ({ managers: [], rollout: undefined, removed: [] }));
 
 function upText(up: number, of: number): string {
   if (up === of) return all(of, { one: 'is up', many: 'are up' });

@@ -37,6 +37,7 @@ export const problems = [
   'host_behind',
   'host_drained',
   'rotation_unfinished',
+  'secrets_on_removed_host',
   'authority_expires',
   'too_few_managers',
 ] as const;

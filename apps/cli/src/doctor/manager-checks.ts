@@ -6,6 +6,7 @@ import type {
   BackupSchedule,
   HostView,
   ManagerView,
+  RemovedManager,
   Rollout,
   UnregisteredHost,
 } from '@skein/contracts';
@@ -48,6 +49,15 @@ export function rolloutFindings(rollout: Rollout | undefined): Finding[] {
   const detail = 'their replacement is not finished, so the old ones may still work';
   const found = finding('secrets', 'warning', detail);
   return [{ ...found, problem: 'rotation_unfinished', remedy: rotateSecrets }];
+}
+
+export function removedManagerFindings(removed: readonly RemovedManager[] = []): Finding[] {
+  if (removed.length === 0) return [];
+  const detail = removed
+    .map(({ id, removedAt }) => `${id}, removed at ${time(removedAt)}, ${advice.removed}`)
+    .join('; ');
+  const found = finding('secrets', 'warning', detail);
+  return [{ ...found, problem: 'secrets_on_removed_host', remedy: rotateSecrets }];
 }
 
 const dayMs = 86_400_000;

@@ -7,7 +7,8 @@ import { stderr } from '@skein/machine';
 import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
 import { labelChanges } from '../framework/command-options';
 import { demandConsent, type Session } from '../framework/session';
-import { labelsText, lackTexts } from '../output/texts';
+import { labelsText, lackTexts, warn } from '../output/texts';
+import { advice } from './manager-advice';
 
 export async function list({ api, out }: Session) {
   const hosts = await api.list('/v1/hosts', 'hosts');
@@ -167,6 +168,7 @@ export async function remove(
   if (!(await demandConsent(question, options.yes))) return;
   const gone = await api.delete('/v1/hosts/{host}', { host });
   out.show(gone, () => `host ${host} and ${counted(gone.releasedEndpoints, 'endpoint')} removed`);
+  if (gone.hasSecrets) warn(out, `${host} ${advice.removed}: skein cluster rotate-secrets --all`);
 }
 
 export async function readmit({ api, out }: Session, host: string) {

@@ -9,6 +9,9 @@ const hourMs = 3_600_000;
 /** A simulated cluster and the saved files of a host. Each answer is given once, the last one repeatedly. */
 class Scene {
   answers: (string | ErrorCode)[] = [];
+  /** Of each `host_not_joined`. */
+  facts: SkeinError['facts'] = {};
+  readonly removals: string[] = [];
   readonly asked: string[] = [];
   readonly timers: { ms: number; action: () => void }[] = [];
   readonly saved = {
@@ -26,6 +29,7 @@ class Scene {
       client: { renew: () => answer('renew'), join: (token) => answer(`join ${token}`) },
       saved: this.saved,
       joinToken,
+      onRemoved: ({ code }) => this.removals.push(code),
       logger: silentLogger,
       time: {
         ...systemTime,
@@ -42,7 +46,8 @@ class Scene {
   async #answer(): Promise<Credential> {
     const next = this.answers.length > 1 ? this.answers.shift() : this.answers[0];
     if (next === undefined) throw new SkeinError('unavailable', 'no answer');
-    if (!next.startsWith('jwt')) throw new SkeinError(next as ErrorCode, 'refused');
+    const facts = next === 'host_not_joined' ? this.facts : {};
+    if (!next.startsWith('jwt')) throw new SkeinError(next as ErrorCode, 'refused', { facts });
     return { jwt: next, ttlMs: hourMs };
   }
 }
@@ -101,5 +106,31 @@ describe('the credential of a host', () => {
     expect(identity.jwt()).toBe('jwt-2');
     await new Promise((resolve) => setImmediate(resolve));
     expect(scene.timers.map(({ ms }) => ms)).toEqual([hourMs / 2, hourMs / 2]);
+  });
+});
+
+describe('a host whose key the cluster does not know', () => {
+  const usedUp = ['host_not_joined', 'join_token_used_up'];
+
+  it.each([
+    ['is told once of its removal', true, 'jwt-0', [...usedUp, ...usedUp], ['host_removed']],
+    ['is not removed without proof', false, 'jwt-0', usedUp, []],
+    ['is not removed if it is a new machine', true, undefined, usedUp, []],
+    ['is not removed if its token admits it', true, 'jwt-0', ['host_not_joined'], []],
+    ['is not removed while its token may', true, 'jwt-0', ['host_not_joined', 'unavailable'], []],
+  ])('%s', async (_, isRemoved, credential, answers, removals) => {
+    scene.facts = { isRemoved };
+    scene.saved.credential = credential;
+    scene.answers = [...answers, 'jwt-1'];
+    await scene.identity('token').obtain();
+    expect(scene.removals).toEqual(removals);
+  });
+
+  it('does not join again with the token that it had as a manager', async () => {
+    scene.facts = { isRemoved: true, wasManager: true };
+    scene.saved.credential = 'jwt-0';
+    scene.answers = ['host_not_joined', 'jwt-1'];
+    await scene.identity('standing').obtain();
+    expect([scene.asked, scene.removals]).toEqual([['renew', 'renew'], ['host_removed']]);
   });
 });

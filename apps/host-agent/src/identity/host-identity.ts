@@ -27,6 +27,10 @@ export interface HostIdentityOptions {
   readonly saved: SavedIdentity;
   /** From the environment. Tried before the token in the folder. */
   readonly joinToken: string | undefined;
+  /** Called when the cluster does not know this host's key at the start. */
+  readonly onUnknown?: (refusal: SkeinError) => void;
+  /** Called when the cluster says that this host was removed, and no join token brings it back. */
+  readonly onRemoved?: (refusal: SkeinError) => void;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -41,6 +45,7 @@ export class HostIdentity {
   #ttlMs = 0;
   /** Code of the last logged error. */
   #logged = '';
+  #isRemoved = false;
 
   constructor(options: HostIdentityOptions) {
     this.#options = options;
@@ -49,9 +54,9 @@ export class HostIdentity {
   /** The newest credential. */
   readonly jwt = (): string => this.#jwt;
 
-  /** Resolves when there is a new credential, or a saved one if the cluster does not answer. `onUnknown`: it does not know this host's key. */
-  async obtain(onUnknown?: (refusal: SkeinError) => void): Promise<void> {
-    const { saved, time } = this.#options;
+  /** Resolves when there is a new credential, or a saved one if the cluster does not answer. */
+  async obtain(): Promise<void> {
+    const { saved, time, onUnknown } = this.#options;
     for (let attempt = 1; ; attempt += 1) {
       const outcome = await this.#ask(onUnknown);
       if (outcome === 'given') return;
@@ -94,31 +99,39 @@ export class HostIdentity {
       this.#jwt = jwt;
       this.#ttlMs = ttlMs;
       this.#logged = '';
+      this.#isRemoved = false;
       return 'given';
     } catch (thrown) {
       const error = SkeinError.from(thrown);
       const isUnknown = error.code === 'host_not_joined' || error.code.startsWith('join_token_');
-      if (isUnknown && this.#logged !== error.code) onUnknown?.(error);
+      if (isUnknown && !this.#isRemoved && this.#logged !== error.code) onUnknown?.(error);
       this.#logOnce(error);
       return error.retryable ? 'unanswered' : 'refused';
     }
   }
 
   async #renewOrJoin(): Promise<Credential> {
-    const { client, saved, joinToken } = this.#options;
+    const { client, saved, joinToken, onRemoved } = this.#options;
     try {
       return await client.renew();
     } catch (thrown) {
-      if (SkeinError.from(thrown).code !== 'host_not_joined') throw thrown;
-      const tokens = [joinToken, saved.joinToken].filter((each) => each !== undefined);
+      const { code, message, facts } = SkeinError.from(thrown);
+      if (code !== 'host_not_joined') throw thrown;
+      // Invariant (P13): a manager's own registry would accept the token in its settings again.
+      const standing = facts['wasManager'] === true ? undefined : joinToken;
       let refusal: unknown = thrown;
-      for (const token of tokens) {
+      for (const token of [standing, saved.joinToken].filter((each) => each !== undefined)) {
         try {
           return await client.join(token);
         } catch (refused) {
           refusal = refused;
         }
       }
+      // A machine that has never had a credential only has the id of a removed host.
+      const isRemoved = facts['isRemoved'] === true && saved.credential !== undefined;
+      if (!isRemoved || SkeinError.from(refusal).retryable) throw refusal;
+      if (!this.#isRemoved) onRemoved?.(new SkeinError('host_removed', message, { facts }));
+      this.#isRemoved = true;
       throw refusal;
     }
   }

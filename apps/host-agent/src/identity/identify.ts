@@ -35,10 +35,18 @@ export async function identify(
     host: hostId,
     publicKey,
   });
-  const identity = new HostIdentity({ client, saved, joinToken, time: systemTime, logger });
+  const identity = new HostIdentity({
+    client,
+    saved,
+    joinToken,
+    onUnknown: agent.disown,
+    onRemoved: (refusal) => agent.heartbeats.dismiss(refusal),
+    time: systemTime,
+    logger,
+  });
   // Between two attempts, nothing else keeps the process running.
   const awake = setInterval(() => undefined, 60_000);
-  await identity.obtain(agent.disown).finally(() => clearInterval(awake));
+  await identity.obtain().finally(() => clearInterval(awake));
   return {
     credentials: { jwt: identity.jwt, seed },
     inboxPrefix: hostInboxPrefix(hostId),

@@ -47,6 +47,19 @@ export class ManagerFolder {
     this.startUpkeep();
   }
 
+  /**
+   * Makes the upkeep stop the services of a removed manager and delete its secrets, as at the end
+   * of a demotion. The cluster sends such a host no list any more. Does nothing on a worker.
+   */
+  resign(hostId: string): void {
+    const { list } = this;
+    if (!list?.managers.some(({ id, state }) => id === hostId && state !== 'left')) return;
+    const managers = list.managers.map((manager): ManagerEntry =>
+      manager.id === hostId ? { ...manager, state: 'left' } : manager,
+    );
+    this.handOver({ ...list, managers });
+  }
+
   startUpkeep(): void {
     writeMarker(join(this.folder, upkeepFiles.trigger));
   }

@@ -136,3 +136,19 @@ describe('a wish for a promotion', () => {
     },
   );
 });
+
+describe('a removed host', () => {
+  const hasUpkeepStarted = (): boolean => existsSync(join(path, upkeepFiles.trigger));
+
+  it.each([
+    ['is demoted by its upkeep if it is a manager', [entry(2, 'active')], [entry(2, 'left')], true],
+    ['needs no upkeep if it is a worker', [], [], false],
+  ])('%s', (_, before, after, isStarted) => {
+    const folder = new ManagerFolder(path);
+    folder.handOver({ revision: 5, managers: [entry(1, 'active'), ...before] });
+    rmSync(join(path, upkeepFiles.trigger));
+    folder.resign('h2');
+    expect(folder.list?.managers).toEqual([entry(1, 'active'), ...after]);
+    expect(hasUpkeepStarted()).toBe(isStarted);
+  });
+});

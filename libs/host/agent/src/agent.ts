@@ -60,7 +60,10 @@ export interface Follower {
 type Registration = ReturnType<HeartbeatLoopOptions['registration']>;
 type Heartbeat = ReturnType<HeartbeatLoopOptions['heartbeat']>;
 
-export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | 'onManagers'> {
+export interface AgentPorts extends Pick<
+  HeartbeatLoopOptions,
+  'onDismissed' | 'onEnrolment' | 'onManagers'
+> {
   readonly bootId: string;
   readonly settings: OverlaySettings;
   readonly reconcileMs: number;
@@ -238,7 +241,10 @@ export function assembleAgent(ports: AgentPorts) {
       if (link.answered()) for (const follower of followers) follower.resume?.();
     },
     onTurn: () => link.update(),
-    onDismissed: (refusal) => withdraw(refusal),
+    onDismissed: (refusal) => {
+      ports.onDismissed?.(refusal);
+      withdraw(refusal);
+    },
     onTooOld: (refusal) => programmer.refusePushes(refusal),
     onEnrolment: ports.onEnrolment,
     onManagers: ports.onManagers,
@@ -353,6 +359,7 @@ export function assembleAgent(ports: AgentPorts) {
     },
     /** The cluster does not know this host's key. What an earlier boot has saved must not run then, since the host may have been removed. */
     disown: (refusal: SkeinError): void => {
+      heartbeats.noteTrouble(refusal);
       if (saved.loaded !== undefined && !saved.isConfirmed) withdraw(refusal);
     },
     /** The first step of a shutdown. Resolves when no new connection goes to this host's containers, or through this host. */

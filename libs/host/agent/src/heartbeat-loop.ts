@@ -196,13 +196,14 @@ export class HeartbeatLoop {
     } catch (thrown) {
       const refusal = SkeinError.from(thrown);
       this.#rest = undefined;
-      this.#lastCode = refusal.code;
-      this.#lastFailure = `${refusal.message} (${refusal.code})`;
       // Invariant (P14): no other refusal comes from an operator's command.
       if (refusal.code === 'host_removed') {
-        this.#dismissed(refusal);
-        return;
+        this.dismiss(refusal);
+        if (!this.#isStopped) this.#options.onAnswer?.();
+        return this.#after(dismissedRetryMs);
       }
+      // After a reboot, the registry tells a removed host only that it has not joined.
+      if (!this.#wasDismissed || refusal.code !== 'host_not_joined') this.noteTrouble(refusal);
       const { code, message, facts } = refusal;
       if (code === 'version_unsupported') {
         this.#isRegistered = false;
@@ -217,18 +218,23 @@ export class HeartbeatLoop {
     }
   }
 
-  #dismissed(refusal: SkeinError): void {
-    const { logger, onDismissed, onAnswer } = this.#options;
+  /** Makes a refusal the `trouble`. That of a credential comes before the first registration. */
+  noteTrouble({ code, message }: SkeinError): void {
+    this.#lastCode = code;
+    this.#lastFailure = `${message} (${code})`;
+  }
+
+  /** To be called when the registry has said that an operator has removed this host. */
+  dismiss(refusal: SkeinError): void {
+    const { logger, onDismissed } = this.#options;
+    this.noteTrouble(refusal);
     this.#isRegistered = false;
     if (!this.#wasDismissed) {
       const { code, message: remedy } = refusal;
       logger.error({ code, remedy }, 'the registry refuses this host: withdrawing its endpoints');
     }
     this.#wasDismissed = true;
-    if (this.#isStopped) return;
-    onDismissed?.(refusal);
-    onAnswer?.();
-    this.#after(dismissedRetryMs);
+    if (!this.#isStopped) onDismissed?.(refusal);
   }
 
   async #register(): Promise<void> {

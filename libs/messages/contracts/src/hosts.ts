@@ -257,6 +257,8 @@ export const removeHostContract = defineContract({
   reply: z.object({
     revision: revisionSchema,
     releasedEndpoints: z.int(),
+    /** The host was a manager, and has the secrets of the cluster until they are replaced. */
+    hasSecrets: z.literal(true).optional(),
     /** Present only if the request has `dryRun`. */
     preview: hostHoldingsSchema.optional(),
   }),

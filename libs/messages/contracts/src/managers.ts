@@ -35,9 +35,20 @@ export const rolloutSchema = z.object({
 });
 export type Rollout = z.output<typeof rolloutSchema>;
 
+/** A manager that was removed while it was down. Its disk still has the secrets of the cluster. */
+export const removedManagerSchema = z.object({
+  id: idSchema,
+  removedAt: timeSchema,
+  /** The host's key at its removal. */
+  publicKey: z.string().optional(),
+});
+export type RemovedManager = z.output<typeof removedManagerSchema>;
+
 export const managersRecordSchema = z.object({
   managers: z.array(managerEntrySchema),
   rollout: rolloutSchema.optional(),
+  /** Until all secrets are replaced. A registry of an earlier release drops this field. */
+  removed: z.array(removedManagerSchema).optional(),
 });
 /** With the revision of the record. 0: the cluster has none. */
 export const managerListSchema = managersRecordSchema.extend({ revision: revisionSchema });
@@ -103,6 +114,8 @@ const managersReply = z.object({
   managers: z.array(managerViewSchema),
   revision: revisionSchema,
   rollout: rolloutViewSchema.optional(),
+  /** The removed managers whose secrets are still valid. */
+  removed: z.array(removedManagerSchema.omit({ publicKey: true })).optional(),
 });
 
 export const listManagersContract = defineContract({

@@ -92,7 +92,7 @@ export class HostRemoval {
   ): Promise<Removed> {
     const { view, store, roster, release, fencing, fence } = this.#options;
     if (host.state !== 'down') throw hostInUse(host);
-    await this.#options.managers?.forget(host.id);
+    const hasSecrets = await this.#options.managers?.forget(host.id);
     const isFenced = release
       .endpointsOf(host.id)
       .some(({ networkId }) => fencing.isFenced(networkId));
@@ -117,7 +117,7 @@ export class HostRemoval {
     if (!succeeded) throw hostInUse(host);
     roster.forget(host.id);
     await view.reached(revision, context.deadline.remainingMs());
-    return { revision, releasedEndpoints };
+    return { revision, releasedEndpoints, ...(hasSecrets && { hasSecrets }) };
   }
 
   /** Removes a host at its own request. Invariant (P1): it has no endpoints, so no container keeps an address that becomes free. */

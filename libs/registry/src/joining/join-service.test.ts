@@ -202,6 +202,26 @@ describe('an identity', () => {
     expect(await codeOf(renew('key-of-h1'))).toBe('host_not_joined');
   });
 
+  const h1 = { id: 'h1', address: '192.0.2.1', state: 'active' };
+  const removed = [{ id: 'h1', removedAt: 1, publicKey: 'key-of-h1' }];
+
+  it.each([
+    ['is missing after a restore', false, {}, {}],
+    ['was removed', true, {}, { isRemoved: true, wasManager: false }],
+    ['has restored a store with its tombstone', true, { managers: [h1] }, {}],
+    [
+      'was removed as a manager, and has a successor with its id',
+      false,
+      { managers: [{ ...h1, publicKey: 'new-key' }], removed },
+      { isRemoved: true, wasManager: true },
+    ],
+  ])('tells a host that %s whether it must stop', async (_, hasTombstone, list, facts) => {
+    if (hasTombstone) await store.put({ key: keys.removedHost('h1'), value: '{}' });
+    await store.put({ key: keys.managers, value: JSON.stringify({ managers: [], ...list }) });
+    const refusal = await renew('key-of-h1').catch((thrown: unknown) => thrown);
+    expect(SkeinError.from(refusal).facts).toEqual({ host: 'h1', ...facts });
+  });
+
   it('is a condition of the registration', async () => {
     expect(await codeOf(joinServiceWith().admit('h1', context()))).toBe('host_not_joined');
     await join((await create()).token, 'h1');

@@ -27,6 +27,7 @@ import { outdated, withAttempts } from '../attempts';
 import type { Admission } from '../hosts/host-registry';
 import type { IdGenerator, Fence } from '../ports';
 import { joinTokenText, joinTokenView, judgeJoin, parseJoinToken } from './join-rule';
+import { notJoined, unknownKeyRefusal } from './unknown-key';
 
 /** Operations that need the system: secure random secrets, digests and signatures. */
 export interface HostSigner {
@@ -215,7 +216,8 @@ export class JoinService {
   ): Promise<ReplyOf<typeof renewCredentialContract>> {
     const signer = this.#signer();
     const identity = await this.#identity(host, context);
-    if (identity?.record.publicKey !== publicKey) throw notJoined(host);
+    if (identity?.record.publicKey !== publicKey)
+      throw await unknownKeyRefusal(this.#options.store, { host, publicKey }, context);
     return signer.sign({ id: host, publicKey });
   }
 
@@ -323,11 +325,4 @@ function putToken(record: JoinTokenRecord, lease: string | undefined) {
   const key = keys.joinToken(record.id);
   const value = JSON.stringify(record);
   return { type: 'put' as const, key, value, ...(lease === undefined ? {} : { lease }) };
-}
-
-function notJoined(host: string): SkeinError {
-  return new SkeinError('host_not_joined', `Host '${host}' has not joined with this key`, {
-    field: 'host',
-    facts: { host },
-  });
 }

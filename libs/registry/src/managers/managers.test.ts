@@ -198,6 +198,25 @@ describe('the removal of a host', () => {
     expect([await states(), calls]).toEqual(['h1 active, h2 active', ['remove h3']]);
     expect(await codeOf(managers.demandWorker('h2'))).toBe('host_in_use');
   });
+
+  it('lists a manager until secrets that were made after its removal are in use', async () => {
+    await three();
+    const removedAt = world.now;
+    const answers = [];
+    for (const host of ['h3', 'h3', 'h4']) answers.push(await managers.forget(host));
+    expect(answers).toEqual([true, true, false]);
+    const removedAfter = async (generation: number, ...steps: boolean[]) => {
+      for (const isFinished of steps)
+        await managers.rollOut({ generation, waiting: [], isFinished });
+      activate();
+      return (await managers.list()).removed;
+    };
+    const listed = [{ id: 'h3', removedAt }];
+    expect(await removedAfter(removedAt - 1, false, true)).toEqual(listed);
+    // The first announcement of a rotation names the secrets that the hosts have.
+    expect(await removedAfter(removedAt + 1, true, false)).toEqual(listed);
+    expect(await removedAfter(removedAt + 2, true)).toBeUndefined();
+  });
 });
 
 describe('an agent', () => {

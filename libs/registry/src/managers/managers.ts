@@ -15,11 +15,13 @@ import {
   type followManagersContract,
   type HostIdentityRecord,
   type Layout,
+  type listManagersContract,
   type ManagerEntry,
   type ManagerList,
   type ManagerView,
   type Operation,
   type ParsedRequestOf,
+  type ReplyOf,
   type Rollout,
   type RolloutView,
   type setLayoutContract,
@@ -48,6 +50,9 @@ const stepEveryMs = 200;
 const moveWithinMs = 10_000;
 /** After its join, for a host whose token allows managers. */
 const promotionWithinMs = 3_600_000;
+
+/** Each host gets the list. One entry is enough to make `doctor` ask for new secrets. */
+const maxRemoved = 32;
 
 const isStaying = ({ state }: ManagerEntry): boolean => state === 'joining' || state === 'active';
 
@@ -111,8 +116,8 @@ export class Managers {
     return list;
   }
 
-  async list(): Promise<{ managers: ManagerView[]; revision: number; rollout?: RolloutView }> {
-    const { managers, revision, rollout } =
+  async list(): Promise<ReplyOf<typeof listManagersContract>> {
+    const { managers, revision, rollout, removed } =
       this.#list ?? (await this.#mutex.pass(() => this.#read()));
     const viewOf = ({ id, address, state }: ManagerEntry): ManagerView => ({
       id,
@@ -128,12 +133,18 @@ export class Managers {
       backupAt: this.#reports.get(id)?.upkeep?.backupAt,
     });
     const ofSecrets = rollout && { rollout: { ...rollout, behind: this.#behind(rollout) } };
-    return { managers: managers.map(viewOf), revision, ...ofSecrets };
+    const ofRemoved = removed && { removed: removed.map(({ publicKey: _, ...shown }) => shown) };
+    return { managers: managers.map(viewOf), revision, ...ofSecrets, ...ofRemoved };
   }
 
   rollOut(rollout: Rollout): Promise<void> {
     return this.#mutex.pass(async () => {
-      await this.#write(await this.#readManaged(), [], rollout);
+      const managers = await this.#readManaged();
+      const { rollout: before, removed = [] } = await this.#read();
+      const hasEnded = before?.isFinished === false && rollout.isFinished;
+      // A generation is the time at which its secrets were made. Later removals still count.
+      const left = removed.filter(({ removedAt }) => !hasEnded || removedAt >= rollout.generation);
+      await this.#write(managers, [], { rollout, removed: left.length > 0 ? left : undefined });
     });
   }
 
@@ -193,15 +204,25 @@ export class Managers {
     return (await this.list()).managers.some((manager) => manager.id === id);
   }
 
-  /** Takes a host that is lost for good out of consensus and the list. Does nothing for a worker. */
-  forget(id: string): Promise<void> {
+  /**
+   * Takes a host that is lost for good out of consensus and the list. Does nothing for a worker.
+   * Returns whether the host has the secrets of the cluster.
+   */
+  forget(id: string): Promise<boolean> {
     return this.#mutex.pass(async () => {
-      if (!(await this.#read()).managers.some((each) => each.id === id)) return;
+      const { managers, removed = [] } = await this.#read();
+      const publicKey = (await this.#identity(id))?.publicKey;
+      // An earlier attempt to remove the host may have got this far.
+      if (!managers.some((each) => each.id === id))
+        return removed.some((each) => each.id === id && each.publicKey === publicKey);
       const consensus = await this.#demandSpare(id);
       if (consensus?.leaderId === id) await this.#take(id, { kind: 'transfer' });
       await this.#take(id, { kind: 'member', action: 'remove' });
-      await this.#take(id, { kind: 'state', state: 'gone' });
+      const entry = { id, publicKey, removedAt: this.#options.time.wallMs() };
+      const others = managers.filter((each) => each.id !== id);
+      await this.#write(others, [], { removed: [...removed, entry].slice(-maxRemoved) });
       this.#reports.delete(id);
+      return true;
     });
   }
 
@@ -394,12 +415,12 @@ export class Managers {
   async #write(
     managers: ManagerEntry[],
     further: Operation[] = [],
-    rollout?: Rollout,
+    ofSecrets: Pick<ManagerList, 'rollout' | 'removed'> = {},
   ): Promise<void> {
     const { store, fence, time } = this.#options;
     const key = keys.managers;
     const before = await this.#read();
-    const record = { managers, rollout: rollout ?? before.rollout };
+    const record = { managers, rollout: before.rollout, removed: before.removed, ...ofSecrets };
     this.#list = undefined;
     this.#isSettled = false;
     const { succeeded, revision } = await store.txn({
