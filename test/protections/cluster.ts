@@ -9,6 +9,7 @@ import {
   deleteNetworkContract,
   keys,
   networkSpecSchema,
+  releaseKeptContract,
   reportEndpointsContract,
   reportServicesContract,
   SkeinError,
@@ -68,6 +69,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     this.tokens.close();
+    this.world.domain.stages.stop();
     await this.world.close();
   }
 
@@ -95,9 +97,11 @@ export class Cluster {
     await this.world.domain.declaredNetworks.declare({ host: 'h1', network }, context());
   }
 
-  async change(change: NetworkChange): Promise<void> {
-    await this.world.ipam.catalog.update({ network: 'shop', change }, context());
+  async change(change: NetworkChange): Promise<unknown> {
+    const request = { network: 'shop', change, waitMs: 0 };
+    const updated = await this.world.domain.networkUpdates.update(request, context());
     await settled();
+    return updated;
   }
 
   /** A store as a backup of this moment loads it. */
@@ -171,6 +175,12 @@ export class Cluster {
       if (contract === createNetworkContract) return catalog.create(body, context());
       if (contract === deleteNetworkContract) return catalog.delete(body, context());
       const { bootId, kept } = world.agent(instance);
+      if (contract === releaseKeptContract) {
+        const { id: endpointId, networkId: network } = view.state.kept(body['endpointId'])!;
+        const request = { host: instance, network, endpointId, waitMs: 300 };
+        await world.domain.ownEndpoints.detach(request, context());
+        return { isReleased: true };
+      }
       if (contract === agentStatusContract) return { bootId };
       if (contract === reportServicesContract) return { services: [] };
       if (contract !== reportEndpointsContract) throw new SkeinError('unavailable', 'No receiver');

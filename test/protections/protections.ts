@@ -11,6 +11,10 @@ export interface Protection {
   isOpen(cluster: Cluster): Promise<boolean> | boolean;
   /** What `doctor` says after a restore that could not keep it. Absent: every restore keeps it. */
   readonly warning?: RegExp;
+  /** It keeps the containers of h2 out of the network. */
+  readonly excludesH2?: true;
+  /** Its answer lists the hosts that have not confirmed it, also those that are down (P10). */
+  readonly isConfirmed?: boolean;
 }
 
 /** False only for the expected refusals, so that a mistake in a row does not look like a protection. */
@@ -34,6 +38,7 @@ const option = (
   open: (cluster) => cluster.change(open),
   close: (cluster) => cluster.change(closed),
   isOpen: ({ shop }) => isOpen(shop),
+  isConfirmed: (closed.policy ?? closed.confined) !== undefined,
   warning: ofNetworks,
 });
 
@@ -57,6 +62,7 @@ const deletedRule = (to: string): Protection => ({
   close: (cluster) => setRules(cluster),
   isOpen: ({ world, shop }) =>
     shop.policy !== 'deny' || (world.view.state.policyOf(shop.id)?.rules.length ?? 0) > 0,
+  isConfirmed: true,
   warning: ofNetworks,
 });
 
@@ -116,18 +122,24 @@ export const protections: Readonly<Record<string, Protection>> = {
     warning: /These hosts have their keys.*h2/,
   },
   'a trusted label that was taken from a host': {
-    open: (cluster) => setZone(cluster, 'a'),
+    open: async (cluster) => {
+      for (const host of ['h1', 'h2']) await setZone(cluster, 'a', host);
+      await cluster.change({ labels: { hosts: 'trusted:zone=a' } });
+    },
+    excludesH2: true,
     close: (cluster) => setZone(cluster, null),
     isOpen: ({ world }) => world.view.host('h2')?.trustedLabels !== undefined,
     warning: /trusted labels.*h2/,
   },
   'a network that demands a trusted label': {
     open: (cluster) => setZone(cluster, 'a', 'h1'),
+    excludesH2: true,
     close: (cluster) => cluster.change({ labels: { hosts: 'trusted:zone=a' } }),
     isOpen: ({ world }) =>
       isAccepted(
         () => world.domain.enrolments.one('h2', 'shop', context().deadline),
         'host_not_enrolled',
+        'host_not_found',
       ),
     warning: ofNetworks,
   },

@@ -57,6 +57,7 @@ import { hostBackends } from './views/host-backends';
 import { Queries } from './views/queries';
 import { ReachabilityMatrix } from './views/reachability-matrix';
 import { TrafficQuery } from './views/traffic-query';
+import { UntrustedHosts } from './hosts/untrusted-hosts';
 import { SpareStocks } from './spares/spare-stocks';
 import { WaysOut } from './policy/ways-out';
 
@@ -106,6 +107,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     send: commands.send,
     messenger,
     ids,
+    fence,
     time,
     logger,
   });
@@ -118,7 +120,9 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const enrolments = new Enrolments({ view });
   const { managers } = parts;
   const pace = new HeartbeatPace({ view, roster, feeds, enrolments, managers, messenger, time });
+  const untrusted = new UntrustedHosts({ view, feeds, send, time, logger });
   const registry = new HostRegistry({
+    untrusted,
     pace,
     store,
     view,
@@ -233,7 +237,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     enrolments,
     sites: new HostSites({ registry, view, time }),
     declaredNetworks,
-    networkUpdates: new NetworkUpdates({ view, feeds, stages, messenger }),
+    networkUpdates: new NetworkUpdates({ view, feeds, stages, spares, messenger }),
     stages,
     hostKeys,
     keyRotation: new KeyRotation({
@@ -286,6 +290,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     }),
     addressRelease,
     spares,
+    untrusted,
     commands,
     restore,
   };
@@ -301,6 +306,7 @@ export function startDomain(domain: Domain): () => void {
     domain.fencing,
     domain.addressRelease,
     domain.spares,
+    domain.untrusted,
     domain.nameHandover,
     domain.allowances,
     domain.portLabels,

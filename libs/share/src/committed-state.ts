@@ -9,6 +9,7 @@ import { splitServiceId } from './facts';
 import { HostShares } from './host-shares';
 import { HostState } from './host-state';
 import { sharedHost } from './items';
+import { NetworkHosts } from './network-hosts';
 import { NetworkState, ownHashes } from './network-state';
 import { PeerShares } from './tunnel/peer-shares';
 import { hasPolicy } from './host-options';
@@ -17,6 +18,8 @@ import type { ServiceState } from './services/service-state';
 import { SitePeers } from './tunnel/site-peers';
 import { TouchedByHost, type Touched } from './touched';
 import { isProtected, usesTunnel } from './tunnel/tunnel';
+
+type Place = Pick<EndpointFact, 'networkId' | 'host'>;
 
 export class CommittedState<
   Network extends NetworkFact = NetworkFact,
@@ -29,6 +32,7 @@ export class CommittedState<
   readonly #hosts = new Map<string, HostState<Host>>();
   readonly #endpoints = new Map<string, Endpoint>();
   readonly #kept = new Map<string, Endpoint>();
+  readonly #detached = new Map<string, Place>();
   readonly peers = new PeerShares((id) => this.host(id));
   readonly #sites = new SitePeers(this.peers);
   readonly #services = new ServiceShares({
@@ -95,14 +99,27 @@ export class CommittedState<
     return this.#networks.get(networkId)?.kept ?? new Map();
   }
 
-  /** Hosts with attached or kept endpoints on the network, and their number. They all get its state. */
-  participantsOf(networkId: string): ReadonlyMap<string, number> {
-    return this.#networks.get(networkId)?.participants ?? new Map();
+  /** The ids of the endpoints whose hosts have yet to confirm that they have unplugged them. */
+  allDetached(): IterableIterator<string> {
+    return this.#detached.keys();
   }
 
-  /** Hosts with attached endpoints on the network, and their number. */
-  attachedIn(networkId: string): ReadonlyMap<string, number> {
-    return this.#networks.get(networkId)?.attached ?? new Map();
+  hostsOf(networkId: string): Pick<NetworkHosts, 'ids' | 'has' | 'reasonOf' | 'count'> {
+    return this.#networks.get(networkId)?.hosts ?? new NetworkHosts();
+  }
+
+  /** The ids of the networks that have the host among their hosts, for whatever reason. */
+  networksWith(hostId: string): string[] {
+    const { networks = [], entries } = this.#hosts.get(hostId) ?? {};
+    const detached = [...this.#detached.values()].filter(({ host }) => host === hostId);
+    const left = detached.map(({ networkId }) => networkId);
+    return [...new Set([...networks, ...(entries?.keys() ?? []), ...left])];
+  }
+
+  /** Number of the network's attached endpoints on this host. */
+  endpointsOn(networkId: string, hostId: string): number {
+    const hosts = this.hostsOf(networkId);
+    return hosts.count(hostId, 'containers') + hosts.count(hostId, 'endpoints');
   }
 
   /** Number of the network's endpoints with an interface on this host. */
@@ -110,6 +127,7 @@ export class CommittedState<
     return this.#networks.get(networkId)?.interfaces.get(hostId) ?? 0;
   }
 
+  /** The ids of the networks in which the host has attached or kept endpoints. */
   networksOf(hostId: string): ReadonlySet<string> {
     return this.#hosts.get(hostId)?.networks ?? new Set();
   }
@@ -140,11 +158,6 @@ export class CommittedState<
   /** Those with a record of ports. */
   publishedServices(): ReadonlySet<ServiceState<Endpoint, Service, Ports>> {
     return this.#services.published as Set<ServiceState<Endpoint, Service, Ports>>;
-  }
-
-  /** The hosts that accept a published port of the network. */
-  entryHostsOf(networkId: string): ReadonlySet<string> {
-    return this.#networks.get(networkId)?.entryHosts ?? new Set();
   }
 
   /** The rules, whether or not hosts check them. */
@@ -209,6 +222,7 @@ export class CommittedState<
           break;
         case 'kept':
           this.#putKept(change.id, change.record ?? undefined, touched);
+          this.#putDetached(change.id, change.detached);
           break;
         case 'policy':
           this.#networkState(change.id).policy.record = change.record ?? undefined;
@@ -229,8 +243,8 @@ export class CommittedState<
       networks.add(id);
     }
     for (const id of networks) {
-      const { record = {}, participants } = this.#networkState(id);
-      const members = usesTunnel(record) ? [...participants.keys()] : [];
+      const { record = {}, hosts: ofNetwork } = this.#networkState(id);
+      const members = usesTunnel(record) ? [...ofNetwork.withAddresses] : [];
       this.peers.setGroup(`network ${id}`, members, members, touched);
     }
     for (const id of networks) if (this.#networks.get(id)?.isEmpty) this.#networks.delete(id);
@@ -250,14 +264,14 @@ export class CommittedState<
   }
 
   #refreshPolicy(id: string, touched?: TouchedByHost): void {
-    const { record = {}, policy, endpoints, participants, entryHosts } = this.#networkState(id);
+    const { record = {}, policy, endpoints, hosts } = this.#networkState(id);
     const changes = policy.refresh(id, hasPolicy(record), endpoints.values());
     for (const endpoint of changes.endpoints) {
-      touched?.touchOnAll(participants.keys(), 'endpoints', endpoint.id);
+      touched?.touchOnAll(hosts.withAddresses, 'endpoints', endpoint.id);
       this.#services.endpointChanged(endpoint);
     }
-    for (const hostId of participants.keys()) touched?.touchAll(hostId, 'rules', changes.rules);
-    for (const hostId of entryHosts) touched?.touchAll(hostId, 'rules', changes.entryRules);
+    for (const hostId of hosts.withAddresses) touched?.touchAll(hostId, 'rules', changes.rules);
+    for (const hostId of hosts.withPorts) touched?.touchAll(hostId, 'rules', changes.entryRules);
     this.#left.networks.add(id);
   }
 
@@ -308,7 +322,7 @@ export class CommittedState<
     if (before !== undefined) {
       const { networkId, host } = before;
       const network = this.#networkState(networkId);
-      touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
+      touched?.touchOnAll(network.hosts.withAddresses, 'endpoints', id);
       this.#kept.delete(id);
       if (network.removeKept(before)) this.#participate('part', host, networkId, touched);
       if (network.dependsOn(before)) this.#refreshNetwork(networkId, touched);
@@ -321,8 +335,22 @@ export class CommittedState<
     this.#kept.set(id, record);
     if (network.addKept(record)) this.#participate('meet', record.host, record.networkId, touched);
     if (network.dependsOn(record)) this.#refreshNetwork(record.networkId, touched);
-    touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
+    touched?.touchOnAll(network.hosts.withAddresses, 'endpoints', id);
     this.#services.endpointChanged(record);
+  }
+
+  /** Changes no share: the other hosts have dropped the endpoint, and its own host is told to. */
+  #putDetached(id: string, place: Place | undefined): void {
+    const before = this.#detached.get(id);
+    if (before !== undefined) {
+      this.#detached.delete(id);
+      const network = this.#networkState(before.networkId);
+      network.hosts.change(before.host, 'detached', -1);
+      if (network.isEmpty) this.#left.networks.add(before.networkId);
+    }
+    if (place === undefined) return;
+    this.#detached.set(id, place);
+    this.#networkState(place.networkId).hosts.change(place.host, 'detached', 1);
   }
 
   /** Enters it under its names, in its services and in its host's hashes. */
@@ -362,7 +390,7 @@ export class CommittedState<
     network.remove(before);
     network.endpoints.set(after.id, after);
     this.#endpoints.set(after.id, after);
-    touched?.touchOnAll(network.participants.keys(), 'endpoints', after.id);
+    touched?.touchOnAll(network.hosts.withAddresses, 'endpoints', after.id);
   }
 
   #addEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
@@ -370,13 +398,13 @@ export class CommittedState<
     const network = this.#networkState(networkId);
     this.#endpoints.set(id, endpoint);
     if (network.add(endpoint)) this.#participate('meet', hostId, networkId, touched);
-    touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
+    touched?.touchOnAll(network.hosts.withAddresses, 'endpoints', id);
   }
 
   #removeEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
     const { id, networkId, host: hostId } = endpoint;
     const network = this.#networkState(networkId);
-    touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
+    touched?.touchOnAll(network.hosts.withAddresses, 'endpoints', id);
     this.#endpoints.delete(id);
     if (network.remove(endpoint)) this.#participate('part', hostId, networkId, touched);
     this.#left.networks.add(networkId);
@@ -389,20 +417,20 @@ export class CommittedState<
     const network = this.#networkState(networkId);
     host.networks[verb === 'meet' ? 'add' : 'delete'](networkId);
     network.touchAll(hostId, networkId, touched);
-    for (const other of network.participants.keys()) {
+    for (const other of network.hosts.withAddresses) {
       host[verb](this.#hostState(other), touched);
       this.#hostState(other)[verb](host, touched);
     }
     this.#left.networks.add(networkId);
-    for (const other of network.entryHosts) host[verb](this.#hostState(other), touched);
+    for (const other of network.hosts.withPorts) host[verb](this.#hostState(other), touched);
     this.#refreshNetwork(networkId, touched);
   }
 
   #refreshNetwork(networkId: string, touched?: TouchedByHost): void {
     const network = this.#networkState(networkId);
     if (!network.refresh((hostId) => this.host(hostId))) return;
-    touched?.touchOnAll(network.participants.keys(), 'networks', networkId);
-    touched?.touchOnAll(network.entryHosts, 'networks', networkId);
+    touched?.touchOnAll(network.hosts.withAddresses, 'networks', networkId);
+    touched?.touchOnAll(network.hosts.withPorts, 'networks', networkId);
   }
 
   #serviceState(networkId: string, name: string): ServiceState<Endpoint, Service, Ports> {

@@ -305,8 +305,16 @@ export type StateChange<
   | { readonly kind: 'network'; readonly id: string; readonly record: Network | null }
   | { readonly kind: 'host'; readonly id: string; readonly record: Host | null }
   | { readonly kind: 'endpoint'; readonly id: string; readonly record: Endpoint | null }
-  /** The endpoint of a stopped container, whose addresses its host keeps. */
-  | { readonly kind: 'kept'; readonly id: string; readonly record: Endpoint | null }
+  /**
+   * The endpoint of a stopped container, whose addresses its host keeps. `detached`: the host does
+   * not keep them, but has yet to confirm that it has unplugged the endpoint.
+   */
+  | {
+      readonly kind: 'kept';
+      readonly id: string;
+      readonly record: Endpoint | null;
+      readonly detached?: Pick<EndpointFact, 'networkId' | 'host'> | undefined;
+    }
   | { readonly kind: 'service'; readonly id: string; readonly record: Service | null }
   | { readonly kind: 'ports'; readonly id: string; readonly record: Ports | null }
   | { readonly kind: 'policy'; readonly id: string; readonly record: PolicyFact | null };

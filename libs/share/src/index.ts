@@ -11,7 +11,7 @@ export {
   type ServiceBackend,
 } from './services/backends';
 export * from './services/compose-labels';
-export { lackedForPorts, selects } from './services/entry-hosts';
+export { acceptedPorts, lackedForPorts, selects } from './services/entry-hosts';
 export * from './services/ignored-options';
 export * from './overlay/allowed-addresses';
 export * from './overlay/runtime-endpoints';
@@ -21,6 +21,7 @@ export { parseVariableNames } from './discovery/variable-names';
 export * from './declared-options';
 export * from './facts';
 export * from './held-addresses';
+export * from './network-hosts';
 export * from './stamp';
 export * from './policy/domains';
 export * from './policy/flows';
@@ -73,4 +74,4 @@ export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
 export { KeptShare } from './kept-share';
 export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';
 export { CommittedState } from './committed-state';
-export { hostLabel } from './host-labels';
+export { hostLabel, isTrustedKey } from './host-labels';

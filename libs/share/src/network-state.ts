@@ -24,6 +24,7 @@ import {
   sharedNetwork,
   usedAddressesOf,
 } from './items';
+import { NetworkHosts, reasonOfAttached, reasonOfKept, withTraffic } from './network-hosts';
 import { PolicyState } from './policy/policy-state';
 import { ServiceState, type Surroundings } from './services/service-state';
 import type { TouchedByHost } from './touched';
@@ -46,12 +47,7 @@ export class NetworkState<
   /** By name. */
   readonly services = new Map<string, ServiceState<Endpoint, Service, Ports>>();
   readonly policy = new PolicyState();
-  /** The hosts that accept a published port. */
-  readonly entryHosts = new Set<string>();
-  /** Number of attached and kept endpoints by host. Invariant: no count is zero. */
-  readonly participants = new Map<string, number>();
-  /** The same without the kept ones. */
-  readonly attached = new Map<string, number>();
+  readonly hosts = new NetworkHosts();
   /** Number of endpoints with an interface, by host. Invariant: no count is zero. */
   readonly interfaces = new Map<string, number>();
   /** Number of attached and kept endpoints by floating address. Invariant: no count is zero. */
@@ -71,8 +67,7 @@ export class NetworkState<
     this.#count(addHash, endpoint);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, 1);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, 1);
-    add(this.attached, endpoint.host, 1);
-    return add(this.participants, endpoint.host, 1) === 1;
+    return this.hosts.change(endpoint.host, reasonOfAttached(endpoint), 1);
   }
 
   /** Returns true if it was the host's last endpoint on the network. */
@@ -81,8 +76,7 @@ export class NetworkState<
     this.#count(subtractHash, endpoint);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, -1);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, -1);
-    add(this.attached, endpoint.host, -1);
-    return add(this.participants, endpoint.host, -1) === 0;
+    return this.hosts.change(endpoint.host, reasonOfAttached(endpoint), -1);
   }
 
   /** Like `add`, for a kept endpoint. */
@@ -90,7 +84,7 @@ export class NetworkState<
     this.kept.set(endpoint.id, endpoint);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, 1);
     this.keptHash = addHash(this.keptHash, hashEndpoint(keptEndpoint(endpoint)));
-    return add(this.participants, endpoint.host, 1) === 1;
+    return this.hosts.change(endpoint.host, reasonOfKept(endpoint), 1);
   }
 
   /** Like `remove`, for a kept endpoint. */
@@ -98,7 +92,7 @@ export class NetworkState<
     this.kept.delete(endpoint.id);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, -1);
     this.keptHash = subtractHash(this.keptHash, hashEndpoint(keptEndpoint(endpoint)));
-    return add(this.participants, endpoint.host, -1) === 0;
+    return this.hosts.change(endpoint.host, reasonOfKept(endpoint), -1);
   }
 
   /** Adds the service if it is new. */
@@ -111,21 +105,17 @@ export class NetworkState<
 
   /** Updates the shared item. Returns true if it has changed. */
   refresh(hostOf: (hostId: string) => HostFact | undefined): boolean {
-    const hosts: HostFact[] = [];
-    for (const hostId of [...this.participants.keys(), ...this.entryHosts]) {
-      const host = hostOf(hostId);
-      if (host !== undefined) hosts.push(host);
-    }
+    const { withAddresses, withPorts } = this.hosts;
+    const hosts = this.hosts.ids(withTraffic).flatMap((hostId) => hostOf(hostId) ?? []);
     const before = this.shared;
     this.shared = this.record && sharedNetwork(this.record, hosts);
-    if (this.shared && this.entryHosts.size > 0)
-      this.shared.entryHosts = [...this.entryHosts].sort();
+    if (this.shared && withPorts.size > 0) this.shared.entryHosts = [...withPorts].sort();
     const drained = hosts.flatMap(({ id, isTrafficDrained }) => (isTrafficDrained ? id : []));
-    if (this.shared && drained.length > 0) this.shared.drainedHosts = [...new Set(drained)].sort();
+    if (this.shared && drained.length > 0) this.shared.drainedHosts = drained.sort();
     if (this.shared && this.#floating.size > 0) this.shared.hasFloatingAddresses = true;
     if (this.shared && this.record?.discovery === true) {
-      const withEndpoints = hosts.filter(({ id }) => this.participants.has(id));
-      Object.assign(this.shared, discoveryFields(this.record, [...new Set(withEndpoints)]));
+      const withEndpoints = hosts.filter(({ id }) => withAddresses.has(id));
+      Object.assign(this.shared, discoveryFields(this.record, withEndpoints));
     }
     const routes = this.#routes();
     if (this.shared && routes.length > 0) this.shared.routes = routes;
@@ -178,7 +168,7 @@ export class NetworkState<
   get isEmpty(): boolean {
     return (
       (this.record ?? this.policy.record) === undefined &&
-      this.participants.size === 0 &&
+      this.hosts.size === 0 &&
       this.services.size === 0
     );
   }
@@ -194,12 +184,10 @@ export function hasInterface({ sandbox, engine }: Partial<EndpointFact>): boolea
   return sandbox !== undefined || engine !== undefined;
 }
 
-/** Returns the new count. */
-function add(counts: Map<string, number>, hostId: string, by: 1 | -1): number {
+function add(counts: Map<string, number>, hostId: string, by: 1 | -1): void {
   const count = (counts.get(hostId) ?? 0) + by;
   if (count === 0) counts.delete(hostId);
   else counts.set(hostId, count);
-  return count;
 }
 
 /** What the endpoint's own host adds to its digest, since it also knows the sandbox. */

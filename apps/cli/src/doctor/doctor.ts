@@ -14,6 +14,7 @@ import {
   type HostDescription,
 } from '@skein/install';
 import { commandName, readText } from '@skein/machine';
+import { withAddresses } from '@skein/share';
 import { managerFile, type GatewayAddress } from '../client/address';
 import { Api } from '../client/api';
 import type { Session } from '../framework/session';
@@ -48,7 +49,13 @@ import {
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from '../backup/recovery-key';
 import { limitMs } from './time-limits';
-import { bigTcpFindings, featureFindings, mtuFindings, wireguardFindings } from './underlay-checks';
+import {
+  bigTcpFindings,
+  featureFindings,
+  mtuFindings,
+  stageFindings,
+  wireguardFindings,
+} from './underlay-checks';
 import { checkServices } from './unit-checks';
 import { versionFindings } from './version-checks';
 import { hostOfUrl } from './probes';
@@ -391,7 +398,11 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
   const known = await api.list('/v1/networks', 'networks');
   const upIds = new Set(up.map(({ id }) => id));
   for (const network of known) {
-    const { id, name, hosts: taking } = network;
+    const { id, name, hostsWithoutEndpoints = {} } = network;
+    // The other hosts do not get each endpoint.
+    const taking = network.hosts.filter((host) =>
+      withAddresses.includes(hostsWithoutEndpoints[host] ?? 'endpoints'),
+    );
     const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
       network: id,
     });
@@ -409,6 +420,7 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
   }
   hints.push(...(await removedOptionFindings(api, known)));
   hints.push(...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost));
+  hints.push(...stageFindings(known, everyHost));
   // The check of the hosts has named these errors.
   const hasErrors = everyHost.some(({ faults = [] }) => faults.some(isProgrammingError));
   if (hasErrors || findings.length > 0) return [...findings, ...hints];
@@ -430,7 +442,8 @@ async function overlay(
   const faulty = pairs.filter(({ state }) => state !== 'ok');
   if (pairs.length === 0) {
     const spanning = (await api.list('/v1/networks', 'networks')).some(
-      (network) => network.hosts.filter((id) => up.has(id)).length > 1,
+      ({ hosts: ids, hostsWithoutEndpoints = {} }) =>
+        ids.filter((id) => up.has(id) && !Object.hasOwn(hostsWithoutEndpoints, id)).length > 1,
     );
     if (!spanning) return [finding('overlay', 'ok', 'no network spans hosts yet')];
     const detail =

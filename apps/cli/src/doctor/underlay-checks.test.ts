@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
+import { bigTcpFindings, mtuFindings, stageFindings, wireguardFindings } from './underlay-checks';
 
 function findingsOf(mtu: number | undefined, underlays: number[]): string[] {
   const hosts = underlays.map((underlayMtu, at) => ({
@@ -85,4 +85,27 @@ it('warns of wireguard-go on the hosts that encrypt, and names those that can’
     { state: 'warning', detail: expect.stringContaining('runs on program as wireguard-go') },
     { state: 'warning', detail: expect.stringMatching(/^is missing on without, .* wireguard-go$/) },
   ]);
+});
+
+it.each([
+  ['up', "h2 has only spare addresses: run 'skein host drain h2'"],
+  [
+    'down',
+    "h2 is down and has only spare addresses: start h2, or if it is lost for good, run 'skein host remove h2'",
+  ],
+] as const)('says how a host that is %s and has only spares leaves a network', (state, text) => {
+  const hosts = [
+    { id: 'h1', name: 'h1', vtep: '192.0.2.1', underlayMtu: 1_500, state: 'up' as const },
+    { id: 'h2', name: 'h2', vtep: '192.0.2.2', underlayMtu: 1_400, state },
+  ];
+  const network = {
+    name: 'web',
+    hosts: ['h1', 'h2'],
+    hostsWithoutEndpoints: { h2: 'spares' },
+    encrypted: true,
+    encryptionStage: 'preparing',
+  } satisfies Parameters<typeof mtuFindings>[0][number];
+  const named = [{ detail: expect.stringContaining(text) }];
+  expect(mtuFindings([network], hosts)).toMatchObject(named);
+  expect(stageFindings([network], hosts)).toMatchObject(state === 'down' ? named : []);
 });

@@ -1,5 +1,5 @@
-// The checks of `skein doctor` about the underlay of hosts: whether it limits the MTU of a network, whether it could use BIG TCP, and
-// what runs WireGuard.
+// The checks of `skein doctor` about the underlay of hosts: whether it limits the MTU of a network,
+// whether it could use BIG TCP, what runs WireGuard, and which hosts keep a network from using it.
 
 import type { Feature, HostView, NetworkView } from '@skein/contracts';
 import {
@@ -13,15 +13,24 @@ import {
 } from '@skein/share';
 import { programCost } from '../machine/wireguard-cost';
 import { run, type Finding } from './finding';
+import { leavingText } from '../output/network-hosts';
 import { lackTexts, listed } from '../output/texts';
 
-type Network = Pick<NetworkView, 'name' | 'mtu' | 'effectiveMtu' | 'hosts'> & Encryption;
-type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu' | 'pathMtus'>;
+type Network = Pick<
+  NetworkView,
+  'name' | 'mtu' | 'effectiveMtu' | 'hosts' | 'hostsWithoutEndpoints'
+> &
+  Encryption;
+type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu' | 'pathMtus'> &
+  Partial<Pick<HostView, 'state'>>;
+
+const maxWaysOut = 3;
 
 export function mtuFindings(networks: readonly Network[], hosts: readonly Host[]): Finding[] {
   const byId = new Map(hosts.map((host) => [host.id, host]));
   return networks.flatMap((network) => {
-    const own = network.hosts.flatMap((id) => byId.get(id) ?? []);
+    const hasTraffic = (id: string) => network.hostsWithoutEndpoints?.[id] !== 'detached';
+    const own = network.hosts.filter(hasTraffic).flatMap((id) => byId.get(id) ?? []);
     return mtuFinding(network, own) ?? [];
   });
 }
@@ -50,13 +59,14 @@ function mtuFinding(network: Network, hosts: readonly Host[]): Finding | undefin
   const { hosts: tight, text: underlay } =
     paths.length > 0 ? blame(paths) : { hosts: small, text: `the underlay of ${named(small)}` };
   const check = `network ${name}`;
+  const ways = waysOut(network, tight);
   if (fullSizeOf({ mtu: used, pathMtu: least }) < used) {
-    const detail = `has an MTU of ${used}, the least for IPv6 and for older agents, but ${underlay} supports only ${least}: TCP adapts, and other large packets are fragmented or lost`;
+    const detail = `has an MTU of ${used}, the least for IPv6 and for older agents, but ${underlay} supports only ${least}: TCP adapts, and other large packets are fragmented or lost${ways}`;
     return { check, state: 'warning', detail };
   }
   if (mtu === undefined) {
     const others = paths.length > 0 ? 'the links of its hosts' : 'other hosts';
-    const detail = `has an MTU of ${least} because of ${underlay}; ${others} support ${most}`;
+    const detail = `has an MTU of ${least} because of ${underlay}; ${others} support ${most}${ways}`;
     return { check, state: 'warning', detail };
   }
   // A sender's kernel reports a frame that its own underlay can't carry. A frame that is too large for another host is dropped silently by a switch.
@@ -70,6 +80,27 @@ function mtuFinding(network: Network, hosts: readonly Host[]): Finding | undefin
     hosts: tight.map(({ id }) => id),
     remedy: [run(`skein network update ${name} --mtu auto`)],
   };
+}
+
+/** Returns how those of the hosts leave the network that are down, or have no endpoints in it. */
+function waysOut(network: Network, hosts: readonly Host[]): string {
+  const texts = hosts.flatMap((host) => leavingText(network, host) ?? []);
+  return texts
+    .slice(0, maxWaysOut)
+    .map((text) => `. ${text}`)
+    .join('');
+}
+
+/** A change of encryption goes on only when all hosts of the network have confirmed its stage. */
+export function stageFindings(networks: readonly Network[], hosts: readonly Host[]): Finding[] {
+  const down = hosts.filter(({ state }) => state === 'down');
+  return networks.flatMap((network): Finding[] => {
+    const { name, encrypted, encryptionStage: stage } = network;
+    const awaited = stage ? down.filter(({ id }) => network.hosts.includes(id)) : [];
+    if (awaited.length === 0) return [];
+    const detail = `is not ${encrypted ? 'encrypted' : 'clear'} yet: the stage ${stage} waits for ${named(awaited)}${waysOut(network, awaited)}`;
+    return [{ check: `network ${name}`, state: 'warning', detail }];
+  });
 }
 
 /** Hosts without BIG TCP work well, so this is only advice. */

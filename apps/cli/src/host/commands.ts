@@ -61,7 +61,7 @@ export function registerHostCommands(program: SkeinCommand): void {
     .runs(() => import('./host-drain'), 'undrain');
   host
     .command('networks <host>')
-    .description('list the networks that a host has endpoints on')
+    .description('list the networks that a host belongs to')
     .examples('skein host networks h1')
     .lists(load, 'networks');
   host

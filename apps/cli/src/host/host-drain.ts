@@ -3,6 +3,7 @@
 import { counted, formatDuration, parseDuration } from '@skein/cli-output';
 import type { HostBackends, HostFault, HostView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+import { leavingRemedy } from '@skein/share';
 import { NotYet, poll, within } from '../client/poll';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
@@ -29,6 +30,8 @@ export async function drain(session: Session, host: string, options: DrainOption
   if (!traffic) {
     const held = holdingsText(out, done.remaining, 'it has no endpoints left');
     out.show(done, () => `${name} accepts no new endpoints\n${held}`);
+    if (done.host.state === 'down' && done.remaining.networks.length > 0)
+      out.note(`It is down, so it stays in its networks: ${leavingRemedy(name, 'spares', true)}`);
     if (isTrafficDrained === undefined && done.remaining.counts.endpoints > 0)
       out.note(
         `Its containers still get traffic. To move that: skein host drain ${name} --traffic`,

@@ -7,6 +7,7 @@ import { stderr } from '@skein/machine';
 import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
 import { labelChanges } from '../framework/command-options';
 import { demandConsent, type Session } from '../framework/session';
+import { onlyText } from '../output/network-hosts';
 import { labelsText, lackTexts, warn } from '../output/texts';
 import { advice } from './manager-advice';
 
@@ -194,7 +195,11 @@ export function holdingsText(
   held: HostHoldings | undefined,
   nothing: string,
 ): string {
-  if (held === undefined || held.counts.endpoints === 0) return nothing;
+  const others = (held?.networks ?? []).flatMap(({ name, reason }) =>
+    reason ? `${name} (${onlyText(reason)})` : [],
+  );
+  const also = others.length > 0 ? `\nIt is still a host of ${others.join(', ')}` : '';
+  if (held === undefined || held.counts.endpoints === 0) return `${nothing}${also}`;
   const rows = held.endpoints.map((each) => [
     each.network,
     each.name,
@@ -207,13 +212,18 @@ export function holdingsText(
     `${counted(names, 'name')} on ${counted(networks, 'network')}`;
   const more = endpoints - held.endpoints.length;
   const tail = more > 0 ? `\n… and ${counted(more, 'more endpoint')}` : '';
-  return `${out.table(['network', 'endpoint', 'addresses', 'names'], rows, nothing)}${tail}\n\n${counts}`;
+  return `${out.table(['network', 'endpoint', 'addresses', 'names'], rows, nothing)}${tail}\n\n${counts}${also}`;
 }
 
 export async function networks({ api, out }: Session, host: string) {
   const found = await api.get('/v1/hosts/{host}/networks', { host });
   out.show(found, () => {
-    const rows = found.networks.map((each) => [each.name, each.id, each.vni, each.endpoints]);
+    const rows = found.networks.map(({ name, id, vni, endpoints, reason }) => [
+      name,
+      id,
+      vni,
+      reason ? `0 (${onlyText(reason)})` : endpoints,
+    ]);
     const shown = out.table(
       ['name', 'id', 'vni', 'endpoints'],
       rows,

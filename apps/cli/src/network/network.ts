@@ -5,6 +5,7 @@ import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { heldText, type HostOptions } from '@skein/share';
 import { subnetUsage } from '../client/subnet-usage';
+import { downHostAdvice, hostsText } from '../output/network-hosts';
 import { labelsText, programmedText, warn } from '../output/texts';
 import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
@@ -97,12 +98,13 @@ export async function update(session: Session, network: string, options: UpdateO
   const body = { ...rest, mtu: mtu === 'auto' ? null : mtu, labels };
   const made = await change(session, network, body, wait);
   if (options.encrypted !== undefined && made.encryptionStage !== undefined && wait !== 0) {
-    const hosts = made.behind.length > 0 ? made.behind.join(', ') : 'its hosts';
+    const hosts = made.behind.length > 0 ? hostsText(made, made.behind) : 'its hosts';
     const message = `Network ${made.name} is not ${made.encrypted ? 'encrypted' : 'clear'} yet: the stage ${made.encryptionStage} waits for ${hosts}`;
-    const hint = 'The cluster keeps trying, and traffic goes on. Repeat the command to wait.';
+    const hint = `The cluster keeps trying, and traffic goes on. Repeat the command to wait. ${downHostAdvice}`;
     throw new SkeinError('deadline_exceeded', message, { facts: { hint, hosts: made.behind } });
   }
   session.out.show(made, () => describe(made, made.behind));
+  if (made.behind.length > 0 && wait !== 0) session.out.note(downHostAdvice);
   if ((options.policy ?? options.confined) !== undefined) await warnOfPolicy(session, made);
 }
 
@@ -265,7 +267,7 @@ function describe(
     ['labels', labelsText(network.labels)],
     ['endpoints', network.endpoints],
     ...pools.map((text) => ['addresses', text] as const),
-    ['hosts', network.hosts.join(', ')],
+    ['hosts', hostsText(network, network.hosts)],
     ['created', `${time(network.created.at)} by ${network.created.request}`],
     ['revision', network.revision],
     ['programmed', behind && programmedText(behind)],

@@ -4,6 +4,7 @@ import type { changePolicyContract, ReplyOf } from '@skein/contracts';
 import { colors, counted } from '@skein/cli-output';
 import { policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../framework/session';
+import { downHostAdvice } from '../output/network-hosts';
 import { coverageNotes, flowTable } from './flows';
 import { invalidOption } from '../framework/invalid-field';
 import { warn } from '../output/texts';
@@ -126,7 +127,8 @@ function summary(
   if (dryRun) return `dry run, nothing was changed: ${network} would have ${rules}`;
   const same = added.length + removed.length === 0 ? 'nothing to change: ' : '';
   const at = `${same}${network} has ${rules} at revision ${revision}`;
-  if (behind.length > 0) return `${at}, ${colors.yellow('not confirmed by')} ${behind.join(', ')}`;
+  if (behind.length > 0)
+    return `${at}, ${colors.yellow('not confirmed by')} ${behind.join(', ')}\n${downHostAdvice}`;
   return policy === 'allow'
     ? at
     : `${at}, ${policy === 'deny' ? 'enforced' : 'audited'} on all hosts`;

@@ -282,8 +282,7 @@ export class HostsController {
   }
 
   @Route('GET', '/v1/hosts/{host}/networks', {
-    summary:
-      'Lists the networks that a host has endpoints on, and the revision that it has programmed.',
+    summary: 'Lists the networks that a host belongs to, and the revision that it has programmed.',
     role: 'viewer',
     params: hostParams,
     returns: 'Networks of the host.',

@@ -21,7 +21,10 @@ const context = (): RequestContext => ({
 const host = (id: string, features?: string[]): Promise<unknown> =>
   store.put({ key: keys.host(id), value: JSON.stringify({ id, name: id, features }) });
 const attach = (id: string): Promise<unknown> =>
-  store.put({ key: keys.endpoint(networkId, `on-${id}`), value: JSON.stringify({ host: id }) });
+  store.put({
+    key: keys.endpoint(networkId, `on-${id}`),
+    value: JSON.stringify({ id: `on-${id}`, host: id }),
+  });
 const add = (cidr: string): Promise<unknown> =>
   catalog.addSubnet({ network: 'web', subnet: { cidr } }, context()).then(
     () => 'added',

@@ -1,4 +1,4 @@
-// Checks, before a network is changed, that the hosts of its endpoints can follow the change.
+// Checks, before a network is changed, that its hosts can follow the change.
 
 import { unwrittenSince } from '@skein/basics';
 import {
@@ -10,13 +10,26 @@ import {
   isChosen,
   keys,
   SkeinError,
-  type EndpointRecord,
   type HostRecord,
   type NetworkRecord,
 } from '@skein/contracts';
 import type { Plan } from '@skein/ipam';
-import { leastIpv6Mtu, mtuIn, takesSmallMtu, usesTunnel } from '@skein/share';
+import {
+  hostReasonSchema,
+  hostReasonTexts,
+  lackedForPorts,
+  leastIpv6Mtu,
+  leavingRemedy,
+  mtuIn,
+  takesSmallMtu,
+  usesTunnel,
+  withAddresses,
+  withTraffic,
+  type HostReason,
+  type NetworkHosts,
+} from '@skein/share';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
+import { readNetworkHosts } from './read-network-hosts';
 
 export interface Reading {
   readonly store: Store;
@@ -25,14 +38,25 @@ export interface Reading {
 
 interface Demand {
   readonly failsOn: (host: HostRecord) => boolean;
-  /** Which endpoints make their host count. Default: all. */
-  readonly concerns?: (endpoint: EndpointRecord) => boolean;
+  /** Which reasons to be a host of the network make this host count. Default: all. */
+  readonly reasonsOf?: (host: HostRecord) => readonly HostReason[];
   readonly refusal: (hosts: readonly HostRecord[]) => SkeinError;
 }
 
+interface Obstacle {
+  readonly host: HostRecord;
+  readonly reason: HostReason;
+  /** The host is up and has only spares, so the registry can take them back. */
+  readonly givesWay: boolean;
+}
+
+/** Of a longer list, an operator would act on the first few anyway. */
+const maxRemedies = 3;
+
 /**
- * Throws an error with the hosts that prevent the plan's change of the network. Otherwise returns the plan, which then fails if such
- * a host gets an endpoint before the commit. Hosts that are down count too: their containers may still run.
+ * Throws an error with the hosts that prevent the plan's change of the network. Otherwise returns
+ * the plan, which then fails if such a host joins the network before the commit. Hosts that are
+ * down count too: their containers may still run.
  */
 export async function demandOfHosts(
   before: NetworkRecord,
@@ -44,21 +68,52 @@ export async function demandOfHosts(
   if (demands.length === 0) return plan;
   const { kvs, revision } = await readAll(store, { prefix: keys.hosts }, options);
   const hosts = kvs.map((kv) => parseValue<HostRecord>(kv));
-  const unlessWritten = (prefix: string): Plan<NetworkRecord> => {
-    const compare = [...transaction.compare, unwrittenSince(prefix, revision)];
+  const unlessWritten = (prefixes: readonly string[]): Plan<NetworkRecord> => {
+    const unwritten = prefixes.map((prefix) => unwrittenSince(prefix, revision));
+    const compare = [...transaction.compare, ...unwritten];
     return { ...plan, transaction: { ...transaction, compare } };
   };
   // Usually all hosts can follow, and the endpoints need not be read.
-  if (!demands.some(({ failsOn }) => hosts.some(failsOn))) return unlessWritten(keys.hosts);
-  const prefix = keys.endpoints(after.id);
-  const found = await readAll(store, { prefix, revision }, options);
-  const endpoints = found.kvs.map((kv) => parseValue<EndpointRecord>(kv));
-  for (const { failsOn, concerns = () => true, refusal } of demands) {
-    const used = new Set(endpoints.filter(concerns).map(({ host }) => host));
-    const blocking = hosts.filter((host) => used.has(host.id) && failsOn(host));
-    if (blocking.length > 0) throw refusal(blocking);
+  if (!demands.some(({ failsOn }) => hosts.some(failsOn))) return unlessWritten([keys.hosts]);
+  const read = await readNetworkHosts(store, { network: before, hosts, revision }, options);
+  const unmet = demands
+    .map((demand) => ({ demand, obstacles: obstaclesTo(demand, hosts, read.found) }))
+    .filter(({ obstacles }) => obstacles.length > 0);
+  for (const { demand, obstacles } of unmet) {
+    const staying = obstacles.filter(({ givesWay }) => !givesWay);
+    if (staying.length > 0) throw explained(demand, staying);
   }
-  return unlessWritten(prefix);
+  const [first] = unmet;
+  if (first === undefined) return unlessWritten([keys.hosts, ...read.prefixes]);
+  const ids = unmet.flatMap(({ obstacles }) => obstacles.map(({ host }) => host.id));
+  throw explained(first.demand, first.obstacles, { hostsWithOnlySpares: [...new Set(ids)] });
+}
+
+function obstaclesTo(
+  demand: Demand,
+  hosts: readonly HostRecord[],
+  found: NetworkHosts,
+): Obstacle[] {
+  return hosts.filter(demand.failsOn).flatMap((host) => {
+    const reasons = demand.reasonsOf?.(host) ?? hostReasonSchema.options;
+    const others = reasons.filter((reason) => reason !== 'spares');
+    const reason = found.reasonOf(host.id, others) ?? found.reasonOf(host.id, reasons);
+    if (reason === undefined) return [];
+    return { host, reason, givesWay: reason === 'spares' && host.state === 'up' };
+  });
+}
+
+/** Adds to the refusal what each host has in the network, and how it leaves the network. */
+function explained(demand: Demand, obstacles: readonly Obstacle[], more: object = {}): SkeinError {
+  const { code, message, field, facts } = demand.refusal(obstacles.map(({ host }) => host));
+  const remedies = obstacles.slice(0, maxRemedies).map(({ host: { name, state }, reason }) => {
+    const remedy = leavingRemedy(name, reason, state === 'down');
+    return `Host ${name} has ${hostReasonTexts[reason]} in the network: ${remedy}`;
+  });
+  return new SkeinError(code, [message, ...remedies].join('. '), {
+    ...(field !== undefined && { field }),
+    facts: { ...facts, ...more },
+  });
 }
 
 function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string): Demand[] {
@@ -66,6 +121,11 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
     .filter(({ isNeededBy }) => isNeededBy(after) && !isNeededBy(before))
     .map((need): Demand => ({
       failsOn: (host) => !featuresOf(host).includes(need.feature),
+      // Without some features, a host would stop accepting the network's ports.
+      reasonsOf: (host) =>
+        lackedForPorts(host, after).some((feature) => feature === need.feature)
+          ? withTraffic
+          : withAddresses,
       refusal: (hosts) => featureMissing(after, need, hosts, field),
     }));
   const { name, mtu } = after;
@@ -75,6 +135,7 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
   ) {
     demands.push({
       failsOn: (host) => mtuIn(after, host) < mtu,
+      reasonsOf: () => withTraffic,
       refusal: (hosts) => {
         const most = Math.min(...hosts.map((host) => mtuIn(after, host)));
         const message = `An MTU of ${mtu} is too large for the underlay of ${hostNames(hosts)}: network ${name} can have ${most} at most`;
@@ -85,6 +146,7 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
   if (mtu !== undefined && mtu !== before.mtu && mtu < leastIpv6Mtu) {
     demands.push({
       failsOn: (host) => !takesSmallMtu(host),
+      reasonsOf: () => withTraffic,
       refusal: (hosts) => {
         const message = `An MTU below ${leastIpv6Mtu} needs a newer agent on ${hostNames(hosts)}: upgrade it first`;
         return refusal('feature_missing', message, 'mtu', hosts);
@@ -94,9 +156,10 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
   if (after.labels[hostsLabel] !== before.labels[hostsLabel]) {
     demands.push({
       failsOn: (host) => isChosen(before, host) && !isChosen(after, host),
-      concerns: ({ engine, container }) => (engine ?? container) !== undefined,
+      // The label concerns only container runtimes.
+      reasonsOf: () => ['containers', 'stopped', 'spares'],
       refusal: (hosts) => {
-        const message = `The label ${hostsLabel} would exclude ${hostNames(hosts)}, where containers use network ${name}: disconnect them first`;
+        const message = `The label ${hostsLabel} would exclude ${hostNames(hosts)} from network ${name}`;
         return refusal('network_in_use', message, `labels.${hostsLabel}`, hosts);
       },
     });
@@ -105,7 +168,7 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
     demands.push({
       failsOn: ({ state }) => state === 'down',
       refusal: (hosts) => {
-        const message = `Network ${name} cannot be fenced while it has endpoints on hosts that are down: bring back or remove ${hostNames(hosts)}`;
+        const message = `Network ${name} cannot be fenced while some of its hosts are down: ${hostNames(hosts)}`;
         return refusal('host_not_up', message, 'onHostLoss', hosts);
       },
     });
@@ -114,7 +177,7 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
     demands.push({
       failsOn: ({ state }) => state === 'down',
       refusal: (hosts) => {
-        const message = `Network ${name} cannot be encrypted while it has endpoints on hosts that are down: bring back or remove ${hostNames(hosts)}`;
+        const message = `Network ${name} cannot be encrypted while some of its hosts are down: ${hostNames(hosts)}`;
         return refusal('host_not_up', message, 'encrypted', hosts);
       },
     });

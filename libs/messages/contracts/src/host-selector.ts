@@ -1,20 +1,33 @@
 // Decides which hosts' container engines may use a network.
 
-import { hostLabel } from '@skein/share';
+import { hostLabel, isTrustedKey } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
 /** Label of a network that selects hosts: `key=value` or `key`, separated by commas. All must match. */
 export const hostsLabel = 'hosts';
 
-export function isChosen(
-  { labels }: Pick<NetworkRecord, 'labels'>,
-  host: Pick<HostRecord, 'labels' | 'trustedLabels'>,
-): boolean {
-  const selector = labels[hostsLabel];
-  if (selector === undefined) return true;
-  return selector.split(',').every((part) => {
-    const [key = '', ...value] = part.trim().split('=');
-    const found = hostLabel(host, key);
-    return found !== undefined && (value.length === 0 || found === value.join('='));
-  });
+type Network = Pick<NetworkRecord, 'labels'>;
+type Host = Pick<HostRecord, 'labels' | 'trustedLabels'>;
+
+export function isChosen(network: Network, host: Host): boolean {
+  return termsOf(network).every((term) => matches(term, host));
+}
+
+export function demandsTrust(network: Network): boolean {
+  return termsOf(network).some(isTrustedKey);
+}
+
+/** Whether the host has the trusted labels that the network demands. Only those protect it. */
+export function isTrusted(network: Network, host: Host): boolean {
+  return termsOf(network).every((term) => !isTrustedKey(term) || matches(term, host));
+}
+
+function termsOf({ labels }: Network): string[] {
+  return labels[hostsLabel]?.split(',').map((term) => term.trim()) ?? [];
+}
+
+function matches(term: string, host: Host): boolean {
+  const [key = '', ...value] = term.split('=');
+  const found = hostLabel(host, key);
+  return found !== undefined && (value.length === 0 || found === value.join('='));
 }

@@ -1,6 +1,7 @@
 // Requests to `registry` about hosts: registration, heartbeats, status, draining and removal.
 
 import * as z from 'zod';
+import { hostReasonSchema } from '@skein/share';
 import { defineContract, type ReplyOf } from './contract';
 import { agentFaultSchema, hostFaultSchema, maxListedFaults } from './faults';
 import {
@@ -229,6 +230,8 @@ export const hostHoldingsSchema = z.object({
       name: nameSchema,
       onHostLoss: z.enum(['keep', 'fence']),
       endpoints: z.int(),
+      /** Why it is a host of the network, if it has no endpoints there. */
+      reason: hostReasonSchema.optional(),
     }),
   ),
   /** At most `maxListedHoldings`. `counts` includes all. */
@@ -348,15 +351,21 @@ export const updateHostContract = defineContract({
 export const hostNetworksContract = defineContract({
   service,
   verb: 'host-networks',
-  description:
-    'Lists the networks that a host has endpoints on, and the revision that it has programmed.',
+  description: 'Lists the networks of a host, and the revision that it has programmed.',
   request: z.strictObject({ host: referenceSchema }),
   reply: z.object({
     host: idSchema,
     programmed: revisionSchema,
     revision: revisionSchema,
     networks: z.array(
-      z.object({ id: idSchema, name: nameSchema, vni: z.int(), endpoints: z.int() }),
+      z.object({
+        id: idSchema,
+        name: nameSchema,
+        vni: z.int(),
+        endpoints: z.int(),
+        /** Why it is a host of the network, if it has no endpoints there. */
+        reason: hostReasonSchema.optional(),
+      }),
     ),
   }),
   idempotent: true,

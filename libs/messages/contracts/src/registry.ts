@@ -1,6 +1,7 @@
 // Requests to `registry`: networks, endpoints and the event history.
 
 import * as z from 'zod';
+import { hostReasonSchema } from '@skein/share';
 import { defineContract } from './contract';
 import { eachOf } from './each-contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';
@@ -28,8 +29,10 @@ const service = 'registry';
 export const networkViewSchema = networkRecordSchema.extend({
   revision: revisionSchema,
   endpoints: z.int(),
-  /** Ids of the hosts with endpoints in the network. */
+  /** Ids of its hosts: those with endpoints, and those of `hostsWithoutEndpoints`. */
   hosts: z.array(idSchema),
+  /** By id: why each of the other hosts belongs to the network. */
+  hostsWithoutEndpoints: z.record(z.string(), hostReasonSchema).optional(),
   /** The MTU of its interfaces: `mtu`, or the largest that all its hosts support. Absent: it has neither `mtu` nor hosts. */
   effectiveMtu: z.int().optional(),
   /** The address behind each of its `routes` whose endpoint is attached. */

@@ -80,6 +80,9 @@ export const keys = {
   /** The options that a host's Compose files have given to networks. */
   declaredOptions: (hostId: string) => `${stateRoot}declared-options/${hostId}`,
   allDeclaredOptions: `${stateRoot}declared-options/`,
+  /** When each host last had a container in a network with spares. */
+  lastUses: (networkId: string) => `${stateRoot}last-uses/${networkId}`,
+  allLastUses: `${stateRoot}last-uses/`,
   hostIdentity: (hostId: string) => `${stateRoot}host-identity/${hostId}`,
   hostIdentities: `${stateRoot}host-identity/`,
   removedHost: (hostId: string) => `${stateRoot}removed-host/${hostId}`,

@@ -134,7 +134,7 @@ interface Counts {
 function countOn(state: FreshView['state'], networkId: string, hostId: string): Counts {
   let endpoints = 0;
   for (const each of state.networksOf(hostId)) {
-    endpoints += state.attachedIn(each).get(hostId) ?? 0;
+    endpoints += state.endpointsOn(each, hostId);
   }
   return { endpoints, interfaces: state.interfacesOn(networkId, hostId) };
 }

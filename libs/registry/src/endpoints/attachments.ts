@@ -18,6 +18,7 @@ import {
 import { within, type RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import { unchanged, type Time } from '@skein/basics';
+import { withAddresses } from '@skein/share';
 import { outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
 import {
@@ -152,7 +153,7 @@ export class Attachments {
     const { view, handshakes } = this.#options;
     const revision = latestRevision(endpoints);
     const from = endpoints.map(({ host }) => host);
-    const hosts = () => [...view.state.participantsOf(networkId).keys(), ...from];
+    const hosts = () => [...view.state.hostsOf(networkId).ids(withAddresses), ...from];
     const settled = await handshakes.programmed(networkId, hosts, { from, revision, waitMs });
     const ids = new Set(endpoints.map(({ id }) => id));
     const faults = settled.faults.filter(({ endpointId }) => ids.has(endpointId));

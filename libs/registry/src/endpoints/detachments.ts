@@ -12,6 +12,7 @@ import {
 } from '@skein/contracts';
 import { within, type RequestContext } from '@skein/messaging';
 import { atMost, type Time } from '@skein/basics';
+import { withAddresses } from '@skein/share';
 import type { CommandFence } from '../command-fence';
 import type { Feeds, Programmed } from '../feeds/feeds';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
@@ -45,7 +46,7 @@ export class Detachments {
   async delete(request: DeleteRequest, context: RequestContext): Promise<Detached> {
     const { view, feeds, time, commands, release } = this.#options;
     const network = await view.findNetwork(request.network, context.deadline);
-    const hosts = [...view.state.participantsOf(network.id).keys()];
+    const hosts = view.state.hostsOf(network.id).ids(withAddresses);
     const known = view.endpoint(network.id, request.endpoint);
     if (known !== undefined) this.#demandSilent(network, known);
     // Invariant (P7): after `endpoint_not_found`, an attach with an unknown outcome must not create the endpoint.

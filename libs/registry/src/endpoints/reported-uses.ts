@@ -1,9 +1,11 @@
 // Takes a host's report of what it uses an address for (ADR 34). Under a valid grant, the newer use
-// is committed whatever else has changed, since its container already runs (P14). The exception is
-// a MAC that another running container has. The host then shows a fault, and repeats the report.
+// is committed whatever else has changed, since its container already runs (P14). The exceptions are
+// a MAC that another running container has, and a start on a host that the network does not trust.
+// The host then shows a fault, and repeats the report.
 
 import type { Time } from '@skein/basics';
 import {
+  isTrusted,
   keys,
   SkeinError,
   type EndpointRecord,
@@ -14,6 +16,7 @@ import type { RequestContext } from '@skein/messaging';
 import { allowedByLabel, stampOf } from '@skein/share';
 import { isRunning, judgeReport } from '@skein/uses';
 import { outdated, withAttempts } from '../attempts';
+import { demandEnrolled } from '../hosts/enrolments';
 import { keptRecord, resumesIn } from '../hosts/kept-endpoints';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
@@ -113,6 +116,9 @@ export class ReportedUses {
       await ownEndpoints.detach({ ...detach, waitMs: freeWithinMs }, context, [unchanged(host)]);
       return [];
     }
+    // Invariant (P13): a start on idle addresses is no way around a trusted label.
+    const isStart = isRunning(report) && view.state.kept(stored?.id ?? '') !== undefined;
+    if (isStart && !isTrusted(network, host)) demandEnrolled(network, host);
     // Invariant (P13): a claim gets only what the host could have asked for.
     if (state === 'starting' || verdict === 'claim') {
       const isNew = stored === undefined || stored.keptAs === 'spare';

@@ -1,7 +1,7 @@
 // Which hosts need the feature `routing` for an endpoint. Any host of a network may look for the holder of a floating address.
 
 import { featureMissing, featuresOf, needOf, type EndpointRecord } from '@skein/contracts';
-import { floatingAddressesOf } from '@skein/share';
+import { floatingAddressesOf, withAddresses } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 
@@ -17,7 +17,7 @@ export function demandRouting(
   const isFloating = floatingAddressesOf(endpoint).length > 0;
   const ids = new Set([
     endpoint.host,
-    ...(isFloating ? state.participantsOf(network.id).keys() : []),
+    ...(isFloating ? state.hostsOf(network.id).ids(withAddresses) : []),
   ]);
   const hosts = [...ids].flatMap((id) => state.host(id) ?? []);
   const lacking = hosts.filter((host) => !featuresOf(host).includes('routing'));

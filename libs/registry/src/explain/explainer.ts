@@ -14,7 +14,7 @@ import {
 } from '@skein/contracts';
 import { cidr, contains, formatAddress, parseAddress, sortableAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { formatPort, hasPolicy, networkMtu, parseDomain } from '@skein/share';
+import { formatPort, hasPolicy, networkMtu, parseDomain, withTraffic } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import { entriesOf, familyOfAddress, slotsOf } from '@skein/dataplane';
 import type { Feeds } from '../feeds/feeds';
@@ -258,8 +258,8 @@ export class Explainer {
       this.#end(source, rowKeys, context),
       this.#end(target, rowKeys, context),
     ]);
-    const participants = [...view.state.participantsOf(network.id).keys()];
-    const hosts = participants.flatMap((id) => view.state.host(id) ?? []);
+    const hostIds = view.state.hostsOf(network.id).ids(withTraffic);
+    const hosts = hostIds.flatMap((id) => view.state.host(id) ?? []);
     return stepsOf({ network, mtu: networkMtu(network, hosts), from, to });
   }
 

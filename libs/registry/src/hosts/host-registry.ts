@@ -49,6 +49,7 @@ import {
 import type { HostRelease } from './host-release';
 import { noteReplaced, noteSole } from './replaced-containers';
 import type { Heartbeat, Roster } from './roster';
+import type { UntrustedHosts } from './untrusted-hosts';
 
 export interface HostRegistryOptions {
   readonly store: Store;
@@ -58,6 +59,7 @@ export interface HostRegistryOptions {
   readonly pace: HeartbeatPace;
   readonly release: HostRelease;
   readonly sightings: DownSightings;
+  readonly untrusted: Pick<UntrustedHosts, 'exclude'>;
   readonly time: Time;
   readonly fence: Fence;
   /** Lease that an answer to a heartbeat grants. */
@@ -193,14 +195,16 @@ export class HostRegistry {
     });
   }
 
-  update(
+  async update(
     { host, change, ifRevisions }: ParsedRequestOf<typeof updateHostContract>,
     context: RequestContext,
   ): Promise<HostEntry> {
-    return this.change(host, context, (record, revision) => {
+    const changed = await this.change(host, context, (record, revision) => {
       demandRevision(revision, ifRevisions);
       return withTrustedLabels(record, change.trustedLabels);
     });
+    await this.#options.untrusted.exclude(changed, context);
+    return changed;
   }
 
   /** Commits a changed record, and returns the host. */

@@ -79,7 +79,7 @@ export class DeclaredNetworks {
       if (view.network(spec.name) === undefined) await this.#create(host.id, spec, context);
       const { revision: _, ...network } = await view.findNetwork(spec.name, context.deadline);
       demandEnrolled(network, host);
-      demandAsDeclared(network, spec, view.state.entryHostsOf(network.id).size > 0);
+      demandAsDeclared(network, spec, view.state.hostsOf(network.id).ids(['ports']).length > 0);
       if (!goesWithLastUser(network)) return { network };
       const key = keys.usedNetworks(host.id, engine);
       const list = await store.get(key, { context });

@@ -144,6 +144,9 @@ describe('a new fence', () => {
       { network: 'web', endpoint: 'lost', waitMs: 0 },
       context(),
     );
+    expect((await refused({ onHostLoss: 'fence' })).message).toContain('h2 has detached endpoints');
+    world.agent('h2').isSilent = true;
+    await world.host('h2');
     expect(await update({ onHostLoss: 'fence' })).toMatchObject({
       behind: ['h2'],
       network: pending,

@@ -3,32 +3,36 @@
 
 import {
   changeNetworkContract,
+  keys,
   SkeinError,
-  featureMissing,
-  featuresOf,
-  needOf,
   type ParsedRequestOf,
+  type RequestOf,
   type updateNetworkContract,
 } from '@skein/contracts';
 import { formatAddress, parseAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { floatingAddressesOf, hasPolicy, routePrefixOf, usedAddressesOf } from '@skein/share';
+import { floatingAddressesOf, routePrefixOf, usedAddressesOf } from '@skein/share';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds, Programmed } from '../feeds/feeds';
+import type { SpareStocks } from '../spares/spare-stocks';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { EncryptionStages } from '../tunnel/encryption-stages';
-import { hostsOf, withDownHosts } from '../state/network-hosts';
+import { withDownHosts } from '../state/down-hosts';
 
 export interface NetworkUpdatesOptions {
   readonly view: FreshView;
   readonly feeds: Feeds;
   readonly stages: EncryptionStages;
+  readonly spares: Pick<SpareStocks, 'takeBack'>;
   readonly messenger: Pick<Messenger, 'request'>;
 }
 
 type Routes = Record<string, string | null>;
 type Updated = Omit<Programmed, 'faults'> & { readonly network: NetworkEntry };
+
+/** A stock may be refilled once while it is taken back. */
+const maxAttempts = 3;
 
 export class NetworkUpdates {
   constructor(private readonly options: NetworkUpdatesOptions) {}
@@ -37,16 +41,13 @@ export class NetworkUpdates {
     { waitMs, ...request }: ParsedRequestOf<typeof updateNetworkContract>,
     context: RequestContext,
   ): Promise<Updated> {
-    const { view, feeds, stages, messenger } = this.options;
+    const { view, feeds, stages } = this.options;
     const { routes, encrypted } = request.change;
-    if (encrypted === true) await this.#demandOfEntryHosts('encryption', request.network, context);
-    if (hasPolicy(request.change))
-      await this.#demandOfEntryHosts('policy', request.network, context);
     if (routes !== undefined) {
       const found = await view.findNetwork(request.network, context.deadline);
       request.change = { ...request.change, routes: await this.#checked(found, routes, context) };
     }
-    const made = await messenger.request(changeNetworkContract, request, { context });
+    const made = await this.#change(request, context);
     let network = { ...made.network, revision: made.revision };
     if (encrypted !== undefined && network.encryptionStage !== undefined) {
       const staged = await stages.passed(network, waitOf({ waitMs }, context));
@@ -55,7 +56,7 @@ export class NetworkUpdates {
     }
     const { revision } = network;
     const isOfPolicy = (request.change.policy ?? request.change.confined) !== undefined;
-    const hosts = () => hostsOf(view, network.id);
+    const hosts = () => view.state.hostsOf(network.id).ids();
     const { faults: _, ...programmed } = await feeds.programmed(
       network.id,
       hosts,
@@ -104,18 +105,20 @@ export class NetworkUpdates {
     return endpoint.aliases.find((alias) => alias === reference.toLowerCase()) ?? endpoint.name;
   }
 
-  /** Hosts without the feature would stop accepting the network's ports. `ipam` checks the hosts with endpoints. */
-  async #demandOfEntryHosts(
-    feature: 'encryption' | 'policy',
-    reference: string,
-    { deadline }: RequestContext,
-  ): Promise<void> {
-    const { view } = this.options;
-    const { state } = view;
-    const network = await view.findNetwork(reference, deadline);
-    const hosts = [...state.entryHostsOf(network.id)].flatMap((id) => state.host(id) ?? []);
-    const lacking = hosts.filter((host) => !featuresOf(host).includes(feature));
-    if (lacking.length > 0) throw featureMissing(network, needOf(feature), lacking);
+  /** Spares never prevent a change while their host can give them back. */
+  async #change(request: RequestOf<typeof changeNetworkContract>, context: RequestContext) {
+    const { view, spares, messenger } = this.options;
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await messenger.request(changeNetworkContract, request, { context });
+      } catch (thrown) {
+        const { hostsWithOnlySpares: hosts } = SkeinError.from(thrown).facts;
+        if (!Array.isArray(hosts) || attempt === maxAttempts) throw thrown;
+        const { id } = await view.findNetwork(request.network, context.deadline);
+        await view.refresh(keys.detachments(id), context.deadline);
+        await spares.takeBack(id, hosts.map(String));
+      }
+    }
   }
 
   /** The fence stays pending if the network was changed meanwhile. */

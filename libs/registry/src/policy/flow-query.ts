@@ -13,7 +13,14 @@ import {
 } from '@skein/contracts';
 import { cidr, containsCidr } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { byRuleName, collectedFlows, flowsByService, hasPolicy, peerText } from '@skein/share';
+import {
+  byRuleName,
+  collectedFlows,
+  flowsByService,
+  hasPolicy,
+  peerText,
+  withTraffic,
+} from '@skein/share';
 import { policyLimits, prefixOfPeer, ruleText } from '@skein/share';
 import type { Flow, FlowPeer, PolicyRule } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
@@ -145,10 +152,7 @@ export class FlowQuery {
     if (collected === 'none')
       return { flows: [], called: [], coverage: { collected, silent, restarted: [], missed: 0 } };
     const { state } = view;
-    const present = new Set([
-      ...state.participantsOf(networkId).keys(),
-      ...state.entryHostsOf(networkId),
-    ]);
+    const present = new Set(state.hostsOf(networkId).ids(withTraffic));
     const met = this.#met.get(networkId) ?? new Set<string>();
     this.#met.set(networkId, met);
     const ask = async (instance: string) => {

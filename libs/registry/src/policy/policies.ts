@@ -28,7 +28,7 @@ import { Mutex, unchanged, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds } from '../feeds/feeds';
-import { hostsOf, withDownHosts } from '../state/network-hosts';
+import { withDownHosts } from '../state/down-hosts';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -73,7 +73,7 @@ export class PolicyService {
     // Waits for the hosts even if nothing has changed: a repeated request must not answer earlier than the first one would have.
     const hosts = () => {
       const isChecked = hasPolicy(view.state.network(network.id) ?? network);
-      return isChecked && !request.dryRun ? hostsOf(view, network.id) : [];
+      return isChecked && !request.dryRun ? view.state.hostsOf(network.id).ids() : [];
     };
     const { faults: _, ...programmed } = await feeds.programmed(
       network.id,

@@ -1,6 +1,7 @@
 // Leaves out of the hosts' reports what a host could not have got by asking (P5, P13). Root on a worker can report anything. Pure.
 
 import { isChosen, type ShareEndpoint, type VouchedRecord } from '@skein/contracts';
+import { withAddresses } from '@skein/share';
 import type { EntryState } from '../state/entries';
 import type { HostReport } from './merge-plan';
 
@@ -26,7 +27,7 @@ export function believedReports(
     const mayUse = (networkId: string): boolean => {
       const network = state.network(networkId);
       const isEnrolled = network?.attachable === true && isChosen(network, host);
-      return isEnrolled || state.participantsOf(networkId).has(hostId);
+      return isEnrolled || state.hostsOf(networkId).has(hostId, withAddresses);
     };
     const believe = (endpoint: ShareEndpoint): ShareEndpoint[] => {
       const { id, name, networkId, allowedAddresses: claimed = [] } = endpoint;

@@ -23,6 +23,7 @@ import {
   serviceId,
   usedAddressesOf,
   type PublishedPort,
+  withTraffic,
 } from '@skein/share';
 import type { Feeds } from '../feeds/feeds';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
@@ -164,7 +165,7 @@ export class PublishedPorts {
         throw notFound(network, name);
       return plan(network, service()?.published?.ports ?? []);
     };
-    const earlier = [...state.entryHostsOf(network.id)];
+    const earlier = state.hostsOf(network.id).ids(['ports']);
     const revision = await records.change(planned, context).catch(async (thrown: unknown) => {
       const { code } = SkeinError.from(thrown);
       if (code !== 'service_not_found' && code !== 'port_taken') throw thrown;
@@ -172,13 +173,9 @@ export class PublishedPorts {
       await view.refresh(keys.services(network.id), context.deadline);
       return records.change(planned, context);
     });
-    const hosts = () => [
-      ...earlier,
-      ...state.entryHostsOf(network.id),
-      ...state.participantsOf(network.id).keys(),
-    ];
+    const hosts = () => [...earlier, ...state.hostsOf(network.id).ids(withTraffic)];
     const programmed = await handshakes.programmed(network.id, hosts, {
-      from: state.entryHostsOf(network.id),
+      from: state.hostsOf(network.id).ids(['ports']),
       revision,
       waitMs,
     });

@@ -3,7 +3,7 @@
 // Invariant (P1): after a restore, a service gets no new address until the hosts have reported,
 // since any free one may be in use. `ServiceUpkeep` gives it one afterwards.
 
-import { hasServiceAddresses } from '@skein/share';
+import { hasServiceAddresses, withAddresses } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import type { FreshView } from '../state/fresh-view';
 
@@ -13,7 +13,7 @@ export function withServiceFacts(send: SendCommand, view: FreshView): SendComman
     const { services } = state.network(networkId) ?? {};
     const defers = view.isRestored && hasServiceAddresses({ services });
     if (defers) return send(networkId, { ...command, defersServices: true }, context);
-    const hosts = services === 'auto' ? [...state.participantsOf(networkId).keys()] : [];
+    const hosts = services === 'auto' ? state.hostsOf(networkId).ids(withAddresses) : [];
     const downHosts = hosts.filter((id) => state.host(id)?.state !== 'up');
     return send(networkId, downHosts.length > 0 ? { ...command, downHosts } : command, context);
   };

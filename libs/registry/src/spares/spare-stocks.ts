@@ -2,17 +2,18 @@
 // (ADR 34). stock-plan.ts has the numbers.
 
 import { unlessRestored } from '@skein/address-service';
-import { Rounds, type Time } from '@skein/basics';
+import { every, Rounds, type Time } from '@skein/basics';
 import { featuresOf, goesWithLastUser, isChosen, keys, unmetNeeds } from '@skein/contracts';
 import { poolSizeOf } from '@skein/ipam';
 import type { Logger, Messenger } from '@skein/messaging';
-import { isOfRuntime, suitsAnyContainer } from '@skein/share';
+import { suitsAnyContainer } from '@skein/share';
 import { parseValue, type Store } from '@skein/store-client';
 import { askToRelease, resumesIn } from '../hosts/kept-endpoints';
 import type { SendCommand } from '../network-commands';
-import type { IdGenerator } from '../ports';
+import type { Fence, IdGenerator } from '../ports';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import { LastUses } from './last-uses';
 import { planStocks } from './stock-plan';
 import { longNameOf } from '../endpoints/described-record';
 
@@ -23,6 +24,7 @@ export interface SpareStocksOptions {
   readonly send: SendCommand;
   readonly messenger: Pick<Messenger, 'request'>;
   readonly ids: IdGenerator;
+  readonly fence: Fence;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -31,19 +33,27 @@ export interface SpareStocksOptions {
 const pauseMs = { from: 500, to: 30_000 };
 /** Each makes a commit, and a push to all hosts of the network. */
 const maxChangesAtOnce = 64;
+/** Long enough for hosts to report what has run while no registry was active. */
+const lookEveryMs = 600_000;
 
 export class SpareStocks {
   readonly #rounds: Rounds;
-  /** The ids of the kept endpoints whose hosts are being asked to release them. */
-  readonly #releasing = new Set<string>();
+  readonly #lastUses: LastUses;
+  /** By the id of a kept endpoint: the request to its host to release it. */
+  readonly #releasing = new Map<string, Promise<unknown>>();
+  /** The stocks that are being taken back, and must not be refilled meanwhile. */
+  readonly #withheld = new Set<{ networkId: string; hosts: readonly string[] }>();
   #stopFollowing: (() => void) | undefined;
+  #stopLooking: (() => void) | undefined;
 
   constructor(private readonly options: SpareStocksOptions) {
     this.#rounds = new Rounds(() => this.settle(), { time: options.time, pauseMs });
+    this.#lastUses = new LastUses(options);
   }
 
   start(): void {
     this.#stopFollowing = this.options.view.onChange(() => this.wake());
+    this.#stopLooking = every(this.options.time, lookEveryMs, () => void this.findUnused());
     this.wake();
   }
 
@@ -53,7 +63,29 @@ export class SpareStocks {
 
   stop(): void {
     this.#stopFollowing?.();
+    this.#stopLooking?.();
     void this.#rounds.stop();
+  }
+
+  /** Ends the stocks of hosts that have long had no container in their network. Never rejects. */
+  async findUnused(): Promise<void> {
+    await this.#lastUses.look().catch((thrown: unknown) => {
+      this.options.logger.warn({ error: String(thrown) }, 'failed to note the use of spares');
+    });
+    this.wake();
+  }
+
+  /** Asks the hosts for all their spares in the network, and waits for their answers. */
+  async takeBack(networkId: string, hosts: readonly string[]): Promise<void> {
+    const kept = [...this.options.view.state.keptOf(networkId).values()];
+    const spares = kept.filter(({ host, keptAs }) => keptAs === 'spare' && hosts.includes(host));
+    const stocks = { networkId, hosts };
+    this.#withheld.add(stocks);
+    for (let start = 0; start < spares.length; start += maxChangesAtOnce) {
+      const batch = spares.slice(start, start + maxChangesAtOnce);
+      await Promise.all(batch.map((spare) => this.#release(spare)));
+    }
+    this.#withheld.delete(stocks);
   }
 
   /** Returns whether any stock differed from its plan. Never rejects. */
@@ -104,17 +136,23 @@ export class SpareStocks {
   async #usersOf(network: NetworkEntry): Promise<HostEntry[]> {
     const { state } = this.options.view;
     if (!network.spares || !network.attachable) return [];
-    const kept = [...state.keptOf(network.id).values()];
-    const running = [...state.endpointsOf(network.id).values()].filter(isOfRuntime);
-    const stopped = kept.filter(({ keptAs }) => keptAs !== 'spare');
-    const users = new Set([...running, ...stopped].map(({ host }) => host));
-    for (const host of new Set(kept.map((endpoint) => endpoint.host)))
-      if (!users.has(host) && (await this.#hasNetwork(host, network))) users.add(host);
+    const users = new Set(state.hostsOf(network.id).ids(['containers', 'stopped']));
+    const newestSpares = new Map<string, number>();
+    for (const { host, created } of state.keptOf(network.id).values())
+      if (!users.has(host))
+        newestSpares.set(host, Math.max(created.at, newestSpares.get(host) ?? 0));
+    for (const [id, newestAt] of newestSpares) {
+      const host = state.host(id);
+      const isUnused = host === undefined || this.#lastUses.isUnused(network.id, host, newestAt);
+      if (!isUnused && (await this.#hasNetwork(id, network))) users.add(id);
+    }
+    for (const { networkId, hosts } of this.#withheld)
+      if (networkId === network.id) for (const id of hosts) users.delete(id);
     const hosts = [...users].sort().flatMap((id) => state.host(id) ?? []);
     return hosts.filter((host) => mayHaveSpares(host, network));
   }
 
-  /** A host leaves a network of Compose with `compose down`. It never leaves any other. */
+  /** A host leaves a network of Compose at once, with `compose down`. */
   async #hasNetwork(host: string, network: NetworkEntry): Promise<boolean> {
     if (!goesWithLastUser(network)) return true;
     const lists = [keys.usedNetworks(host), keys.usedNetworks(host, 'podman')];
@@ -142,11 +180,13 @@ export class SpareStocks {
   }
 
   /** A host that does not answer must not delay the stocks of the others. */
-  async #release(endpoint: EndpointEntry): Promise<void> {
-    if (this.#releasing.has(endpoint.id)) return;
-    this.#releasing.add(endpoint.id);
-    await askToRelease(this.options.messenger, endpoint);
-    this.#releasing.delete(endpoint.id);
+  #release(endpoint: EndpointEntry): Promise<unknown> {
+    const { id } = endpoint;
+    const asked =
+      this.#releasing.get(id) ??
+      askToRelease(this.options.messenger, endpoint).finally(() => this.#releasing.delete(id));
+    this.#releasing.set(id, asked);
+    return asked;
   }
 }
 

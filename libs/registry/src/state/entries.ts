@@ -78,9 +78,12 @@ function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
     return { kind: 'policy', id: kv.key.slice(keys.policies.length), record };
   }
   if (kv.key.startsWith(keys.allDetachments)) {
-    const kept = gone ? undefined : detachmentRecordSchema.parse(JSON.parse(kv.value)).kept;
     const id = kv.key.slice(kv.key.lastIndexOf('/') + 1);
-    return { kind: 'kept', id, record: kept === undefined ? null : { revision, ...kept } };
+    if (gone) return { kind: 'kept', id, record: null };
+    const { kept, networkId, host } = detachmentRecordSchema.parse(JSON.parse(kv.value));
+    if (kept !== undefined) return { kind: 'kept', id, record: { revision, ...kept } };
+    const detached = host === undefined ? undefined : { networkId, host };
+    return { kind: 'kept', id, record: null, detached };
   }
   switch (key.kind) {
     case 'network': {

@@ -299,6 +299,7 @@ export class FreshView {
     return [
       ...[...state.endpoints()].map(({ id }): EntryChange => ({ kind: 'endpoint', id, ...gone })),
       ...[...state.allKept()].map(({ id }): EntryChange => ({ kind: 'kept', id, ...gone })),
+      ...[...state.allDetached()].map((id): EntryChange => ({ kind: 'kept', id, ...gone })),
       ...state
         .services()
         .flatMap(({ id, record, published }): EntryChange[] => [

@@ -12,11 +12,17 @@ export function holdingsOf(
   const { state, revision } = view;
   const networks: HostHoldings['networks'] = [];
   const endpoints: EndpointEntry[] = [];
-  for (const networkId of state.networksOf(host.id)) {
+  for (const networkId of state.networksWith(host.id)) {
     const own = [...state.endpointsOf(networkId).values()].filter((each) => each.host === host.id);
-    if (own.length === 0) continue;
+    const reason = own.length === 0 ? state.hostsOf(networkId).reasonOf(host.id) : undefined;
     const { name = networkId, onHostLoss = 'keep' as const } = state.network(networkId) ?? {};
-    networks.push({ id: networkId, name, onHostLoss, endpoints: own.length });
+    networks.push({
+      id: networkId,
+      name,
+      onHostLoss,
+      endpoints: own.length,
+      ...(reason && { reason }),
+    });
     endpoints.push(...own);
   }
   networks.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -29,7 +35,7 @@ export function holdingsOf(
     state: host.state,
     revision,
     counts: {
-      networks: networks.length,
+      networks: new Set(endpoints.map(({ networkId }) => networkId)).size,
       endpoints: endpoints.length,
       addresses: sum(({ addresses }) => addresses.length),
       names: sum((endpoint) => namesOf(endpoint).length),

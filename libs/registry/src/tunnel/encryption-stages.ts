@@ -7,7 +7,7 @@ import { keys, storedNetwork, type NetworkRecord, type TunnelStatus } from '@ske
 import { Deadline, type Logger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Feeds, Programmed } from '../feeds/feeds';
-import { hostsOf, withDownHosts } from '../state/network-hosts';
+import { withDownHosts } from '../state/down-hosts';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -111,7 +111,7 @@ export class EncryptionStages {
   async #advance(network: NetworkEntry): Promise<void> {
     const { view, feeds, handshakes, time } = this.#options;
     const { id, revision, encrypted, encryptionStage: stage } = network;
-    const hosts = () => hostsOf(view, id);
+    const hosts = () => view.state.hostsOf(id).ids();
     const { faults: _, ...programmed } = await (encrypted && stage === 'preparing'
       ? handshakes.programmed(id, hosts, { from: hosts(), revision, waitMs: roundMs })
       : feeds.programmed(id, hosts, revision, roundMs));

@@ -3,7 +3,7 @@
 import type { Time } from '@skein/basics';
 import { tunnelStatusContract, type RequestOf, type TunnelStatus } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
-import { usesTunnel } from '@skein/share';
+import { usesTunnel, withAddresses } from '@skein/share';
 import type { Feeds, Programmed } from '../feeds/feeds';
 import type { FreshView } from '../state/fresh-view';
 
@@ -67,7 +67,7 @@ export class Handshakes {
     const peers = [...state.peers.peersOf(hostId)];
     if (peers.length === 0 || state.host(hostId)?.state !== 'up') return [];
     const isForAll = usesTunnel(state.network(networkId) ?? {});
-    const participants = state.participantsOf(networkId);
+    const hosts = state.hostsOf(networkId);
     const isEntry = (id: string): boolean =>
       [...state.publishedServices()].some(
         (each) =>
@@ -75,7 +75,7 @@ export class Handshakes {
       );
     return peers.filter((id) => {
       if (id === hostId || state.host(id)?.state !== 'up') return false;
-      if (!participants.has(id) && !isEntry(id)) return false;
+      if (!hosts.has(id, withAddresses) && !isEntry(id)) return false;
       return isForAll || state.peers.itemFor(hostId, id)?.isIndirect === true;
     });
   }

@@ -3,7 +3,6 @@
 import { countConnectionsContract, maxListedHoldings, type HostBackends } from '@skein/contracts';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import type { Feeds } from '../feeds/feeds';
-import { hostsOf } from '../state/network-hosts';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 
@@ -25,7 +24,7 @@ export async function hostBackends(
   // Waits for the hosts before it counts, since a host that is behind may still open new connections.
   const programmed = await Promise.all(
     [...view.state.networksOf(host.id)].map((id) =>
-      feeds.programmed(id, () => hostsOf(view, id), host.revision, waitMs),
+      feeds.programmed(id, () => view.state.hostsOf(id).ids(), host.revision, waitMs),
     ),
   );
   const backends = backendsOn(host, view);

@@ -15,7 +15,7 @@ import {
   type ReplyOf,
   type hostNetworksContract,
 } from '@skein/contracts';
-import { networkMtu } from '@skein/share';
+import { networkMtu, withTraffic } from '@skein/share';
 import type { Time } from '@skein/basics';
 import type { Feeds } from '../feeds/feeds';
 import type { HostRegistry } from '../hosts/host-registry';
@@ -86,9 +86,10 @@ export class Queries {
     blocked = this.#roster.udpBlockedFrom(),
   ): HostView {
     const { repairs = 0, dropped } = this.#roster.heard(host.id) ?? {};
-    const networks = this.#networksOf(host.id);
+    const { state } = this.#view;
+    const networks = state.networksWith(host.id);
     let endpoints = 0;
-    for (const networkId of networks) endpoints += this.#endpointsOn(networkId, host.id);
+    for (const networkId of networks) endpoints += state.endpointsOn(networkId, host.id);
     const heldBackMs = this.#options.registry.heldBackMs(host);
     const thought = opinions.get(host.id);
     const lease = this.#lease(host);
@@ -121,11 +122,13 @@ export class Queries {
 
   hostNetworks(host: HostEntry): ReplyOf<typeof hostNetworksContract> {
     const { state, revision } = this.#view;
-    const networks = this.#networksOf(host.id).flatMap((networkId) => {
+    const networks = state.networksWith(host.id).flatMap((networkId) => {
       const network = state.network(networkId);
       if (network === undefined) return [];
       const { id, name, vni } = network;
-      return [{ id, name, vni, endpoints: this.#endpointsOn(networkId, host.id) }];
+      const endpoints = state.endpointsOn(id, host.id);
+      const reason = endpoints === 0 ? state.hostsOf(id).reasonOf(host.id) : undefined;
+      return [{ id, name, vni, endpoints, ...(reason && { reason }) }];
     });
     networks.sort((a, b) => (a.name < b.name ? -1 : 1));
     return { host: host.id, programmed: this.#programmed(host.id), revision, networks };
@@ -133,8 +136,13 @@ export class Queries {
 
   network(network: NetworkEntry): NetworkView {
     const { state } = this.#view;
-    const ids = [...state.attachedIn(network.id).keys()].sort();
-    const hosts = ids.flatMap((id) => state.host(id) ?? []);
+    const ofNetwork = state.hostsOf(network.id);
+    const ids = ofNetwork.ids().sort();
+    const hosts = ofNetwork.ids(withTraffic).flatMap((id) => state.host(id) ?? []);
+    const reasons = ids.flatMap((id) => {
+      const reason = ofNetwork.reasonOf(id);
+      return reason && state.endpointsOn(network.id, id) === 0 ? [[id, reason] as const] : [];
+    });
     const { routes } = this.#view.state.sharedNetwork(network.id) ?? {};
     const routeGateways = routes && Object.fromEntries(routes.map((to) => [to.prefix, to.gateway]));
     const hasMtu = network.mtu !== undefined || hosts.length > 0;
@@ -142,6 +150,7 @@ export class Queries {
       ...network,
       endpoints: state.endpointsOf(network.id).size,
       hosts: ids,
+      ...(reasons.length > 0 && { hostsWithoutEndpoints: Object.fromEntries(reasons) }),
       ...(routeGateways && { routeGateways }),
       ...(hasMtu ? { effectiveMtu: networkMtu(network, hosts) } : {}),
     };
@@ -226,16 +235,6 @@ export class Queries {
     const networks = [...state.networksOf(id)].flatMap((each) => state.network(each) ?? []);
     const fencing = networks.filter(({ onHostLoss }) => onHostLoss === 'fence');
     return { epoch, bootId, lastsMs, leftMs, fences: fencing.map(({ name }) => name).sort() };
-  }
-
-  #endpointsOn(networkId: string, hostId: string): number {
-    return this.#view.state.attachedIn(networkId).get(hostId) ?? 0;
-  }
-
-  /** Without those on which the host only keeps endpoints. */
-  #networksOf(hostId: string): string[] {
-    const all = [...this.#view.state.networksOf(hostId)];
-    return all.filter((networkId) => this.#endpointsOn(networkId, hostId) > 0);
   }
 
   #at(): { revision: number } {

@@ -117,7 +117,7 @@ export class ServiceShares {
     if (difference.high === 0 && difference.low === 0) return;
     const network = this.#states.network(networkId);
     network.laterHash = addHash(network.laterHash, difference);
-    touched?.touchOnAll(network.participants.keys(), 'services', service.id);
+    touched?.touchOnAll(network.hosts.withAddresses, 'services', service.id);
     const joined = without(service.backendHosts, backendHosts);
     const left = without(backendHosts, service.backendHosts);
     for (const hostId of service.accepted.keys()) {
@@ -153,14 +153,14 @@ export class ServiceShares {
 
     if (verb === 'meet') {
       host.entries.set(networkId, entry);
-      network.entryHosts.add(hostId);
+      network.hosts.change(hostId, 'ports', 1);
     } else {
       host.entries.delete(networkId);
-      network.entryHosts.delete(hostId);
+      network.hosts.change(hostId, 'ports', -1);
     }
     touched?.touch(hostId, 'networks', networkId);
     touched?.touchAll(hostId, 'rules', network.policy.ruleIds(true));
-    this.#see(verb, network.participants.keys(), [hostId], touched);
+    this.#see(verb, network.hosts.withAddresses, [hostId], touched);
     return true;
   }
 

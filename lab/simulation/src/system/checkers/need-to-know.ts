@@ -2,6 +2,7 @@
 // while there are no faults, that a network disappears from a kernel soon after its last endpoint there.
 
 import type { ProgramRequest } from '@skein/agent';
+import { withTraffic } from '@skein/share';
 import type { CommittedHistory } from '../committed';
 import { netnsPrefix, type Host } from '../host';
 import type { SystemViolations } from '../rules';
@@ -41,8 +42,7 @@ export class NeedToKnow {
   /** Called regularly with the time since the last call. */
   look(host: Host, isCalm: boolean, sinceMs: number): void {
     const { state } = this.committed;
-    const isOwn = (id: string) =>
-      state.networksOf(host.id).has(id) || state.entryHostsOf(id).has(host.id);
+    const isOwn = (id: string) => state.hostsOf(id).has(host.id, withTraffic);
     for (const netns of host.kernel.networks) {
       const key = `${host.id} ${netns}`;
       const networkId = this.committed.networkIdOf(netns, netnsPrefix);

@@ -2,6 +2,7 @@
 // host has the rows of all others, except for hosts that the answer lists as behind. Only hosts of the network may be listed.
 
 import type { Share } from '@skein/contracts';
+import { withAddresses } from '@skein/share';
 import type { CommittedHistory } from '../committed';
 import type { Host } from '../host';
 import { missingRow } from '../reach';
@@ -41,7 +42,7 @@ export class Reachability {
     const endpoint = this.committed.state.endpoint(id);
     // Already detached again.
     if (endpoint === undefined) return;
-    for (const hostId of this.committed.state.participantsOf(endpoint.networkId).keys()) {
+    for (const hostId of this.committed.state.hostsOf(endpoint.networkId).ids(withAddresses)) {
       const host = this.hosts.get(hostId);
       if (host === undefined || behind.includes(hostId)) continue;
       if (!this.mustKnow(hostId, endpoint, revision)) continue;
