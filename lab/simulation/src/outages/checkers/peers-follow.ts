@@ -194,7 +194,10 @@ function holdersIn(share: Share | undefined): ReadonlyMap<string, string> {
   return holders;
 }
 
-/** A host that was away has missed new members, and changes of encryption and keys. */
+/**
+ * A host that was away has missed new members, and changes of encryption and keys. Only a manager
+ * can pass the first key of a host on.
+ */
 function knowEachOther({ viewer, host, networkId, shares }: View): boolean {
   const ids = [viewer.id, host.id];
   const hasBoth = ({ endpoints }: Share): boolean =>
@@ -209,7 +212,13 @@ function knowEachOther({ viewer, host, networkId, shares }: View): boolean {
       ids.map((id) => peers?.find((peer) => peer.id === id)?.keys),
     ]);
   };
-  return shares.every(hasBoth) && new Set(shares.map(transportOf)).size === 1;
+  const hasKeys = ({ networks, peers }: Share): boolean => {
+    const { encrypted, encryptionStage } = networks.find(({ id }) => id === networkId) ?? {};
+    if (viewer === host || (encrypted !== true && encryptionStage !== 'moving')) return true;
+    return ids.every((id) => peers?.find((peer) => peer.id === id)?.keys.length !== 0);
+  };
+  const isComplete = (share: Share): boolean => hasBoth(share) && hasKeys(share);
+  return shares.every(isComplete) && new Set(shares.map(transportOf)).size === 1;
 }
 
 /**

@@ -33,11 +33,18 @@ export interface OwnKeysOptions {
 }
 
 const publishAgainMs = 500;
+/**
+ * Short at first: a container that waits for the first key starts after 3 s, also without it. A slow
+ * registry needs longer to answer that a key is refused.
+ */
+const timeoutsMs = { first: 1_000, later: 5_000 };
 
 export class OwnKeys {
   /** This host's own item of the share. */
   #committed: TunnelPeer | undefined;
   #isPublishing = false;
+  /** Whether the last request got no answer in time. */
+  #hasTimedOut = false;
 
   /** `onReplaced`: a key has changed without a new share. */
   constructor(
@@ -84,10 +91,13 @@ export class OwnKeys {
     if (this.#isPublishing || this.#committed === undefined || this.#isPublished()) return;
     this.#isPublishing = true;
     const [keys, replaces] = [this.all, this.#committed.keys.map(({ publicKey }) => publicKey)];
+    const timeoutMs = this.#hasTimedOut ? timeoutsMs.later : timeoutsMs.first;
+    this.#hasTimedOut = false;
     try {
-      await messenger.request(publishKeysContract, { host, port, keys, replaces });
+      await messenger.request(publishKeysContract, { host, port, keys, replaces }, { timeoutMs });
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);
+      this.#hasTimedOut = code === 'deadline_exceeded';
       logger.warn({ code, fault: message }, 'failed to publish the keys of the tunnel');
       if (code === 'host_conflict' && textOf(keys) === textOf(storage.keys)) {
         this.#add(storage.keys.slice(0, -1));
