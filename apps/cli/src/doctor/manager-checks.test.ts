@@ -6,6 +6,7 @@ import {
   unregisteredFindings,
   backupFindings,
   managerFindings,
+  removedManagerFindings,
 } from './manager-checks';
 
 const hostsOf = (count: number) =>
@@ -72,4 +73,15 @@ it.each([
 it('names a host that has not registered five minutes after its join', () => {
   const hosts = [0, 200_000].map((joinedAt, at) => ({ id: `h${at}`, joinedAt, joinToken: 't' }));
   expect(unregisteredFindings(hosts, 400_000)).toMatchObject([{ check: 'host h0' }]);
+});
+
+it('asks for new secrets while a removed manager has the present ones', () => {
+  expect(removedManagerFindings(undefined)).toEqual([]);
+  expect(removedManagerFindings([{ id: 'h1', removedAt: 0 }])).toMatchObject([
+    {
+      state: 'warning',
+      detail: expect.stringMatching(/^h1, removed at .* has the cluster's secrets/),
+      remedy: [{ command: 'skein cluster rotate-secrets --all' }],
+    },
+  ]);
 });

@@ -56,6 +56,7 @@ async function demandExcluded(container: Container): Promise<void> {
   expect(reachesDatabase(container)).toBe(false);
   // The operator's command reaches h2 only now, and takes the container's interface away.
   if (container.run) cluster.checkers.keepsNetwork.unplugged.add(container.run);
+  cluster.checkers.misinformed(cluster.host('h2'));
   cluster.turnManagersOn();
   await cluster.wait(20_000);
   expect(pluggedOn(cluster.host('h2'))).toEqual([]);
