@@ -36,7 +36,7 @@ export async function cutOff({ world }: Cluster, host: string): Promise<void> {
   await settled();
 }
 
-/** The host reports a container that it has started on the addresses. Returns the refusal's code. */
+/** The host reports a container that it has started alone. Returns the code of a refusal. */
 export async function reportStart({ world }: Cluster, idle: Idle): Promise<string | undefined> {
   const { host, networkId: network, addresses, mac } = idle;
   const use = { ...stampOf(idle), version: 9, writer: 'alone' };

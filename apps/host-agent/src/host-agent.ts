@@ -130,6 +130,11 @@ export class HostAgent {
     });
   }
 
+  /** Resolves when all that needs no manager has started. */
+  get started(): Promise<void> {
+    return this.#started ?? Promise.resolve();
+  }
+
   get canCarryNetworks(): boolean {
     return this.#underlay.faults.length === 0;
   }

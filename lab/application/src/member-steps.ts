@@ -166,7 +166,8 @@ export const removedManager: Step = {
     demand(change.code !== 0, 'h4 can still change the cluster');
     for (const command of ['status', 'doctor']) {
       const { stdout } = await hosts.try('h4', `skein ${command} 2>&1`);
-      demand(stdout.includes('Host h4 was removed'), `${command} on h4 says: ${stdout}`);
+      const isRight = stdout.includes('Host h4 was removed') && !stdout.includes('program_failed');
+      demand(isRight, `${command} on h4 says: ${stdout}`);
     }
     demand(secretsWarning.test(removal), `host remove says: ${removal}`);
     const doctor = async () => (await operator.trySkein('doctor', 'h2')).stdout;

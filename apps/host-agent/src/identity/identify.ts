@@ -17,7 +17,7 @@ export async function identify(
   config: HostAgentConfig,
   common: CommonConfiguration,
   logger: Logger,
-  { unsaved, agent }: Pick<HostAgent, 'unsaved' | 'agent'>,
+  { unsaved, agent, started }: Pick<HostAgent, 'unsaved' | 'agent' | 'started'>,
 ): Promise<Identity | undefined> {
   const { hostId, identityDir, joinToken } = config;
   const credentials = credentialsOf(common);
@@ -39,8 +39,9 @@ export async function identify(
     client,
     saved,
     joinToken,
-    onUnknown: agent.disown,
-    onRemoved: (refusal) => agent.heartbeats.dismiss(refusal),
+    // Both delete all namespaces, and so would delete the one in which the start tries the kernel.
+    onUnknown: (refusal) => void started.then(() => agent.disown(refusal)),
+    onRemoved: (refusal) => void started.then(() => agent.heartbeats.dismiss(refusal)),
     time: systemTime,
     logger,
   });

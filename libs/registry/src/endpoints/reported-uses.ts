@@ -1,7 +1,7 @@
 // Takes a host's report of what it uses an address for (ADR 34). Under a valid grant, the newer use
-// is committed whatever else has changed, since its container already runs (P14). The exceptions are
-// a MAC that another running container has, and a start on a host that the network does not trust.
-// The host then shows a fault, and repeats the report.
+// is committed whatever else has changed, since its container already runs (P14). The exceptions
+// are a MAC that another running container has, and a start on a host that the network does not
+// trust. The host then shows a fault, and repeats the report.
 
 import type { Time } from '@skein/basics';
 import {

@@ -34,8 +34,8 @@ export interface OwnKeysOptions {
 
 const publishAgainMs = 500;
 /**
- * Short at first: a container that waits for the first key starts after 3 s, also without it. A slow
- * registry needs longer to answer that a key is refused.
+ * Short at first: a container that waits for the first key starts after 3 s, also without it.
+ * A slow registry needs longer to answer that a key is refused.
  */
 const timeoutsMs = { first: 1_000, later: 5_000 };
 
