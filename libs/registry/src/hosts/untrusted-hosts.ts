@@ -7,7 +7,6 @@ import { unlessRestored } from '@skein/address-service';
 import { Rounds, type Time } from '@skein/basics';
 import { demandsTrust, isTrusted, keys, maxBatch } from '@skein/contracts';
 import type { Logger, RequestContext } from '@skein/messaging';
-import { waitOf } from '../endpoints/attachments';
 import type { Feeds } from '../feeds/feeds';
 import type { SendCommand } from '../network-commands';
 import type { HostEntry, NetworkEntry } from '../state/entries';
@@ -21,7 +20,7 @@ export interface UntrustedHostsOptions {
   readonly logger: Logger;
 }
 
-/** How long a change of labels waits for the hosts of a network, as an attach does by default. */
+/** How long a change of labels waits for the hosts of a network. */
 const confirmWithinMs = 2_000;
 
 export class UntrustedHosts {
@@ -58,7 +57,7 @@ export class UntrustedHosts {
     if (view.isRestored) return;
     const excludeFrom = async (network: NetworkEntry): Promise<void> => {
       const revision = await this.#revoke(network, host, context);
-      const waitMs = waitOf({ waitMs: confirmWithinMs }, context);
+      const waitMs = Math.min(confirmWithinMs, context.deadline.remainingMs() / 2);
       await feeds.programmed(network.id, () => state.hostsOf(network.id).ids(), revision, waitMs);
     };
     const networks = [...state.networksOf(host.id)].flatMap((id) => state.network(id) ?? []);
