@@ -14,6 +14,7 @@ import {
   type HostDescription,
 } from '@skein/install';
 import { commandName, readText } from '@skein/machine';
+import { withAddresses } from '@skein/share';
 import { managerFile, type GatewayAddress } from '../client/address';
 import { Api } from '../client/api';
 import type { Session } from '../framework/session';
@@ -31,6 +32,7 @@ import {
   authorityFindings,
   backupFindings,
   managerFindings,
+  removedManagerFindings,
   rolloutFindings,
   unregisteredFindings,
 } from './manager-checks';
@@ -48,7 +50,13 @@ import {
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from '../backup/recovery-key';
 import { limitMs } from './time-limits';
-import { bigTcpFindings, featureFindings, mtuFindings, wireguardFindings } from './underlay-checks';
+import {
+  bigTcpFindings,
+  featureFindings,
+  mtuFindings,
+  stageFindings,
+  wireguardFindings,
+} from './underlay-checks';
 import { checkServices } from './unit-checks';
 import { versionFindings } from './version-checks';
 import { hostOfUrl } from './probes';
@@ -333,7 +341,7 @@ async function hosts(
   mayProbe: boolean,
 ): Promise<Finding[]> {
   const probing = listing.then((listed) => downFindings(listed, mayProbe));
-  const [known, down, { managers, rollout }] = await Promise.all([
+  const [known, down, { managers, rollout, removed }] = await Promise.all([
     listing,
     probing,
     managersOf(api),
@@ -353,6 +361,7 @@ async function hosts(
     ...managerFindings(managers, known),
     ...layoutFindings(managers, known),
     ...rolloutFindings(rollout),
+    ...removedManagerFindings(removed),
     ...featureFindings(known),
     ...bigTcpFindings(known),
     // Dropped frames caused no harm, and their sender may no longer exist.
@@ -375,7 +384,7 @@ async function backups(api: Api): Promise<Finding[]> {
 
 /** Returns no managers if the cluster runs a release that keeps no list of them. */
 const managersOf = (api: Api) =>
-  api.get('/v1/managers').catch(() => ({ managers: [], rollout: undefined }));
+  api.get('/v1/managers').catch(() => ({ managers: [], rollout: undefined, removed: [] }));
 
 function upText(up: number, of: number): string {
   if (up === of) return all(of, { one: 'is up', many: 'are up' });
@@ -391,7 +400,11 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
   const known = await api.list('/v1/networks', 'networks');
   const upIds = new Set(up.map(({ id }) => id));
   for (const network of known) {
-    const { id, name, hosts: taking } = network;
+    const { id, name, hostsWithoutEndpoints = {} } = network;
+    // The other hosts do not get each endpoint.
+    const taking = network.hosts.filter((host) =>
+      withAddresses.includes(hostsWithoutEndpoints[host] ?? 'endpoints'),
+    );
     const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
       network: id,
     });
@@ -409,6 +422,7 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
   }
   hints.push(...(await removedOptionFindings(api, known)));
   hints.push(...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost));
+  hints.push(...stageFindings(known, everyHost));
   // The check of the hosts has named these errors.
   const hasErrors = everyHost.some(({ faults = [] }) => faults.some(isProgrammingError));
   if (hasErrors || findings.length > 0) return [...findings, ...hints];
@@ -430,7 +444,8 @@ async function overlay(
   const faulty = pairs.filter(({ state }) => state !== 'ok');
   if (pairs.length === 0) {
     const spanning = (await api.list('/v1/networks', 'networks')).some(
-      (network) => network.hosts.filter((id) => up.has(id)).length > 1,
+      ({ hosts: ids, hostsWithoutEndpoints = {} }) =>
+        ids.filter((id) => up.has(id) && !Object.hasOwn(hostsWithoutEndpoints, id)).length > 1,
     );
     if (!spanning) return [finding('overlay', 'ok', 'no network spans hosts yet')];
     const detail =

@@ -17,7 +17,7 @@ export async function identify(
   config: HostAgentConfig,
   common: CommonConfiguration,
   logger: Logger,
-  { unsaved, agent }: Pick<HostAgent, 'unsaved' | 'agent'>,
+  { unsaved, agent, started }: Pick<HostAgent, 'unsaved' | 'agent' | 'started'>,
 ): Promise<Identity | undefined> {
   const { hostId, identityDir, joinToken } = config;
   const credentials = credentialsOf(common);
@@ -35,10 +35,19 @@ export async function identify(
     host: hostId,
     publicKey,
   });
-  const identity = new HostIdentity({ client, saved, joinToken, time: systemTime, logger });
+  const identity = new HostIdentity({
+    client,
+    saved,
+    joinToken,
+    // Both delete all namespaces, and so would delete the one in which the start tries the kernel.
+    onUnknown: (refusal) => void started.then(() => agent.disown(refusal)),
+    onRemoved: (refusal) => void started.then(() => agent.heartbeats.dismiss(refusal)),
+    time: systemTime,
+    logger,
+  });
   // Between two attempts, nothing else keeps the process running.
   const awake = setInterval(() => undefined, 60_000);
-  await identity.obtain(agent.disown).finally(() => clearInterval(awake));
+  await identity.obtain().finally(() => clearInterval(awake));
   return {
     credentials: { jwt: identity.jwt, seed },
     inboxPrefix: hostInboxPrefix(hostId),
