@@ -5,6 +5,7 @@ import {
   agentFlowsContract,
   agentStatusContract,
   agentTrafficContract,
+  connectionsEndedContract,
   countConnectionsContract,
   inspectLinksContract,
   reportEndpointsContract,
@@ -32,6 +33,12 @@ export class AgentStatusController {
   @Serve(agentFlowsContract)
   flows({ networkId }: ParsedRequestOf<typeof agentFlowsContract>) {
     return this.host.flows.report(networkId);
+  }
+
+  @Serve(connectionsEndedContract)
+  async connectionsEnded({ networkId }: ParsedRequestOf<typeof connectionsEndedContract>) {
+    await this.host.agent.reconciler.forbidden.ended(networkId);
+    return {};
   }
 
   @Serve(inspectLinksContract)

@@ -48,6 +48,7 @@ import { ServiceCatalog } from './services/service-catalog';
 import { defaultKeepMs, ServiceUpkeep } from './services/service-upkeep';
 import type { HostEntry } from './state/entries';
 import type { FreshView } from './state/fresh-view';
+import { Enforcement } from './policy/enforcement';
 import { FlowQuery } from './policy/flow-query';
 import { EncryptionStages } from './tunnel/encryption-stages';
 import { HostKeys } from './tunnel/host-keys';
@@ -211,7 +212,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const flows = new FlowQuery({ view, messenger });
   const durations = new ServiceDurations(time);
   const services = new ServiceCatalog({ ports, durations, store, view, time, send, keepMs });
-  const policies = new PolicyService({ store, view, feeds, flows, time, fence, restore });
+  const enforcement = new Enforcement({ feeds, messenger, time });
+  const policies = new PolicyService({ store, view, enforcement, flows, time, fence, restore });
   return {
     view,
     feeds,
@@ -233,7 +235,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     enrolments,
     sites: new HostSites({ registry, view, time }),
     declaredNetworks,
-    networkUpdates: new NetworkUpdates({ view, feeds, stages, messenger }),
+    networkUpdates: new NetworkUpdates({ view, feeds, enforcement, stages, messenger }),
     stages,
     hostKeys,
     keyRotation: new KeyRotation({

@@ -36,7 +36,7 @@ const noNames: Names = {
 export class ReconciledHost {
   readonly reconciler: Reconciler;
   #made: Change[] = [];
-  #networks = 0;
+  #networks: readonly string[] = [];
 
   constructor(
     settings: OverlaySettings,
@@ -65,7 +65,7 @@ export class ReconciledHost {
   }
 
   program(share: OverlayShare): Promise<Outcome> {
-    this.#networks = share.networks.length;
+    this.#networks = share.networks.map(({ id }) => id);
     return this.#record(() => this.reconciler.program(share as Share).then(() => []));
   }
 
@@ -73,7 +73,7 @@ export class ReconciledHost {
   check(): Promise<Outcome> {
     return this.#record(async () => {
       const repairs: Repair[] = [];
-      for (let read = 0; read <= this.#networks; read += namespacesPerCheck) {
+      for (let read = 0; read <= this.#networks.length; read += namespacesPerCheck) {
         const look = await this.reconciler.look();
         if (look === null) throw new Error('the reconciler has nothing to check');
         repairs.push(...(await this.reconciler.repair(look)));
@@ -86,6 +86,7 @@ export class ReconciledHost {
     const startMs = performance.now();
     this.#made = [];
     const repairs = await work();
+    for (const id of this.#networks) await this.reconciler.forbidden.ended(id);
     const { faults, dropped } = this.reconciler;
     return {
       tookMs: performance.now() - startMs,

@@ -16,6 +16,7 @@ interface FlowsOptions {
 }
 
 const followEveryMs = 1_000;
+const maxNamed = 5;
 
 export async function flows({ api, out }: Session, network: string, options: FlowsOptions) {
   const { follow: isFollowing, ...query } = options;
@@ -106,11 +107,12 @@ export async function suggest({ api, out }: Session, network: string, query: { d
   const path = '/v1/networks/{network}/policy/suggestion';
   const suggestion = await api.get(path, { network, ...query });
   out.show(suggestion, ({ rules }) => policyFileText(rules).trimEnd());
-  const { rules, added, leftOut = [], unevenMembers = [] } = suggestion;
+  const { rules, added, leftOut = [], unevenMembers = [], endedNames = [] } = suggestion;
   out.note(`${counted(added.length, 'new rule')}, ${rules.length - added.length} kept`);
   for (const note of [...sinceNote(suggestion), ...coverageNotes(suggestion, network)])
     out.note(note);
   for (const note of [...leftOutNotes(leftOut), ...unevenMembers.map(unevenNote)]) out.note(note);
+  if (endedNames.length > 0) out.note(endedNote(endedNames));
   if (added.length > 0)
     out.note(
       'These rules allow only what was seen. The audit of a cluster must include a failover.',
@@ -119,6 +121,12 @@ export async function suggest({ api, out }: Session, network: string, query: { d
 
 function unevenNote(names: readonly string[]): string {
   const text = `${names.join(', ')} look alike but got different rules. If they can replace each other, write their rules for a label or an alias that they share.`;
+  return `${colors.yellow('warning:')} ${printableLine(text)}`;
+}
+
+function endedNote(names: readonly string[]): string {
+  const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : '';
+  const text = `Some rules select containers that have ended: ${names.slice(0, maxNamed).join(', ')}${more}. A new container with another name will be refused. Start such jobs with a fixed --name, or with a label such as --label job=backup, and write label:job=backup in their rules.`;
   return `${colors.yellow('warning:')} ${printableLine(text)}`;
 }
 

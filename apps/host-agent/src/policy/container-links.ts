@@ -61,15 +61,16 @@ export class ContainerLinks {
     const name = parseAddress(target).ok ? undefined : target;
     const addresses =
       name === undefined
-        ? [target]
+        ? [{ address: target, isFetched: false }]
         : await resolver.ask('addressesOf', this.#netnsOf(endpoint), endpoint.id, name);
     if (addresses === null) return undefined;
     const routes: InspectedContainer['routes'] = [];
-    for (const address of addresses.slice(0, maxAddresses)) {
+    for (const { address, isFetched } of addresses.slice(0, maxAddresses)) {
       const link = links.get(outgoingLinkOf(sandbox, address) ?? 0);
       const through = own.find(({ id }) => id === link?.endpointId);
+      const asked = { address, name: isFetched ? name : undefined };
       const domains = through
-        ? await resolver.ask('patternsAt', this.#netnsOf(through), through.id, { address, name })
+        ? await resolver.ask('patternsAt', this.#netnsOf(through), through.id, asked)
         : [];
       if (domains === null) return undefined;
       routes.push({ address, link, domains });

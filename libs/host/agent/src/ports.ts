@@ -38,7 +38,7 @@ export interface Names {
   changeServices(changes: readonly ServiceChange[]): void;
   /** Call before the kernel gets new rules. Resolves when it has the known addresses for them. */
   addDomains?(domains: Domains): Promise<void>;
-  /** Call after the kernel has lost the former rules. */
+  /** Call after the kernel has lost the former rules. The other networks have no patterns. */
   keepDomains?(domains: Domains): void;
   /** Opens the resolver of a network whose namespace exists. Never rejects. */
   open(netns: string): Promise<void>;

@@ -342,7 +342,9 @@ export class Programmer {
   #reply(more: Partial<ProgramReply>): ProgramReply {
     const { hostId: host, bootId } = this.#options;
     const { revision: programmed, digest } = this.#programmed;
-    return { host, bootId, programmed, digest, snapshotWanted: false, faults: [], ...more };
+    const ending = this.#options.reconciler.forbidden.isEnding && { isEnding: true };
+    const state = { host, bootId, programmed, digest, ...ending };
+    return { ...state, snapshotWanted: false, faults: [], ...more };
   }
 
   /** If only endpoints on other hosts have changed, guards need no update. */

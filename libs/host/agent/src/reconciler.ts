@@ -35,7 +35,7 @@ import {
 import type { HostShare } from './current-share';
 import { DriftSchedule } from './drift/drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
-import { endForbidden } from './policy/forbidden-connections';
+import { ForbiddenConnections } from './policy/forbidden-connections';
 import { withoutHosts } from './services/lost-hosts';
 import { mappedPortsOf, withoutMappedPorts } from './services/mapped-ports';
 import type { BridgeGuardSource, ChangeWatch, Names } from './ports';
@@ -85,6 +85,7 @@ const resolverDelayMs = 100;
 const resolverWaitMs = 250;
 
 export class Reconciler {
+  readonly forbidden: ForbiddenConnections;
   arePortsClosed: true | undefined;
   /** The balancer avoids the backends of these hosts, starting with the next whole share. */
   lostHosts: ReadonlySet<string> = new Set();
@@ -107,6 +108,9 @@ export class Reconciler {
   constructor(options: ReconcilerOptions) {
     this.#options = options;
     this.#desired = new DesiredState(options.settings);
+    const { kernel, logger } = options;
+    const desired = (): DesiredState => this.#desired;
+    this.forbidden = new ForbiddenConnections({ connections: kernel.connections, desired, logger });
   }
 
   /** Everything that could not be programmed. */
@@ -235,7 +239,7 @@ export class Reconciler {
     for (const [netns, changes] of made) {
       const wasOpen = changes.some(({ object }) => object.purpose === policyPurpose);
       if (wasOpen && this.#desired.policies.isDenying(netns))
-        await this.#endForbidden({ netns, isNew: true });
+        this.forbidden.end({ netns, isNew: true });
     }
     // Changed settings are applied in a separate pass, since they do not count as repairs.
     if (this.#followSettings()) await this.#pass();
@@ -328,18 +332,21 @@ export class Reconciler {
    */
   async #converge(): Promise<Change[]> {
     const failing = this.#underlays().filter((netns) => this.#failed.has(netns));
-    const { names } = this.#options;
+    const { names, kernel } = this.#options;
     const { domains } = this.#desired.policies;
+    // A failure of these changes shows in the pass, which repeats them.
+    const maps = names.addDomains ? this.#desired.policies.mapsToPrepare() : [];
+    if (maps.length > 0) await kernel.apply(maps);
     // A connection that a new rule allows in place of a former one must pass at every moment.
     if (domains.size > 0) await names.addDomains?.(domains);
     const first = await this.#pass();
-    if (domains.size > 0) names.keepDomains?.(domains);
+    names.keepDomains?.(domains);
     const made = [...first.made.values()];
     if (first.newlyFailed.length > 0 || failing.some((netns) => !this.#failed.has(netns))) {
       this.#observe(await this.#readAll(this.#failed.keys()));
       made.push(...(await this.#pass()).made.values());
     }
-    for (const network of first.narrowed) await this.#endForbidden(network);
+    for (const network of first.narrowed) this.forbidden.end(network);
     return made.flat();
   }
 
@@ -399,15 +406,6 @@ export class Reconciler {
     }
     const facts = { ports: closings.length, failed: refused.size };
     logger.warn(facts, 'set ports down, because their filters cannot be written');
-  }
-
-  /** Invariant (P10): forbidden connections are ended before a revision is confirmed. */
-  async #endForbidden(network: Narrowed): Promise<void> {
-    const { kernel, logger } = this.#options;
-    if (kernel.connections === undefined) return;
-    await endForbidden(kernel.connections, this.#desired, network).catch((thrown: unknown) => {
-      logger.warn({ netns: network.netns, fault: String(thrown) }, 'failed to reset connections');
-    });
   }
 
   /** An open socket keeps its namespace and VNI in use, so sockets are closed before their namespace is created again or removed. */

@@ -40,11 +40,15 @@ export interface LearnedAddress {
 export const learnedMap = (family: Family): string => `sk-learned-${family}`;
 
 export interface Connections {
-  /** Without repetitions. */
-  openings(scope: ConnectionScope): Promise<Opening[]>;
   /**
-   * Ends the connections that have no other opening than these. The firewall must already refuse their packets: the ends of a TCP connection
-   * are only made to send one, which gets a reset.
+   * Ends the connections that have only refused openings. The firewall must already refuse their
+   * packets: the ends of a TCP connection are only made to send one, which gets a reset.
+   *
+   * It takes a time that grows with the traffic, and other calls go on meanwhile. `refusedAmong`
+   * gets a few openings at a time. A refused one may come again, with its `learned` numbers.
    */
-  end(scope: ConnectionScope, refused: readonly Opening[]): Promise<void>;
+  endRefused(
+    scope: ConnectionScope,
+    refusedAmong: (openings: readonly Opening[]) => readonly Opening[],
+  ): Promise<void>;
 }

@@ -31,6 +31,8 @@ export interface FlowReading {
   /** Packets, by name of the counter. */
   readonly counters: Readonly<Record<string, number>>;
   readonly open: readonly CountedFlow[];
+  /** The open connections for whose flows the list had no room. */
+  readonly missedOpen?: number;
   /** The open flows that were translated, each with the address that its client has called. */
   readonly openAsCalled?: readonly CountedFlow[];
 }

@@ -2,7 +2,6 @@
 // and messages that are no queries get no reply.
 
 import packet, { type Answer, type DecodedPacket, type Packet } from 'dns-packet';
-import { formatAddress, parseAddress } from '@skein/ip';
 import type { ZoneRecord } from './zone';
 
 export interface Question {
@@ -129,7 +128,7 @@ function refusal(head: Pick<Question, 'id' | 'flags'>, code: Reply['code']): Rea
   return { kind: 'refusal', reply: encoded({ ...head, asked: [], hasExtension: false }, { code }) };
 }
 
-function decode(message: Buffer): DecodedPacket | null {
+export function decode(message: Buffer): DecodedPacket | null {
   try {
     return packet.decode(message);
   } catch {
@@ -199,30 +198,6 @@ export function addressesIn(answer: Buffer): string[] {
   } catch {
     return [];
   }
-}
-
-export interface AnsweredAddress {
-  readonly address: string;
-  readonly ttlSeconds: number;
-}
-
-/** Returns the addresses that an answer gives for this name, also through a chain of CNAMEs. */
-export function addressesOfName(answer: Buffer, name: string): AnsweredAddress[] {
-  const records = decode(answer)?.answers ?? [];
-  const targets = new Map(
-    records.flatMap((record) =>
-      record.type === 'CNAME' ? [[record.name.toLowerCase(), record.data.toLowerCase()]] : [],
-    ),
-  );
-  const chain = new Set([name.toLowerCase()]);
-  // A set also visits what is added meanwhile, and each name only once.
-  for (const link of chain) chain.add(targets.get(link) ?? link);
-  return records.flatMap((record) => {
-    if (record.type !== 'A' && record.type !== 'AAAA') return [];
-    const parsed = parseAddress(record.data);
-    if (!parsed.ok || !chain.has(record.name.toLowerCase())) return [];
-    return { address: formatAddress(parsed.value), ttlSeconds: record.ttl ?? 0 };
-  });
 }
 
 export function queryFor(name: string, type: 'A' | 'AAAA'): Buffer {

@@ -1,15 +1,8 @@
 // Name resolution for containers: zones of networks, and parsing and writing DNS messages. The host agent has the
 // sockets.
 
-export {
-  addressesIn,
-  addressesOfName,
-  queryFor,
-  readMessage,
-  replyTo,
-  type AnsweredAddress,
-  type Question,
-} from './dns-message';
+export { addressesIn, queryFor, readMessage, replyTo, type Question } from './dns-message';
+export { isAddressTarget, lookupsIn, type Lookup, type NamesOfAddress } from './lookups';
 export { nameserversOf, searchDomainsOf } from './nameservers';
 export {
   nameserversFor,

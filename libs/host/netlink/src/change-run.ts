@@ -170,7 +170,7 @@ export class ChangeRun {
         );
       }
       case 'translation':
-        return this.#machine.translations.write(netns, namespace, changes);
+        return this.#machine.translations.write(netns, changes);
       case 'firewall': {
         const errors = await keepingConnections(namespace, changes, () =>
           this.#machine.firewalls.write(netns, namespace, changes),

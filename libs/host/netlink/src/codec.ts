@@ -43,6 +43,10 @@ export function numberAt(bytes: Buffer, at: number, size: number): number {
   return isLittleEndian ? bytes.readUIntLE(at, size) : bytes.readUIntBE(at, size);
 }
 
+function shortAt(bytes: Buffer, at: number): number {
+  return isLittleEndian ? bytes.readUInt16LE(at) : bytes.readUInt16BE(at);
+}
+
 /** From Node's pool, which `Buffer.alloc` does not use. */
 const zeros = (size: number): Buffer => Buffer.allocUnsafe(size).fill(0);
 
@@ -109,40 +113,47 @@ export function* messagesIn(datagram: Buffer): Generator<Message> {
   }
 }
 
-/** Received attributes by type. Each method returns undefined for one that is absent. */
+/**
+ * Received attributes by type. Each method returns undefined for one that is absent. Most read in
+ * place, since a list of connections has millions of attributes.
+ */
 export class Attributes {
   readonly #bytes: Buffer;
   readonly #offsets: number[] = [];
 
   /** `start`: the size of the fixed structure before them. */
-  constructor(bytes: Buffer, start = 0) {
+  constructor(bytes: Buffer, start = 0, end = bytes.length) {
     this.#bytes = bytes;
-    for (let at = start; at + 4 <= bytes.length;) {
-      this.#offsets[numberAt(bytes, at + 2, 2) & NLA_TYPE_MASK] = at;
-      at += aligned(Math.max(4, numberAt(bytes, at, 2)));
+    for (let at = start; at + 4 <= end;) {
+      this.#offsets[shortAt(bytes, at + 2) & NLA_TYPE_MASK] = at;
+      at += aligned(Math.max(4, shortAt(bytes, at)));
     }
   }
 
   bytes(type: number): Buffer | undefined {
     const at = this.#offsets[type];
     if (at === undefined) return undefined;
-    return this.#bytes.subarray(at + 4, at + numberAt(this.#bytes, at, 2));
+    return this.#bytes.subarray(at + 4, at + shortAt(this.#bytes, at));
   }
 
   /** Empty if it is absent. */
   nested(type: number): Attributes {
-    return new Attributes(this.bytes(type) ?? Buffer.alloc(0));
+    const at = this.#offsets[type];
+    if (at === undefined) return new Attributes(this.#bytes, 0, 0);
+    return new Attributes(this.#bytes, at + 4, at + shortAt(this.#bytes, at));
   }
 
   number(type: number): number | undefined {
-    const bytes = this.bytes(type);
-    return bytes && numberAt(bytes, 0, bytes.length);
+    const at = this.#offsets[type];
+    if (at === undefined) return undefined;
+    return numberAt(this.#bytes, at + 4, shortAt(this.#bytes, at) - 4);
   }
 
   /** A number of netfilter. */
   bigEndian(type: number): number | undefined {
-    const bytes = this.bytes(type);
-    return bytes?.readUIntBE(0, bytes.length);
+    const at = this.#offsets[type];
+    if (at === undefined) return undefined;
+    return this.#bytes.readUIntBE(at + 4, shortAt(this.#bytes, at) - 4);
   }
 
   /** The values in a nested list, whose attributes all have the same type. */
@@ -160,8 +171,12 @@ export class Attributes {
   }
 
   ip(type: number): string | undefined {
-    const bytes = this.bytes(type);
-    return bytes && ipText(bytes);
+    const at = this.#offsets[type];
+    if (at === undefined) return undefined;
+    const bytes = this.#bytes;
+    const end = at + shortAt(bytes, at);
+    if (end - at > 8) return ipText(bytes.subarray(at + 4, end));
+    return `${bytes[at + 4]}.${bytes[at + 5]}.${bytes[at + 6]}.${bytes[at + 7]}`;
   }
 
   mac(type: number): string | undefined {

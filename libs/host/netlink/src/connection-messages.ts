@@ -7,6 +7,8 @@ import {
   Attributes,
   attribute,
   be16,
+  be32,
+  familyOf,
   ipAttribute,
   nested,
   NLM_F,
@@ -28,6 +30,7 @@ const CTA = {
   MARK: 8,
   ID: 12,
   ZONE: 18,
+  MARK_MASK: 21,
   FILTER: 25,
 };
 const CTA_TUPLE = { IP: 1, PROTO: 2, ZONE: 3 };
@@ -56,8 +59,8 @@ export interface Connection {
   readonly client: SocketAddress;
   /** What the client has connected to. */
   readonly destination: SocketAddress;
-  /** Where it was sent instead. Absent: its destination was not translated. */
-  readonly target?: SocketAddress;
+  /** Where it was sent instead. Undefined: its destination was not translated. */
+  readonly target: SocketAddress | undefined;
   /** The client as the server sees it. */
   readonly source: SocketAddress;
   readonly isAnswered: boolean;
@@ -67,7 +70,10 @@ export interface Connection {
   readonly isWaiting: boolean;
   /** It is a TCP connection whose start was not seen, so its ends may be mixed up. */
   readonly isPickedUp: boolean;
-  readonly removal: Request;
+  /** With the addresses, these name its entry in the kernel. */
+  readonly id: number;
+  readonly zone: number | undefined;
+  readonly zoneOfOriginal: number | undefined;
 }
 
 function request(verb: number, family: number, ...attributes: Buffer[]): Request {
@@ -76,6 +82,11 @@ function request(verb: number, family: number, ...attributes: Buffer[]): Request
 }
 
 export const getConnections = request(IPCTNL_MSG.GET, 0);
+
+/** Returns the request for the connections whose mark has all these bits. */
+export function getMarkedConnections(bits: number): Request {
+  return request(IPCTNL_MSG.GET, 0, be32(CTA.MARK, bits), be32(CTA.MARK_MASK, bits));
+}
 
 /** Before Linux 5.8 the answer has other protocols too. */
 export function getUdpFlows(family: number): Request {
@@ -103,22 +114,35 @@ export function parseConnection(
   const isTranslated = (status & IPS_DST_NAT) !== 0;
   const flags = tcp.bytes(CTA_TCP.FLAGS_ORIGINAL)?.[0] ?? 0;
   const hasClientClosed = flags & IP_CT_TCP_FLAG_CLOSE_INIT;
-  // The id keeps a new connection with the same addresses from being deleted.
-  const naming = copies(found, CTA.ID, CTA.ZONE);
-  const tuple = nested(CTA.TUPLE_ORIG, found.bytes(CTA.TUPLE_ORIG) as Buffer);
-  const removal = request(IPCTNL_MSG.DELETE, body[0] ?? 0, tuple, ...naming);
+  const reply = found.nested(CTA.TUPLE_REPLY);
   return {
     protocol: number === protocolNumbers.tcp ? 'tcp' : 'udp',
     client: endOf(original, 'SRC'),
     destination,
-    source: endOf(found.nested(CTA.TUPLE_REPLY), 'DST'),
+    source: endOf(reply, 'DST'),
     isAnswered: (status & IPS_SEEN_REPLY) !== 0,
     isMidway: found.bigEndian(CTA.MARK) === midwayMark,
-    ...(isTranslated && { target: endOf(found.nested(CTA.TUPLE_REPLY), 'SRC') }),
+    target: isTranslated ? endOf(reply, 'SRC') : undefined,
     isWaiting: state >= TCP_STATE.FIN_WAIT ? hasClientClosed !== 0 : state >= TCP_STATE.SYN_RECV,
     isPickedUp: (flags & IP_CT_TCP_FLAG_BE_LIBERAL) !== 0,
-    removal: { ...removal, tolerates: [constants.errno.ENOENT] },
+    id: found.bigEndian(CTA.ID) ?? 0,
+    zone: found.bigEndian(CTA.ZONE),
+    zoneOfOriginal: original.bigEndian(CTA_TUPLE.ZONE),
   };
+}
+
+/** The id keeps a new connection with the same addresses from being deleted. */
+export function removalOf(connection: Connection): Request {
+  const { protocol, client, destination, id, zone, zoneOfOriginal } = connection;
+  const family = familyOf(client.address);
+  const tuple = nested(
+    CTA.TUPLE_ORIG,
+    ...tupleOf(family, protocol, client, destination),
+    ...(zoneOfOriginal === undefined ? [] : [be16(CTA_TUPLE.ZONE, zoneOfOriginal)]),
+  );
+  const naming = [be32(CTA.ID, id), ...(zone === undefined ? [] : [be16(CTA.ZONE, zone)])];
+  const removal = request(IPCTNL_MSG.DELETE, family, tuple, ...naming);
+  return { ...removal, tolerates: [constants.errno.ENOENT] };
 }
 
 /**
@@ -135,7 +159,7 @@ export function requestsToMove(
     return undefined;
   const connection = parseConnection(body, () => true);
   if (connection === undefined) return undefined;
-  const { protocol, client, destination, source, removal } = connection;
+  const { protocol, client, destination, source } = connection;
   const family = body[0] ?? 0;
   const original = nested(
     CTA.TUPLE_ORIG,
@@ -159,7 +183,7 @@ export function requestsToMove(
   return [
     // A datagram may have begun an entry in the new zone already.
     { ...request(IPCTNL_MSG.DELETE, family, original), tolerates: [ENOENT] },
-    removal,
+    removalOf(connection),
     // A packet was faster, the table is full, or the entry has expired.
     { ...creation, flags: NLM_F.CREATE | NLM_F.EXCL, tolerates: [EEXIST, ENOMEM, ETIME] },
   ];

@@ -7,6 +7,7 @@ export { detoursOf, hostRoutes } from './host-routes';
 export {
   acceptedConnections,
   changeLoopbackAddress,
+  connectedAmong,
   forwardChains,
   inspect,
   interfacesOf,

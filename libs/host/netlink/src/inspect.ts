@@ -4,6 +4,8 @@ import { Socket } from 'node:net';
 import type { DuplexOptions } from 'node:stream';
 import { deleteAddress, getAddresses, parseAddress, putAddress } from './address-messages';
 import { familyOf } from './codec';
+import { getConnections, parseConnection } from './connection-messages';
+import { pairKey } from './learned-maps';
 import { inNamespace, loadLibc, openSocket, type Libc } from './libc';
 import { loopbackIndex } from './link-messages';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
@@ -58,6 +60,22 @@ export async function acceptedConnections(
       addresses.includes(local.address) &&
       !addresses.includes(remote.address),
   ).length;
+}
+
+/** Returns those of these `pairKey`s that have an open TCP connection or a UDP flow. */
+export async function connectedAmong(netns: string, pairs: ReadonlySet<string>): Promise<Set<string>> {
+  const connected = new Set<string>();
+  const pairIn = (body: Buffer): string | undefined => {
+    const open = parseConnection(body, () => true);
+    return open && pairKey({ client: open.client.address, server: open.destination.address });
+  };
+  await inspect(netns, (namespace) =>
+    namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
+      for await (const part of socket.parts(getConnections, pairIn))
+        for (const pair of part) if (pairs.has(pair)) connected.add(pair);
+    }),
+  );
+  return connected;
 }
 
 /** A socket in a namespace, which can then be connected to this address. Node would create it in the host's namespace. */

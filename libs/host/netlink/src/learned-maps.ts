@@ -16,7 +16,6 @@ import {
   u32,
   type Request,
 } from './codec';
-import { getConnections, parseConnection } from './connection-messages';
 import type { NetlinkSocket } from './netlink-socket';
 import { familyAndName, nfgenmsgBytes, nftCommit, nftRequest } from './nftables-messages';
 
@@ -59,9 +58,16 @@ export class LearnedMaps {
     return found;
   }
 
-  has(pair: Pair): boolean {
-    const request = this.#request(NFT_MSG.GETSETELEM, familyOf(pair), element(pair, 0));
-    return this.socket.get({ ...request, tolerates }, () => true) === true;
+  /** Returns none if the address is not open for the client. */
+  numbersOf(pair: Pair): number[] {
+    const numbers: number[] = [];
+    for (;;) {
+      const asked = element(pair, numbers.length);
+      const request = { ...this.#request(NFT_MSG.GETSETELEM, familyOf(pair), asked), tolerates };
+      const [found] = this.socket.get(request, parseSlots) ?? [];
+      if (found === undefined) return numbers;
+      numbers.push(found.number);
+    }
   }
 
   /** Each address changes in one transaction. Throws unless the kernel has `before`. */
@@ -74,15 +80,6 @@ export class LearnedMaps {
       );
       if (refusal !== undefined) throw refusal;
     }
-  }
-
-  /** Returns the `pairKey` of each open connection of TCP, and of each flow of UDP. */
-  connectedPairs(): Set<string> {
-    const pairs = this.socket.listNow(getConnections, (body) => {
-      const open = parseConnection(body, () => true);
-      return open && pairKey({ client: open.client.address, server: open.destination.address });
-    });
-    return new Set(pairs);
   }
 
   #requestsFor({ before, numbers, ...pair }: LearnedChange): Request[] {

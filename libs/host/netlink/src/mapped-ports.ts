@@ -9,7 +9,7 @@
 // container's own NAT comes first, so a container that forwards its ports goes on doing so.
 
 import { AF, be32, familyOf, struct, u8, type Request } from './codec';
-import { getUdpFlows, parseConnection } from './connection-messages';
+import { getUdpFlows, parseConnection, removalOf } from './connection-messages';
 import { families, replyMark } from './bridged-routes';
 import type { NetlinkSocket } from './netlink-socket';
 import {
@@ -134,7 +134,7 @@ export async function forgetOtherFlows(
   const removals = await socket.list(getUdpFlows(familyOf(from)), (body) => {
     const flow = parseConnection(body, (destination) => destination === from);
     const isOther = flow?.protocol === 'udp' && (flow.target?.address ?? from) !== to;
-    return isOther ? flow.removal : undefined;
+    return isOther ? removalOf(flow) : undefined;
   });
   socket.tryAll(removals);
 }

@@ -25,8 +25,7 @@ export type Call =
   | { readonly verb: 'peers'; readonly netns: string }
   | { readonly verb: 'apply'; readonly changes: string; readonly privateKeys: PrivateKeys }
   | { readonly verb: 'flows'; readonly request: FlowRequest }
-  | { readonly verb: 'openings'; readonly scope: ConnectionScope }
-  | { readonly verb: 'end'; readonly scope: ConnectionScope; readonly refused: readonly Opening[] }
+  | { readonly verb: 'end'; readonly scope: ConnectionScope }
   | { readonly verb: 'close' };
 
 /** By public key. */
@@ -37,16 +36,23 @@ export interface NetlinkSettings extends KernelSettings {
   readonly privateKeyOf?: (publicKey: string) => string | undefined;
 }
 
+/** Answers the `openings` of the call with this id: for each, whether it is refused. */
+export interface Judged {
+  readonly id: number;
+  readonly verdicts: readonly boolean[];
+}
+
 export interface Answer {
   readonly id: number;
+  /** The call goes on when these have been judged. */
+  readonly openings?: string;
   readonly result?: string;
   readonly error?: string;
 }
 
 export class NetlinkKernel implements Kernel, FlowReader {
   readonly connections: Connections = {
-    openings: (scope) => this.#call({ verb: 'openings', scope }),
-    end: (scope, refused) => this.#call({ verb: 'end', scope, refused }),
+    endRefused: (scope, refusedAmong) => this.#call({ verb: 'end', scope }, refusedAmong),
   };
   readonly #settings: KernelSettings;
   readonly #files: NamespaceFiles;
@@ -106,14 +112,20 @@ export class NetlinkKernel implements Kernel, FlowReader {
     await ended;
   }
 
-  #call<T>(call: Call): Promise<T> {
+  #call<T>(call: Call, refusedAmong?: Parameters<Connections['endRefused']>[1]): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw new Error('The kernel adapter is closed');
       const worker = (this.#worker ??= this.#start());
       const id = (this.#lastId += 1);
       worker.postMessage({ id, call });
       worker.ref();
-      this.#waiting.set(id, ({ result, error }) => {
+      this.#waiting.set(id, ({ openings, result, error }) => {
+        if (openings !== undefined) {
+          const asked = JSON.parse(openings) as Opening[];
+          const refused = new Set(refusedAmong?.(asked));
+          const verdicts = asked.map((opening) => refused.has(opening));
+          return worker.postMessage({ id, verdicts } satisfies Judged);
+        }
         this.#waiting.delete(id);
         // An idle thread does not keep the process running.
         if (this.#waiting.size === 0) worker.unref();

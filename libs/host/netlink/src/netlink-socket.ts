@@ -99,22 +99,44 @@ export class NetlinkSocket {
     }
   }
 
+  /**
+   * Like `list`, for a list that grows with traffic: it yields the items of one datagram at a
+   * time, and keeps none. An item that is added or removed meanwhile may be missing.
+   */
+  async *parts<T>(request: Request, parse: (body: Buffer) => T | undefined): AsyncGenerator<T[]> {
+    for (const { items } of this.#datagrams(request, parse)) {
+      yield items;
+      await pause();
+    }
+  }
+
   /** Yields after each datagram. */
   *#list<T>(request: Request, parse: (body: Buffer) => T | undefined): Generator<void, T[]> {
     for (let attempt = 1; ; attempt += 1) {
-      const items: T[] = [];
+      const all: T[] = [];
       let hasChanged = false;
-      this.#send([{ ...request, flags: NLM_F.DUMP }]);
-      for (let messages; (messages = this.#receive()); yield) {
-        for (const message of messages) {
-          const error = this.#errorIn(message, request);
-          if (error !== undefined) throw error;
-          hasChanged ||= (message.flags & NLM_F_DUMP_INTR) !== 0;
-          const item = message.type > NLMSG_DONE ? parse(message.body) : undefined;
-          if (item !== undefined) items.push(item);
-        }
+      for (const { items, isInterrupted } of this.#datagrams(request, parse)) {
+        all.push(...items);
+        hasChanged ||= isInterrupted;
+        yield;
       }
-      if (!hasChanged || attempt === maxDumpAttempts) return items;
+      if (!hasChanged || attempt === maxDumpAttempts) return all;
+    }
+  }
+
+  *#datagrams<T>(request: Request, parse: (body: Buffer) => T | undefined) {
+    this.#send([{ ...request, flags: NLM_F.DUMP }]);
+    for (let messages; (messages = this.#receive());) {
+      const items: T[] = [];
+      let isInterrupted = false;
+      for (const message of messages) {
+        const error = this.#errorIn(message, request);
+        if (error !== undefined) throw error;
+        isInterrupted ||= (message.flags & NLM_F_DUMP_INTR) !== 0;
+        const item = message.type > NLMSG_DONE ? parse(message.body) : undefined;
+        if (item !== undefined) items.push(item);
+      }
+      yield { items, isInterrupted };
     }
   }
 

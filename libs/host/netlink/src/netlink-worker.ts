@@ -15,8 +15,8 @@ import { readForwarding } from './forwarding';
 import { loadLibc } from './libc';
 import { reserveDescriptors } from './libnftables';
 import { NamespaceFiles, type KernelSettings } from './namespace-files';
-import type { Answer, Call } from './netlink-kernel';
-import { endConnections, listOpenings } from './open-connections';
+import type { Answer, Call, Judged } from './netlink-kernel';
+import { endRefused, type AskJudge } from './open-connections';
 import { OpenNamespace, type Open } from './open-namespace';
 import { beginTurn } from './pause';
 import { readDevices } from './read-devices';
@@ -35,7 +35,7 @@ async function start(): Promise<Machine> {
     libc,
     files,
     firewalls,
-    translations: new Translations(libc),
+    translations: new Translations(libc, open),
     open,
     wireguard: async (netns) => {
       // Loaded on demand, with the parts of Node that only it needs.
@@ -70,7 +70,7 @@ async function read(
     return devices.concat(
       await firewalls.read(netns, namespace, tablePrefix),
       claims.filter((claim) => !refused.has(claim)),
-      await translations.read(netns, namespace),
+      await translations.read(netns),
     );
   } finally {
     namespace.close();
@@ -92,7 +92,18 @@ async function readPeers({ open, wireguard }: Machine, netns: string): Promise<K
 
 const starting = start();
 
-async function answer(call: Call): Promise<unknown> {
+/** By the id of each call that waits for verdicts. */
+const judging = new Map<number, (verdicts: readonly boolean[]) => void>();
+
+function judgeOf(id: number): AskJudge {
+  return (openings) =>
+    new Promise<readonly boolean[]>((resolve) => {
+      judging.set(id, resolve);
+      parentPort?.postMessage({ id, openings: JSON.stringify(openings) } satisfies Answer);
+    }).finally(() => judging.delete(id));
+}
+
+async function answer(id: number, call: Call): Promise<unknown> {
   const machine = await starting;
   switch (call.verb) {
     case 'read':
@@ -103,18 +114,18 @@ async function answer(call: Call): Promise<unknown> {
       return readFlows(machine.open, call.request);
     case 'apply':
       return new ChangeRun(machine, call.privateKeys).apply(JSON.parse(call.changes) as Change[]);
-    case 'openings':
-      return listOpenings(machine, call.scope);
     case 'end':
-      return endConnections(machine, call.scope, call.refused).then(() => null);
+      return endRefused(machine, call.scope, judgeOf(id)).then(() => null);
     case 'close':
       return process.exit();
   }
 }
 
-parentPort?.on('message', ({ id, call }: { id: number; call: Call }) => {
+parentPort?.on('message', (message: { id: number; call: Call } | Judged) => {
+  const { id } = message;
   beginTurn();
-  answer(call).then(
+  if ('verdicts' in message) return judging.get(id)?.(message.verdicts);
+  answer(id, message.call).then(
     (result) => parentPort?.postMessage({ id, result: JSON.stringify(result) } satisfies Answer),
     (thrown: Error) => parentPort?.postMessage({ id, error: thrown.message } satisfies Answer),
   );

@@ -1,15 +1,18 @@
 // Reads the flows that rules have counted in a namespace, and the connections that are open there.
 
-import type { CountedFlow, FlowElement, FlowReading, FlowRequest } from '@skein/kernel';
+import type { CountedFlow, FlowElement, FlowReading, FlowRequest, Protocol } from '@skein/kernel';
 import { ipText } from './codec';
 import { getConnections, parseConnection, type SocketAddress } from './connection-messages';
 import { NETLINK } from './netlink-socket';
 import { readCountedElements, readCounters, type CountedElement } from './nft-objects';
 import type { Open, OpenNamespace } from './open-namespace';
-import { socketsOf, TCP } from './socket-messages';
+import { socketsOf, TCP, visitSockets } from './socket-messages';
 
 const prefix = 'sk-flows-';
 const protocolNumbers = { tcp: 6, udp: 17 };
+/** As many as a set of the kernel counts. One container cannot take the room of all others. */
+const maxOpenFlows = 8_192;
+const maxOpenOfSource = maxOpenFlows / 4;
 
 export async function readFlows(open: Open, request: FlowRequest): Promise<FlowReading> {
   const { netns, table } = request;
@@ -53,57 +56,70 @@ async function openFlows(
   open: Open,
   namespace: OpenNamespace,
   sandboxes: NonNullable<FlowRequest['open']>,
-): Promise<Pick<FlowReading, 'open' | 'openAsCalled'>> {
+): Promise<Pick<FlowReading, 'open' | 'openAsCalled' | 'missedOpen'>> {
   const flows = new OpenFlows();
   const asCalled = new OpenFlows();
-  await namespace.withSocket(NETLINK.NETFILTER, (socket) =>
-    socket.list(getConnections, (body) => {
-      const found = parseConnection(body, () => true);
-      if (found === undefined || found.isPickedUp) return undefined;
-      const { protocol, client, target, destination } = found;
-      if (target !== undefined) asCalled.add(protocolNumbers[protocol], client, destination);
-      return flows.add(protocolNumbers[protocol], client, target ?? destination);
-    }),
-  );
+  await namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
+    const parse = (body: Buffer) => parseConnection(body, () => true);
+    for await (const part of socket.parts(getConnections, parse)) {
+      for (const { protocol, client, target, destination, isPickedUp } of part) {
+        if (isPickedUp) continue;
+        if (target !== undefined) asCalled.add('tracked', protocol, client, destination);
+        flows.add('tracked', protocol, client, target ?? destination);
+      }
+    }
+  });
   for (const { sandbox, addresses } of sandboxes) {
     const inside = open(sandbox);
-    if (inside === undefined) continue;
-    const sockets = await socketsOf(inside, 'tcp', [TCP.LISTEN, TCP.ESTABLISHED]).finally(() =>
-      inside.close(),
-    );
-    const listening = sockets.filter(({ state }) => state === TCP.LISTEN);
-    const ports = new Set(listening.map(({ local }) => local.port));
-    for (const { state, local, remote } of sockets) {
-      const isAccepted = state === TCP.ESTABLISHED && ports.has(local.port);
-      if (isAccepted && addresses.includes(local.address) && !addresses.includes(remote.address))
-        flows.add(protocolNumbers.tcp, remote, local);
-    }
+    if (inside !== undefined)
+      await addAccepted(flows, inside, addresses).finally(() => inside.close());
   }
-  return { open: flows.list(), openAsCalled: asCalled.list() };
+  return { open: flows.list(), openAsCalled: asCalled.list(), missedOpen: flows.missed };
 }
 
-/** Counts each connection once, however often it is added. */
-class OpenFlows {
-  readonly #flows = new Map<string, Omit<CountedFlow, 'count'> & { clientPorts: Set<number> }>();
+async function addAccepted(flows: OpenFlows, sandbox: OpenNamespace, addresses: readonly string[]) {
+  const listening = await socketsOf(sandbox, 'tcp', [TCP.LISTEN]);
+  const ports = new Set(listening.map(({ local }) => local.port));
+  if (ports.size === 0) return;
+  await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], (part) => {
+    for (const { local, remote } of part) {
+      const isOfNetwork = addresses.includes(local.address) && !addresses.includes(remote.address);
+      if (isOfNetwork && ports.has(local.port)) flows.add('accepted', 'tcp', remote, local);
+    }
+  });
+}
 
-  add(protocol: number, client: SocketAddress, server: SocketAddress): undefined {
-    const [source, destination, port] = [client.address, server.address, server.port];
+type Witness = 'tracked' | 'accepted';
+
+/** Counts the connections of each flow. One that is both tracked and accepted counts once. */
+class OpenFlows {
+  missed = 0;
+  readonly #flows = new Map<string, Omit<CountedFlow, 'count'> & Record<Witness, number>>();
+  readonly #countOfSource = new Map<string, number>();
+
+  add(witness: Witness, name: Protocol, client: SocketAddress, server: SocketAddress): void {
+    const { address: source } = client;
+    const { address: destination, port } = server;
+    const protocol = protocolNumbers[name];
     const key = `${source} ${destination} ${protocol} ${port}`;
-    const flow = this.#flows.get(key) ?? {
-      source,
-      destination,
-      protocol,
-      port,
-      clientPorts: new Set(),
-    };
-    this.#flows.set(key, flow);
-    flow.clientPorts.add(client.port);
+    let flow = this.#flows.get(key);
+    if (flow === undefined) {
+      const count = this.#countOfSource.get(source) ?? 0;
+      if (this.#flows.size >= maxOpenFlows || count >= maxOpenOfSource) {
+        this.missed += 1;
+        return;
+      }
+      flow = { source, destination, protocol, port, tracked: 0, accepted: 0 };
+      this.#flows.set(key, flow);
+      this.#countOfSource.set(source, count + 1);
+    }
+    flow[witness] += 1;
   }
 
   list(): CountedFlow[] {
-    return [...this.#flows.values()].map(({ clientPorts, ...flow }) => ({
+    return [...this.#flows.values()].map(({ tracked, accepted, ...flow }) => ({
       ...flow,
-      count: clientPorts.size,
+      count: Math.max(tracked, accepted),
     }));
   }
 }

@@ -30,22 +30,32 @@ export interface FoundSocket {
   readonly isDual: boolean;
 }
 
-export function socketsOf(
+export async function socketsOf(
   namespace: OpenNamespace,
   protocol: Protocol,
   states: readonly number[],
 ): Promise<FoundSocket[]> {
+  const all: FoundSocket[] = [];
+  await visitSockets(namespace, protocol, states, (part) => void all.push(...part));
+  return all;
+}
+
+/** Passes on a few sockets at a time, and keeps none. */
+export function visitSockets(
+  namespace: OpenNamespace,
+  protocol: Protocol,
+  states: readonly number[],
+  visit: (part: readonly FoundSocket[]) => Promise<void> | void,
+): Promise<void> {
   const mask = states.reduce((bits, state) => bits | (1 << state), 0);
   return namespace.withSocket(NETLINK.SOCK_DIAG, async (socket) => {
-    const lists: FoundSocket[][] = [];
     for (const family of [AF.INET, AF.INET6]) {
       const head = struct([1, family], [1, protocolNumbers[protocol]], [2, 0], [4, mask]);
       const parts = [head, Buffer.alloc(sockidBytes)];
       // The kernel may lack the module for this protocol.
-      const tolerates = [constants.errno.ENOENT];
-      lists.push(await socket.list({ type: SOCK_DIAG_BY_FAMILY, parts, tolerates }, parseSocket));
+      const request = { type: SOCK_DIAG_BY_FAMILY, parts, tolerates: [constants.errno.ENOENT] };
+      for await (const part of socket.parts(request, parseSocket)) await visit(part);
     }
-    return lists.flat();
   });
 }
 

@@ -1,5 +1,8 @@
 // Deletes the tracked connections that translations no longer allow. The kernel has no such object, so this remembers the translations
 // that it has applied. A new process finds none, and so checks all connections once.
+//
+// A caller waits only for the first connections of a namespace. The others are checked beside the
+// next changes, since the traffic of one container must not delay those.
 
 import { keyOf, type Change, type Translation } from '@skein/kernel';
 import { getAddresses, parseAddress } from './address-messages';
@@ -8,12 +11,12 @@ import {
   getConnections,
   getUdpFlows,
   parseConnection,
+  removalOf,
   type Connection,
 } from './connection-messages';
 import type { Libc } from './libc';
-import { maxRequestsPerSend, NETLINK, type NetlinkSocket } from './netlink-socket';
-import type { OpenNamespace } from './open-namespace';
-import { pause } from './pause';
+import { NETLINK } from './netlink-socket';
+import type { Open, OpenNamespace } from './open-namespace';
 import { wakeClients } from './wake-clients';
 
 interface Check {
@@ -21,59 +24,165 @@ interface Check {
   readonly isRemoved: boolean;
 }
 
-type Stale = Connection & { readonly translation: Translation };
+type Stale = Connection & { readonly key: string };
+
+/** The translations of one namespace. Its collections have their keys. */
+interface Place {
+  readonly netns: string;
+  readonly applied: Map<string, Translation>;
+  /** Those that wait for a sweep. Some have been removed. */
+  readonly due: Map<string, Translation>;
+  /** Those that a connection may violate. They count as missing, so the agent puts them again. */
+  readonly violated: Set<string>;
+  isSweeping: boolean;
+  /** When `read` may look at the flows again. */
+  nextLookMs: number;
+}
+
+/** These take about 20 ms. */
+const awaitedConnections = 4_096;
+/** A look that nobody has waited for is followed by a rest of this many times its length. */
+const restFactor = 20;
 
 export class Translations {
-  readonly #libc: Libc;
-  /** By namespace, then by key. */
-  readonly #applied = new Map<string, Map<string, Translation>>();
+  readonly #places = new Map<string, Place>();
 
-  constructor(libc: Libc) {
-    this.#libc = libc;
-  }
+  constructor(
+    private readonly libc: Libc,
+    private readonly open: Open,
+  ) {}
 
   /** Leaves out those that a UDP flow violates, for example after drift of the firewall. Such a flow would never end by itself. */
-  async read(netns: string, namespace: OpenNamespace): Promise<Translation[]> {
-    const applied = [...(this.#applied.get(netns)?.values() ?? [])];
-    if (applied.length === 0) return [];
-    const checks = applied.map((translation) => ({ translation, isRemoved: false }));
-    const stale = await namespace.withSocket(NETLINK.NETFILTER, (socket) =>
-      staleIn(namespace, socket, [AF.INET, AF.INET6].map(getUdpFlows), checks),
-    );
-    const violated = new Set(stale.map(({ translation }) => translation));
-    return applied.filter((translation) => !violated.has(translation));
+  async read(netns: string): Promise<Translation[]> {
+    const place = this.#places.get(netns);
+    if (place === undefined || place.applied.size === 0) return [];
+    if (!place.isSweeping && performance.now() >= place.nextLookMs)
+      await untilLong((count) => this.#look(place, count));
+    return [...place.applied].flatMap(([key, applied]) => (place.violated.has(key) ? [] : applied));
   }
 
-  async write(netns: string, namespace: OpenNamespace, changes: readonly Change[]): Promise<void> {
-    const checks = changes.filter(mayEndConnections).map(({ action, object }) => ({
-      translation: object as Translation,
-      isRemoved: action === 'remove',
-    }));
-    if (checks.length > 0) await this.#sweep(namespace, checks);
-    const applied = this.#applied.get(netns) ?? new Map<string, Translation>();
-    this.#applied.set(netns, applied);
-    for (const { action, object } of changes) {
-      if (action === 'put') applied.set(keyOf(object), object as Translation);
-      else applied.delete(keyOf(object));
+  async write(netns: string, changes: readonly Change[]): Promise<void> {
+    const place = this.#places.get(netns) ?? emptyPlace(netns);
+    this.#places.set(netns, place);
+    for (const change of changes) {
+      const translation = change.object as Translation;
+      const key = keyOf(translation);
+      if (change.action === 'put') place.applied.set(key, translation);
+      else place.applied.delete(key);
+      if (place.violated.delete(key) || mayEndConnections(change)) place.due.set(key, translation);
     }
+    if (!place.isSweeping) await untilLong((count) => this.#sweep(place, count));
   }
 
   /** Call before a namespace is removed. */
   forget(netns: string): void {
-    this.#applied.delete(netns);
+    this.#places.get(netns)?.due.clear();
+    this.#places.delete(netns);
   }
 
-  async #sweep(namespace: OpenNamespace, checks: readonly Check[]): Promise<void> {
-    await namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-      const stale = await staleIn(namespace, socket, [getConnections], checks);
-      for (let at = 0; at < stale.length; at += maxRequestsPerSend) {
-        socket.run(...stale.slice(at, at + maxRequestsPerSend).map(({ removal }) => removal));
-        await pause();
-      }
-      const waiting = stale.filter(({ isWaiting }) => isWaiting);
-      await wakeClients(this.#libc, namespace, waiting);
-    });
+  async #look(place: Place, count: () => boolean): Promise<void> {
+    const startMs = performance.now();
+    const checked = new Map(place.applied);
+    const lists = [AF.INET, AF.INET6].map(getUdpFlows);
+    let isLong = false;
+    place.nextLookMs = Infinity;
+    try {
+      const counting = () => void (isLong = count());
+      await this.#visitStale(place, { checked, lists, count: counting }, (stale) => {
+        // A sweep is about to delete the flows of a translation that has changed meanwhile.
+        for (const { key } of stale)
+          if (place.applied.get(key) === checked.get(key)) place.violated.add(key);
+      });
+    } finally {
+      const nowMs = performance.now();
+      place.nextLookMs = isLong ? nowMs + restFactor * (nowMs - startMs) : 0;
+    }
   }
+
+  async #sweep(place: Place, count: () => void): Promise<void> {
+    while (place.due.size > 0) {
+      const checked = new Map(place.due);
+      place.due.clear();
+      place.isSweeping = true;
+      try {
+        const search = { checked, lists: [getConnections], count };
+        await this.#visitStale(place, search, (stale, namespace) => this.#end(namespace, stale));
+      } catch (thrown) {
+        for (const key of [...checked.keys(), ...place.due.keys()]) place.violated.add(key);
+        throw thrown;
+      } finally {
+        place.isSweeping = false;
+      }
+    }
+  }
+
+  async #end(namespace: OpenNamespace, stale: readonly Stale[]): Promise<void> {
+    await namespace.withSocket(NETLINK.NETFILTER, async (socket) =>
+      socket.run(...stale.map(removalOf)),
+    );
+    await wakeClients(this.libc, namespace, stale.filter(({ isWaiting }) => isWaiting));
+  }
+
+  /** Passes on a few connections at a time. It judges them by the latest translations. */
+  async #visitStale(
+    { netns, applied }: Place,
+    { checked, lists, count }: Search,
+    visit: (stale: readonly Stale[], namespace: OpenNamespace) => Promise<void> | void,
+  ): Promise<void> {
+    const namespace = this.open(netns);
+    if (namespace === undefined) return;
+    try {
+      const candidates = await byDestination(namespace, checked);
+      const parse = (body: Buffer): Stale | undefined => {
+        count();
+        const connection = parseConnection(body, (destination) => candidates.has(destination));
+        if (connection === undefined) return undefined;
+        const [key] =
+          candidates.get(connection.destination.address)?.find(([own, earlier]) => {
+            const latest = applied.get(own);
+            return violates(connection, { translation: latest ?? earlier, isRemoved: !latest });
+          }) ?? [];
+        return key === undefined ? undefined : { ...connection, key };
+      };
+      await namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
+        for (const list of lists) {
+          for await (const stale of socket.parts(list, parse))
+            if (stale.length > 0) await visit(stale, namespace);
+        }
+      });
+    } finally {
+      namespace.close();
+    }
+  }
+}
+
+interface Search {
+  /** By key. */
+  readonly checked: ReadonlyMap<string, Translation>;
+  readonly lists: readonly Request[];
+  /** Called for each connection. */
+  readonly count: () => void;
+}
+
+function emptyPlace(netns: string): Place {
+  const collections = { applied: new Map(), due: new Map(), violated: new Set<string>() };
+  return { netns, ...collections, isSweeping: false, nextLookMs: 0 };
+}
+
+/**
+ * Resolves when the work is done, or goes on alone because it has counted many connections.
+ * `count` returns whether that is so.
+ */
+function untilLong(work: (count: () => boolean) => Promise<void>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let counted = 0;
+    const count = (): boolean => {
+      counted += 1;
+      if (counted === awaitedConnections) resolve();
+      return counted >= awaitedConnections;
+    };
+    work(count).then(resolve, reject);
+  });
 }
 
 /** False if targets were only added. */
@@ -89,35 +198,25 @@ function mayEndConnections({ object, found }: Change): boolean {
   );
 }
 
-async function staleIn(
+/** Returns the translations with their keys, by each address that they apply to. */
+async function byDestination(
   namespace: OpenNamespace,
-  socket: NetlinkSocket,
-  lists: readonly Request[],
-  checks: readonly Check[],
-): Promise<Stale[]> {
-  const byDestination = new Map<string, Check[]>();
+  translations: ReadonlyMap<string, Translation>,
+): Promise<Map<string, [string, Translation][]>> {
+  const found = new Map<string, [string, Translation][]>();
   let own: string[] | undefined;
-  for (const check of checks) {
-    const { address } = check.translation;
+  for (const keyed of translations) {
+    const { address } = keyed[1];
     const isAny = address === '0.0.0.0' || address === '::';
     if (isAny) own ??= await ownAddresses(namespace);
     const ofFamily = (each: string): boolean => each.includes(':') === address.includes(':');
     for (const destination of (isAny && own?.filter(ofFamily)) || [address]) {
-      const others = byDestination.get(destination);
-      if (others === undefined) byDestination.set(destination, [check]);
-      else others.push(check);
+      const others = found.get(destination);
+      if (others === undefined) found.set(destination, [keyed]);
+      else others.push(keyed);
     }
   }
-  const parse = (body: Buffer): Stale | undefined => {
-    const connection = parseConnection(body, (destination) => byDestination.has(destination));
-    if (connection === undefined) return undefined;
-    const some = byDestination.get(connection.destination.address);
-    const violated = some?.find((check) => violates(connection, check));
-    return violated && { ...connection, translation: violated.translation };
-  };
-  const stale: Stale[][] = [];
-  for (const list of lists) stale.push(await socket.list(list, parse));
-  return stale.flat();
+  return found;
 }
 
 async function ownAddresses({ socket }: OpenNamespace): Promise<string[]> {

@@ -23,7 +23,7 @@ export type Waking = Pick<Connection, 'client' | 'destination'>;
 export async function wakeClients(
   libc: Libc,
   namespace: OpenNamespace,
-  connections: readonly Waking[],
+  connections: Iterable<Waking>,
 ): Promise<void> {
   const sockets = new Map<number, number>();
   try {

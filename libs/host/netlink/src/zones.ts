@@ -2,7 +2,7 @@
 // would begin a second entry with a new source port, and the server would reset the connection.
 
 import { pickUpSetting, type Change } from '@skein/kernel';
-import { getConnections, requestsToMove } from './connection-messages';
+import { getMarkedConnections, requestsToMove } from './connection-messages';
 import { NETLINK } from './netlink-socket';
 import type { OpenNamespace } from './open-namespace';
 import { pause } from './pause';
@@ -37,7 +37,9 @@ function zonesByMark(changes: readonly Change[]): Map<number, number> {
 
 function move(namespace: OpenNamespace, zones: ReadonlyMap<number, number>): Promise<void> {
   return namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-    const moves = await socket.list(getConnections, (body) => requestsToMove(body, zones));
+    // The kernel leaves out the connections between containers and to the outside.
+    const marked = getMarkedConnections([...zones.keys()].reduce((bits, mark) => bits & mark, -1));
+    const moves = await socket.list(marked, (body) => requestsToMove(body, zones));
     for (const requests of moves) {
       socket.run(...requests);
       await pause();

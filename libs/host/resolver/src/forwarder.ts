@@ -17,6 +17,8 @@ export interface ForwarderOptions {
    * Returns the descriptor of a socket for the server, or throws. Default: one of this namespace.
    */
   readonly open?: (via: Via, server: string) => number | undefined;
+  /** Closes the sending half of a stream, so that a server without an answer closes it too. */
+  readonly endsStreams?: boolean;
 }
 
 export type Via = 'datagram' | 'stream';
@@ -71,7 +73,7 @@ export class Forwarder {
 
   /** Resolves with the first answer that is no failure, or else with the first failure. */
   #askServers(question: Buffer, via: Via, ids: Set<number>): Promise<Buffer | null> {
-    const { port, timeoutMs, servers, open } = this.#options;
+    const { port, timeoutMs, servers, open, endsStreams } = this.#options;
     const ask = via === 'datagram' ? askByDatagram : askByStream;
     const [left, ended] = [[...servers()], new AbortController()];
     let [asking, failure]: [number, Buffer | null] = [0, null];
@@ -90,7 +92,7 @@ export class Forwarder {
         ids.add(id);
         next = setTimeout(() => void askNext(), timeoutMs * nextServerPart);
         asking += 1;
-        const place = { server, port, signal: ended.signal, open };
+        const place = { server, port, signal: ended.signal, open, endsStreams };
         const answer = await ask(withId(question, id), place).catch(() => null);
         asking -= 1;
         if (ended.signal.aborted) return;
@@ -110,6 +112,7 @@ interface Place {
   /** Ends the wait. */
   readonly signal: AbortSignal;
   readonly open: ForwarderOptions['open'];
+  readonly endsStreams: boolean | undefined;
 }
 
 function askByDatagram(
@@ -141,7 +144,7 @@ function askByDatagram(
 
 function askByStream(
   question: Buffer,
-  { server, port, signal, open }: Place,
+  { server, port, signal, open, endsStreams }: Place,
 ): Promise<Buffer | null> {
   return new Promise((resolve) => {
     const fd = open?.('stream', server);
@@ -155,6 +158,7 @@ function askByStream(
     stream.on('error', () => end(null));
     stream.on('close', () => end(null));
     stream.write(withLength(question));
+    if (endsStreams === true) stream.end();
     stream.on('data', (part: Buffer) => {
       held = Buffer.concat([held, part]);
       if (held.length < 2 || held.length < 2 + held.readUInt16BE(0)) return;

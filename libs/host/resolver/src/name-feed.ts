@@ -162,7 +162,10 @@ export class NameFeed implements Names {
   }
 
   keepDomains(domains: Domains): void {
-    for (const [netns, patterns] of domains) this.#setPatterns(netns, patterns);
+    for (const { netns, patterns } of this.#entries.values()) {
+      if (domains.has(netns) || patterns?.length !== 0)
+        this.#setPatterns(netns, domains.get(netns) ?? []);
+    }
   }
 
   open(netns: string): Promise<void> {

@@ -4,22 +4,26 @@
 import { existsSync, statSync } from 'node:fs';
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { address, formatAddress, parseAddress } from '@skein/ip';
+import { systemTime } from '@skein/machine';
 import {
   resolverAddress,
   resolverPrefix,
   Zone,
   type LocalNames,
+  type NamesOfAddress,
   type ResolverStatus,
   type View,
 } from '@skein/names';
 import { changeLoopbackAddress, type Libc } from '@skein/netlink';
 import { isUplinkAddress } from '@skein/dataplane';
 import { ContainerUpstream, type ServerPlace } from './container-upstream';
+import { EngineNames } from './engine-names';
 import { FormerNames } from './former-names';
 import { Forwarder, type Via } from './forwarder';
 import { NameserversFile } from './nameservers-file';
 import { Resolver, resolverPort } from './resolver';
 import type {
+  FoundAddress,
   ResolverChange,
   ResolverQuestions,
   ResolverSettings,
@@ -27,7 +31,7 @@ import type {
 } from './resolver-protocol';
 import { Responder, type Upstream } from './responder';
 import { SandboxResolver, type SandboxUpstreams } from './sandbox-resolver';
-import { HostDomains, isBehindRoute, type KnownNetwork } from './domains/host-domains';
+import { HostDomains, isBehindRoute, lookupsFolderOf, type KnownNetwork } from './domains/host-domains';
 import { PolicyUpstream, type Learner } from './policy-upstream';
 import { engineResolver } from './query-redirect';
 
@@ -82,7 +86,11 @@ export class NameService implements ResolverQuestions {
 
   constructor(options: NameServiceOptions) {
     this.#options = options;
-    this.#domains = new HostDomains({ ...options, networks: () => this.#entries.values() });
+    this.#domains = new HostDomains({
+      ...options,
+      folder: lookupsFolderOf(options.settings),
+      networks: () => this.#entries.values(),
+    });
     const file = new NameserversFile(options.settings.resolvConf);
     this.#upstream = new Forwarder({ servers: () => file.servers() });
     const beyond = new NameserversFile(resolvedServers);
@@ -99,9 +107,9 @@ export class NameService implements ResolverQuestions {
     return this.#domains.limited;
   }
 
-  namesOf(netns: string, pairs: readonly (readonly [string, string])[]): string[][] {
+  namesOf(netns: string, pairs: readonly (readonly [string, string])[]): NamesOfAddress[] {
     const domains = this.#domains.of(this.#entries.get(netns));
-    return pairs.map(([client, server]) => domains?.namesOf(client, server) ?? []);
+    return pairs.map(([client, server]) => domains?.namesOf(client, server) ?? { asked: [], all: [] });
   }
 
   patternsAt(
@@ -113,14 +121,16 @@ export class NameService implements ResolverQuestions {
     return domains?.patternsAt(endpointId, target.address, target.name) ?? [];
   }
 
-  addressesOf(netns: string, endpointId: string, name: string): Promise<string[] | null> {
+  addressesOf(netns: string, endpointId: string, name: string): Promise<FoundAddress[] | null> {
     const sandbox = this.#entries.get(netns)?.endpoints.get(endpointId)?.sandbox?.netns ?? '';
     const ofDocker = [...this.#sandboxes.values()].find((resolver) =>
       resolver.sandbox.endpoints.some(({ id }) => id === endpointId),
     );
-    const own = ofDocker?.upstreams?.own ?? this.#containerUpstreams.get(sandbox);
+    const servers = ofDocker?.upstreams
+      ? serversOfDocker(ofDocker.sandbox, ofDocker.upstreams)
+      : { own: this.#containerUpstreams.get(sandbox) };
     const learners = this.#learnersAmong(this.#attachmentsIn(sandbox));
-    return new PolicyUpstream({ learners, ofHost: this.#upstream, own }).addressesOf(name);
+    return new PolicyUpstream({ learners, ofHost: this.#upstream, ...servers }).addressesOf(name);
   }
 
   status(): Pick<ResolverStatus, 'faults' | 'engineEndpoints'> {
@@ -142,10 +152,10 @@ export class NameService implements ResolverQuestions {
     else if (change.kind === 'sockets') this.#setWanted(change.netns, change.isOpen);
     else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
     else if (change.kind === 'servers') this.#putServers(change.netns, change.servers);
-    else if (change.kind === 'keepNetworks')
-      keepOnly(this.#entries, change.kept, (entry) => this.#leave(entry));
+    else if (change.kind === 'keepNetworks') this.#keepNetworks(change.kept);
     else keepOnly(this.#sandboxes, change.kept, (sandbox) => sandbox.close());
-    if ('netns' in change) this.#domains.follow(this.#entries.get(change.netns));
+    const entry = 'netns' in change ? this.#entries.get(change.netns) : undefined;
+    if (entry !== undefined) this.#domains.follow(entry, change.kind === 'names' ? change.put : []);
   }
 
   /** Opens resolvers after a failure, and closes those in deleted namespaces, which their sockets would keep alive. */
@@ -187,16 +197,22 @@ export class NameService implements ResolverQuestions {
       return;
     }
     const isSame = entry.network.id === network.id;
-    if (!isSame) entry.endpoints.clear();
+    if (!isSame) {
+      entry.endpoints.clear();
+      this.#domains.forget(entry);
+    }
     if (addressesOf(entry.network).join() !== addressesOf(network).join()) closePlace(entry);
     entry.network = network;
     entry.zone = new Zone(network, entry.endpoints.values(), isSame ? entry.zone.services : []);
     this.#checkNetwork(entry);
   }
 
-  #leave(entry: Entry): void {
-    closePlace(entry);
-    this.#domains.forget(entry);
+  #keepNetworks(kept: readonly string[]): void {
+    keepOnly(this.#entries, kept, (entry) => {
+      closePlace(entry);
+      this.#domains.forget(entry);
+    });
+    this.#domains.keepFolders(kept);
   }
 
   #putPatterns(netns: string, patterns: readonly string[]): void {
@@ -291,16 +307,10 @@ export class NameService implements ResolverQuestions {
   }
 
   #upstreamOfDocker(sandbox: Sandbox, upstreams: SandboxUpstreams): Upstream {
-    const engine = this.#formerNames.without(upstreams.engine);
     const learners = this.#learnersAmong(this.#attachmentsOf(sandbox));
-    if (learners.length === 0) return engine;
-    const needsEngine = sandbox.settings?.hasOtherNetworks !== false;
-    return new PolicyUpstream({
-      learners,
-      ofHost: this.#upstream,
-      own: upstreams.own,
-      ...(needsEngine && { engine }),
-    });
+    if (learners.length === 0) return upstreams.engine;
+    const servers = serversOfDocker(sandbox, upstreams);
+    return new PolicyUpstream({ learners, ofHost: this.#upstream, ...servers });
   }
 
   #learnersAmong(attachments: readonly Attachment[]): Learner[] {
@@ -338,14 +348,7 @@ export class NameService implements ResolverQuestions {
           this.#attachmentsOf(resolver.sandbox).every(
             ({ endpoint }) => endpoint?.sandbox !== undefined,
           ),
-        upstreamIn: (netns) =>
-          new ContainerUpstream({
-            libc,
-            netns,
-            ofHost: this.#upstream,
-            placeOf: (server) =>
-              loopbackPlaceOf(server) ?? placeOf(server, this.#attachmentsOf(resolver.sandbox)),
-          }),
+        upstreamsIn: (netns, engine) => this.#upstreamsIn(netns, engine, () => resolver.sandbox),
         respond: (message, via, upstreams) =>
           this.#respond(
             message,
@@ -356,6 +359,19 @@ export class NameService implements ResolverQuestions {
       });
     this.#sandboxes.set(sandbox.key, resolver);
     resolver.update(sandbox, isJoining);
+  }
+
+  #upstreamsIn(netns: string, ofEngine: Upstream, sandbox: () => Sandbox): SandboxUpstreams {
+    const engine = this.#formerNames.without(ofEngine);
+    const subnets = () => sandbox().settings?.otherSubnets ?? [];
+    const own = new ContainerUpstream({
+      libc: this.#options.libc,
+      netns,
+      ofHost: this.#upstream,
+      placeOf: (server) =>
+        loopbackPlaceOf(server) ?? placeOf(server, this.#attachmentsOf(sandbox())),
+    });
+    return { engine, own, engineNames: new EngineNames({ engine, subnets, time: systemTime }) };
   }
 
   /** If an internal error occurs, the query gets no answer and the resolver continues. */
@@ -422,6 +438,10 @@ function viewOf(entries: readonly Entry[]): View {
   const [home = null, ...others] = sorted.map(({ zone }) => zone);
   const forwards = home === null || entries.some(({ network }) => !network.internal);
   return { home, others, forwards };
+}
+
+function serversOfDocker({ settings }: Sandbox, { own, engineNames }: SandboxUpstreams) {
+  return { own, engine: settings?.hasOtherNetworks === false ? undefined : engineNames };
 }
 
 function placeOf(server: string, attachments: readonly Attachment[]): ServerPlace {

@@ -1,97 +1,113 @@
-// Answers the outside names of a container in a network with a policy, and lets that network learn
-// each answer before the container gets it.
+// Answers the outside names of a container whose lookups a network keeps, and lets that network
+// learn each answer before the container gets it. No rule decides who answers.
 //
-// Docker may forward a query from inside the container. There `deny` would refuse it, and the
-// container could forge the answer. So the host asks the name servers in Docker's place.
+// Only what the host has fetched becomes a fact. So the host asks the name servers in Docker's
+// place. If the name server is a container, which may lie, the host has to confirm its answer.
 
-import { atMost } from '@skein/basics';
 import type { ShareEndpoint } from '@skein/contracts';
-import { systemTime } from '@skein/machine';
-import { addressesOfName, queryFor, readMessage } from '@skein/names';
-import { isDomainPattern } from '@skein/share';
+import { isAddressTarget, lookupsIn, queryFor, readMessage, type Lookup } from '@skein/names';
+import { isPublicAddress } from '@skein/share';
 import type { ContainerUpstream } from './container-upstream';
 import type { NetworkDomains } from './domains/network-domains';
+import type { EngineNames, Query } from './engine-names';
 import { isFailure, type Via } from './forwarder';
+import type { FoundAddress } from './resolver-protocol';
 import type { Upstream } from './responder';
 
 export interface Learner {
-  readonly domains: Pick<NetworkDomains, 'hasRuleFor' | 'learn'>;
+  readonly domains: Pick<NetworkDomains, 'hasFetched' | 'patternsFor' | 'learn'>;
   readonly endpoint: ShareEndpoint;
 }
 
 export interface PolicyUpstreamOptions {
-  /** The container's endpoints in networks with a policy. */
+  /** The container's endpoints in the networks that keep lookups. */
   readonly learners: readonly Learner[];
   readonly ofHost: Upstream;
   /** The servers of the container's option `--dns`. */
   readonly own: Pick<ContainerUpstream, 'ask' | 'askFromHost' | 'isAskedFromHost'> | undefined;
   /** Docker's resolver, if the container may be on networks whose names only Docker knows. */
-  readonly engine?: Upstream | undefined;
+  readonly engine?: Pick<EngineNames, 'ask'> | undefined;
 }
 
-/** Docker answers its own names at once. Some releases never answer if they cannot forward. */
-const engineLeadMs = 200;
+interface Resolved {
+  readonly answer: Buffer | null;
+  readonly given: readonly Lookup[];
+  /** The part of `given` that the host has fetched. */
+  readonly fetched: readonly Lookup[] | Promise<readonly Lookup[]>;
+}
 
 export class PolicyUpstream implements Upstream {
   constructor(private readonly options: PolicyUpstreamOptions) {}
 
   async ask(message: Buffer, via: Via): Promise<Buffer | null> {
-    const read = readMessage(message, via);
-    const name = read.kind === 'question' ? read.question.name.toLowerCase() : '';
-    const { answer, isTrusted } = await this.#forward(name, message, via);
-    // Names get into suggested rules, so a container must not write a pattern or other text there.
-    if (answer === null || !isDomainPattern(name) || name.includes('*')) return answer;
-    const addresses = addressesOfName(answer, name);
-    for (const { domains, endpoint } of this.options.learners)
-      await domains.learn(endpoint, { name, addresses, isTrusted });
+    const { learners } = this.options;
+    const { answer, given, fetched } = await this.#resolve(message, via);
+    const learning = this.#learn(fetched);
+    const isRuled = ({ name }: Lookup): boolean =>
+      learners.some(({ domains, endpoint }) => domains.patternsFor(endpoint.id, name).length > 0);
+    // The host's servers may be slow to confirm an answer, and without a rule it opens nothing yet.
+    if (fetched === given || given.some(isRuled)) await learning;
     return answer;
   }
 
   /** Returns the addresses that the container would get, and opens none. Null: no answer came. */
-  async addressesOf(name: string): Promise<string[] | null> {
+  async addressesOf(name: string): Promise<FoundAddress[] | null> {
     const types = ['A', 'AAAA'] as const;
     const asked = await Promise.all(
-      types.map((type) => this.#forward(name, queryFor(name, type), 'datagram')),
+      types.map((type) => this.#resolve(queryFor(name, type), 'datagram')),
     );
-    const answers = asked.map(({ answer }) => answer).filter(isUsable);
-    if (answers.length === 0) return null;
-    return answers.flatMap((answer) => addressesOfName(answer, name)).map(({ address }) => address);
+    if (asked.every(({ answer }) => answer === null || isFailure(answer))) return null;
+    const fetched = targetsOf((await Promise.all(asked.map(async (one) => one.fetched))).flat());
+    return targetsOf(asked.flatMap(({ given }) => given))
+      .filter(isAddressTarget)
+      .map((address) => ({ address, isFetched: fetched.includes(address) }));
   }
 
-  async #forward(
-    name: string,
-    message: Buffer,
-    via: Via,
-  ): Promise<{ answer: Buffer | null; isTrusted: boolean }> {
-    const { learners, ofHost, own, engine } = this.options;
-    if (learners.some(({ domains }) => domains.hasRuleFor(name))) {
-      const answer = await (own?.askFromHost(message, via) ?? ofHost.ask(message, via));
-      return { answer, isTrusted: true };
-    }
+  async #learn(fetched: Resolved['fetched']): Promise<void> {
+    const lookups = await fetched;
+    for (const { domains, endpoint } of this.options.learners)
+      await domains.learn(endpoint, lookups);
+  }
+
+  async #resolve(message: Buffer, via: Via): Promise<Resolved> {
+    const { ofHost, own, engine } = this.options;
+    const read = readMessage(message, via);
+    if (read.kind !== 'question') return { answer: null, given: [], fetched: [] };
+    const query = { message, via, question: read.question };
     const askServers = (): Promise<Buffer | null> => (own ?? ofHost).ask(message, via);
-    if (engine !== undefined)
-      return { answer: await firstUsable(engine.ask(message, via), askServers), isTrusted: false };
-    const answer = await askServers();
-    return { answer, isTrusted: own?.isAskedFromHost ?? true };
+    const { answer, isOfEngine } = engine
+      ? await engine.ask(query, askServers)
+      : { answer: await askServers(), isOfEngine: false };
+    const given = answer === null ? [] : lookupsIn(answer, read.question);
+    if (isOfEngine) return { answer, given, fetched: [] };
+    const isFetched = own?.isAskedFromHost ?? true;
+    return { answer, given, fetched: isFetched ? given : this.#confirmed(given, query) };
+  }
+
+  /**
+   * Returns the part of a container's answer that the host has got too. A name server in a
+   * container usually asks the host, so this holds even if each answer has other addresses.
+   */
+  async #confirmed(given: readonly Lookup[], query: Query): Promise<Lookup[]> {
+    const { learners, own } = this.options;
+    const isKnown = (lookup: Lookup, target: string): boolean =>
+      learners.some(({ domains }) => domains.hasFetched(lookup, target));
+    const mayOpen = (target: string): boolean =>
+      !isAddressTarget(target) || isPublicAddress(target);
+    const isInDoubt = given.some((lookup) =>
+      lookup.targets.some(({ target }) => mayOpen(target) && !isKnown(lookup, target)),
+    );
+    const answer = isInDoubt ? await own?.askFromHost(query.message, query.via) : undefined;
+    const ofHost = answer ? targetsOf(lookupsIn(answer, query.question)) : [];
+    return given.flatMap((lookup) => {
+      const targets = lookup.targets.filter(
+        ({ target }) => ofHost.includes(target) || isKnown(lookup, target),
+      );
+      return targets.length === 0 ? [] : { ...lookup, targets };
+    });
   }
 }
 
-const isUsable = (answer: Buffer | null): answer is Buffer => answer !== null && !isFailure(answer);
-
-async function firstUsable(
-  ofEngine: Promise<Buffer | null>,
-  askServers: () => Promise<Buffer | null>,
-): Promise<Buffer | null> {
-  const came: { answer: Buffer | null } = { answer: null };
-  await atMost(
-    systemTime,
-    engineLeadMs,
-    ofEngine.then((answer) => (came.answer = answer)),
-  );
-  if (isUsable(came.answer)) return came.answer;
-  const ofServers = askServers();
-  return Promise.race([
-    ofEngine.then((answer) => (isUsable(answer) ? answer : ofServers)),
-    ofServers.then((answer) => answer ?? ofEngine),
-  ]);
+function targetsOf(lookups: readonly Lookup[]): string[] {
+  return [...new Set(lookups.flatMap(({ targets }) => targets.map(({ target }) => target)))];
 }

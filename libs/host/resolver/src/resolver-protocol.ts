@@ -2,7 +2,7 @@
 // line must stay compatible, since an agent sends nothing to a process of another version.
 
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
-import type { LocalNames, NamedService } from '@skein/names';
+import type { LocalNames, NamedService, NamesOfAddress } from '@skein/names';
 
 /** The argument of the program. */
 export interface ResolverSettings {
@@ -33,6 +33,8 @@ export interface Sandbox {
         readonly dns: readonly string[];
         /** It is also on networks of other drivers, whose names only Docker knows. */
         readonly hasOtherNetworks: boolean;
+        /** The subnets of those networks. */
+        readonly otherSubnets?: readonly string[] | undefined;
       }
     | undefined;
 }
@@ -69,12 +71,18 @@ export type ResolverChange =
   /** Removes all others. Networks are named by their namespace, sandboxes by their key. */
   | { readonly kind: 'keepNetworks' | 'keepSandboxes'; readonly kept: readonly string[] };
 
+export interface FoundAddress {
+  readonly address: string;
+  /** The host has got this address itself, so a rule for the name can open it. */
+  readonly isFetched: boolean;
+}
+
 /** What the agent can ask about the endpoints of a network. */
 export interface ResolverQuestions {
   /** Returns for each connection the names that its client has looked up to get the address. */
-  namesOf(netns: string, pairs: readonly (readonly [client: string, server: string])[]): string[][];
+  namesOf(netns: string, pairs: readonly (readonly [client: string, server: string])[]): NamesOfAddress[];
   /** Looks a name up as the endpoint would. Null: no server answers. */
-  addressesOf(netns: string, endpointId: string, name: string): Promise<string[] | null>;
+  addressesOf(netns: string, endpointId: string, name: string): Promise<FoundAddress[] | null>;
   /** Returns the patterns under which an address is open, or would be after a lookup of `name`. */
   patternsAt(
     netns: string,

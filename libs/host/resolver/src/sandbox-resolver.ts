@@ -8,6 +8,7 @@ import { inNamespace, type Libc } from '@skein/netlink';
 import { clientSocket } from './bind-sockets';
 import type { ContainerUpstream } from './container-upstream';
 import { daemonServers, sandboxMount } from './docker-files';
+import type { EngineNames } from './engine-names';
 import { Forwarder, type Via } from './forwarder';
 import { NamesWait } from './names-wait';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
@@ -17,6 +18,7 @@ import type { Upstream } from './responder';
 
 export interface SandboxUpstreams {
   readonly engine: Upstream;
+  readonly engineNames: EngineNames;
   readonly own: ContainerUpstream;
 }
 
@@ -25,8 +27,8 @@ export interface SandboxResolverOptions {
   readonly dockerSocket: string | undefined;
   /** Whether the container's own names are known. */
   readonly isNamed: () => boolean;
-  /** Returns what asks the container's name servers in Docker's place. */
-  readonly upstreamIn: (netns: string) => ContainerUpstream;
+  /** Gets the container's namespace, and Docker's resolver there. */
+  readonly upstreamsIn: (netns: string, engine: Upstream) => SandboxUpstreams;
   readonly respond: (
     message: Buffer,
     via: Via,
@@ -113,7 +115,7 @@ export class SandboxResolver {
   }
 
   #open(path: string): void {
-    const { libc, respond, upstreamIn } = this.#options;
+    const { libc, respond, upstreamsIn } = this.#options;
     // Stays valid when the engine ends and its containers keep running.
     const namespace = openSync(path, 'r');
     this.#closers.push(() => closeSync(namespace));
@@ -122,9 +124,10 @@ export class SandboxResolver {
     const engine = new Forwarder({
       servers: () => [engineResolver],
       timeoutMs: engineTimeoutMs,
+      endsStreams: true,
       open: (via) => inNamespace(libc, netns, () => clientSocket(libc, via, exemptSource, to)),
     });
-    const upstreams = { engine, own: upstreamIn(netns) };
+    const upstreams = upstreamsIn(netns, engine);
     this.upstreams = upstreams;
     this.#followServers();
     const place = { netns, addresses: [engineResolver], port: redirectedPort };

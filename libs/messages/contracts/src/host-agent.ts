@@ -80,11 +80,23 @@ export const programContract = defineContract({
     faults: z.array(agentFaultSchema),
     /** Nothing is programmed yet: the agent has this many parts and waits for the next one. */
     partsHeld: z.int().optional(),
+    /** The agent is still ending connections that a policy forbids. */
+    isEnding: z.boolean().optional(),
   }),
   idempotent: true,
   perInstance: true,
   /** Larger pushes, or those above the NATS server's limit, are sent in parts. */
   maxBodyBytes: 4 * 1_048_576,
+});
+
+export const connectionsEndedContract = defineContract({
+  service,
+  verb: 'connections-ended',
+  description: 'Answers when this host has ended the connections that the policy of a network forbids.',
+  request: z.strictObject({ networkId: idSchema }),
+  reply: z.object({}),
+  idempotent: true,
+  perInstance: true,
 });
 
 /** Only the host knows whether the container has started again while no manager answered, so only the host releases its addresses. */

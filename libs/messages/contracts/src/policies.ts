@@ -121,6 +121,8 @@ export const suggestPolicyContract = defineContract({
      * Groups of names that differ only in a number, and to which the rules allow different things.
      */
     unevenMembers: z.array(z.array(z.string())).optional(),
+    /** The names in new rules whose containers have ended. The next job may have another name. */
+    endedNames: z.array(z.string()).optional(),
   }),
   idempotent: true,
   timeoutMs: 9_000,

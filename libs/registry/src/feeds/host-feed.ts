@@ -53,6 +53,8 @@ const firstHeartbeatMs = 1_000;
 const disagreementsNeeded = 2;
 
 export class HostFeed {
+  /** At its last answer, the agent was still ending connections that a policy forbids. */
+  mayBeEnding = false;
   readonly #options: FeedOptions;
   readonly #waiting: RevisionWaiters<Outcome>;
   readonly #pushAgain = (): void => this.#push();
@@ -255,6 +257,7 @@ export class HostFeed {
     const { revision, digest } = request;
     if (reply.programmed === revision && reply.digest === digest) {
       this.#faults = reply.faults;
+      this.mayBeEnding = reply.isEnding === true;
       this.#sent = undefined;
       this.#accept({ revision, digest });
       return;

@@ -15,6 +15,7 @@ import type { Messenger, RequestContext } from '@skein/messaging';
 import { floatingAddressesOf, hasPolicy, routePrefixOf, usedAddressesOf } from '@skein/share';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds, Programmed } from '../feeds/feeds';
+import type { Enforcement } from '../policy/enforcement';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { EncryptionStages } from '../tunnel/encryption-stages';
@@ -23,6 +24,7 @@ import { hostsOf, withDownHosts } from '../state/network-hosts';
 export interface NetworkUpdatesOptions {
   readonly view: FreshView;
   readonly feeds: Feeds;
+  readonly enforcement: Enforcement;
   readonly stages: EncryptionStages;
   readonly messenger: Pick<Messenger, 'request'>;
 }
@@ -37,7 +39,7 @@ export class NetworkUpdates {
     { waitMs, ...request }: ParsedRequestOf<typeof updateNetworkContract>,
     context: RequestContext,
   ): Promise<Updated> {
-    const { view, feeds, stages, messenger } = this.options;
+    const { view, feeds, enforcement, stages, messenger } = this.options;
     const { routes, encrypted } = request.change;
     if (encrypted === true) await this.#demandOfEntryHosts('encryption', request.network, context);
     if (hasPolicy(request.change))
@@ -56,7 +58,7 @@ export class NetworkUpdates {
     const { revision } = network;
     const isOfPolicy = (request.change.policy ?? request.change.confined) !== undefined;
     const hosts = () => hostsOf(view, network.id);
-    const { faults: _, ...programmed } = await feeds.programmed(
+    const { faults: _, ...programmed } = await (isOfPolicy ? enforcement : feeds).programmed(
       network.id,
       hosts,
       revision,

@@ -73,7 +73,7 @@ export class FlowJudge {
   }
 
   #peersOf(peer: FlowPeer): readonly Peer[] {
-    const key = peerKey(peer);
+    const key = `${peerKey(peer)} ${peer.otherDomains}`;
     const peers = this.#peers.get(key) ?? this.#find(peer);
     this.#peers.set(key, peers);
     return peers;
@@ -89,7 +89,8 @@ export class FlowJudge {
         return [{ selectors: [] }];
       case 'outside': {
         const domain = openingDomainOf(peer);
-        return [{ outside: peer.name, domains: domain === undefined ? [] : patternsOf(domain) }];
+        const names = domain === undefined ? [] : [domain, ...(peer.otherDomains ?? [])];
+        return [{ outside: peer.name, domains: names.flatMap(patternsOf) }];
       }
       default: {
         const holders = this.#byFloatingAddress.get(peer.floating ?? '');

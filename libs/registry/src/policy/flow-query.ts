@@ -20,7 +20,7 @@ import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { FlowJudge } from './flow-judge';
 import { unroutedTest, withReason } from './left-out-flows';
-import { suggestedRules } from './suggested-rules';
+import { endedNames, suggestedRules } from './suggested-rules';
 import { toCalledServices } from './called-services';
 import { unevenMembers } from './uneven-members';
 
@@ -110,6 +110,7 @@ export class FlowQuery {
       added: added.map(({ name }) => name),
       leftOut: leftOut.map((flow) => withReason(flow, isUnrouted(flow))),
       unevenMembers: unevenMembers(rules, endpoints),
+      endedNames: endedNames(added, endpoints),
       ...whole,
     };
   }

@@ -27,18 +27,18 @@ import type { Store } from '@skein/store-client';
 import { Mutex, unchanged, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import { waitOf } from '../endpoints/attachments';
-import type { Feeds } from '../feeds/feeds';
 import { hostsOf, withDownHosts } from '../state/network-hosts';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import type { Enforcement } from './enforcement';
 import type { FlowQuery } from './flow-query';
 import { planRules } from './rule-changes';
 
 export interface PolicyServiceOptions {
   readonly store: Store;
   readonly view: FreshView;
-  readonly feeds: Feeds;
+  readonly enforcement: Enforcement;
   readonly flows: Pick<FlowQuery, 'refusedBy'>;
   readonly time: Pick<Time, 'wallMs'>;
   readonly fence: Fence;
@@ -65,7 +65,7 @@ export class PolicyService {
     request: Request,
     context: RequestContext,
   ): Promise<ReplyOf<typeof changePolicyContract>> {
-    const { view, feeds, flows, restore } = this.options;
+    const { view, enforcement, flows, restore } = this.options;
     if (view.isRestored) await restore.demandMerged(context);
     const { network, rules, rule, added, removed, revision, olderHosts } = await this.#mutex.pass(
       () => this.#commit(request, context),
@@ -75,7 +75,7 @@ export class PolicyService {
       const isChecked = hasPolicy(view.state.network(network.id) ?? network);
       return isChecked && !request.dryRun ? hostsOf(view, network.id) : [];
     };
-    const { faults: _, ...programmed } = await feeds.programmed(
+    const { faults: _, ...programmed } = await enforcement.programmed(
       network.id,
       hosts,
       revision,

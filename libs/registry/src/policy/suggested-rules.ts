@@ -7,6 +7,8 @@ import {
   policyLimits,
   selectorKey,
   selectsEndpoints,
+  unmatchedSelectors,
+  withOtherDomains,
 } from '@skein/share';
 import type { Flow, PolicyRule, RulePort, Selector } from '@skein/share';
 import { FlowJudge, type JudgedEndpoint } from './flow-judge';
@@ -29,7 +31,10 @@ export function suggestedRules(
   endpoints: readonly JudgedEndpoint[],
 ): PolicyRule[] {
   const before = new FlowJudge(existing, endpoints);
-  const refused = flows.filter((flow) => before.ruleOf(flow) === undefined);
+  // Each name needs its own rule, since two names may not share their address for long.
+  const refused = flows
+    .map((flow) => ({ ...flow, to: withOtherDomains(flow.to, []) }))
+    .filter((flow) => before.ruleOf(flow) === undefined);
   const names = new Set(existing.map(({ name }) => name));
   const rules = pairsOf(refused, before).flatMap(({ from, to, flows: own }) =>
     portListsOf(own).map((ports) => {
@@ -42,6 +47,22 @@ export function suggestedRules(
   const after = new FlowJudge([...existing, ...rules], endpoints);
   const choices = refused.flatMap((flow) => after.choicesOf(flow));
   return needed(rules.sort(byRuleName), choices);
+}
+
+/**
+ * Returns the names in these rules that no container has any more. Such a rule serves a job that
+ * comes back with its name, but not one that gets a new name each time.
+ */
+export function endedNames(
+  rules: readonly PolicyRule[],
+  endpoints: readonly JudgedEndpoint[],
+): string[] {
+  const unmatched = new Set(unmatchedSelectors(rules, endpoints));
+  const sides = rules.flatMap(({ from, to }) => [from, to]);
+  const names = sides.flatMap((side) =>
+    'name' in side && unmatched.has(selectorKey(side)) ? (side.name ?? []) : [],
+  );
+  return [...new Set(names)].sort();
 }
 
 function pairsOf(flows: readonly Flow[], judge: FlowJudge): Pair[] {

@@ -18,6 +18,8 @@ export const flowPeerSchema = z.object({
   floating: z.string().optional(),
   /** The name that the client has looked up to get this outside address. */
   domain: z.string().optional(),
+  /** The client's other names for this address. A rule for one of them allows the flow too. */
+  otherDomains: z.array(z.string()).optional(),
 });
 export type FlowPeer = z.output<typeof flowPeerSchema>;
 
@@ -84,10 +86,17 @@ export function addFlow(flow: Flow, other: Flow): void {
   flow.count += other.count;
   flow.firstAt = Math.min(flow.firstAt, other.firstAt);
   flow.lastAt = Math.max(flow.lastAt, other.lastAt);
+  const common = flow.to.otherDomains?.filter((name) => other.to.otherDomains?.includes(name));
+  if (common !== undefined) flow.to = withOtherDomains(flow.to, common);
+}
+
+export function withOtherDomains(peer: FlowPeer, otherDomains: readonly string[]): FlowPeer {
+  const { otherDomains: _, ...rest } = peer;
+  return otherDomains.length === 0 ? rest : { ...rest, otherDomains: [...otherDomains] };
 }
 
 /** One flow for all with the same key. With `end`, also for those that differ only in their outside address at that end. */
-export function mergeFlows(flows: Iterable<Flow>, end?: 'from' | 'to'): Flow[] {
+export function mergeFlows(flows: Iterable<Flow>, end?: 'from' | 'to', { keepsDomains = false } = {}): Flow[] {
   const merged = new Map<string, Flow>();
   for (const flow of flows) {
     const outside = end !== undefined && flow[end].kind === 'outside' ? end : undefined;
@@ -96,7 +105,9 @@ export function mergeFlows(flows: Iterable<Flow>, end?: 'from' | 'to'): Flow[] {
     const known = merged.get(key);
     if (known === undefined) merged.set(key, { ...flow });
     else addFlow(known, flow);
-    if (known && outside) known[outside] = around(known[outside], flow[outside]);
+    if (known === undefined || outside === undefined) continue;
+    const wider = around(known[outside], flow[outside]);
+    known[outside] = keepsDomains ? { ...known[outside], ...wider } : wider;
   }
   return [...merged.values()];
 }
@@ -141,9 +152,7 @@ function flowsByDomain(flows: readonly Flow[]): Flow[] {
   const byDomain = new Map<string, Flow[]>();
   for (const flow of flows) append(byDomain, openingDomainOf(flow.to) ?? '', flow);
   return [...byDomain].flatMap(([domain, own]) =>
-    domain === ''
-      ? own
-      : mergeFlows(own, 'to').map((flow) => ({ ...flow, to: { ...flow.to, domain } })),
+    domain === '' ? own : mergeFlows(own, 'to', { keepsDomains: true }),
   );
 }
 

@@ -11,8 +11,10 @@ export const policyLimits = {
   labelsOfSelector: 8,
   /** As JSON. The rules of a network are one value of the store, so that they change at one revision. */
   bytesOfNetwork: 384 * 1_024,
-  /** A host remembers this many pairs of name and address for each endpoint, in about 2 MiB. */
+  /** A host remembers this many pairs of name and target for each endpoint, in about 2 MiB. */
   learnedOfEndpoint: 4_096,
+  /** A flow tells this many of the names that have led its client to the address. */
+  namesOfFlow: 8,
   /** The kernel tries this many patterns for one address of one endpoint, each with a rule. */
   patternsOfAddress: 32,
 } as const;

@@ -17,6 +17,7 @@ import {
   type FlowRequest,
 } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
+import type { NamesOfAddress } from '@skein/names';
 import { collectedFlows, fewerFlows, flowsByService } from '@skein/share';
 import { bareAddress, policyTable } from '@skein/dataplane';
 import { FlowPeers } from './flow-peers';
@@ -29,7 +30,7 @@ export interface FlowCollectorOptions {
   readonly kernel: FlowReader;
   readonly share: () => Share;
   /** Returns for each pair of client and server the names that the client has looked up. */
-  readonly namesOf?: (netns: string, pairs: [string, string][]) => Promise<string[][] | null>;
+  readonly namesOf?: (netns: string, pairs: [string, string][]) => Promise<NamesOfAddress[] | null>;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -215,7 +216,7 @@ export class FlowCollector {
     ]);
     const names = pairs.length === 0 ? [] : await this.#options.namesOf?.(netns, pairs);
     const byPair = new Map(outbound.map((flow, at) => [keyOf(flow), names?.[at]]));
-    return (flow) => byPair.get(keyOf(flow)) ?? [];
+    return (flow) => byPair.get(keyOf(flow));
   }
 
   /** Under `deny`, a socket may be what is left of a connection that was ended. */

@@ -4,8 +4,8 @@
 
 import { maxFlows } from '@skein/contracts';
 import type { CountedFlow, FlowElement, FlowReading } from '@skein/kernel';
-import { resolverAddress } from '@skein/names';
-import { addFlow, fewerFlows, flowKey, flowPortText, type Flow, type FlowPeer } from '@skein/share';
+import { resolverAddress, type NamesOfAddress } from '@skein/names';
+import { addFlow, fewerFlows, flowKey, flowPortText, withOtherDomains, type Flow, type FlowPeer } from '@skein/share';
 import type { FlowPeers } from './flow-peers';
 
 /** Long enough for a weekly job. */
@@ -21,7 +21,7 @@ const protocolNames: Readonly<Record<number, string>> = {
 };
 
 /** Returns the names that a flow's client has looked up to get the outside address. */
-export type DomainsOf = (flow: CountedFlow) => readonly string[];
+export type DomainsOf = (flow: CountedFlow) => NamesOfAddress | undefined;
 
 export class FlowTable {
   /** Packets that were denied, and connections that passed only because the network audits. */
@@ -32,6 +32,7 @@ export class FlowTable {
   #flows = new Map<string, Flow>();
   #elements = new Map<string, FlowElement>();
   #counters: FlowReading['counters'] = {};
+  #missedOpen = 0;
 
   constructor(peers: Pick<FlowPeers, 'holderOf'>) {
     this.#peers = peers;
@@ -42,9 +43,9 @@ export class FlowTable {
   }
 
   take(
-    { elements, counters, open }: FlowReading,
+    { elements, counters, open, missedOpen }: FlowReading,
     now: number,
-    domainsOf: DomainsOf = () => [],
+    domainsOf: DomainsOf = () => undefined,
   ): void {
     const before = this.#elements;
     this.#elements = new Map(elements.map((element) => [elementKey(element), element]));
@@ -63,6 +64,9 @@ export class FlowTable {
       if (name.endsWith('-denied')) this.refused.denied += count;
     }
     this.#counters = counters;
+    // Each listing finds the same connections again.
+    this.missed += Math.max(0, (missedOpen ?? 0) - this.#missedOpen);
+    this.#missedOpen = missedOpen ?? this.#missedOpen;
     for (const each of open) this.#addOpen(each, now, domainsOf(each));
     if (this.#flows.size > maxFlows) {
       const { flows, lost } = fewerFlows(this.flows(now), shrunkFlows);
@@ -73,12 +77,14 @@ export class FlowTable {
 
   #add(flow: Flow): void {
     const known = this.#flows.get(flowKey(flow));
-    if (known === undefined) this.#flows.set(flowKey(flow), flow);
-    else addFlow(known, flow);
+    if (known === undefined) return void this.#flows.set(flowKey(flow), flow);
+    addFlow(known, flow);
+    // The client may have looked up further names of the address since.
+    if (flow.to.domain !== undefined) known.to = flow.to;
   }
 
   /** No rule applies to the namespace's own connections, for names and health checks. The gateway is an unknown peer. */
-  #addOpen(counted: CountedFlow, now: number, domains: readonly string[]): void {
+  #addOpen(counted: CountedFlow, now: number, domains: NamesOfAddress | undefined): void {
     const flow = this.#named(counted, false, now);
     if (flow === undefined || counted.destination === resolverAddress) return;
     // Docker may have forwarded this query before the policy began, and needs no rule from now on.
@@ -112,10 +118,13 @@ export class FlowTable {
 }
 
 /** The kernel counts by address. If several names lead there, they share the connections. */
-function byDomain(flow: Flow, domains: readonly string[]): Flow[] {
-  if (domains.length === 0) return [flow];
-  const count = Math.ceil(flow.count / domains.length);
-  return domains.map((domain) => ({ ...flow, to: { ...flow.to, domain }, count }));
+function byDomain(flow: Flow, names: NamesOfAddress | undefined): Flow[] {
+  if (!names?.asked.length) return [flow];
+  const count = Math.ceil(flow.count / names.asked.length);
+  return names.asked.map((domain) => {
+    const others = names.all.filter((name) => name !== domain);
+    return { ...flow, to: withOtherDomains({ ...flow.to, domain }, others), count };
+  });
 }
 
 const isEndpoint = ({ kind }: FlowPeer): boolean => kind === 'endpoint' || kind === 'service';

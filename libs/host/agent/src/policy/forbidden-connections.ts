@@ -1,20 +1,77 @@
-// Ends the open connections that a network's policy forbids. The firewall already refuses their packets, but an idle end would wait for ever.
+// Ends the open connections that a network's policy forbids. The firewall already refuses their
+// packets, but an idle end would wait for ever.
+//
+// A sweep looks at each connection of the network, so its time grows with the traffic. It runs
+// beside the programming of the kernel, and only the confirmation of that policy waits for it.
 
 import { hostNetns, type Connections, type ConnectionScope } from '@skein/kernel';
 import { bareAddress, policyTable, type DesiredState, type Narrowed } from '@skein/dataplane';
+import type { Logger } from '@skein/messaging';
 
-export async function endForbidden(
-  connections: Connections,
-  { kernel, policies }: DesiredState,
-  { netns, isNew }: Narrowed,
-): Promise<void> {
+export interface ForbiddenConnectionsOptions {
+  /** Undefined if the kernel carries no traffic. */
+  readonly connections: Connections | undefined;
+  readonly desired: () => DesiredState;
+  readonly logger: Logger;
+}
+
+export class ForbiddenConnections {
+  /** By namespace: its last sweep, which may not have begun. */
+  readonly #last = new Map<string, Promise<void>>();
+  /** By namespace, for each sweep that has not begun: whether it must look into the sandboxes. */
+  readonly #due = new Map<string, boolean>();
+
+  constructor(private readonly options: ForbiddenConnectionsOptions) {}
+
+  get isEnding(): boolean {
+    return this.#last.size > 0;
+  }
+
+  /** Call when the firewall refuses more than before. */
+  end({ netns, isNew }: Narrowed): void {
+    const { connections, logger } = this.options;
+    if (connections === undefined) return;
+    const isDue = this.#due.has(netns);
+    this.#due.set(netns, isNew || this.#due.get(netns) === true);
+    if (isDue) return;
+    const sweep = (this.#last.get(netns) ?? Promise.resolve())
+      .then(() => this.#sweep(connections, netns))
+      .catch((thrown: unknown) => {
+        logger.warn({ netns, fault: String(thrown) }, 'failed to reset connections');
+      })
+      .finally(() => this.#last.get(netns) === sweep && this.#last.delete(netns));
+    this.#last.set(netns, sweep);
+  }
+
+  /** Resolves when the connections that the changes so far forbid have ended. Never rejects. */
+  async ended(networkId: string): Promise<void> {
+    const { networks } = this.options.desired();
+    await this.#last.get(networks.find(({ network }) => network.id === networkId)?.netns ?? '');
+  }
+
+  async #sweep(connections: Connections, netns: string): Promise<void> {
+    const { desired } = this.options;
+    const isNew = this.#due.get(netns) === true;
+    this.#due.delete(netns);
+    for (let isComplete = false; !isComplete && desired().policies.isDenying(netns);) {
+      isComplete = true;
+      await connections.endRefused(scopeOf(desired(), { netns, isNew }), (openings) => {
+        const { policies } = desired();
+        // The kernel may not have the addresses of new domain rules yet.
+        if (policies.isChanging(netns)) isComplete = false;
+        else if (policies.isDenying(netns)) return policies.refusedAmong(netns, openings);
+        return [];
+      });
+    }
+  }
+}
+
+function scopeOf({ kernel }: DesiredState, { netns, isNew }: Narrowed): ConnectionScope {
   const sandboxes: ConnectionScope['sandboxes'][number][] = [];
   for (const each of isNew ? kernel.wantedIn(netns).values() : []) {
     if (each.kind !== 'interface' || each.endpointId === undefined) continue;
     if (each.sandbox === null || each.sandbox === hostNetns) continue;
     sandboxes.push({ path: each.sandbox, addresses: each.addresses.map(bareAddress) });
   }
-  const scope = { netns, table: policyTable, sandboxes };
-  const refused = policies.refusedAmong(netns, await connections.openings(scope));
-  if (refused.length > 0) await connections.end(scope, refused);
+  return { netns, table: policyTable, sandboxes };
 }

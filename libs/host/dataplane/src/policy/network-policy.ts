@@ -59,6 +59,8 @@ export class NetworkPolicy {
   /** Side, family and length of each prefix. */
   readonly #lengths = new Uses<string>();
   readonly #domains = new Uses<string>();
+  /** For `refusedAmong`, until a rule changes. */
+  #judge: { index: RuleIndex; patterns: ReadonlyMap<number, string> } | undefined;
   #lookup: readonly KernelObject[] = [];
   /** Since the last call of `settle`: the earlier selectors of changed addresses, and what else has changed. */
   readonly #before = new Map<string, Keys | undefined>();
@@ -74,6 +76,11 @@ export class NetworkPolicy {
   /** The patterns of its rules. */
   get domains(): string[] {
     return [...this.#domains.keys()];
+  }
+
+  /** It has lost a rule, or is new, since the last call of `settle`. */
+  get isChanging(): boolean {
+    return this.#hasLostRule;
   }
 
   deriveEndpoint(verb: Verb, endpoint: OverlayEndpoint): void {
@@ -94,6 +101,7 @@ export class NetworkPolicy {
   }
 
   deriveRule(verb: Verb, rule: PolicyRule): void {
+    this.#judge = undefined;
     if (verb === 'want') this.#rules.add(rule);
     else this.#hasLostRule = this.#rules.delete(rule);
     const servers = this.#deriveSide(verb, 'servers', rule.to);
@@ -129,8 +137,10 @@ export class NetworkPolicy {
   }
 
   refusedAmong(openings: readonly Opening[]): Opening[] {
-    const index = new RuleIndex(this.#rules);
-    const patterns = new Map(this.domains.map((pattern) => [domainNumber(pattern), pattern]));
+    const { index, patterns } = (this.#judge ??= {
+      index: new RuleIndex(this.#rules),
+      patterns: new Map(this.domains.map((pattern) => [domainNumber(pattern), pattern])),
+    });
     return openings.filter(({ client, server, protocol, port, learned = [] }) => {
       const from = this.#peerAt(client);
       const to = this.#peerAt(

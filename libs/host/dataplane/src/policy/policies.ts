@@ -1,8 +1,10 @@
 // The rules of a host's share, and the policy of each network that checks them.
 
-import type { KernelState, Opening } from '@skein/kernel';
+import type { Change, KernelObject, KernelState, Opening } from '@skein/kernel';
 import { hasPolicy, type SharedRule } from '@skein/share';
 import { NetworkPolicy, type Verb } from './network-policy';
+import { policyPurpose, policyTable } from './policy';
+import { learnedMaps } from './policy-lookup';
 import type { InNetwork, OverlayEndpoint } from '../share';
 
 /** A rule before and after a change. Absent where it did not exist. */
@@ -29,7 +31,8 @@ export class Policies {
   /** Both by the id of the network. */
   readonly #rules = new Map<string, Map<string, SharedRule>>();
   readonly #known = new Map<string, Known>();
-  /** The namespaces that had `deny` at the last call of `settle`. */
+  /** The namespaces that had a policy, and those that had `deny`, at the last call of `settle`. */
+  #checking: ReadonlySet<string> = new Set();
   #denying: ReadonlySet<string> = new Set();
 
   constructor(kernel: KernelState) {
@@ -66,11 +69,12 @@ export class Policies {
 
   /** Call after changes of the share, before the kernel is programmed. */
   settle(): Narrowed[] {
-    if (this.#known.size + this.#denying.size === 0) return [];
+    if (this.#known.size + this.#checking.size === 0) return [];
     const all = [...this.#known.values()];
     const narrowed = all
       .filter(({ policy, isDeny }) => policy.settle() && isDeny)
       .map(({ netns }) => ({ netns, isNew: !this.#denying.has(netns) }));
+    this.#checking = new Set(all.map(({ netns }) => netns));
     this.#denying = new Set(all.flatMap(({ netns, isDeny }) => (isDeny ? netns : [])));
     return narrowed;
   }
@@ -85,8 +89,30 @@ export class Policies {
   }
 
   refusedAmong(netns: string, openings: readonly Opening[]): Opening[] {
-    const known = [...this.#known.values()].find((each) => each.netns === netns);
-    return known?.policy.refusedAmong(openings) ?? [];
+    return this.#knownIn(netns)?.policy.refusedAmong(openings) ?? [];
+  }
+
+  /** Whether the kernel may still have rules that the network has lost. */
+  isChanging(netns: string): boolean {
+    return this.#knownIn(netns)?.policy.isChanging === true;
+  }
+
+  /**
+   * Returns the changes that create the maps for learned addresses where a policy with domain rules
+   * begins. Those addresses must be there before the rules refuse anything.
+   */
+  mapsToPrepare(): Change[] {
+    return [...this.#known.values()]
+      .filter(({ netns, policy }) => !this.#checking.has(netns) && policy.domains.length > 0)
+      .flatMap(({ netns }): KernelObject[] => [
+        { kind: 'table', netns, purpose: policyPurpose, table: policyTable },
+        ...learnedMaps(netns),
+      ])
+      .map((object) => ({ action: 'put', object, reason: 'the learned addresses come first' }));
+  }
+
+  #knownIn(netns: string): Known | undefined {
+    return [...this.#known.values()].find((known) => known.netns === netns);
   }
 
   #add(rule: SharedRule): void {

@@ -91,15 +91,22 @@ export function lookupObjects(place: InNetwork, shape: LookupShape): KernelObjec
   } as const;
   return [
     ...Object.entries(types).map(([name, type]) => ({ ...own, name, type })),
-    // These maps exist before the first domain rule, so that its addresses can be there in time.
-    // The agent leaves their elements alone, as in all sets with timeouts.
-    ...families.map((family): KernelObject => {
-      const address = nftNames[family].type;
-      const type = `${address} . ${address} . classid : classid`;
-      return { ...own, name: learnedMap(family), type, hasTimeouts: true };
-    }),
+    ...learnedMaps(place.netns),
     ...policyChains(place.netns, chains),
   ];
+}
+
+/**
+ * These maps exist before the first domain rule, so that its addresses can be there in time. The
+ * agent leaves their elements alone, as in all sets with timeouts.
+ */
+export function learnedMaps(netns: string): KernelObject[] {
+  const own = { kind: 'set', netns, purpose: policyPurpose, table: policyTable } as const;
+  return families.map((family) => {
+    const address = nftNames[family].type;
+    const type = `${address} . ${address} . classid : classid`;
+    return { ...own, name: learnedMap(family), type, hasTimeouts: true };
+  });
 }
 
 interface Walk {

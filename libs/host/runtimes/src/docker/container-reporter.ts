@@ -11,6 +11,7 @@ import {
   type Share,
   type ShareEndpoint,
 } from '@skein/contracts';
+import { cidrAround, cidrText, parseAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { hostnameLabels, ignoredOptionsLabels, isNamedByCompose } from '@skein/share';
 import { listingsField } from '../container-listing';
@@ -213,9 +214,11 @@ export class ContainerReporter {
 
   #noteSettings({ NetworkSettings: { Networks }, HostConfig }: Container): void {
     const { pluginState, save } = this.#options;
+    const others = Networks.filter(({ EndpointID }) => this.#holdOf(EndpointID) === undefined);
     const settings = {
       dns: HostConfig.dns ?? [],
-      hasOtherNetworks: Networks.some(({ EndpointID }) => this.#holdOf(EndpointID) === undefined),
+      hasOtherNetworks: others.length > 0,
+      otherSubnets: others.flatMap(subnetsOf),
       udpPorts: [],
     };
     for (const { EndpointID: engineId, NetworkID, network, Links, GwPriority = 0 } of Networks) {
@@ -392,4 +395,15 @@ function sandboxPath(
   { isNamespace }: DockerPorts['sandboxes'],
 ): string | null {
   return [key, `/proc/${pid}/ns/net`].find(isNamespace) ?? null;
+}
+
+function subnetsOf(attachment: Attachment): string[] {
+  const addresses = [
+    [attachment.IPAddress, attachment.IPPrefixLen],
+    [attachment.GlobalIPv6Address, attachment.GlobalIPv6PrefixLen],
+  ] as const;
+  return addresses.flatMap(([text = '', length]) => {
+    const parsed = parseAddress(text);
+    return parsed.ok && length ? cidrText(cidrAround(parsed.value, length)) : [];
+  });
 }

@@ -97,6 +97,10 @@ const attachmentSchema = z.object({
   NetworkID: z.string().default(''),
   EndpointID: z.string().default(''),
   MacAddress: z.string().default(''),
+  IPAddress: z.string().optional(),
+  IPPrefixLen: z.int().optional(),
+  GlobalIPv6Address: z.string().optional(),
+  GlobalIPv6PrefixLen: z.int().optional(),
   /** The addresses that the user has asked for. */
   IPAMConfig: z
     .object({

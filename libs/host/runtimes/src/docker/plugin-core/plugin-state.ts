@@ -72,6 +72,7 @@ export const holdSchema = z.object({
     .object({
       dns: z.array(z.string()),
       hasOtherNetworks: z.boolean(),
+      otherSubnets: z.array(z.string()).optional(),
       /** Always empty. Release 0.4.0 can't read the file without it. */
       udpPorts: z.array(z.unknown()),
     })
