@@ -17,7 +17,12 @@ const fixed = {
   'large.allowed.test': '198.18.0.4',
   'private.allowed.test': '10.99.0.1',
   'six.allowed.test': '2001:db8:5::1',
+  'mirror.cdn.test': '198.18.0.5',
+  'api.corp.example': '198.18.0.6',
+  'www.corp.example': '198.18.0.7',
 };
+/** Debian's mirror is found by an SRV record, which names a CDN. */
+const servers = { '_http._tcp.deb.debian.org': 'mirror.cdn.test' };
 let freshCount = 0;
 const lastBytes = (number) => `${(number >> 8) & 255}.${number & 255}`;
 
@@ -36,6 +41,8 @@ function replyTo({ id, questions }, isDatagram) {
   let name = asked.toLowerCase();
   if (isDatagram && name.startsWith('large.'))
     return { ...reply, flags: reply.flags | packet.TRUNCATED_RESPONSE };
+  if (type === 'SRV' && name in servers)
+    return { ...reply, answers: [{ type, name, ttl: 1, data: { target: servers[name], port: 80 } }] };
   for (; name in aliases; name = aliases[name])
     reply.answers.push({ type: 'CNAME', name, ttl: 1, data: aliases[name] });
   const data = addressOf(name);

@@ -21,7 +21,8 @@ export { benchKills, killTargets, type KillRow, type KillsReport } from './kills
 export type { LimitRow } from './limit-rows';
 export { benchMembership, type MembershipReport } from './membership/bench-membership';
 export { groups, planOf } from './plan';
-export { benchPolicy } from './policy/bench-policy';
+export { benchPolicy, policyGroups } from './policy/bench-policy';
+export { BusyContainer } from './policy/busy-container';
 export { benchRest } from './rest/bench-rest';
 export { benchResync } from './resync/bench-resync';
 export { benchRuntimes, runtimeGroups, type RuntimesReport } from './runtimes/bench-runtimes';

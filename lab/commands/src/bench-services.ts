@@ -1,8 +1,8 @@
 // skein bench services, policy and discovery: what many services, rules or listed containers cost, and the time of a change.
 
-import { benchDiscovery, benchPolicy, benchServices, type ServicesReport } from '@skein/bench';
+import { benchDiscovery, benchPolicy, benchServices, policyGroups, type ServicesReport } from '@skein/bench';
 import { Output } from '@skein/cli-output';
-import { figureTable, show, type BenchOptions } from './bench';
+import { figureTable, measurements, show, type BenchOptions } from './bench';
 
 export async function benchServicesCommand(options: BenchOptions): Promise<void> {
   const { run, quick, rounds = quick ? 1 : 10, duration: seconds = 1 } = options;
@@ -14,7 +14,9 @@ export async function benchServicesCommand(options: BenchOptions): Promise<void>
 
 export async function benchPolicyCommand(options: BenchOptions): Promise<void> {
   const { run, quick, rounds = quick ? 1 : 20, duration: seconds = 1 } = options;
-  conclude(options, await benchPolicy({ ...run, rounds, seconds, rules: quick ? 10 : 1_000 }));
+  const sizes = quick ? { rules: 10, flows: 10_000 } : { rules: 1_000, flows: 200_000 };
+  const only = measurements(options.only, policyGroups);
+  conclude(options, await benchPolicy({ ...run, rounds, seconds, only, ...sizes }));
 }
 
 export async function benchDiscoveryCommand(options: BenchOptions): Promise<void> {

@@ -86,6 +86,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         '\n  dataplane  tcp-1,tcp-big,tcp-8,udp,requests,latency,latency-loaded,encrypted,steps' +
         '\n  docker     warm,cold,lone,start,restart,many, and quiet, which takes a minute per round' +
         '\n  runtimes   docker,podman,containerd' +
+        '\n  policy     rules,busy' +
         '\n  kills      none,registry,ipam,leader,follower,nats,gateway,agent' +
         '\n\ndataplane compares pairs of transfers in random order. Client and server each have their own processor.' +
         '\n\nExamples:\n  skein bench all --json > run.json\n  skein bench all --from run.json --write docs/reference/performance.md' +

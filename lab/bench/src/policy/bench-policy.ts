@@ -1,20 +1,27 @@
 // `bench policy`: traffic between two hosts in a network with many rules and endpoints, compared with a network without a policy and with one
-// that has a single rule. Then the cost of collecting flows, and the time until all hosts enforce a change.
+// that has a single rule. Then the cost of collecting flows, the time until all hosts enforce a change, and a
+// container with many flows.
 
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import type { Stack } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
-import { answered, demandRoot, type BenchRun } from '../bench-run';
+import { answered, demandRoot, machineOf, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
 import { inAnyOrder } from '../dataplane/turns';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
 import type { ServicesReport } from '../services/bench-services';
 import { withStack } from '../stack/bench-stack';
+import { BusyContainer } from './busy-container';
 import { freshName, lookups } from './lookups';
 
+export const policyGroups = ['rules', 'busy'] as const;
+
 export interface PolicyOptions extends BenchRun {
+  readonly only: readonly (typeof policyGroups)[number][];
+  /** Of the busy container. */
+  readonly flows: number;
   readonly rounds: number;
   /** Duration of one transfer. */
   readonly seconds: number;
@@ -48,18 +55,26 @@ const measured = {
   ports: ['5201-5202', '5201/udp', 'icmp'],
 };
 const wait = 'wait=30000';
+/** Each round restarts the agent. */
+const maxBusyRounds = 5;
 
 export async function benchPolicy(options: PolicyOptions): Promise<PolicyReport> {
   const { rounds, seconds } = options;
   demandRoot('policy');
-  return withStack(
-    { ...options, hosts: hosts.length, gossipPreset: 'lan' },
-    async (stack, machine, signal) => {
-      const rows = await new PolicyBench(stack, options, signal).run();
-      const missed = rows.filter(({ met }) => met === false).length;
-      return { what: 'policy', machine, rounds, seconds, rows, missed };
-    },
-  );
+  const machine = machineOf(options);
+  const cluster = { ...options, hosts: hosts.length, gossipPreset: 'lan' } as const;
+  const rows: FigureRow[] = [];
+  // Each group has its own cluster, since the large network would add to the agent's memory.
+  if (options.only.includes('rules')) {
+    const run = (stack: Stack, signal: AbortSignal) => new PolicyBench(stack, options, signal).run();
+    rows.push(...(await withStack(cluster, (stack, _, signal) => run(stack, signal))));
+  }
+  if (options.only.includes('busy')) {
+    const busy = { ...options, rounds: Math.min(rounds, maxBusyRounds) };
+    rows.push(...(await withStack(cluster, (stack) => new BusyContainer(stack, busy).run())));
+  }
+  const missed = rows.filter(({ met }) => met === false).length;
+  return { what: 'policy', machine, rounds, seconds, rows, missed };
 }
 
 class PolicyBench {
