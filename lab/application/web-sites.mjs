@@ -42,7 +42,10 @@ function replyTo({ id, questions }, isDatagram) {
   if (isDatagram && name.startsWith('large.'))
     return { ...reply, flags: reply.flags | packet.TRUNCATED_RESPONSE };
   if (type === 'SRV' && name in servers)
-    return { ...reply, answers: [{ type, name, ttl: 1, data: { target: servers[name], port: 80 } }] };
+    return {
+      ...reply,
+      answers: [{ type, name, ttl: 1, data: { target: servers[name], port: 80 } }],
+    };
   for (; name in aliases; name = aliases[name])
     reply.answers.push({ type: 'CNAME', name, ttl: 1, data: aliases[name] });
   const data = addressOf(name);

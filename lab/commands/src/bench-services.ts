@@ -1,6 +1,12 @@
 // skein bench services, policy and discovery: what many services, rules or listed containers cost, and the time of a change.
 
-import { benchDiscovery, benchPolicy, benchServices, policyGroups, type ServicesReport } from '@skein/bench';
+import {
+  benchDiscovery,
+  benchPolicy,
+  benchServices,
+  policyGroups,
+  type ServicesReport,
+} from '@skein/bench';
 import { Output } from '@skein/cli-output';
 import { figureTable, measurements, show, type BenchOptions } from './bench';
 

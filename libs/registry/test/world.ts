@@ -37,6 +37,7 @@ export class SimulatedAgent {
   readonly kept = new KeptShare();
   bootId = 'boot-1';
   programmed = 0;
+  isEnding = false;
   pushes = 0;
   isSilent = false;
   faults: ProgramReply['faults'] = [];
@@ -50,9 +51,9 @@ export class SimulatedAgent {
     const fits = request.kind === 'snapshot' || request.base === this.programmed;
     if (request.kind === 'delta' && fits) this.kept.apply(request.delta as ShareDelta);
     if (fits) this.programmed = request.revision;
-    const { id: host, bootId, programmed, kept, faults } = this;
+    const { id: host, bootId, programmed, kept, faults, isEnding } = this;
     const { digest } = kept;
-    return { host, bootId, programmed, digest, snapshotWanted: !fits, faults };
+    return { host, bootId, programmed, digest, snapshotWanted: !fits, faults, isEnding };
   }
 }
 

@@ -4,7 +4,11 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
 import { DockerStack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { describeWherePossible, itWherePossible, lackingProgram } from '../../support/where-possible';
+import {
+  describeWherePossible,
+  itWherePossible,
+  lackingProgram,
+} from '../../support/where-possible';
 import { chosenEngine } from '../tested-engine';
 import { RandomEvents } from './random-events';
 import { Sites } from './sites';
@@ -68,7 +72,8 @@ describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain 
     await sites.lookUp('debugged', 'api.corp.example');
     const download = `wget -q -O /tmp/got http://${api}:8081/slow; touch /tmp/end`;
     await sites.engine.run('exec', '-d', 'debugged', 'sh', '-c', download);
-    const size = () => sites.engine.run('exec', 'debugged', 'sh', '-c', '[ ! -e /tmp/end ] && wc -c </tmp/got');
+    const size = () =>
+      sites.engine.run('exec', 'debugged', 'sh', '-c', '[ ! -e /tmp/end ] && wc -c </tmp/got');
     await eventually(async () => expect(Number(await size())).toBeGreaterThan(0));
     await sites.setPolicy('debug', 'allow');
     await sites.lookUp('debugged', 'www.corp.example');
@@ -108,7 +113,9 @@ describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain 
       await sites.setPolicy(name, policy);
       expect([await resolved('www'), await resolved('api')]).toEqual([[www], [`${prefix}.9`]]);
     }
-    const told = await sites.stack.skein(`explain ${name} ${name}-app api.corp.example --port 8081`);
+    const told = await sites.stack.skein(
+      `explain ${name} ${name}-app api.corp.example --port 8081`,
+    );
     expect(told).toContain(`resolves to ${prefix}.9`);
   });
 
@@ -129,7 +136,16 @@ describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain 
     await sites.start('steady', '--network', 'jobs');
     const fetch = ['wget', '-q', '-O', '-', 'http://api.corp.example:8081'];
     await sites.engine.run('exec', 'steady', ...fetch);
-    await sites.engine.run('run', '--rm', '--name', 'job-17', '--network', 'jobs', imageName, ...fetch);
+    await sites.engine.run(
+      'run',
+      '--rm',
+      '--name',
+      'job-17',
+      '--network',
+      'jobs',
+      imageName,
+      ...fetch,
+    );
     await eventually(async () =>
       expect(await sites.stack.skein('policy suggest jobs')).toMatch(
         /warning: .*containers that have ended: job-17\. .*--label/,

@@ -133,7 +133,10 @@ export class RandomEvents {
     await sites.reached(container, ...attempts.map(({ address, port }) => `${address} ${port}`));
     const refused = await sites.dryRun(network, ...this.#ruleTexts());
     const allowed = attempts.filter(({ port }) => !refused.includes(port));
-    demandOpen('the dry run', allowed.map(({ address }) => address));
+    demandOpen(
+      'the dry run',
+      allowed.map(({ address }) => address),
+    );
     await sites.setPolicy(network, 'deny');
     demandOpen('the kernel', await sites.reached(container, ...addresses));
     await sites.setPolicy(network, this.#policy);

@@ -85,7 +85,13 @@ export class Sites {
 
   /** Returns the IPv4 addresses in the answer. */
   async lookUp(container: string, name: string, type = 'a'): Promise<string[]> {
-    const printed = await this.engine.run('exec', container, 'nslookup', `-type=${type}`, `${name}.`);
+    const printed = await this.engine.run(
+      'exec',
+      container,
+      'nslookup',
+      `-type=${type}`,
+      `${name}.`,
+    );
     return printed.match(/(?<=^Address: )[\d.]+$/gm) ?? [];
   }
 

@@ -103,8 +103,8 @@ export const rows: Readonly<Record<string, Row>> = {
       await scene.operator.skein(
         `policy allow ${network} --name later --from web --to domain=later.test`,
       );
-      await scene.demandReached(container, ['api.allowed.test'], [forbidden]);
-      await scene.demandReached(container, [], ['later.test', forbidden]);
+      // A rule does not change who answers, so the liar also answers the allowed names.
+      await scene.demandReached(container, [], ['api.allowed.test', 'later.test', forbidden]);
       await scene.operator.skein(`policy delete ${network} later`);
       await scene.sh(`${runtime} rm -f deceived`);
     }

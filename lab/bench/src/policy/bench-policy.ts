@@ -66,7 +66,8 @@ export async function benchPolicy(options: PolicyOptions): Promise<PolicyReport>
   const rows: FigureRow[] = [];
   // Each group has its own cluster, since the large network would add to the agent's memory.
   if (options.only.includes('rules')) {
-    const run = (stack: Stack, signal: AbortSignal) => new PolicyBench(stack, options, signal).run();
+    const run = (stack: Stack, signal: AbortSignal) =>
+      new PolicyBench(stack, options, signal).run();
     rows.push(...(await withStack(cluster, (stack, _, signal) => run(stack, signal))));
   }
   if (options.only.includes('busy')) {

@@ -44,7 +44,9 @@ export function numberAt(bytes: Buffer, at: number, size: number): number {
 }
 
 function shortAt(bytes: Buffer, at: number): number {
-  return isLittleEndian ? bytes.readUInt16LE(at) : bytes.readUInt16BE(at);
+  const first = bytes[at] ?? 0;
+  const second = bytes[at + 1] ?? 0;
+  return isLittleEndian ? first | (second << 8) : (first << 8) | second;
 }
 
 /** From Node's pool, which `Buffer.alloc` does not use. */
@@ -114,46 +116,41 @@ export function* messagesIn(datagram: Buffer): Generator<Message> {
 }
 
 /**
- * Received attributes by type. Each method returns undefined for one that is absent. Most read in
- * place, since a list of connections has millions of attributes.
+ * Received attributes by type. Each method returns undefined for one that is absent. They search
+ * and read in place, since a list of connections has millions of attributes.
  */
 export class Attributes {
   readonly #bytes: Buffer;
-  readonly #offsets: number[] = [];
+  readonly #start: number;
+  readonly #end: number;
 
   /** `start`: the size of the fixed structure before them. */
   constructor(bytes: Buffer, start = 0, end = bytes.length) {
     this.#bytes = bytes;
-    for (let at = start; at + 4 <= end;) {
-      this.#offsets[shortAt(bytes, at + 2) & NLA_TYPE_MASK] = at;
-      at += aligned(Math.max(4, shortAt(bytes, at)));
-    }
+    this.#start = start;
+    this.#end = end;
   }
 
   bytes(type: number): Buffer | undefined {
-    const at = this.#offsets[type];
-    if (at === undefined) return undefined;
-    return this.#bytes.subarray(at + 4, at + shortAt(this.#bytes, at));
+    const at = this.#find(type);
+    return at < 0 ? undefined : this.#bytes.subarray(at + 4, at + shortAt(this.#bytes, at));
   }
 
   /** Empty if it is absent. */
   nested(type: number): Attributes {
-    const at = this.#offsets[type];
-    if (at === undefined) return new Attributes(this.#bytes, 0, 0);
-    return new Attributes(this.#bytes, at + 4, at + shortAt(this.#bytes, at));
+    const at = this.#find(type);
+    return new Attributes(this.#bytes, at + 4, at < 0 ? 0 : at + shortAt(this.#bytes, at));
   }
 
   number(type: number): number | undefined {
-    const at = this.#offsets[type];
-    if (at === undefined) return undefined;
-    return numberAt(this.#bytes, at + 4, shortAt(this.#bytes, at) - 4);
+    const at = this.#find(type);
+    return at < 0 ? undefined : numberAt(this.#bytes, at + 4, shortAt(this.#bytes, at) - 4);
   }
 
   /** A number of netfilter. */
   bigEndian(type: number): number | undefined {
-    const at = this.#offsets[type];
-    if (at === undefined) return undefined;
-    return this.#bytes.readUIntBE(at + 4, shortAt(this.#bytes, at) - 4);
+    const at = this.#find(type);
+    return at < 0 ? undefined : this.#bytes.readUIntBE(at + 4, shortAt(this.#bytes, at) - 4);
   }
 
   /** The values in a nested list, whose attributes all have the same type. */
@@ -171,15 +168,34 @@ export class Attributes {
   }
 
   ip(type: number): string | undefined {
-    const at = this.#offsets[type];
-    if (at === undefined) return undefined;
-    const bytes = this.#bytes;
-    const end = at + shortAt(bytes, at);
-    if (end - at > 8) return ipText(bytes.subarray(at + 4, end));
-    return `${bytes[at + 4]}.${bytes[at + 5]}.${bytes[at + 6]}.${bytes[at + 7]}`;
+    const at = this.#find(type);
+    return at < 0 ? undefined : rememberedIpText(this.#bytes, at + 4, shortAt(this.#bytes, at) - 4);
   }
 
   mac(type: number): string | undefined {
     return this.bytes(type)?.reduce((text, byte) => `${text}${text && ':'}${hexDigits[byte]}`, '');
   }
+
+  /** Returns the offset of the first attribute of this type, or -1. */
+  #find(type: number): number {
+    const bytes = this.#bytes;
+    for (let at = this.#start; at + 4 <= this.#end; at += aligned(Math.max(4, shortAt(bytes, at))))
+      if ((shortAt(bytes, at + 2) & NLA_TYPE_MASK) === type) return at;
+    return -1;
+  }
+}
+
+/** The texts of the last addresses, by their bytes. Most connections share theirs with others. */
+const ipTexts = new Map<number | string, string>();
+const maxIpTexts = 256;
+
+function rememberedIpText(bytes: Buffer, at: number, size: number): string {
+  const key = size === 4 ? bytes.readInt32BE(at) : bytes.toString('latin1', at, at + size);
+  let known = ipTexts.get(key);
+  if (known === undefined) {
+    if (ipTexts.size >= maxIpTexts) ipTexts.clear();
+    known = ipText(bytes.subarray(at, at + size));
+    ipTexts.set(key, known);
+  }
+  return known;
 }

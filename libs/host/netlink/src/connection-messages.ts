@@ -230,8 +230,11 @@ function tupleOf(
 
 function endOf(tuple: Attributes, end: 'SRC' | 'DST'): SocketAddress {
   const ip = tuple.nested(CTA_TUPLE.IP);
-  return {
-    address: ip.ip(CTA_IP[`V4_${end}`]) ?? ip.ip(CTA_IP[`V6_${end}`]) ?? '',
-    port: tuple.nested(CTA_TUPLE.PROTO).bigEndian(CTA_PROTO[`${end}_PORT`]) ?? 0,
-  };
+  const isSource = end === 'SRC';
+  const address =
+    ip.ip(isSource ? CTA_IP.V4_SRC : CTA_IP.V4_DST) ??
+    ip.ip(isSource ? CTA_IP.V6_SRC : CTA_IP.V6_DST);
+  const ports = tuple.nested(CTA_TUPLE.PROTO);
+  const port = ports.bigEndian(isSource ? CTA_PROTO.SRC_PORT : CTA_PROTO.DST_PORT);
+  return { address: address ?? '', port: port ?? 0 };
 }

@@ -63,7 +63,10 @@ export async function acceptedConnections(
 }
 
 /** Returns those of these `pairKey`s that have an open TCP connection or a UDP flow. */
-export async function connectedAmong(netns: string, pairs: ReadonlySet<string>): Promise<Set<string>> {
+export async function connectedAmong(
+  netns: string,
+  pairs: ReadonlySet<string>,
+): Promise<Set<string>> {
   const connected = new Set<string>();
   const pairIn = (body: Buffer): string | undefined => {
     const open = parseConnection(body, () => true);

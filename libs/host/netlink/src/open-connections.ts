@@ -20,11 +20,6 @@ import { wakeClients, type Waking } from './wake-clients';
 /** Returns for each opening whether it is refused. */
 export type AskJudge = (openings: readonly Opening[]) => Promise<readonly boolean[]>;
 
-/** A sweep remembers this many verdicts, since most connections share their opening with others. */
-const maxVerdicts = 1_024;
-
-const textOf = ({ client, server, protocol, port }: Opening): string =>
-  `${client} ${server} ${protocol} ${port}`;
 const pairOf = (one: SocketAddress, other: SocketAddress): string =>
   `${one.address} ${one.port} ${other.address} ${other.port}`;
 const isClientPort = ({ port }: SocketAddress): boolean => port >= firstClientPort;
@@ -44,10 +39,8 @@ function openingsOf(connection: Connection): Opening[] {
   const { protocol, client, destination, target: server = destination } = connection;
   if (connection.isMidway) return openingsByPorts(client, server);
   const mayBeReversed = connection.isAnswered && !isClientPort(client) && isClientPort(server);
-  return [
-    opening(protocol, client, server),
-    ...(mayBeReversed ? [opening(protocol, server, client)] : []),
-  ];
+  const tracked = opening(protocol, client, server);
+  return mayBeReversed ? [tracked, opening(protocol, server, client)] : [tracked];
 }
 
 /**
@@ -68,14 +61,15 @@ export async function endRefused(
 ): Promise<void> {
   await inside(machine, scope.netns, (namespace) =>
     namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-      const verdicts = new Verdicts(socket, scope, ask);
-      const untracked = await refusedSockets(machine, scope, verdicts);
+      const judge = new Judge(new LearnedMaps(socket, scope.table), ask);
+      const untracked = await refusedSockets(machine, scope, judge);
       await namespace.withSocket(NETLINK.NETFILTER, async (listing) => {
         // With those that were just reset: one end may not know yet.
         const parse = (body: Buffer) => parseConnection(body, () => true, true);
         for await (const part of listing.parts(getConnections, parse)) {
           if (untracked.size > 0) for (const tracked of part) forgetSockets(untracked, tracked);
-          const refused = await verdicts.refusedAmong(part, openingsOf);
+          const refused = await judge.refusedAmong(part, openingsOf);
+          if (refused.length === 0) continue;
           // An entry that stays would keep the other end from opening a flow with the same ports.
           socket.run(...refused.filter(({ protocol }) => protocol === 'udp').map(removalOf));
           const streams = refused.filter(({ protocol }) => protocol === 'tcp');
@@ -87,40 +81,28 @@ export async function endRefused(
   );
 }
 
-class Verdicts {
-  /** Whether an opening is refused, by its text. */
-  readonly #known = new Map<string, boolean>();
-
+class Judge {
   constructor(
-    private readonly socket: NetlinkSocket,
-    private readonly scope: ConnectionScope,
+    private readonly maps: LearnedMaps,
     private readonly ask: AskJudge,
   ) {}
 
   /** Returns the items that have only refused openings. */
   async refusedAmong<T>(items: readonly T[], openingsIn: (item: T) => Opening[]): Promise<T[]> {
-    if (this.#known.size > maxVerdicts) this.#known.clear();
-    const unknown = new Map<string, Opening>();
-    const texts = items.map((item) =>
-      openingsIn(item).map((one) => {
-        const text = textOf(one);
-        if (!this.#known.has(text)) unknown.set(text, one);
-        return text;
-      }),
-    );
-    const refused = await this.#judge([...unknown.values()]);
-    for (const [text, one] of unknown) this.#known.set(text, refused.has(one));
-    return items.filter((_, at) => texts[at]?.every((text) => this.#known.get(text)));
+    const ofItems = items.map(openingsIn);
+    const refused = await this.#refused(ofItems.flat());
+    return refused.size === 0
+      ? []
+      : items.filter((_, at) => ofItems[at]?.every((one) => refused.has(one)));
   }
 
   /** Only a refused opening is worth a request for its learned numbers. */
-  async #judge(openings: readonly Opening[]): Promise<Set<Opening>> {
+  async #refused(openings: readonly Opening[]): Promise<Set<Opening>> {
     const verdicts = openings.length === 0 ? [] : await this.ask(openings);
     const refused = new Set(openings.filter((_, at) => verdicts[at]));
     // The maps are read after the connection, since an address is learned before it.
-    const maps = new LearnedMaps(this.socket, this.scope.table);
     const pairs = new Map([...refused].map((one) => [pairKey(one), one] as const));
-    const learned = new Map([...pairs].map(([key, pair]) => [key, maps.numbersOf(pair)]));
+    const learned = new Map([...pairs].map(([key, pair]) => [key, this.maps.numbersOf(pair)]));
     const doubtful = [...refused].filter((one) => learned.get(pairKey(one))?.length);
     if (doubtful.length === 0) return refused;
     const again = await this.ask(
@@ -144,7 +126,7 @@ async function inside<T>(
 async function refusedSockets(
   machine: Machine,
   { sandboxes }: ConnectionScope,
-  verdicts: Verdicts,
+  judge: Judge,
 ): Promise<Set<string>> {
   const pairs = new Set<string>();
   for (const { path, addresses } of sandboxes) {
@@ -154,7 +136,7 @@ async function refusedSockets(
           ({ local, remote }) =>
             addresses.includes(local.address) && !addresses.includes(remote.address),
         );
-        const refused = await verdicts.refusedAmong(own, ({ local, remote }) =>
+        const refused = await judge.refusedAmong(own, ({ local, remote }) =>
           openingsByPorts(local, remote),
         );
         for (const { local, remote } of refused) pairs.add(pairOf(local, remote));

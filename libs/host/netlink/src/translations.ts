@@ -120,7 +120,11 @@ export class Translations {
     await namespace.withSocket(NETLINK.NETFILTER, async (socket) =>
       socket.run(...stale.map(removalOf)),
     );
-    await wakeClients(this.libc, namespace, stale.filter(({ isWaiting }) => isWaiting));
+    await wakeClients(
+      this.libc,
+      namespace,
+      stale.filter(({ isWaiting }) => isWaiting),
+    );
   }
 
   /** Passes on a few connections at a time. It judges them by the latest translations. */

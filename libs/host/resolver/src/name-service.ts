@@ -31,7 +31,12 @@ import type {
 } from './resolver-protocol';
 import { Responder, type Upstream } from './responder';
 import { SandboxResolver, type SandboxUpstreams } from './sandbox-resolver';
-import { HostDomains, isBehindRoute, lookupsFolderOf, type KnownNetwork } from './domains/host-domains';
+import {
+  HostDomains,
+  isBehindRoute,
+  lookupsFolderOf,
+  type KnownNetwork,
+} from './domains/host-domains';
 import { PolicyUpstream, type Learner } from './policy-upstream';
 import { engineResolver } from './query-redirect';
 
@@ -109,7 +114,9 @@ export class NameService implements ResolverQuestions {
 
   namesOf(netns: string, pairs: readonly (readonly [string, string])[]): NamesOfAddress[] {
     const domains = this.#domains.of(this.#entries.get(netns));
-    return pairs.map(([client, server]) => domains?.namesOf(client, server) ?? { asked: [], all: [] });
+    return pairs.map(
+      ([client, server]) => domains?.namesOf(client, server) ?? { asked: [], all: [] },
+    );
   }
 
   patternsAt(

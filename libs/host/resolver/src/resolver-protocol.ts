@@ -80,7 +80,10 @@ export interface FoundAddress {
 /** What the agent can ask about the endpoints of a network. */
 export interface ResolverQuestions {
   /** Returns for each connection the names that its client has looked up to get the address. */
-  namesOf(netns: string, pairs: readonly (readonly [client: string, server: string])[]): NamesOfAddress[];
+  namesOf(
+    netns: string,
+    pairs: readonly (readonly [client: string, server: string])[],
+  ): NamesOfAddress[];
   /** Looks a name up as the endpoint would. Null: no server answers. */
   addressesOf(netns: string, endpointId: string, name: string): Promise<FoundAddress[] | null>;
   /** Returns the patterns under which an address is open, or would be after a lookup of `name`. */

@@ -92,7 +92,8 @@ export const programContract = defineContract({
 export const connectionsEndedContract = defineContract({
   service,
   verb: 'connections-ended',
-  description: 'Answers when this host has ended the connections that the policy of a network forbids.',
+  description:
+    'Answers when this host has ended the connections that the policy of a network forbids.',
   request: z.strictObject({ networkId: idSchema }),
   reply: z.object({}),
   idempotent: true,

@@ -34,6 +34,19 @@ beforeEach(async () => {
 });
 afterEach(() => world.close());
 
+it('confirms a policy only when its hosts have ended the forbidden connections', async () => {
+  world.agent('h1').isEnding = true;
+  expect((await change({ allow: sql })).behind).toEqual(['h1']);
+  expect((await update('deny')).behind).toEqual(['h1']);
+  const asked: unknown[] = [];
+  world.askAgent = async ({ verb }, body, options) => {
+    asked.push([verb, body, options?.instance]);
+    return {} as never;
+  };
+  expect((await change({ rules: [] })).behind).toEqual([]);
+  expect(asked).toEqual([['connections-ended', { networkId: 'n1' }, 'h1']]);
+});
+
 describe('a new rule', () => {
   it('is on the hosts of the network when the answer comes', async () => {
     const made = await change({ allow: sql });

@@ -96,7 +96,11 @@ export function withOtherDomains(peer: FlowPeer, otherDomains: readonly string[]
 }
 
 /** One flow for all with the same key. With `end`, also for those that differ only in their outside address at that end. */
-export function mergeFlows(flows: Iterable<Flow>, end?: 'from' | 'to', { keepsDomains = false } = {}): Flow[] {
+export function mergeFlows(
+  flows: Iterable<Flow>,
+  end?: 'from' | 'to',
+  { keepsDomains = false } = {},
+): Flow[] {
   const merged = new Map<string, Flow>();
   for (const flow of flows) {
     const outside = end !== undefined && flow[end].kind === 'outside' ? end : undefined;

@@ -5,7 +5,15 @@
 import { maxFlows } from '@skein/contracts';
 import type { CountedFlow, FlowElement, FlowReading } from '@skein/kernel';
 import { resolverAddress, type NamesOfAddress } from '@skein/names';
-import { addFlow, fewerFlows, flowKey, flowPortText, withOtherDomains, type Flow, type FlowPeer } from '@skein/share';
+import {
+  addFlow,
+  fewerFlows,
+  flowKey,
+  flowPortText,
+  withOtherDomains,
+  type Flow,
+  type FlowPeer,
+} from '@skein/share';
 import type { FlowPeers } from './flow-peers';
 
 /** Long enough for a weekly job. */

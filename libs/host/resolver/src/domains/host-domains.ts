@@ -8,7 +8,14 @@ import { policyTable } from '@skein/dataplane';
 import { address, cidr, contains } from '@skein/ip';
 import { systemTime } from '@skein/machine';
 import type { Zone } from '@skein/names';
-import { connectedAmong, inNamespace, LearnedMaps, NETLINK, NetlinkSocket, type Libc } from '@skein/netlink';
+import {
+  connectedAmong,
+  inNamespace,
+  LearnedMaps,
+  NETLINK,
+  NetlinkSocket,
+  type Libc,
+} from '@skein/netlink';
 import { hasPolicy } from '@skein/share';
 import { LookupFiles } from './lookup-files';
 import { NetworkDomains } from './network-domains';
