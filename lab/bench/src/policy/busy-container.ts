@@ -12,6 +12,7 @@ const agent = `agent-${host}`;
 const wait = 'wait=30000';
 const flowRule = { name: 'flows', from: 'name=busy', to: 'name=sink', ports: ['udp'] };
 const otherRule = { name: 'other', from: 'name=sink', to: 'name=busy', ports: ['80'] };
+const trackingSettings = '/proc/sys/net/netfilter/nf_conntrack';
 const msPerTick = 10;
 /** Each socket sends to many ports, so that few flows get their verdict from another one. */
 const floodProgram = `
@@ -46,6 +47,7 @@ export interface BusyOptions {
 
 export class BusyContainer {
   #count = 0;
+  #netns = '';
 
   constructor(
     private readonly stack: Stack,
@@ -64,7 +66,8 @@ export class BusyContainer {
     await stack.attach('calm', host, 'first');
     await this.#addBackend();
     const before = await this.#rounds('without flows');
-    await this.#flood(`${agentNetnsPrefix(host)}${vni}`, sink);
+    this.#netns = `${agentNetnsPrefix(host)}${vni}`;
+    await this.flood(sink, this.options.flows);
     const after = await this.#rounds('with flows');
     return Object.entries(events).flatMap(([event, text]) => {
       const peer = before[event as Event];
@@ -78,20 +81,26 @@ export class BusyContainer {
     });
   }
 
-  async #flood(netns: string, sink: string): Promise<void> {
-    const { flows } = this.options;
-    const { places } = this.stack;
-    const settings = '/proc/sys/net/netfilter/nf_conntrack';
-    const inNetwork = (script: string) =>
-      places.run({ at: 'netns', name: netns }, ['sh', '-ec', script]);
-    await inNetwork(`echo 3600 >${settings}_udp_timeout`);
-    const argv = [process.execPath, '--input-type=module', '-e', floodProgram, sink, String(flows)];
-    await places.run({ at: 'container', container: 'busy' }, argv, 300_000);
-    const tracked = Number(await inNetwork(`cat ${settings}_count`));
+  /** Returns the number of connections in the busy network. */
+  async tracked(): Promise<number> {
+    return Number(await this.#inNetwork(`cat ${trackingSettings}_count`));
+  }
+
+  /** The flows stay for an hour. */
+  async flood(address: string, flows: number): Promise<void> {
+    await this.#inNetwork(`echo 3600 >${trackingSettings}_udp_timeout`);
+    const program = [process.execPath, '--input-type=module', '-e', floodProgram];
+    const busy = { at: 'container', container: 'busy' } as const;
+    await this.stack.places.run(busy, [...program, address, String(flows)], 300_000);
+    const tracked = await this.tracked();
     if (tracked < flows * 0.99) {
       const message = `The kernel tracks only ${tracked} of ${flows} flows: raise nf_conntrack_max`;
       throw new SkeinError('unavailable', message);
     }
+  }
+
+  #inNetwork(script: string): Promise<string> {
+    return this.stack.places.run({ at: 'netns', name: this.#netns }, ['sh', '-ec', script]);
   }
 
   async #rounds(what: string): Promise<Record<Event, Sample[]>> {

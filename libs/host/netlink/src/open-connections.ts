@@ -12,7 +12,7 @@ import {
   type SocketAddress,
 } from './connection-messages';
 import { LearnedMaps, pairKey } from './learned-maps';
-import { NETLINK, type NetlinkSocket } from './netlink-socket';
+import { NETLINK } from './netlink-socket';
 import type { OpenNamespace } from './open-namespace';
 import { TCP, visitSockets } from './socket-messages';
 import { wakeClients, type Waking } from './wake-clients';

@@ -2,7 +2,8 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { parseRules, RuleIndex, ruleText } from '@skein/share';
 import type { Flow, FlowPeer, Peer, PolicyRule, SelectedFacts } from '@skein/share';
-import { suggestedRules } from './suggested-rules';
+import { FlowJudge } from './flow-judge';
+import { endedNames, suggestedRules } from './suggested-rules';
 import { toCalledServices } from './called-services';
 import { unevenMembers } from './uneven-members';
 
@@ -61,6 +62,21 @@ const suggested = (flows: string[], existing: string[] = []): string[] =>
 
 const outside = (count: number, text: (address: string) => string): string[] =>
   Array.from({ length: count }, (_, at) => text(`203.0.113.${at + 1}`));
+
+it('a rule for another name of its address allows a flow, which still gets its own rule', () => {
+  const seen = flow('web-1 198.18.0.1 443/tcp');
+  const named = { ...seen, to: { ...seen.to, domain: 'b.test', otherDomains: ['a.test'] } };
+  const rules = rulesOf('web domain=a.test');
+  expect(new FlowJudge(rules, endpoints).ruleOf(named)).toBe(rules[0]);
+  expect(suggestedRules([named], rules, endpoints).map(ruleText)).toMatchObject([
+    { to: 'domain=b.test' },
+  ]);
+});
+
+it('names the containers in new rules that have ended and have no service', () => {
+  const flows = ['eager_wu', 'backup', 'worker-7'].map((name) => flow(`${name} db-1 5432/tcp`));
+  expect(endedNames(suggestedRules(flows, [], endpoints), endpoints)).toEqual(['eager_wu']);
+});
 
 describe('suggested rules', () => {
   it.each<[string, string[], string[], string[]]>([

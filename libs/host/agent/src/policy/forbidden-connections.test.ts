@@ -8,8 +8,13 @@ import { ForbiddenConnections } from './forbidden-connections';
 const opening = { client: '10.1.0.2', server: '198.18.0.1', protocol: 'tcp', port: 80 } as const;
 const netnsOf = (vni: number): string => `${sampleSettings.netnsPrefix}${vni}`;
 const networks = [1, 2].map((vni) => ({
-  ...{ id: `n${vni}`, name: `n${vni}`, vni, mtu: 1450, internal: false },
-  ...{ subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }], policy: 'deny' as const },
+  id: `n${vni}`,
+  name: `n${vni}`,
+  vni,
+  mtu: 1450,
+  internal: false,
+  subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }],
+  policy: 'deny' as const,
 }));
 
 function open() {
