@@ -14,6 +14,7 @@ const flowRule = { name: 'flows', from: 'name=busy', to: 'name=sink', ports: ['u
 const otherRule = { name: 'other', from: 'name=sink', to: 'name=busy', ports: ['80'] };
 const trackingSettings = '/proc/sys/net/netfilter/nf_conntrack';
 const msPerTick = 10;
+const maxAttempts = 5;
 /** Each socket sends to many ports, so that few flows get their verdict from another one. */
 const floodProgram = `
   import { createSocket } from 'node:dgram';
@@ -160,9 +161,14 @@ export class BusyContainer {
       : this.stack.ask('POST', path, { rules });
   }
 
+  /** A slow host is waited for again, so that the bench tells how slow it is. */
   async #confirmed(path: string, body: object): Promise<void> {
-    const { behind } = (await this.stack.ask('POST', path, body)) as { behind: string[] };
-    if (behind.length > 0)
-      throw new SkeinError('unavailable', `${behind.join()} did not confirm ${path}`);
+    const key = { 'idempotency-key': `busy-${(this.#count += 1)}` };
+    for (let attempt = 1; ; attempt += 1) {
+      const { body: answer } = await this.stack.call('POST', path, body, key);
+      if (answer.behind?.length === 0) return;
+      if (attempt < maxAttempts) continue;
+      throw new SkeinError('unavailable', `${path} was not confirmed: ${JSON.stringify(answer)}`);
+    }
   }
 }
