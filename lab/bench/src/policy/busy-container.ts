@@ -10,6 +10,7 @@ import { spreadOf } from '../spread';
 const host = 'h1';
 const agent = `agent-${host}`;
 const wait = 'wait=30000';
+const policyPath = '/v1/networks/crowded/policy';
 const flowRule = { name: 'flows', from: 'name=busy', to: 'name=sink', ports: ['udp'] };
 const otherRule = { name: 'other', from: 'name=sink', to: 'name=busy', ports: ['80'] };
 const trackingSettings = '/proc/sys/net/netfilter/nf_conntrack';
@@ -61,7 +62,7 @@ export class BusyContainer {
     const busy = { name: 'crowded', policy: 'deny', services: 'vip' };
     const { vni } = (await stack.ask('POST', '/v1/networks', busy)) as { vni: number };
     await stack.ask('POST', '/v1/networks', { name: 'calm' });
-    await this.#setRules([flowRule], wait);
+    await this.#enforce([flowRule]);
     await stack.attach('crowded', host, 'busy');
     const [sink = ''] = await stack.attach('crowded', host, 'sink');
     await stack.attach('calm', host, 'first');
@@ -107,8 +108,9 @@ export class BusyContainer {
   async #rounds(what: string): Promise<Record<Event, Sample[]>> {
     const samples: Record<Event, Sample[]> = { rule: [], backend: [], restart: [] };
     for (let round = 1; round <= this.options.rounds; round += 1) {
-      await this.#setRules([flowRule, otherRule], wait);
-      samples.rule.push(await this.#measure(() => this.#setRules([flowRule], 'wait=0')));
+      await this.#enforce([flowRule, otherRule]);
+      const narrow = () => this.#isConfirmed(`${policyPath}?wait=0`, { rules: [flowRule] });
+      samples.rule.push(await this.#measure(narrow));
       const path = `/v1/networks/crowded/endpoints/${await this.#addBackend()}?wait=0`;
       samples.backend.push(await this.#measure(() => this.stack.ask('DELETE', path)));
       await this.stack.kill(agent);
@@ -133,10 +135,12 @@ export class BusyContainer {
     await event?.();
     const startMs = performance.now();
     const spec = { host, name, sandbox: { netns } };
-    await this.#confirmed(`/v1/networks/calm/endpoints?${wait}`, spec);
+    const isStarted = await this.#isConfirmed(`/v1/networks/calm/endpoints?${wait}`, spec);
+    // A start that has timed out waits behind the policy.
+    if (!isStarted) await this.#enforce([flowRule]);
     const startedMs = performance.now();
     const cpuAfterMs = await cpuMs();
-    await this.#setRules([flowRule], wait);
+    await this.#enforce([flowRule]);
     const confirmedMs = performance.now();
     const peakKib = await this.stack.sh(`awk '$1 == "VmHWM:" { print $2 }' ${folder}/status`);
     return {
@@ -150,25 +154,19 @@ export class BusyContainer {
   async #addBackend(): Promise<string> {
     const name = `backend-${(this.#count += 1)}`;
     const spec = { host, name, service: 'app' };
-    await this.#confirmed(`/v1/networks/crowded/endpoints?${wait}`, spec);
+    await this.stack.ask('POST', `/v1/networks/crowded/endpoints?${wait}`, spec);
     return name;
   }
 
-  #setRules(rules: readonly object[], query: string): Promise<unknown> {
-    const path = `/v1/networks/crowded/policy?${query}`;
-    return query === wait
-      ? this.#confirmed(path, { rules })
-      : this.stack.ask('POST', path, { rules });
+  /** A slow host is waited for again, so that the bench tells how slow it is. */
+  async #enforce(rules: readonly object[]): Promise<void> {
+    for (let attempt = 1; attempt <= maxAttempts; attempt += 1)
+      if (await this.#isConfirmed(`${policyPath}?${wait}`, { rules })) return;
+    throw new SkeinError('unavailable', `${host} did not confirm the rules`);
   }
 
-  /** A slow host is waited for again, so that the bench tells how slow it is. */
-  async #confirmed(path: string, body: object): Promise<void> {
-    const key = { 'idempotency-key': `busy-${(this.#count += 1)}` };
-    for (let attempt = 1; ; attempt += 1) {
-      const { body: answer } = await this.stack.call('POST', path, body, key);
-      if (answer.behind?.length === 0) return;
-      if (attempt < maxAttempts) continue;
-      throw new SkeinError('unavailable', `${path} was not confirmed: ${JSON.stringify(answer)}`);
-    }
+  async #isConfirmed(path: string, body: object): Promise<boolean> {
+    const { behind } = (await this.stack.ask('POST', path, body)) as { behind: string[] };
+    return behind.length === 0;
   }
 }
