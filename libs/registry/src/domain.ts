@@ -49,6 +49,7 @@ import { ServiceCatalog } from './services/service-catalog';
 import { defaultKeepMs, ServiceUpkeep } from './services/service-upkeep';
 import type { HostEntry } from './state/entries';
 import type { FreshView } from './state/fresh-view';
+import { Enforcement } from './policy/enforcement';
 import { FlowQuery } from './policy/flow-query';
 import { EncryptionStages } from './tunnel/encryption-stages';
 import { HostKeys } from './tunnel/host-keys';
@@ -216,7 +217,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const flows = new FlowQuery({ view, messenger });
   const durations = new ServiceDurations(time);
   const services = new ServiceCatalog({ ports, durations, store, view, time, send, keepMs });
-  const policies = new PolicyService({ store, view, feeds, flows, time, fence, restore });
+  const enforcement = new Enforcement({ feeds, messenger, time });
+  const policies = new PolicyService({ store, view, enforcement, flows, time, fence, restore });
   const explainer = new Explainer({ store, view, feeds, services, waysOut, messenger });
   return {
     view,
@@ -239,7 +241,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     enrolments,
     sites: new HostSites({ registry, view, time }),
     declaredNetworks,
-    networkUpdates: new NetworkUpdates({ view, feeds, stages, spares, messenger }),
+    networkUpdates: new NetworkUpdates({ view, feeds, enforcement, stages, spares, messenger }),
     stages,
     hostKeys,
     keyRotation: new KeyRotation({

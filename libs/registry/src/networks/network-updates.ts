@@ -14,6 +14,7 @@ import type { Messenger, RequestContext } from '@skein/messaging';
 import { floatingAddressesOf, routePrefixOf, usedAddressesOf } from '@skein/share';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds, Programmed } from '../feeds/feeds';
+import type { Enforcement } from '../policy/enforcement';
 import type { SpareStocks } from '../spares/spare-stocks';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -23,6 +24,7 @@ import { withDownHosts } from '../state/down-hosts';
 export interface NetworkUpdatesOptions {
   readonly view: FreshView;
   readonly feeds: Feeds;
+  readonly enforcement: Enforcement;
   readonly stages: EncryptionStages;
   readonly spares: Pick<SpareStocks, 'takeBack'>;
   readonly messenger: Pick<Messenger, 'request'>;
@@ -41,7 +43,7 @@ export class NetworkUpdates {
     { waitMs, ...request }: ParsedRequestOf<typeof updateNetworkContract>,
     context: RequestContext,
   ): Promise<Updated> {
-    const { view, feeds, stages } = this.options;
+    const { view, feeds, enforcement, stages } = this.options;
     const { routes, encrypted } = request.change;
     if (routes !== undefined) {
       const found = await view.findNetwork(request.network, context.deadline);
@@ -57,7 +59,7 @@ export class NetworkUpdates {
     const { revision } = network;
     const isOfPolicy = (request.change.policy ?? request.change.confined) !== undefined;
     const hosts = () => view.state.hostsOf(network.id).ids();
-    const { faults: _, ...programmed } = await feeds.programmed(
+    const { faults: _, ...programmed } = await (isOfPolicy ? enforcement : feeds).programmed(
       network.id,
       hosts,
       revision,
