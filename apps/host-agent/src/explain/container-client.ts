@@ -14,7 +14,7 @@ import {
 } from '@skein/contracts';
 import { sequenceOfTrace } from '@skein/kernel';
 import { readForeignFile } from '@skein/machine';
-import { addressesOfName, nameserversOf, queryFor, resolverOf } from '@skein/names';
+import { addressesIn, nameserversOf, queryFor, resolverOf } from '@skein/names';
 import {
   inspect,
   loadLibc,
@@ -113,8 +113,8 @@ async function askServers(sandbox: OpenNamespace, resolvConf: string, name: stri
     const types = ['A', 'AAAA'] as const;
     const asked = types.map((type) => forwarder.ask(queryFor(searched, type), 'datagram'));
     const answers = (await Promise.all(asked)).filter((answer) => answer !== null);
-    const found = answers.flatMap((answer) => addressesOfName(answer, searched));
-    if (found.length > 0) return { addresses: found.map(({ address }) => address), origin };
+    const addresses = answers.flatMap(addressesIn);
+    if (addresses.length > 0) return { addresses, origin };
     hasFailed ||= answers.every(isFailure);
   }
   return { addresses: hasFailed ? undefined : [], origin };

@@ -50,7 +50,8 @@ const countOpen = (cells: readonly Cell[]): string =>
 export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
   const { hosts, host } = site;
   const { named = [], untilMended = [] } = row;
-  let [control, found]: Cell[][] = [[], []];
+  let control: Cell[] = [];
+  let found: Cell[] = [];
 
   const doctor = async (): Promise<string> => (await hosts.try(host, 'skein doctor')).stdout;
 
