@@ -81,6 +81,18 @@ export const listedHostPermissions: Permissions = {
   subscribe: { allow: [...(hostPermissions.subscribe?.allow ?? []), ...toAllServices] },
 };
 
+/** The requests that make a host send traffic, or prepare that. */
+const sendingVerbs = [
+  'connect-forward',
+  'open-test',
+  'probe-test',
+  'close-test',
+  'resolve-name',
+  'begin-trace',
+  'connect-traced',
+  'end-trace',
+];
+
 export const userPermissions: Readonly<Record<UserName, Permissions>> = {
   // Consensus has the whole state anyway and publishes the most messages, so only its subscriptions are restricted.
   consensus: {
@@ -152,12 +164,7 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
         anyInbox,
       ],
       // The gateway may ask hosts for their status, but only the registry may program them, or make them send traffic.
-      deny: [
-        'program',
-        'connect-forward',
-        ...['open-test', 'probe-test', 'close-test'],
-        ...['resolve-name', 'begin-trace', 'connect-traced', 'end-trace'],
-      ].map((verb) => `${subjectPrefix}.host-agent.*.${verb}`),
+      deny: ['program', ...sendingVerbs].map((verb) => `${subjectPrefix}.host-agent.*.${verb}`),
     },
     subscribe: {
       allow: [
