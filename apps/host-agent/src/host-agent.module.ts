@@ -12,7 +12,7 @@ import { Messenger } from '@skein/messaging';
 import { Runtimes } from '@skein/runtimes';
 import { METER } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
-import { measureAgent } from './agent-metrics';
+import { measureAgent } from './status/agent-metrics';
 import { AgentTestController } from './cluster-test/cluster-test.controller';
 import { TestSandboxes } from './cluster-test/test-sandboxes';
 import { ContainerClient } from './explain/container-client';
@@ -21,11 +21,11 @@ import { Traces } from './explain/traces';
 import { Forwards } from './forwards/forwards';
 import { AgentForwardsController } from './forwards/forwards.controller';
 import { HostAgent } from './host-agent';
-import { KeptEndpointsController } from './kept-endpoints.controller';
-import { HeartbeatController } from './membership/heartbeat.controller';
-import { AgentRuntimesController } from './runtimes.controller';
-import { ShareController } from './share.controller';
-import { AgentStatusController } from './status.controller';
+import { KeptEndpointsController } from './containers/kept-endpoints.controller';
+import { HeartbeatController } from './managers/heartbeat.controller';
+import { AgentRuntimesController } from './containers/runtimes.controller';
+import { ShareController } from './share/share.controller';
+import { AgentStatusController } from './status/status.controller';
 import { TunnelController } from './tunnel/tunnel.controller';
 
 function partOfAgent(

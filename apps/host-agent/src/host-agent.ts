@@ -29,31 +29,31 @@ import {
   SystemBridgeLinks,
 } from '@skein/runtimes';
 import { bridgeGuardIn } from '@skein/dataplane';
-import { agentFiles, type AgentFiles } from './agent-files';
-import { AgentReport } from './agent-report';
+import { agentFiles, type AgentFiles } from './share/agent-files';
+import { AgentReport } from './status/agent-report';
 import { Traces } from './explain/traces';
 import { Forwards } from './forwards/forwards';
 import type { HostAgentConfig } from './host-agent.config';
 import { machineId } from './identity/machine-id';
-import { LateMessenger } from './late-messenger';
-import { serveStatus, serveWithdrawals } from './local-sockets';
+import { LateMessenger } from './managers/late-messenger';
+import { serveStatus, serveWithdrawals } from './status/local-sockets';
 import { watchAddress } from './managers/address-watch';
 import { ManagerFolder } from './managers/manager-folder';
 import { ManagerFollower } from './managers/manager-follower';
 import { Gossip } from './membership/gossip';
 import { networkAnswers } from './membership/network-answers';
 import { sealingWith } from './membership/statement-sealing';
-import { NetlinkWatch } from './netlink-watch';
-import { AnnouncingKernel } from './overlay/announcing-kernel';
-import { hasIpv6, probeSockets } from './overlay/overlay-probes';
+import { NetlinkWatch } from './kernel/netlink-watch';
+import { AnnouncingKernel } from './kernel/announcing-kernel';
+import { hasIpv6, probeSockets } from './kernel/overlay-probes';
 import { PublicAddress } from './tunnel/public-address';
 import { Sites } from './tunnel/sites';
-import { tunnelCheck, Underlay } from './underlay';
-import { UnsavedFiles } from './unsaved-files';
+import { tunnelCheck, Underlay } from './kernel/underlay';
+import { UnsavedFiles } from './share/unsaved-files';
 import { HostServices } from './uplink/host-services';
 import { OpenBridges } from './uplink/open-bridges';
-import { ContainerLinks } from './policy/container-links';
-import { domainLimitFaults } from './policy/domain-limit';
+import { ContainerLinks } from './containers/container-links';
+import { domainLimitFaults } from './containers/domain-limit';
 
 export class HostAgent {
   readonly agent: Agent;

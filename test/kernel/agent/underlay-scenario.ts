@@ -4,7 +4,7 @@
 import { tryKernel } from '@skein/agent';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel, underlayLinkOf } from '@skein/netlink';
-import { Underlay } from '../../../apps/host-agent/src/underlay';
+import { Underlay } from '../../../apps/host-agent/src/kernel/underlay';
 import { sh } from '../support/shell';
 
 sh(`mount -t tmpfs tmpfs /run; ip link set lo up; ip addr add 192.0.2.9/32 dev lo

@@ -3,7 +3,7 @@
 
 import { silentLogger } from '@skein/messaging';
 import type { OverlayShare } from '@skein/dataplane';
-import { AnnouncingKernel } from '../../../apps/host-agent/src/overlay/announcing-kernel';
+import { AnnouncingKernel } from '../../../apps/host-agent/src/kernel/announcing-kernel';
 import { ReconciledHost } from '../support/reconciled-host';
 import { sh } from '../support/shell';
 

@@ -7,7 +7,7 @@ import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
 import { guardRenewal, type OverlaySettings, type OverlayShare } from '@skein/dataplane';
-import { namespacesPerCheck } from '../../../libs/host/agent/src/drift/drift-schedule';
+import { namespacesPerCheck } from '../../../libs/host/agent/src/kernel/drift-schedule';
 
 export interface Outcome {
   /** Such as "put link br0". */

@@ -9,7 +9,7 @@ import {
   type RequestOf,
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import type { UnsavedFiles } from '../unsaved-files';
+import type { UnsavedFiles } from '../share/unsaved-files';
 import { natsServerOf, type ManagerFolder, type OwnPlace } from './manager-folder';
 
 export interface ManagerFollowerOptions extends OwnPlace {

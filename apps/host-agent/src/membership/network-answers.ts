@@ -6,7 +6,7 @@ import type { CurrentShare } from '@skein/agent';
 import { probeOf } from '@skein/dataplane';
 import { inNamespace, loadLibc } from '@skein/netlink';
 import { clientSocket } from '@skein/resolver';
-import { hasIpv6, probePort } from '../overlay/overlay-probes';
+import { hasIpv6, probePort } from '../kernel/overlay-probes';
 import { kernelAnswers } from './kernel-answers';
 import { formatAddress } from './swim-udp/socket-address';
 

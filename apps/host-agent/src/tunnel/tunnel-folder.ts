@@ -11,7 +11,7 @@ import { readOwnFile, replaceFile } from '@skein/machine';
 import { publicKeySchema } from '@skein/share';
 import type { TunnelPlan } from '@skein/dataplane';
 import * as z from 'zod';
-import type { UnsavedFiles } from '../unsaved-files';
+import type { UnsavedFiles } from '../share/unsaved-files';
 
 const files = {
   keys: { name: 'tunnel-keys.json', content: 'its keys' },

@@ -2,8 +2,8 @@
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import type { BridgeGuard } from '@skein/dataplane';
-import type { HostShare } from './current-share';
-import type { ServiceChange } from './share-intake';
+import type { HostShare } from './share/current-share';
+import type { ServiceChange } from './share/share-intake';
 
 /** The kernel's announcements of changes, which cost far less than reading its state. */
 export interface ChangeWatch {

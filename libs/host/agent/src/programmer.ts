@@ -13,12 +13,12 @@ import {
 import type { Logger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
 import { atMost, type Time } from '@skein/basics';
-import { CurrentShare, type HostShare } from './current-share';
-import { LastAttach } from './last-attach';
-import { LookBudget } from './drift/look-budget';
-import type { Dropped, Reconciler } from './reconciler';
-import type { Repair } from './drift/repairs';
-import type { SavedState } from './saved-state';
+import { CurrentShare, type HostShare } from './share/current-share';
+import { LastAttach } from './kernel/last-attach';
+import { LookBudget } from './kernel/look-budget';
+import type { Dropped, Reconciler } from './kernel/reconciler';
+import type { Repair } from './kernel/repairs';
+import type { SavedState } from './saved/saved-state';
 import {
   PushParts,
   ShareIntake,
@@ -26,7 +26,7 @@ import {
   type ProgramRequest,
   type Push,
   type ShareChanges,
-} from './share-intake';
+} from './share/share-intake';
 import type { Tunnel } from './tunnel/tunnel';
 
 export type ProgramReply = ReplyOf<typeof programContract>;

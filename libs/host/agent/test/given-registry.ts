@@ -3,12 +3,12 @@
 import type { Time } from '@skein/basics';
 import type { AgentFault, Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
-import { ManagerLink } from '../src/manager-link';
-import { HostEndpoints } from '../src/own/host-endpoints';
-import type { OwnEndpoint } from '../src/own/own-endpoint';
-import { OwnUses } from '../src/own/own-uses';
-import { UseReports } from '../src/own/use-reports';
-import { ShareIntake } from '../src/share-intake';
+import { ManagerLink } from '../src/managers/manager-link';
+import { HostEndpoints } from '../src/containers/host-endpoints';
+import type { OwnEndpoint } from '../src/share/own-endpoint';
+import { OwnUses } from '../src/share/own-uses';
+import { UseReports } from '../src/managers/use-reports';
+import { ShareIntake } from '../src/share/share-intake';
 
 export interface GivenRegistry {
   readonly time: Time;

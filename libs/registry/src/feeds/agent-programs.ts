@@ -1,5 +1,5 @@
 // Sends changes to the agents of hosts. Repeats a request that was lost, and splits one that is too large for a message. The agent joins
-// the parts (libs/host/agent/src/share-intake.ts).
+// the parts (libs/host/agent/src/share/share-intake.ts).
 
 import {
   jsonBytes,

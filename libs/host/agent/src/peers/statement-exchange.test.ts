@@ -5,11 +5,11 @@ import type { Time } from '@skein/basics';
 import type { ShareEndpoint } from '@skein/contracts';
 import { probeOf } from '@skein/dataplane';
 import { silentLogger } from '@skein/messaging';
-import { CurrentShare } from '../current-share';
-import type { OwnEndpoint } from '../own/own-endpoint';
-import { OwnUses } from '../own/own-uses';
-import { ShareIntake } from '../share-intake';
-import { HeardUses } from './heard-uses';
+import { CurrentShare } from '../share/current-share';
+import type { OwnEndpoint } from '../share/own-endpoint';
+import { OwnUses } from '../share/own-uses';
+import { ShareIntake } from '../share/share-intake';
+import { HeardUses } from '../share/heard-uses';
 import { StatementExchange } from './statement-exchange';
 
 const nothing = (): undefined => undefined;

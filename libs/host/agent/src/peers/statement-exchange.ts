@@ -8,10 +8,10 @@ import { probeOf } from '@skein/dataplane';
 import type { Logger } from '@skein/messaging';
 import { hashText, hashToHex } from '@skein/share';
 import { isWritten } from '@skein/uses';
-import { isFenced, type CurrentShare } from '../current-share';
-import type { ManagerLink } from '../manager-link';
-import type { OwnUses } from '../own/own-uses';
-import type { RevivedHosts } from '../services/revived-hosts';
+import { isFenced, type CurrentShare } from '../share/current-share';
+import type { ManagerLink } from '../managers/manager-link';
+import type { OwnUses } from '../share/own-uses';
+import type { RevivedHosts } from '../share/revived-hosts';
 import {
   decodeFrame,
   encodeFrame,
@@ -20,8 +20,8 @@ import {
   type Hello,
   type Part,
 } from './exchange-frame';
-import type { HeardUses } from './heard-uses';
-import { entriesFor, statementSchema, type Objection, type Receiver } from './statement';
+import type { HeardUses } from '../share/heard-uses';
+import { entriesFor, statementSchema, type Objection, type Receiver } from '../share/statement';
 
 /** Datagrams to the agents of other hosts, by the addresses of their probes. */
 export interface PeerLink {

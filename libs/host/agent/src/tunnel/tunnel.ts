@@ -19,7 +19,7 @@ import { HandshakeTurns } from './handshake-turns';
 import { keepEncrypted } from './kept-encryption';
 import { OwnKeys, type KeyStorage, type OwnKeysOptions } from './own-keys';
 import { PathFinder } from './path-finder';
-import { PathReport } from '../overlay/path-report';
+import { PathReport } from './path-report';
 import { onSameDevices, planTunnel, reachedPeers, stillIn, usesOldKey } from './tunnel-plan';
 
 /** What outlives the agent and the boot. */

@@ -1,0 +1,28 @@
+// The files in the agent's folder that outlive it. Without a folder, their content ends with the agent.
+
+import { dirname, join } from 'node:path';
+import { systemTime } from '@skein/machine';
+import type { HostAgentConfig } from '../host-agent.config';
+import { endpointEntries, LedgerFile, runEntries, serviceEntries } from './ledger-file';
+import { DiskStateFile, stateFileName } from './state-file';
+import { TunnelFolder } from '../tunnel/tunnel-folder';
+import type { UnsavedFiles } from './unsaved-files';
+
+export type AgentFiles = ReturnType<typeof agentFiles>;
+
+export function agentFiles(
+  { identityDir: folder, bootId, hostId, netnsDir }: HostAgentConfig,
+  unsaved: UnsavedFiles,
+) {
+  // By default this is in /run, and it ends with the boot, as the namespaces do.
+  const inMemory = join(dirname(netnsDir), 'skein', `${hostId}-${stateFileName}`);
+  return {
+    tunnel: new TunnelFolder(folder, unsaved, systemTime),
+    ...(folder !== undefined && {
+      state: new DiskStateFile({ folder, inMemory }, unsaved, systemTime),
+      endpoints: new LedgerFile(endpointEntries, folder, bootId, unsaved),
+      services: new LedgerFile(serviceEntries, folder, bootId, unsaved),
+      runs: new LedgerFile(runEntries, folder, hostId, unsaved),
+    }),
+  };
+}

@@ -1,0 +1,45 @@
+// Metrics of an agent, taken from its status without the kernel's rows.
+
+import type { Meter } from '@skein/telemetry';
+import type { HostAgent } from '../host-agent';
+
+export function measureAgent(
+  meter: Meter,
+  { report, flows, agent }: Pick<HostAgent, 'report' | 'flows' | 'agent'>,
+): void {
+  const status = () => report.status({ rows: false });
+  meter.gauge('programmedRevision', async () => (await status()).programmed);
+  meter.gauge('repairs', async () =>
+    Object.entries((await status()).repairs).map(([kind, count]) => [{ kind }, count] as const),
+  );
+  meter.gauge('spoofed', () =>
+    [...report.dropped.spoofed].map(([network, count]) => [{ network }, count] as const),
+  );
+  meter.gauge('strangers', () => report.dropped.strangers);
+  meter.gauge('policyRefusals', () =>
+    flows.tables.flatMap(([network, { refused }]) =>
+      Object.entries(refused).map(([verdict, count]) => [{ network, verdict }, count] as const),
+    ),
+  );
+  meter.gauge('flowsMissed', () =>
+    flows.tables.map(([network, { missed }]) => [{ network }, missed] as const),
+  );
+  meter.gauge('tunnelPeers', () => {
+    const { plan, reached } = agent.tunnel;
+    if (plan === undefined) return [];
+    const down = new Set(agent.programmer.share.hosts.flatMap(({ id, live }) => (live ? [] : id)));
+    const stateOf = (id: string) =>
+      reached.has(id) ? 'connected' : down.has(id) ? 'down' : 'stale';
+    return (['connected', 'stale', 'down'] as const).map(
+      (state) =>
+        [{ state }, plan.peers.filter(({ host }) => stateOf(host) === state).length] as const,
+    );
+  });
+  meter.gauge('members', async () => {
+    const counts = new Map<string, number>();
+    for (const { state } of (await status()).members) {
+      counts.set(state, (counts.get(state) ?? 0) + 1);
+    }
+    return [...counts].map(([state, count]) => [{ state }, count] as const);
+  });
+}

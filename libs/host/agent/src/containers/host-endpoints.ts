@@ -1,0 +1,474 @@
+// Attaches and detaches this host's endpoints, for all container runtimes. A new container gets a
+// spare, or else addresses from the registry. Each call becomes an input for their use.
+// The waits here only bound how long a runtime is kept waiting for the other hosts (P6, P12).
+//
+// An attach has two steps, so that a runtime can go on while the hosts program the endpoint.
+
+import {
+  describeOwnContract,
+  descriptionSchema,
+  detachOwnContract,
+  SkeinError,
+  type RequestOf,
+  type ShareEndpoint,
+  type ShareNetwork,
+} from '@skein/contracts';
+import type { Logger, Messenger } from '@skein/messaging';
+import { elapsed } from '@skein/basics';
+import { canonicalJson } from '@skein/share';
+import { isRunning } from '@skein/uses';
+import * as z from 'zod';
+import { bare, keyOf } from '../share/current-share';
+import type { Programmer } from '../programmer';
+import {
+  ClusterAccess,
+  noLimit,
+  registryTimeoutMs,
+  type ClusterAccessOptions,
+  type ClusterSide,
+  type TimeLimit,
+} from './cluster-access';
+import {
+  isCommitted,
+  mayPass,
+  sendWhatFits,
+  type Description,
+  type TakenName,
+} from '../managers/describe-endpoint';
+import { keptAs, merged, type Container, type OwnEndpoint } from '../share/own-endpoint';
+import type { OwnUses } from '../share/own-uses';
+import { lastTryMs, RegistryAttaches } from './registry-attaches';
+import type { AttachRequest, CommittedEndpoint } from './registry-attaches';
+import {
+  chooseKept,
+  formerAddresses,
+  isGivenUp,
+  isGuessed,
+  isOfOne,
+  type Starting,
+} from '../../../uses/src/choice';
+import { overdueMs, type UseReports } from '../managers/use-reports';
+import { AddressStock, macForNew } from './idle-addresses';
+
+export type DetachRequest = Omit<RequestOf<typeof detachOwnContract>, 'host' | 'keeps'>;
+
+export interface HostEndpointsOptions extends ClusterAccessOptions {
+  readonly messenger: Pick<Messenger, 'request'>;
+  readonly programmer: Pick<Programmer, 'share' | 'endpoint' | 'faults' | 'refresh'>;
+  readonly isShareKnown: () => boolean;
+  /** Whether the host runs from its saved share, and the registry has sent none since. */
+  readonly isShareSaved: () => boolean;
+  readonly own: OwnUses;
+  readonly reports: UseReports;
+  /** `told` resolves when the other hosts of the network have programmed this host's statement. */
+  readonly exchange: { told(networkId: string, waitMs: number): Promise<void> };
+  /** Called before an endpoint is detached. */
+  readonly onDetach: (endpointId: string) => void;
+  readonly logger: Logger;
+}
+
+const sharePollMs = 200;
+const descriptionWaitMs = 3_000;
+/** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
+const storeWaitMs = 1_500;
+/** How long it then waits for a silent host, which may be the manager that has just failed. */
+const peersWaitMs = 300;
+
+export class HostEndpoints {
+  readonly side: ClusterSide;
+  readonly cluster: ClusterAccess;
+  readonly attaches: RegistryAttaches;
+  readonly #stock: AddressStock;
+  /** While the host shuts down, no report of a runtime puts a container back into its services. */
+  isHostStopping = false;
+  readonly #options: HostEndpointsOptions;
+
+  constructor(options: HostEndpointsOptions) {
+    const { messenger, programmer, isShareKnown } = options;
+    this.#options = options;
+    this.side = {
+      messenger,
+      isShareKnown,
+      share: () => programmer.share,
+      committed: (id) => programmer.endpoint(id),
+      faults: () => programmer.faults,
+      describe: (description) => this.describe(description),
+    };
+    this.cluster = new ClusterAccess(this.side, options);
+    this.#stock = new AddressStock({
+      ...options,
+      cluster: this.cluster,
+      network: (id) => this.network(id),
+      isHostStopping: () => this.isHostStopping,
+    });
+    this.attaches = new RegistryAttaches({
+      ...options,
+      side: this.side,
+      cluster: this.cluster,
+      abandon: (endpointId, network) => void this.tryDetach(endpointId, network),
+    });
+  }
+
+  /** The endpoints that this host keeps for stopped containers, the last to stop first. */
+  get stopped(): readonly OwnEndpoint[] {
+    return this.#options.own.stopped.filter((use) => keptAs(use) !== 'spare');
+  }
+
+  /** Whether this host has had a container of this name in the network, and may have it again. */
+  hasRun(networkId: string, containers: readonly Container[]): boolean {
+    return this.#options.own.records.some(
+      (own) => own.networkId === networkId && !isGivenUp(own) && isOfOne(own, containers),
+    );
+  }
+
+  /**
+   * Whether a guess may have given the endpoint the only addresses that another container can get.
+   */
+  mayDisplace(endpointId: string): boolean {
+    const use = this.#options.own.running(endpointId);
+    if (use?.isGuessed !== true || use.container === undefined) return false;
+    return this.#stock.choose({ networkId: use.networkId }) === undefined;
+  }
+
+  /** The containers that have had addresses in the network and have none now, the last to stop first. */
+  idleContainers(networkId: string): Container[] {
+    const idle = this.#options.own.records.filter(
+      (own) => own.networkId === networkId && (!isRunning(own) || isGuessed(own)),
+    );
+    return idle.flatMap(({ container }) => container ?? []).reverse();
+  }
+
+  /** Waits until this host has its share, which has all its endpoints. */
+  async list(idPrefix: string): Promise<ShareEndpoint[]> {
+    const { hostId, time } = this.#options;
+    await this.cluster.reached;
+    while (!this.side.isShareKnown()) await elapsed(time, sharePollMs);
+    return this.side
+      .share()
+      .endpoints.filter(({ host, id }) => host === hostId && id.startsWith(idPrefix));
+  }
+
+  hasAddressIn(networkId: string): boolean {
+    return this.#options.own.records.some((own) => own.networkId === networkId && !isGivenUp(own));
+  }
+
+  /** A network on which this host has or keeps an endpoint, by id or name. */
+  network(reference: string): ShareNetwork | undefined {
+    const { networks } = this.side.share();
+    return networks.find(({ id, name }) => id === reference || name === reference.toLowerCase());
+  }
+
+  /** The first step of an attach. Resolves when the endpoint has its addresses. */
+  async attach(request: AttachRequest, limit: TimeLimit): Promise<CommittedEndpoint> {
+    const { own, reports } = this.#options;
+    const { endpointId: id, engine, containers, isGuess, addresses, ranges, mac } = request;
+    await this.cluster.demandConnected();
+    await this.#shareKnown(limit);
+    const known = own.running(id);
+    if (known !== undefined) return known;
+    const networkId =
+      this.network(request.network)?.id ?? (await this.#leftNetworkId(request, limit));
+    const starting: Starting = { networkId, engine, containers, addresses, ranges, mac };
+    const findKept = (): OwnEndpoint | undefined => chooseKept(starting, own.stopped, own.records);
+    const findSpare = (): OwnEndpoint | undefined => {
+      // A container that is created again asks for its former addresses, which peers may remember.
+      const asksStore = this.cluster.hasManager && formerAddresses(starting, own.records);
+      return asksStore || request.families ? undefined : this.#stock.choose(starting);
+    };
+    // A new container may have got its addresses by a guess, and gives them back when it is refused.
+    if (!this.cluster.hasManager && isGuess === true && this.hasRun(networkId, containers ?? []))
+      await reports.waiters.until(() => (findKept() ?? findSpare()) !== undefined, storeWaitMs);
+    const kept = findKept();
+    const chosen = kept ?? findSpare();
+    if (chosen === undefined)
+      return this.attaches.attach(request, await this.#preferred(starting), limit);
+    const { name, aliases, labels, container, sandbox } = request;
+    const facts = {
+      id,
+      engine,
+      mac: mac ?? kept?.mac ?? macForNew(chosen),
+      container: kept?.container && { ...kept.container, isRemoved: undefined },
+      description: engine ? undefined : { name, aliases, labels, container, sandbox },
+      isGuessed: isGuess,
+    };
+    this.#demandFree(networkId, facts.mac);
+    return own.apply(chosen, { kind: 'start', facts });
+  }
+
+  /** Refuses the MAC of a running container, as a manager would. */
+  #demandFree(networkId: string, mac: string): void {
+    const { hostId, own } = this.#options;
+    const others = this.cluster.hasManager ? [] : this.side.share().endpoints;
+    const all = [...own.records.filter(isRunning), ...others.filter(({ host }) => host !== hostId)];
+    const holder = all.find((endpoint) => endpoint.networkId === networkId && endpoint.mac === mac);
+    if (holder) throw new SkeinError('mac_taken', `${mac} is held by endpoint ${holder.id}`);
+  }
+
+  /** The share lacks a network whose last address this host has released. Its id is needed only to ask for former addresses. */
+  async #leftNetworkId(
+    { network, containers = [] }: AttachRequest,
+    limit: TimeLimit,
+  ): Promise<string> {
+    const former = this.#options.own.records.filter((own) => isOfOne(own, containers));
+    if (former.length === 0 || former.some(({ networkId }) => networkId === network))
+      return network;
+    // If the lookup fails, the attach that follows reports the error.
+    return this.cluster.findNetwork(network, limit).then(
+      ({ id }) => id,
+      () => network,
+    );
+  }
+
+  /** The first share has the addresses that this host keeps. It follows the registration within a moment, unless the manager fails then. */
+  async #shareKnown(limit: TimeLimit): Promise<void> {
+    const { reports, programmer, isShareKnown, savedStartMs } = this.#options;
+    if (isShareKnown()) return;
+    const waitMs = Math.max(savedStartMs(), Math.min(storeWaitMs, limit.remainingMs()));
+    await reports.waiters.until(isShareKnown, waitMs);
+    await programmer.refresh();
+  }
+
+  /** A saved use must not be taken for a new endpoint, only because the first share is late. */
+  async #demandShareFor(endpointId: string, limit: TimeLimit): Promise<void> {
+    const { own, isShareKnown } = this.#options;
+    if (isShareKnown() || own.records.every(({ id }) => id !== endpointId)) return;
+    await this.#shareKnown(limit);
+    if (!isShareKnown()) throw new SkeinError('unavailable', 'This host has not got its state yet');
+  }
+
+  /** Returns the container's former addresses. If it wants addresses that this host has just released, first waits until they are free. */
+  async #preferred(starting: Starting): Promise<string[] | undefined> {
+    const { own, reports } = this.#options;
+    const { records } = own;
+    const former = formerAddresses(starting, records);
+    const wanted = starting.addresses ?? former ?? [];
+    const isWanted = (use: OwnEndpoint): boolean =>
+      isGivenUp(use) && use.addresses.some((text) => wanted.includes(bare(text)));
+    await Promise.all(
+      records.filter(isWanted).map((use) => reports.settled(use, registryTimeoutMs)),
+    );
+    return former;
+  }
+
+  /**
+   * The second step of an attach. Resolves when this host has the interface, and the other hosts have been waited for (P6). If it
+   * rejects, the endpoint stays attached.
+   */
+  async waitUntilPlugged(request: AttachRequest, limit: TimeLimit): Promise<void> {
+    const { own, programmer } = this.#options;
+    const { endpointId: id, containers = [], isGuess, addresses } = request;
+    await this.#demandShareFor(id, limit);
+    const known = own.find(id);
+    // The attach of a new container has an answer. Without one, the host has given the addresses.
+    if (known !== undefined && !this.attaches.has(id)) {
+      await this.#reachHosts(id, limit, (whileUp) => this.attaches.waitForHosts(request, whileUp));
+      own.apply(this.#demandRunning(id), { kind: 'plugged' });
+      const fault = programmer.faults.find(({ endpointId }) => endpointId === id);
+      if (fault !== undefined) throw new SkeinError('program_failed', fault.message);
+    } else await this.attaches.waitForHosts(request, limit);
+    const [container] = containers;
+    if (container !== undefined && isGuess !== true)
+      this.name(id, { ...container, isFixed: addresses !== undefined });
+  }
+
+  /**
+   * Waits until the other hosts have what this one has just noted about a container. `byRegistry` waits for them once the store has it. If
+   * the store does not get it in time, they are told directly.
+   */
+  async #reachHosts(
+    id: string,
+    limit: TimeLimit,
+    byRegistry: (limit: TimeLimit) => Promise<unknown>,
+  ): Promise<void> {
+    const { own, reports, programmer, exchange } = this.#options;
+    const known = this.#demandRunning(id);
+    await reports.settled(known, storeWaitMs);
+    this.#demandRunning(id);
+    if (!own.aheadKeys.has(keyOf(known)) && this.cluster.hasManager) {
+      const whileUp = { remainingMs: () => (this.cluster.hasManager ? limit.remainingMs() : 0) };
+      // A request to a lost manager ends only with its timeout, which the runtime cannot spare.
+      const lost = reports.waiters.until(() => !this.cluster.hasManager, registryTimeoutMs);
+      const answered = byRegistry(whileUp).then(() => false);
+      try {
+        const isLost = await Promise.race([answered, lost]);
+        if (!isLost) return void (await answered);
+      } catch (thrown) {
+        // A manager that is lost or too slow does not keep the container from starting.
+        if (whileUp.remainingMs() >= lastTryMs || !mayPass(SkeinError.from(thrown))) throw thrown;
+      }
+    }
+    await programmer.refresh();
+    await exchange.told(known.networkId, peersWaitMs);
+  }
+
+  /** Throws the registry's reason if it has refused the start. */
+  #demandRunning(id: string): OwnEndpoint {
+    const { own, reports } = this.#options;
+    const known = own.running(id);
+    if (known !== undefined) return known;
+    const refusal = reports.answerFor(id)?.refusal;
+    throw (
+      refusal ?? new SkeinError('unavailable', 'The store has taken the addresses from this host')
+    );
+  }
+
+  /**
+   * For a network with rules: reports the names and labels of a container that has not started yet, and waits until the hosts know which
+   * rules match it. Never rejects: the container then starts all the same, and is refused until its runtime reports it (P10).
+   */
+  async introduce(
+    endpoint: Pick<CommittedEndpoint, 'id' | 'networkId'>,
+    find: () => Promise<Partial<Description> | undefined>,
+    limit: TimeLimit,
+  ): Promise<void> {
+    const { hostId: host, logger } = this.#options;
+    try {
+      const found = await find();
+      if (found === undefined) return;
+      await this.describe({ ...found, host, network: endpoint.networkId, endpointId: endpoint.id });
+      await this.untilKnown(endpoint, limit);
+    } catch (thrown) {
+      const facts = { endpoint: endpoint.id, fault: String(thrown) };
+      logger.warn(facts, 'the labels of a container are not known before its start');
+    }
+  }
+
+  /** Waits until the other hosts of its network have the last description of an endpoint. */
+  untilKnown(
+    { id: endpointId, networkId: network }: Pick<CommittedEndpoint, 'id' | 'networkId'>,
+    limit: TimeLimit,
+  ): Promise<void> {
+    const body = { host: this.#options.hostId, network, endpointId, waitMs: descriptionWaitMs };
+    const waitForHosts = ({ messenger }: ClusterSide, timeoutMs: number) =>
+      messenger.request(describeOwnContract, body, { timeoutMs });
+    return this.#reachHosts(endpointId, limit, (whileUp) =>
+      this.cluster.ask(waitForHosts, whileUp),
+    );
+  }
+
+  /** Takes running containers out of their services, and waits until the other hosts have done that. Never rejects. */
+  async withdraw(isStopping: (endpoint: OwnEndpoint) => boolean): Promise<void> {
+    const { hostId: host, own, time } = this.#options;
+    const endMs = time.monotonicMs() + registryTimeoutMs;
+    const limit = { remainingMs: () => endMs - time.monotonicMs() };
+    const tell = async ({ id, networkId }: OwnEndpoint): Promise<void> => {
+      await this.describe({ host, network: networkId, endpointId: id, readiness: 'stopping' });
+      await this.untilKnown({ id, networkId }, limit);
+    };
+    const running = own.records.filter((each) => isRunning(each) && isStopping(each));
+    // A container may end meanwhile.
+    await Promise.allSettled(running.map(tell));
+  }
+
+  /** Notes which container has the endpoint, so that it can get the addresses again. */
+  name(endpointId: string, container: Container): void {
+    const { own } = this.#options;
+    const known = own.running(endpointId);
+    if (known === undefined) return;
+    const isSame = known.container?.name === container.name;
+    const named = { ...(isSame ? known.container : { isJob: true }), ...container };
+    if (!isGuessed(known) && canonicalJson(named) === canonicalJson(known.container)) return;
+    const other = own.records.find(
+      (use) =>
+        use.networkId === known.networkId &&
+        use.container?.name === container.name &&
+        (use.state === 'stopped' || isGuessed(use)),
+    );
+    // After a wrong guess, the two containers have exchanged their addresses.
+    if (isGuessed(known) && !isSame && other) {
+      const facts = { container: known.container };
+      const kind = keptAs({ ...other, ...facts }) === keptAs(other) ? 'note' : 'describe';
+      own.apply(other, { kind, facts });
+    }
+    own.apply(known, { kind: 'note', facts: { container: named, isGuessed: undefined } });
+  }
+
+  /**
+   * Resolves when the store has the description, with the names that other endpoints hold, or when it is clear that this will take longer.
+   * Rejects if the registry refuses it meanwhile.
+   */
+  async describe(description: Description): Promise<TakenName[]> {
+    const { own, reports, messenger } = this.#options;
+    const { host, network, endpointId, waitMs: _, ...given } = description;
+    // An invalid field would make every later report of the use invalid too.
+    const { data: said, error } = descriptionSchema.safeParse(given);
+    if (error) throw new SkeinError('invalid_request', z.prettifyError(error));
+    if (this.isHostStopping && said.readiness === 'ready') said.readiness = 'stopping';
+    await this.#demandShareFor(endpointId, noLimit);
+    // The share of a slow host may still lack a new endpoint.
+    if (own.find(endpointId) === undefined) {
+      const { reply, shortage } = await sendWhatFits(said, (part) =>
+        messenger.request(describeOwnContract, { host, network, endpointId, ...part }),
+      );
+      if (shortage !== undefined) throw shortage;
+      return reply.taken;
+    }
+    let use = own.running(endpointId);
+    if (use === undefined)
+      throw new SkeinError('endpoint_not_found', `Endpoint '${endpointId}' not found`);
+    const facts = { description: merged(use.description, said) };
+    const stored = own.aheadKeys.has(keyOf(use)) ? undefined : own.stored(keyOf(use));
+    // The store lacks a service for which it had no address, so that is tried again.
+    const isLacking = stored !== undefined && !isCommitted(facts.description, stored);
+    if (isLacking || canonicalJson(facts.description) !== canonicalJson(use.description))
+      use = own.apply(use, { kind: 'describe', facts });
+    await reports.settled(use, storeWaitMs);
+    const answer = reports.answerFor(endpointId);
+    if (answer?.refusal !== undefined && answer.use.stamp === use.stamp) throw answer.refusal;
+    return answer?.taken ?? [];
+  }
+
+  /**
+   * The container has stopped, and the host keeps its addresses if it may return. Also succeeds if the endpoint does not exist. With `waitMs`,
+   * waits until the interface is gone, and while a manager answers, until released addresses are free.
+   */
+  async detach(request: DetachRequest, limit?: TimeLimit): Promise<void> {
+    const { hostId: host, own, reports, programmer, onDetach } = this.#options;
+    const { endpointId: id, waitMs = 0 } = request;
+    this.attaches.forget(id);
+    await this.cluster.reached;
+    // After a power cut, Docker detaches its former endpoints at once. Only the share tells that their addresses are kept (P12).
+    await this.#shareKnown(limit ?? noLimit);
+    onDetach(id);
+    const known = own.find(id);
+    if (known === undefined) {
+      if (!this.side.isShareKnown() && own.records.some((each) => each.id === id)) return;
+      // The host does not know the endpoint, but its attach may have been committed.
+      const send = ({ messenger }: ClusterSide, timeoutMs: number) =>
+        messenger.request(detachOwnContract, { host, ...request }, { timeoutMs });
+      return void (await this.cluster.ask(send, limit));
+    }
+    if (known.id !== id) return;
+    // Of the runtimes without an engine, only Podman can be asked whether a stopped container still exists.
+    const isForgotten =
+      !known.engine && known.container?.isListed !== true && this.cluster.hasManager;
+    const mayReturn = known.container !== undefined && !isForgotten;
+    const becomesSpare = !mayReturn && isRunning(known) && this.#stock.takesBack(known);
+    const stopped = own.apply(known, { kind: 'stop', mayReturn: mayReturn || becomesSpare });
+    if (becomesSpare && known.container !== undefined) void this.giveBack(id);
+    await reports.settled(stopped, Math.max(overdueMs, waitMs));
+    if (waitMs > 0) await programmer.refresh();
+  }
+
+  /** To be called when a stopped container has been removed. */
+  giveBack(endpointId: string): Promise<void> {
+    return this.#stock.giveBack(endpointId);
+  }
+
+  /** For the registry, which needs kept addresses back. Returns whether they are free. */
+  releaseKept(endpointId: string): Promise<boolean> {
+    return this.#stock.release(endpointId);
+  }
+
+  /** Tries once, and returns whether it has succeeded. Each plugin searches for endpoints without a container, and then tries again. */
+  async tryDetach(endpointId: string, network: string): Promise<boolean> {
+    try {
+      await this.detach({ endpointId, network, waitMs: 0 });
+      return true;
+    } catch (thrown) {
+      const facts = { endpoint: endpointId, fault: String(thrown) };
+      this.#options.logger.warn(facts, 'failed to release an endpoint: it is released later');
+      return false;
+    }
+  }
+}

@@ -1,0 +1,290 @@
+// Registers this host at the registry, repeating until it succeeds, and then sends heartbeats with the programmed
+// revision and the state of other hosts as its gossip sees them. Registers again when the registry asks for it.
+// If the registry allows a rest, a heartbeat that has no news is left out until the rest is over.
+
+import {
+  asksForRetry,
+  heartbeatContract,
+  hostProtocolVersion as protocolVersion,
+  pauseMs,
+  registerHostContract,
+  SkeinError,
+  withRetry,
+  type ReplyOf,
+  type RequestOf,
+} from '@skein/contracts';
+import type { Logger, Messenger } from '@skein/messaging';
+import { elapsed, type Time } from '@skein/basics';
+import type { Moment } from '../kernel/lease';
+
+export interface HeartbeatLoopOptions {
+  readonly messenger: Pick<Messenger, 'request'>;
+  readonly time: Pick<Time, 'after' | 'monotonicMs' | 'wallMs'>;
+  readonly logger: Logger;
+  readonly registration: () => RequestOf<typeof registerHostContract>;
+  readonly heartbeat: () => RequestOf<typeof heartbeatContract>;
+  readonly onRegistered: (reply: ReplyOf<typeof registerHostContract>) => void;
+  /** Whether a network of this host is fenced, so that its lease must not end. */
+  readonly needsLease?: (() => boolean) | undefined;
+  /** The registry answered the heartbeat sent at `sentAt` with a lease. */
+  readonly onLease?: ((sentAt: Moment, leaseMs: number) => void) | undefined;
+  /** The registry has accepted a request, refused this boot, or expects no heartbeat now. */
+  readonly onAnswer?: (() => void) | undefined;
+  /** After each heartbeat or registration, whether or not it was answered. */
+  readonly onTurn?: (() => void) | undefined;
+  /** The networks that this host may use have changed. */
+  readonly onEnrolment?: (() => void) | undefined;
+  /** After each heartbeat, also one that is left out. `areNew`: this host has not confirmed the current list of managers. */
+  readonly onManagers?: ((areNew: boolean) => void) | undefined;
+  /**
+   * An operator has removed this host, so its endpoints must be withdrawn. Called at each such
+   * refusal.
+   */
+  readonly onDismissed?: ((refusal: SkeinError) => void) | undefined;
+  /** The registry is too old for this agent, so the host must change nothing until it has registered again. */
+  readonly onTooOld: (refusal: SkeinError) => void;
+}
+
+export const heartbeatMs = 500;
+const registrationPauses = { from: 200, to: 3_000 };
+const registrationTimeoutMs = 3_000;
+/** Short, so that a registry that does not respond can't make the lease expire before its successor renews it. */
+const heartbeatTimeoutMs = 1_000;
+/** How long a stopping agent tries to tell the registry, which may be stopping too. */
+const stopNoticeMs = 1_000;
+/** Interval for asking whether an operator has admitted this host again. */
+const dismissedRetryMs = 5_000;
+
+export class HeartbeatLoop {
+  readonly #options: HeartbeatLoopOptions;
+  /** Cancels the timer of the next request. Undefined while a request is in flight. */
+  #cancel: (() => void) | undefined;
+  #isStopped = false;
+  #isRegistered = false;
+  /** The registration data has changed since it was last sent. */
+  #isOutdated = false;
+  #wasDismissed = false;
+  #isRestored = false;
+  /** Number of failed attempts in a row. */
+  #failures = 0;
+  #lastFailure = 'not registered yet';
+  #lastCode: string | undefined;
+  #isDrained = false;
+  /** The boot id that the registry has for this host instead of the current one. */
+  #replaces: string | undefined;
+  /** The protocol version of the registry at which this host has registered. */
+  #registeredVersion = 0;
+  /** The current rest. `news` is what the last heartbeat reported: any change of it ends the rest. */
+  #rest: { readonly untilMs: number; readonly news: string } | undefined;
+  /** The rest has ended while a heartbeat was on its way, so its answer starts no new one. */
+  #isCalled = false;
+  #beating: Promise<void> = Promise.resolve();
+
+  constructor(options: HeartbeatLoopOptions) {
+    this.#options = options;
+  }
+
+  /** Why this host is not registered, or why its heartbeats fail. A single lost heartbeat is not reported. */
+  get trouble(): string | undefined {
+    return this.#isRegistered && this.#failures < 2 ? undefined : this.#lastFailure;
+  }
+
+  /** The code of the error behind `trouble`, if there is one. */
+  get troubleCode(): string | undefined {
+    return this.trouble === undefined ? undefined : this.#lastCode;
+  }
+
+  /** Whether this host is drained, according to the registry's last answer. */
+  get isDrained(): boolean {
+    return this.#isDrained;
+  }
+
+  /** Whether the last heartbeat was answered by a registry that takes reports and sends shares. */
+  get isAnswered(): boolean {
+    return this.#isRegistered && this.#failures === 0 && !this.#isRestored;
+  }
+
+  /** The registry keeps this host down because it is flapping. */
+  get isHeldBack(): boolean {
+    return this.#lastCode === 'host_held_back';
+  }
+
+  /** The registry answers, but waits for other hosts after a restore. */
+  get awaitsRestore(): boolean {
+    return this.#isRestored && this.trouble === undefined;
+  }
+
+  start(): void {
+    this.#after(0);
+  }
+
+  /** The registration data has changed: registers again instead of the next heartbeat. */
+  renew(): void {
+    this.#isOutdated = true;
+    this.#isRegistered = false;
+  }
+
+  /** If this host rests, it sends a heartbeat now. Resolves when that is answered or has failed. */
+  endRest(): Promise<void> {
+    this.#isCalled = true;
+    if (this.#rest !== undefined && this.#cancel !== undefined && !this.#isStopped) {
+      this.#cancel();
+      this.#beating = this.#beat();
+    }
+    return this.#beating;
+  }
+
+  /** Invariant (P6): a host that has rested gets a lease before it confirms its first fenced endpoint. */
+  async programmed(): Promise<void> {
+    if (this.#rest !== undefined && this.#options.needsLease?.() === true) await this.endRest();
+  }
+
+  /** NATS is connected again: a call may have been missed, and a registration that waits for its next attempt is sent now. */
+  reconnected(): void {
+    void this.endRest();
+    if (this.#isRegistered || this.#wasDismissed || this.#cancel === undefined) return;
+    this.#cancel();
+    this.#after(0);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel?.();
+  }
+
+  /** Stops, and asks the registry to keep this host up while the agent restarts. Never rejects. */
+  async announceStop(): Promise<void> {
+    const { messenger, heartbeat, time, logger } = this.#options;
+    this.stop();
+    if (!this.#isRegistered) return;
+    const endMs = time.monotonicMs() + stopNoticeMs;
+    const remainingMs = (): number => Math.ceil(endMs - time.monotonicMs());
+    const last = { ...heartbeat(), protocolVersion, isStopping: true as const };
+    await withRetry(
+      () => messenger.request(heartbeatContract, last, { timeoutMs: remainingMs() }),
+      {
+        mayRepeat: asksForRetry,
+        pause: (ms) => elapsed(time, ms),
+        remainingMs,
+      },
+    ).catch((thrown: unknown) => {
+      logger.info({ fault: String(thrown) }, 'failed to tell the registry that the agent stops');
+    });
+  }
+
+  #after(delayMs: number): void {
+    if (this.#isStopped) return;
+    const beat = (): void => void (this.#beating = this.#beat());
+    this.#cancel = this.#options.time.after(delayMs, beat, this.#rest !== undefined && delayMs > 0);
+  }
+
+  async #beat(): Promise<void> {
+    await this.#tryBeat();
+    if (!this.#isStopped) this.#options.onTurn?.();
+  }
+
+  async #tryBeat(): Promise<void> {
+    this.#cancel = undefined;
+    try {
+      if (this.#isRegistered) await this.#heartbeat();
+      else await this.#register();
+      this.#failures = 0;
+      this.#lastCode = undefined;
+      this.#lastFailure = 'registering again';
+      if (!this.#isStopped) this.#options.onAnswer?.();
+      this.#after(this.#isRegistered ? heartbeatMs : 0);
+    } catch (thrown) {
+      const refusal = SkeinError.from(thrown);
+      this.#rest = undefined;
+      // Invariant (P14): no other refusal comes from an operator's command.
+      if (refusal.code === 'host_removed') {
+        this.dismiss(refusal);
+        if (!this.#isStopped) this.#options.onAnswer?.();
+        return this.#after(dismissedRetryMs);
+      }
+      // After a reboot, the registry tells a removed host only that it has not joined.
+      if (!this.#wasDismissed || refusal.code !== 'host_not_joined') this.noteTrouble(refusal);
+      const { code, message, facts } = refusal;
+      if (code === 'version_unsupported') {
+        this.#isRegistered = false;
+        this.#options.onTooOld(refusal);
+      }
+      if (code === 'boot_unconfirmed') this.#replaces = String(facts['registered']);
+      else this.#options.logger.warn({ code, fault: message }, 'request to the registry failed');
+      this.#failures += 1;
+      this.#after(
+        this.#isRegistered ? heartbeatMs : pauseMs(this.#failures, registrationPauses, () => 1),
+      );
+    }
+  }
+
+  /** Makes a refusal the `trouble`. That of a credential comes before the first registration. */
+  noteTrouble({ code, message }: SkeinError): void {
+    this.#lastCode = code;
+    this.#lastFailure = `${message} (${code})`;
+  }
+
+  /** To be called when the registry has said that an operator has removed this host. */
+  dismiss(refusal: SkeinError): void {
+    const { logger, onDismissed } = this.#options;
+    this.noteTrouble(refusal);
+    this.#isRegistered = false;
+    if (!this.#wasDismissed) {
+      const { code, message: remedy } = refusal;
+      logger.error({ code, remedy }, 'the registry refuses this host: withdrawing its endpoints');
+    }
+    this.#wasDismissed = true;
+    if (!this.#isStopped) onDismissed?.(refusal);
+  }
+
+  async #register(): Promise<void> {
+    const { messenger, registration, onRegistered, logger } = this.#options;
+    const replaces = this.#replaces === undefined ? {} : { replaces: this.#replaces };
+    this.#isOutdated = false;
+    const request = { ...registration(), protocolVersion, ...replaces };
+    const reply = await messenger.request(registerHostContract, request, {
+      timeoutMs: registrationTimeoutMs,
+    });
+    this.#isRegistered = !this.#isOutdated;
+    this.#registeredVersion = reply.protocolVersion ?? 0;
+    this.#rest = undefined;
+    this.#wasDismissed = false;
+    logger.info({ revision: reply.revision, peers: reply.peers.length }, 'registered');
+    if (!this.#isStopped) onRegistered(reply);
+  }
+
+  async #heartbeat(): Promise<void> {
+    const { messenger, heartbeat, time, onLease, onEnrolment } = this.#options;
+    const sentAt = { monotonicMs: time.monotonicMs(), wallMs: time.wallMs() };
+    const report = { ...heartbeat(), protocolVersion };
+    const news = newsOf(report);
+    if (this.#isResting(news, sentAt.monotonicMs)) return this.#options.onManagers?.(false);
+    this.#isCalled = false;
+    const reply = await messenger.request(heartbeatContract, report, {
+      timeoutMs: heartbeatTimeoutMs,
+    });
+    // The last turn before the end of the rest sends the next heartbeat.
+    const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - heartbeatMs;
+    this.#rest = reply.restMs === undefined ? undefined : { untilMs, news };
+    this.#isRestored = reply.isRestored === true;
+    this.#isDrained = reply.isDraining === true;
+    if (reply.isEnrolmentNew === true && !this.#isStopped) onEnrolment?.();
+    if (!this.#isStopped) this.#options.onManagers?.(reply.areManagersNew === true);
+    // An older registry has not stored the fields that it did not know.
+    if ((reply.protocolVersion ?? 0) > this.#registeredVersion) this.renew();
+    if (reply.registerAgain) this.#isRegistered = false;
+    else if (reply.leaseMs !== undefined && !this.#isStopped) onLease?.(sentAt, reply.leaseMs);
+  }
+
+  #isResting(news: string, nowMs: number): boolean {
+    if (this.#isCalled || this.#options.needsLease?.() === true) return false;
+    return this.#rest?.news === news && nowMs < this.#rest.untilMs;
+  }
+}
+
+/** Leaves out measurements, which always differ, and what the registry knows from the answers to its pushes. */
+function newsOf(heartbeat: RequestOf<typeof heartbeatContract>): string {
+  const { programmed: _revision, digest: _digest, reachability = [], ...rest } = heartbeat;
+  const paths = reachability.map(({ rttMs: _rtt, handshakeAgoMs: _ago, ...path }) => path);
+  return JSON.stringify([rest, paths]);
+}

@@ -1,0 +1,177 @@
+// The endpoints of this host as the registry sent them, kept while the agent restarts. After a restore they are reported to the registry.
+// The ledger also notices containers that still run although their endpoint is gone, which their runtime shows as healthy.
+
+import {
+  pageOf,
+  shareEndpointSchema,
+  type AgentFault,
+  type PageRequest,
+  type ReplyOf,
+  type reportEndpointsContract,
+  type Share,
+  type ShareEndpoint,
+} from '@skein/contracts';
+import * as z from 'zod';
+import type { EndpointChange } from './share-intake';
+
+export const ledgerEntrySchema = z.object({
+  endpoint: shareEndpointSchema,
+  /** The network's name. */
+  network: z.string(),
+  /** `released`: the runtime has asked to detach it. `lost`: it has left the share, although its container needs it. */
+  state: z.enum(['attached', 'released', 'lost']),
+});
+export type LedgerEntry = z.output<typeof ledgerEntrySchema>;
+
+export interface LedgerStorage<Entry = LedgerEntry> {
+  /** Undefined if nothing was saved since the host booted. */
+  read(): Map<string, Entry> | undefined;
+  /** Saves the entries, of which only those with these ids have changed. Never throws. */
+  write(entries: ReadonlyMap<string, Entry>, changed: readonly string[]): void;
+}
+
+export interface EndpointLedgerOptions {
+  readonly hostId: string;
+  readonly storage: LedgerStorage | undefined;
+  readonly share: () => Share;
+  /** Whether a container runtime has attached the endpoint, and therefore asks for its detach. */
+  readonly isOfRuntime: (endpoint: ShareEndpoint) => boolean;
+  readonly hasSandbox: (netns: string) => boolean;
+  /** The endpoints that the host keeps for stopped containers. They are reported too. */
+  readonly stopped?: (() => readonly ShareEndpoint[]) | undefined;
+  /** The first share after a report has arrived. */
+  readonly onRestored: () => void;
+}
+
+export class EndpointLedger {
+  readonly #options: EndpointLedgerOptions;
+  readonly #entries: Map<string, LedgerEntry>;
+  readonly #lost = new Set<string>();
+  /** Names of the share's networks by id. */
+  #networks = new Map<string, string>();
+  #isKnown: boolean;
+  /** True from a report until the next share. */
+  #isReported = false;
+
+  constructor(options: EndpointLedgerOptions) {
+    this.#options = options;
+    const saved = options.storage?.read();
+    this.#isKnown = saved !== undefined;
+    this.#entries = saved ?? new Map();
+    for (const [id, { state }] of this.#entries) if (state === 'lost') this.#lost.add(id);
+  }
+
+  /** One fault for each container that runs without its endpoint. */
+  faults(): AgentFault[] {
+    const faults: AgentFault[] = [];
+    for (const id of this.#lost) {
+      const entry = this.#entries.get(id);
+      const netns = entry?.endpoint.sandbox?.netns ?? '';
+      if (entry !== undefined && this.#options.hasSandbox(netns)) faults.push(faultOf(entry));
+      else this.#save([this.#delete(id)]);
+    }
+    return faults;
+  }
+
+  /** The ids that the host has programmed during this boot, and still needs. */
+  get programmedIds(): string[] {
+    return [...this.#entries].flatMap(([id, { state }]) => (state === 'attached' ? id : []));
+  }
+
+  /** To be called with each share. `changes` is null if they are not known. `isPushed`: it is not only a correction. */
+  follow(changes: readonly EndpointChange[] | null, isPushed = true): void {
+    const { hostId, onRestored } = this.#options;
+    const changed: string[] = [];
+    for (const { before, after } of changes ?? this.#compareAll()) {
+      if (after?.host === hostId) changed.push(...this.#put(after));
+      else if (before?.host === hostId) changed.push(this.#remove(before.id));
+    }
+    if (changed.length > 0 || !this.#isKnown) this.#save(changed);
+    this.#isKnown = true;
+    if (!isPushed) return;
+    if (this.#isReported) onRestored();
+    this.#isReported = false;
+  }
+
+  /** To be called before this host asks to detach the endpoint. */
+  release(id: string): void {
+    const entry = this.#entries.get(id);
+    if (entry === undefined || entry.state === 'released') return;
+    if (entry.state === 'lost') this.#delete(id);
+    else this.#entries.set(id, { ...entry, state: 'released' });
+    this.#save([id]);
+  }
+
+  report(page: PageRequest): ReplyOf<typeof reportEndpointsContract> {
+    if (!this.#isKnown) return {};
+    this.#isReported = true;
+    const all = [...this.#programmed(), ...(this.#options.stopped?.() ?? [])];
+    const { items: endpoints, ...rest } = pageOf(all, ({ id }) => id, page);
+    return { endpoints, ...rest };
+  }
+
+  #programmed(): ShareEndpoint[] {
+    const entries = [...this.#entries.values()];
+    return entries.flatMap(({ endpoint, state }) => (state === 'lost' ? [] : endpoint));
+  }
+
+  /** Removals come first, so that a new endpoint in the same sandbox replaces a lost one. */
+  #compareAll(): EndpointChange[] {
+    const { hostId, share } = this.#options;
+    const { networks, endpoints } = share();
+    this.#networks = new Map(networks.map(({ id, name }) => [id, name]));
+    const own = endpoints.filter(({ host }) => host === hostId);
+    const ids = new Set(own.map(({ id }) => id));
+    const gone = this.#programmed().filter(({ id }) => !ids.has(id));
+    return [
+      ...gone.map((before) => ({ before, after: undefined })),
+      ...own
+        .filter((endpoint) => this.#entries.get(endpoint.id)?.endpoint !== endpoint)
+        .map((after) => ({ before: undefined, after })),
+    ];
+  }
+
+  /** Returns the ids of the changed entries. */
+  #put(endpoint: ShareEndpoint): string[] {
+    const { id, networkId, sandbox } = endpoint;
+    const network = this.#networks.get(networkId) ?? networkId;
+    const replaced = [...this.#lost].filter((lostId) => {
+      const lost = this.#entries.get(lostId);
+      return lost?.network === network && lost.endpoint.sandbox?.netns === sandbox?.netns;
+    });
+    const state = this.#entries.get(id)?.state === 'released' ? 'released' : 'attached';
+    for (const each of [...replaced, id]) this.#delete(each);
+    this.#entries.set(id, { endpoint, network, state });
+    return [...replaced, id];
+  }
+
+  #remove(id: string): string {
+    const entry = this.#entries.get(id);
+    if (entry?.state !== 'attached' || entry.endpoint.sandbox === undefined)
+      return this.#delete(id);
+    // Otherwise a client has detached it on purpose.
+    if (!this.#isReported && !this.#options.isOfRuntime(entry.endpoint)) return this.#delete(id);
+    this.#entries.set(id, { ...entry, state: 'lost' });
+    this.#lost.add(id);
+    return id;
+  }
+
+  #delete(id: string): string {
+    this.#entries.delete(id);
+    this.#lost.delete(id);
+    return id;
+  }
+
+  #save(changed: readonly string[]): void {
+    this.#options.storage?.write(this.#entries, changed);
+  }
+}
+
+function faultOf({ endpoint, network }: LedgerEntry): AgentFault {
+  const { id: endpointId, name, given, addresses } = endpoint;
+  const plain = addresses.map((text) => text.split('/')[0]).join(', ');
+  const message =
+    `${given?.name ?? name} runs without its interface on network ${network}, because the cluster no longer has its endpoint ` +
+    `(${plain}): create the network if it is missing, then replace the container or attach it again`;
+  return { endpointId, code: 'endpoint_lost', message };
+}

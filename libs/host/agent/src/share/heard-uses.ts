@@ -1,0 +1,105 @@
+// The uses that other hosts have told this one, and that are newer than the committed share. Each
+// stays until the share has that version or the grant has ended, however long its sender is silent.
+
+import { stampOf, stampSchema } from '@skein/share';
+import { judgeEntry, outranks } from '@skein/uses';
+import * as z from 'zod';
+import { addressKey, isFenced, type Correction, type CorrectionSource } from './current-share';
+import type { ShareIntake } from './share-intake';
+import { KnownNetwork } from './known-network';
+import { entrySchema, type Objection, type Statement } from './statement';
+
+export const heardSchema = entrySchema.extend({
+  stamp: stampSchema,
+  host: z.string(),
+  networkId: z.string(),
+  isPartial: z.boolean(),
+});
+export type Heard = z.output<typeof heardSchema>;
+
+export const heardKey = ({ networkId, address }: Pick<Heard, 'networkId' | 'address'>): string =>
+  addressKey(networkId, [address]);
+
+export interface HeardUsesOptions {
+  readonly committed: ShareIntake;
+  /** The uses that the agent's last run has heard. */
+  readonly saved: readonly Heard[];
+  /** Null: the use is forgotten. */
+  readonly save: (key: string, heard: Heard | null) => void;
+}
+
+export class HeardUses implements CorrectionSource {
+  readonly #heard: Map<string, Heard>;
+  /** The networks of the share with this digest, indexed when they are needed. */
+  #indexed = { digest: '', networks: new Map<string, KnownNetwork>() };
+
+  constructor(private readonly options: HeardUsesOptions) {
+    this.#heard = new Map(options.saved.map((heard) => [heardKey(heard), heard]));
+  }
+
+  get all(): Heard[] {
+    return [...this.#heard.values()];
+  }
+
+  /** Takes the newer entries of a statement. Returns the stamps that its sender must outbid. */
+  hear({ host, networkId, entries, isPartial }: Statement): Objection[] {
+    const { holders, isEntry } = this.#network(networkId);
+    // The sender has missed that this host has endpoints here, and tells it too little.
+    if (isPartial && !isEntry) return [];
+    const told = new Map(entries.map((entry) => [entry.address, entry]));
+    const earlier = this.all.filter((heard) => heard.networkId === networkId);
+    const addresses = [...told.keys(), ...holders.keys(), ...earlier.map((each) => each.address)];
+    return [...new Set(addresses)].flatMap((address): Objection[] => {
+      const key = heardKey({ networkId, address });
+      const entry = told.get(address);
+      const holder = holders.get(address);
+      const heard = this.#heard.get(key);
+      if (((holder ?? heard)?.host ?? host) !== host) return [];
+      const stamp = heard?.stamp ?? (holder && stampOf(holder));
+      // Without a known grant or a stamp there is no order, and the last statement counts.
+      if (holder && stamp && (entry === undefined || entry.stamp)) {
+        const isRunning = heard ? heard.endpoint !== undefined : !holder.isKept;
+        const verdict = judgeEntry(entry?.stamp, { stamp, isRunning });
+        if (verdict !== 'take') return verdict === 'object' ? [{ address, stamp }] : [];
+      }
+      this.#set(key, entry?.stamp && { ...entry, stamp: entry.stamp, host, networkId, isPartial });
+      return [];
+    });
+  }
+
+  follow(): void {
+    for (const [key, heard] of this.#heard) if (!this.#isNews(heard)) this.#set(key, undefined);
+  }
+
+  corrections(): Correction[] {
+    return this.all.map((heard) => this.#network(heard.networkId).correctionBy(heard.host, heard));
+  }
+
+  #isNews({ networkId, host, address, stamp, isPartial, services = [] }: Heard): boolean {
+    const { share } = this.options.committed;
+    const { holders, isEntry } = this.#network(networkId);
+    const holder = holders.get(address);
+    if (isFenced(share, networkId) || (isPartial && !isEntry)) return false;
+    if (holder !== undefined) return holder.host === host && outranks(stamp, stampOf(holder));
+    // A backend can start with an address of its host that no published service had.
+    const hasBackendThere = (name: string): boolean =>
+      this.options.committed.service(`${networkId}/${name}`)?.backendHosts?.includes(host) === true;
+    return isEntry && services.some(hasBackendThere);
+  }
+
+  #set(key: string, heard: Heard | undefined): void {
+    const news = heard && this.#isNews(heard) ? heard : undefined;
+    if (JSON.stringify(news) === JSON.stringify(this.#heard.get(key))) return;
+    if (news === undefined) this.#heard.delete(key);
+    else this.#heard.set(key, news);
+    this.options.save(key, news ?? null);
+  }
+
+  #network(id: string): KnownNetwork {
+    const { share, digest } = this.options.committed;
+    if (this.#indexed.digest !== digest) this.#indexed = { digest, networks: new Map() };
+    const network = this.#indexed.networks.get(id) ?? new KnownNetwork(share, id);
+    this.#indexed.networks.set(id, network);
+    return network;
+  }
+}

@@ -1,0 +1,117 @@
+// Derives from a use what the registry would put into the share. Pure.
+
+import type { Share, ShareEndpoint, ShareService } from '@skein/contracts';
+import {
+  addressWishOf,
+  allowedByLabel,
+  groupsOf,
+  projectOf,
+  SelectorIndex,
+  serviceLabelsOf,
+  sharedEndpoint,
+  type EndpointFact,
+} from '@skein/share';
+import { isRunning } from '@skein/uses';
+import { holdsFloating, type Correction } from './current-share';
+import type { ShareIntake } from './share-intake';
+import { isComplete, unnamed, type OwnEndpoint } from './own-endpoint';
+
+export function correctionOf(
+  own: OwnEndpoint,
+  stored: ShareEndpoint,
+  committed: ShareIntake,
+): Correction {
+  const { networkId, description } = own;
+  if (!isRunning(own)) return { networkId, replaces: stored.id };
+  const endpoint = itemOf(own, stored, committed.share);
+  const services = (committed.share.services ?? [])
+    .filter((service) => service.networkId === networkId && isOfProject(own, service))
+    .filter((service) => isBackend(endpoint, service, committed))
+    .map(({ name }) => name);
+  const facts = { checks: description?.checks, labels: serviceLabelsOf(description?.labels) };
+  return { networkId, replaces: stored.id, endpoint, services, ...facts };
+}
+
+/** Whether the service needs an address, and no manager has given it one yet. */
+export function lacksAddress(
+  { networks, services = [] }: Share,
+  networkId: string,
+  { service: name, labels }: Pick<EndpointFact, 'service' | 'labels'> = {},
+): boolean {
+  const network = networks.find(({ id }) => id === networkId);
+  if (name === undefined || network?.services !== 'vip') return false;
+  if (network.hasAutoServices && addressWishOf(labels, name) !== true) return false;
+  return !services.some((each) => each.networkId === networkId && each.name === name);
+}
+
+/**
+ * Invariant (P10): a container that starts gets nothing from the one that had its addresses. Its
+ * names come from its runtime, and its rights from matching the committed rules against its own
+ * names and labels.
+ */
+function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEndpoint {
+  const { id, networkId, mac, engine, description: said = {} } = own;
+  const { host } = stored;
+  const network = share.networks.find((each) => each.id === networkId);
+  const base = stored.id === id && !stored.isKept ? stored : undefined;
+  const names = base?.given ?? base;
+  const { readiness = base?.unready ?? 'ready', listings = base?.listings } = said;
+  const name = said.name ?? names?.name ?? unnamed(id);
+  const allowed = (network ? allowedByLabel(network, said.labels) : []).filter(
+    (text) => text.includes('/') || holdsFloating(share, stored, text),
+  );
+  const fact: EndpointFact = {
+    id,
+    networkId,
+    host,
+    mac,
+    engine,
+    use: own.stamp,
+    checks: said.checks,
+    addresses: base?.addresses ?? own.addresses,
+    allowedAddresses: base?.allowedAddresses ?? unlessEmpty(allowed),
+    isIpv6Disabled: said.isIpv6Disabled,
+    name,
+    aliases: (said.aliases ?? names?.aliases ?? []).filter((alias) => alias !== name),
+    service: said.service ?? (isComplete(said) ? undefined : names?.service),
+    labels: said.labels,
+    unready: readiness === 'ready' ? undefined : readiness,
+    sandbox: said.sandbox ?? base?.sandbox,
+    defaultRoutes: unlessEmpty(said.defaultRoutes ?? base?.defaultRoutes),
+    hostPorts: unlessEmpty(said.hostPorts ?? base?.hostPorts),
+    listings: (network?.discovery === true && listings) || undefined,
+  };
+  const rules = (share.rules ?? []).filter((rule) => rule.networkId === networkId);
+  const matching = (): string[] => new SelectorIndex(groupsOf(rules)).keysOf(fact);
+  const selectors = unlessEmpty(base && said.labels === undefined ? base.selectors : matching());
+  // The name of a new service must not resolve to its backend, whose address a client might keep.
+  const service = lacksAddress(share, networkId, fact) ? undefined : fact.service;
+  const item = sharedEndpoint({ ...fact, service }, host);
+  const hostname = said.labels === undefined && base?.hostname;
+  return { ...item, ...(hostname && { hostname }), ...(selectors && { selectors }) };
+}
+
+function unlessEmpty<Item>(list: Item[] | undefined): Item[] | undefined {
+  return list?.length === 0 ? undefined : list;
+}
+
+/** Invariant (P13): a port of a label leads into no other project. */
+function isOfProject(
+  { id, description }: OwnEndpoint,
+  { onlyOf, backends }: ShareService,
+): boolean {
+  if (onlyOf === undefined) return true;
+  if (description?.labels === undefined) return backends.some((each) => each.endpointId === id);
+  return projectOf(description) === onlyOf.project;
+}
+
+/** A container that only happens to be named like the service of others is no backend. */
+function isBackend(endpoint: ShareEndpoint, service: ShareService, all: ShareIntake): boolean {
+  const { backends } = service;
+  const name = service.onlyOf?.service ?? service.name;
+  const own = endpoint.given ?? endpoint;
+  if (own.service === name || own.aliases.includes(name)) return true;
+  const hasService = (other: ShareEndpoint | undefined): boolean =>
+    (other?.given ?? other)?.service === name;
+  return own.name === name && !backends.some((each) => hasService(all.endpoint(each.endpointId)));
+}
