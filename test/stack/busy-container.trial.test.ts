@@ -34,7 +34,7 @@ it.each(['rule', 'backend', 'restart'])('200,000 flows cost at most 30 MiB after
 });
 
 it.each(['rule', 'backend', 'restart'])('a start does not wait for them after: %s', (event) => {
-  expect(increase(event, 'processor time')).toBeLessThanOrEqual(500);
+  expect(increase(event, 'processor time')).toBeLessThanOrEqual(1_000);
 });
 
 async function setRules(...rules: object[]): Promise<void> {

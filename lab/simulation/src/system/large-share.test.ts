@@ -46,7 +46,12 @@ const push = {
 } as const;
 
 function agent(): Programmer {
-  const reconciler = { isComplete: true, faults: [], program: () => Promise.resolve([]) };
+  const reconciler = {
+    isComplete: true,
+    faults: [],
+    forbidden: { isEnding: false },
+    program: () => Promise.resolve([]),
+  };
   const programmer = new Programmer({
     hostId: 'h1',
     bootId: 'b1',

@@ -73,6 +73,7 @@ function start(): void {
   isAwaited = false;
   const reconciler = {
     faults: [],
+    forbidden: { isEnding: false },
     programChanges: async () => false,
     program: () => {
       programmed += 1;

@@ -95,6 +95,7 @@ describe('a new share', () => {
       'withdraw',
       'prepare',
       'apply',
+      'keepDomains',
       'announce',
       'open',
     ]);

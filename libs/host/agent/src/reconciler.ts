@@ -162,6 +162,8 @@ export class Reconciler {
     names.prepare(share);
     const changes = await this.#converge();
     this.#isInStep = true;
+    // The last policy of this host may have ended.
+    names.keepDomains?.(this.#desired.policies.domains);
     names.announce(share);
     await this.#openResolvers(changes);
   }
@@ -340,7 +342,7 @@ export class Reconciler {
     // A connection that a new rule allows in place of a former one must pass at every moment.
     if (domains.size > 0) await names.addDomains?.(domains);
     const first = await this.#pass();
-    names.keepDomains?.(domains);
+    if (domains.size > 0) names.keepDomains?.(domains);
     const made = [...first.made.values()];
     if (first.newlyFailed.length > 0 || failing.some((netns) => !this.#failed.has(netns))) {
       this.#observe(await this.#readAll(this.#failed.keys()));
