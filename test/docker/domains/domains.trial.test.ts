@@ -119,6 +119,29 @@ describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain 
     expect(told).toContain(`resolves to ${prefix}.9`);
   });
 
+  it('open only those answers of a name server in a container that the host confirms', async () => {
+    await sites.network('sidecar', 'deny');
+    const forged = '198.18.0.2';
+    const zone = `api.corp.example ${api}\\nwww.corp.example ${forged}\\n`;
+    const server = ['sh', '-c', `printf '${zone}' >/tmp/zone; exec dnsd -c /tmp/zone`];
+    await sites.engine.run(
+      'run',
+      '-d',
+      '--name',
+      'liar',
+      '--network',
+      'sidecar',
+      imageName,
+      ...server,
+    );
+    const liar = await docker.addressOf('h2', 'liar', 'sidecar');
+    await sites.setRules('sidecar', 'deceived liar', 'deceived domain=*.corp.example');
+    await sites.start('deceived', '--network', 'sidecar', '--dns', liar);
+    expect(await sites.lookUp('deceived', 'api.corp.example')).toEqual([api]);
+    expect(await sites.lookUp('deceived', 'www.corp.example')).toEqual([forged]);
+    expect(await sites.reached('deceived', api, www, forged)).toEqual([api]);
+  });
+
   it('apply to what a container has looked up before it joined the network', async () => {
     await sites.network('earlier', 'audit');
     await sites.network('later', 'deny');
