@@ -1,62 +1,69 @@
-// The module of the agent: what it answers over NATS. `HostAgent` comes from service.ts, since it runs before NATS is reachable.
+// What the agent answers over NATS, and the parts that serve it. `HostAgent` builds these parts,
+// since they must run before NATS is reachable.
 
-import {
-  Inject,
-  Module,
-  type FactoryProvider,
-  type OnApplicationBootstrap,
-  type OnModuleDestroy,
-} from '@nestjs/common';
-import { HeartbeatLoop, HostEndpoints, Programmer, Tunnel } from '@skein/agent';
+import { Inject, Module, type Type } from '@nestjs/common';
+import type { OnApplicationBootstrap, OnModuleDestroy } from '@nestjs/common';
+import { Agent, CurrentShare, FlowCollector, HeartbeatLoop } from '@skein/agent';
+import { HostEndpoints, PushGate, Tunnel } from '@skein/agent';
 import { Messenger } from '@skein/messaging';
 import { Runtimes } from '@skein/runtimes';
 import { METER } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
-import { measureAgent } from './status/agent-metrics';
 import { AgentTestController } from './cluster-test/cluster-test.controller';
 import { TestSandboxes } from './cluster-test/test-sandboxes';
+import { ContainerLinks } from './containers/container-links';
+import { KeptEndpointsController } from './containers/kept-endpoints.controller';
+import { AgentRuntimesController } from './containers/runtimes.controller';
 import { ContainerClient } from './explain/container-client';
 import { AgentExplainController } from './explain/explain.controller';
 import { Traces } from './explain/traces';
 import { Forwards } from './forwards/forwards';
 import { AgentForwardsController } from './forwards/forwards.controller';
 import { HostAgent } from './host-agent';
-import { KeptEndpointsController } from './containers/kept-endpoints.controller';
 import { HeartbeatController } from './managers/heartbeat.controller';
-import { AgentRuntimesController } from './containers/runtimes.controller';
 import { ShareController } from './share/share.controller';
+import { measureAgent } from './status/agent-metrics';
+import { AgentReport } from './status/agent-report';
 import { AgentStatusController } from './status/status.controller';
 import { TunnelController } from './tunnel/tunnel.controller';
 
-function partOfAgent(
-  provide: FactoryProvider['provide'],
-  useFactory: (host: HostAgent) => unknown,
-) {
+function part<Part>(provide: Type<Part>, useFactory: (host: HostAgent) => Part) {
   return { provide, inject: [HostAgent], useFactory };
 }
 
 @Module({
   controllers: [
+    // The registry pushes the share, and asks for heartbeats, keys and addresses.
     ShareController,
     HeartbeatController,
-    AgentStatusController,
     TunnelController,
     KeptEndpointsController,
     AgentRuntimesController,
+    // Operators run `doctor`, `flows`, `cluster test`, `forward` and `explain`.
+    AgentStatusController,
     AgentTestController,
     AgentForwardsController,
     AgentExplainController,
   ],
   providers: [
+    // The actor, and the share that it programs.
+    part(Agent, ({ agent }) => agent),
+    part(CurrentShare, ({ agent }) => agent.state.current),
+    // The managers, and the other hosts.
+    part(PushGate, ({ agent }) => agent.pushes),
+    part(HeartbeatLoop, ({ agent }) => agent.heartbeats),
+    part(Tunnel, ({ agent }) => agent.state.tunnel),
+    // The containers.
+    part(Runtimes, ({ runtimes }) => runtimes),
+    part(HostEndpoints, ({ agent }) => agent.endpoints),
+    part(ContainerLinks, ({ links }) => links),
+    // The operators' tools.
+    part(AgentReport, ({ report }) => report),
+    part(FlowCollector, ({ flows }) => flows),
+    part(Forwards, ({ forwards }) => forwards),
+    part(Traces, ({ traces }) => traces),
+    part(ContainerClient, ({ agent }) => new ContainerClient(agent.state.share)),
     TestSandboxes,
-    partOfAgent(Programmer, ({ agent }) => agent.programmer),
-    partOfAgent(HeartbeatLoop, ({ agent }) => agent.heartbeats),
-    partOfAgent(Tunnel, ({ agent }) => agent.tunnel),
-    partOfAgent(HostEndpoints, ({ agent }) => agent.endpoints),
-    partOfAgent(Forwards, ({ forwards }) => forwards),
-    partOfAgent(Traces, ({ traces }) => traces),
-    partOfAgent(ContainerClient, ({ agent }) => new ContainerClient(() => agent.current.share)),
-    partOfAgent(Runtimes, ({ runtimes }) => runtimes),
   ],
 })
 export class HostAgentModule implements OnApplicationBootstrap, OnModuleDestroy {

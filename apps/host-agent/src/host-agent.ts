@@ -1,85 +1,69 @@
-// Gives the agent of libs/host/agent the real kernel, disk, sockets and container runtimes, and starts and stops them in order.
+// Gives the agent of libs/host/agent the real kernel, disk, sockets and container runtimes, and
+// starts and stops them in order. A part reads only parts above it, and posts events to the others.
 
-import {
-  assembleAgent,
-  FlowCollector,
-  limitReports,
-  Prober,
-  tryKernel,
-  type Agent,
-  type AgentPorts,
-  type Follower,
-  type Names,
-  type Repair,
-} from '@skein/agent';
-import { forwardLimits, kernelRepairedEvent, programContract } from '@skein/contracts';
+import { Agent, FlowCollector, limitReports, loadHostState, Mailbox } from '@skein/agent';
+import { Prober, tryKernel, type AgentEvent, type HostState, type Listener } from '@skein/agent';
+import { forwardLimits, kernelRepairedEvent } from '@skein/contracts';
 import { DiscoveryFeed, DiscoveryProcess, makeDiscoveryFolder } from '@skein/discovery';
-import type { Logger, Messenger } from '@skein/messaging';
-import { resolverPrefix } from '@skein/names';
 import { hostNetns, tunnelNetns } from '@skein/kernel';
 import { buildInfo, systemTime as time } from '@skein/machine';
-import { tunnelMtuOf } from '@skein/share';
+import type { Logger, Messenger } from '@skein/messaging';
+import { resolverPrefix } from '@skein/names';
 import { hostBridges, isNamespace, tcpSocketIn } from '@skein/netlink';
 import { NameFeed } from '@skein/resolver';
-import {
-  DockerBridge,
-  runtimeBridges,
-  Runtimes,
-  StartRouter,
-  SystemBridgeLinks,
-} from '@skein/runtimes';
-import { bridgeGuardIn } from '@skein/dataplane';
-import { agentFiles, type AgentFiles } from './share/agent-files';
-import { AgentReport } from './status/agent-report';
+import { DockerBridge, runtimeBridges, Runtimes } from '@skein/runtimes';
+import { StartRouter, SystemBridgeLinks } from '@skein/runtimes';
+import { agentFiles, type AgentFiles } from './agent-files';
+import { ContainerLinks } from './containers/container-links';
+import { domainLimitFaults } from './containers/domain-limit';
 import { Traces } from './explain/traces';
 import { Forwards } from './forwards/forwards';
 import type { HostAgentConfig } from './host-agent.config';
 import { machineId } from './identity/machine-id';
-import { LateMessenger } from './managers/late-messenger';
-import { serveStatus, serveWithdrawals } from './status/local-sockets';
+import { AnnouncingKernel } from './kernel/announcing-kernel';
+import { NetlinkWatch } from './kernel/netlink-watch';
+import { hasIpv6, probeSockets } from './kernel/overlay-probes';
+import { tunnelCheck, Underlay } from './kernel/underlay';
 import { watchAddress } from './managers/address-watch';
+import { LateMessenger } from './managers/late-messenger';
 import { ManagerFolder } from './managers/manager-folder';
 import { ManagerFollower } from './managers/manager-follower';
 import { Gossip } from './membership/gossip';
-import { networkAnswers } from './membership/network-answers';
 import { sealingWith } from './membership/statement-sealing';
-import { NetlinkWatch } from './kernel/netlink-watch';
-import { AnnouncingKernel } from './kernel/announcing-kernel';
-import { hasIpv6, probeSockets } from './kernel/overlay-probes';
+import { UnsavedFiles } from './share/unsaved-files';
+import { AgentReport } from './status/agent-report';
+import { serveStatus, serveWithdrawals } from './status/local-sockets';
 import { PublicAddress } from './tunnel/public-address';
 import { Sites } from './tunnel/sites';
-import { tunnelCheck, Underlay } from './kernel/underlay';
-import { UnsavedFiles } from './share/unsaved-files';
 import { HostServices } from './uplink/host-services';
 import { OpenBridges } from './uplink/open-bridges';
-import { ContainerLinks } from './containers/container-links';
-import { domainLimitFaults } from './containers/domain-limit';
 
 export class HostAgent {
-  readonly agent: Agent;
   readonly runtimes = new Runtimes();
   readonly unsaved: UnsavedFiles;
   readonly flows: FlowCollector;
-  readonly report: AgentReport;
   readonly forwards: Forwards;
   readonly traces: Traces;
+  readonly agent: Agent;
   readonly links: ContainerLinks;
-  readonly #bridgeLinks: SystemBridgeLinks;
-  readonly #dockerBridge: DockerBridge;
-  readonly #messenger = new LateMessenger(() => this.#stopActingAsHost());
+  readonly report: AgentReport;
+  readonly #mailbox = new Mailbox();
+  readonly #messenger = new LateMessenger(this.#mailbox);
+  readonly #firewallWatch = new NetlinkWatch((netns) => netns);
   readonly #files: AgentFiles;
   readonly #kernel: AnnouncingKernel;
   readonly #watch: NetlinkWatch;
-  readonly #firewallWatch = new NetlinkWatch((netns) => netns);
-  readonly #names: NameFeed;
-  readonly #prober: Prober;
   readonly #underlay: Underlay;
-  readonly #hostServices: HostServices;
   readonly #openBridges: OpenBridges;
-  readonly #discovery: DiscoveryFeed | undefined;
+  readonly #hostServices: HostServices;
+  readonly #publicAddress: PublicAddress;
+  readonly #prober: Prober;
   readonly #sites: Sites;
   readonly #gossip: Gossip;
-  readonly #publicAddress: PublicAddress;
+  readonly #names: NameFeed;
+  readonly #discovery: DiscoveryFeed | undefined;
+  readonly #bridgeLinks: SystemBridgeLinks;
+  readonly #dockerBridge: DockerBridge;
   #managers: ManagerFollower | undefined;
   #closeSockets: (() => void)[] = [];
   #started: Promise<void> | undefined;
@@ -89,63 +73,120 @@ export class HostAgent {
     private readonly config: HostAgentConfig,
     private readonly logger: Logger,
   ) {
-    const { hostId, netnsPrefix, netnsDir, discoveryDir, gossipPort } = config;
-    const share = () => this.agent.current.share;
+    const { hostId, vtep, vxlanPort, netnsDir, netnsPrefix, discoveryDir } = config;
+    const settings = { self: hostId, vtep, vxlanPort, netnsPrefix };
+    const mailbox = this.#mailbox;
+    const messenger = this.#messenger;
+    const renew = (): void => mailbox.post({ kind: 'registrationChanged' });
+
+    // The disk and the kernel.
     this.unsaved = new UnsavedFiles(time, logger);
-    this.#files = agentFiles(config, this.unsaved);
-    const { privateKeyOf } = this.#files.tunnel;
+    const files = (this.#files = agentFiles(config, this.unsaved));
+    const { privateKeyOf } = files.tunnel;
     const kernel = new AnnouncingKernel({ netnsDir, netnsPrefix, privateKeyOf }, logger);
+    const pathOf = (netns: string): string => kernel.pathOf(netns);
     this.#kernel = kernel;
-    this.#watch = new NetlinkWatch((netns) => kernel.pathOf(netns), logger);
-    this.#names = new NameFeed(config, logger);
-    this.#prober = this.#makeProber();
-    this.#underlay = this.#makeUnderlay();
-    this.#hostServices = this.#makeHostServices();
+    this.#watch = new NetlinkWatch(pathOf, logger);
+    const underlay = (this.#underlay = new Underlay({
+      vtep,
+      mtu: config.underlayMtu,
+      mayTune: config.tuneUnderlay,
+      tryKernel: () => tryKernel(kernel, settings),
+      onChange: renew,
+      logger,
+    }));
+
+    // The share.
+    const ports = { mailbox, messenger, kernel, underlay, files, time, logger };
+    const state = loadHostState({
+      ...config,
+      ...ports,
+      settings: { ...settings, hasProbes: hasIpv6(), anycast: [resolverPrefix] },
+      hasSandbox: isNamespace,
+    });
+    const { current, share, tunnel } = state;
+    const base = { ...config, ...state, kernel, pathOf };
+
+    // The host's firewall.
     this.#openBridges = new OpenBridges({
+      ...base,
       bridges: hostBridges,
       askRuntimes: () => runtimeBridges(config),
-      onChange: () => void this.agent.programmer.followSettings(),
-      time,
-      logger,
+      onChange: () => mailbox.post({ kind: 'program', isWhole: true }),
     });
-    this.#publicAddress = new PublicAddress(config, () => this.#messenger.current?.seenAddress);
-    this.flows = this.#makeFlows();
-    this.links = this.#makeLinks();
-    this.#bridgeLinks = new SystemBridgeLinks(config.dockerSocket);
-    this.#dockerBridge = this.#makeDockerBridge();
+    this.#hostServices = new HostServices({
+      ...base,
+      mayChangeIptables: config.iptables,
+      hasFirewallChanged: () => this.#firewallWatch.changed(new Set([hostNetns])).length > 0,
+    });
+
+    // The other hosts.
+    this.#publicAddress = new PublicAddress(config, () => messenger.current?.seenAddress);
+    const prober = (this.#prober = new Prober({
+      ...base,
+      self: hostId,
+      open: probeSockets(pathOf),
+      pathTo: (host, network) => tunnel.report.to(host, network, time.wallMs()),
+      link: () => ({ vtep, underlayMtu: underlay.mtu }),
+      onChange: renew,
+      onFrame: (networkId, from, bytes) => mailbox.post({ kind: 'frame', networkId, from, bytes }),
+    }));
+    this.#sites = new Sites({ ...base, netns: pathOf(tunnelNetns(netnsPrefix)) });
+    const gossip = (this.#gossip = new Gossip({ ...base, detour: this.#sites.sockets }));
+
+    // The containers, and the tools that look at their connections.
+    const names = (this.#names = new NameFeed(config, logger));
     if (discoveryDir !== undefined) {
       const server = new DiscoveryProcess(discoveryDir, config.hostName, logger);
-      const checkSuspects = () => this.#gossip.checkSuspects();
+      const checkSuspects = () => gossip.checkSuspects();
       this.#discovery = new DiscoveryFeed({ server, share, checkSuspects, time });
     }
+    const endpoint = (id: string) => current.endpoint(id);
+    this.#bridgeLinks = new SystemBridgeLinks(config.dockerSocket);
+    this.#dockerBridge = new DockerBridge({
+      ...base,
+      endpoint,
+      links: this.#bridgeLinks,
+      starts: new StartRouter(config.dockerSocket, logger),
+      networks: () => share().networks,
+      program: async () => (await mailbox.program()).bridgeGuardFault,
+    });
     this.forwards = new Forwards({
-      hostId,
-      time,
-      share,
-      endpoint: (id) => this.agent.current.endpoint(id),
+      ...base,
+      endpoint,
       socketIn: (vni, address) =>
-        tcpSocketIn(kernel.pathOf(`${netnsPrefix}${vni}`), address, {
+        tcpSocketIn(pathOf(`${netnsPrefix}${vni}`), address, {
           readableHighWaterMark: forwardLimits.requestBytes,
         }),
-      flush: async () => this.#messenger.current?.flush(),
+      flush: async () => messenger.current?.flush(),
     });
-    this.traces = new Traces({ ...config, share, pathOf: (netns) => kernel.pathOf(netns), logger });
-    this.agent = assembleAgent(this.#ports());
-    this.#sites = new Sites({
-      tunnel: this.agent.tunnel,
-      gossipPort,
-      time,
-      logger,
-      netns: kernel.pathOf(tunnelNetns(netnsPrefix)),
-      onReached: (addresses) => this.#gossip.rejoin(addresses),
+    const traces = (this.traces = new Traces(base));
+    this.flows = new FlowCollector({
+      ...base,
+      namesOf: (netns, pairs) => names.process.ask('namesOf', netns, pairs),
+      isTracing: () => traces.isTracing,
     });
-    this.#gossip = this.#makeGossip();
-    this.report = new AgentReport({
-      ...this.agent,
-      config,
-      gossip: this.#gossip,
-      prober: this.#prober,
-    });
+
+    // The agent, and what reports on it.
+    const { reconciler, status } = (this.agent = new Agent(state, {
+      reconcileMs: config.reconcileMs,
+      waitsForManager: config.waitForManager,
+      names,
+      // The prober has sockets in the namespaces too, and must close them before one is deleted.
+      watch: {
+        changed: (namespaces) => this.#watch.changed(namespaces),
+        release: (netns) => [prober, this.#watch].forEach((part) => part.release(netns)),
+      },
+      dockerBridge: this.#dockerBridge,
+      openBridges: this.#openBridges,
+      peers: prober,
+      sealing: sealingWith(gossip),
+      listeners: this.#listeners(state),
+      registration: () => this.#registration(),
+      heartbeat: () => this.#heartbeat(),
+    }));
+    this.links = new ContainerLinks({ ...base, reconciler, resolver: names.process });
+    this.report = new AgentReport({ ...base, reconciler, status, gossip, prober });
   }
 
   /** Resolves when all that needs no manager has started. */
@@ -177,7 +218,7 @@ export class HostAgent {
 
   async joinCluster(messenger: Messenger): Promise<void> {
     const { config, logger, unsaved } = this;
-    const { heartbeats, link } = this.agent;
+    const { heartbeats } = this.agent;
     this.#messenger.current = messenger;
     this.#publicAddress.update();
     if (config.identityDir !== undefined) {
@@ -187,7 +228,7 @@ export class HostAgent {
     await this.#started;
     await this.#gossip.start();
     messenger.onStatus((status) => {
-      link.update();
+      this.#mailbox.post({ kind: 'natsChanged' });
       if (status !== 'connected') return;
       if (this.#publicAddress.update()) heartbeats.renew();
       heartbeats.reconnected();
@@ -195,317 +236,126 @@ export class HostAgent {
     heartbeats.start();
   }
 
-  /** Leaves the kernel as it is, since the data plane outlives the agent (P4). Later calls only wait for the first. */
+  /** Leaves the kernel as it is (P4). Later calls only wait for the first. */
   stop(): Promise<void> {
     return (this.#stopped ??= this.#stop());
   }
 
   async #start(): Promise<void> {
-    const { config, logger } = this;
-    const { hostId, identityDir } = config;
-    if (identityDir !== undefined) this.#watchAddress(identityDir);
+    const { config, logger, agent } = this;
+    const { hostId, identityDir, vtep } = config;
+    const faults = tunnelCheck(vtep);
+    if (identityDir !== undefined)
+      watchAddress({
+        hostId,
+        folder: new ManagerFolder(identityDir),
+        isAddressGone: () => faults().length > 0,
+        save: (write) => this.unsaved.save('the request for an upkeep', write),
+        after: (delayMs, work) => void setTimeout(work, delayMs).unref(),
+      });
     const parts = [this.#underlay, this.#watch, this.#firewallWatch, this.#openBridges];
     await Promise.all(parts.map((part) => part.start()));
-    const sources = { ...this.agent, hostId, prober: this.#prober, gossip: this.#gossip };
+    const withdraw = (what: string) =>
+      what === 'host' ? agent.withdrawHost() : this.runtimes.withdraw();
     if (identityDir !== undefined)
       this.#closeSockets = await Promise.all([
-        serveStatus(identityDir, sources, logger),
-        serveWithdrawals(
-          identityDir,
-          (what) => (what === 'host' ? this.agent.withdrawHost() : this.runtimes.withdraw()),
-          logger,
-        ),
+        serveStatus(identityDir, { agent, prober: this.#prober, gossip: this.#gossip }, logger),
+        serveWithdrawals(identityDir, withdraw, logger),
       ]);
     this.#prober.start();
-    this.agent.start();
+    agent.start();
   }
 
   async #stop(): Promise<void> {
+    const { agent, runtimes, traces } = this;
     await this.#started;
     for (const close of this.#closeSockets) close();
     this.forwards.stop();
-    await Promise.all([
-      this.runtimes.stop(),
-      this.traces.stop(),
-      this.agent.heartbeats.announceStop(),
-    ]);
-    const parts = [this.agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
+    await Promise.all([runtimes.stop(), traces.stop(), agent.heartbeats.announceStop()]);
+    const parts = [agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.#names]) part.stop();
-    this.#openBridges.stop();
-    this.#dockerBridge.stop();
+    for (const part of [this.#openBridges, this.#dockerBridge, this.#discovery]) part?.stop();
     this.#sites.sockets.close();
-    this.#discovery?.stop();
     this.#files.tunnel.flush();
     await Promise.all([this.#gossip.stop(), this.#files.state?.close(), this.#kernel.close()]);
   }
 
-  /**
-   * Two agents with one key would share the registry's pushes, and take each other's tunnels. So
-   * this one only answers `status` and `doctor` until it restarts. The kernel stays as it is (P14).
-   */
-  #stopActingAsHost(): void {
-    void this.#messenger.current?.listService(programContract.service).stop();
-    this.#messenger.current = undefined;
-    this.agent.stop();
-    this.#prober.stop();
-    void this.#gossip.stop();
-  }
-
-  #stopManaging(): void {
-    const { hostId, identityDir } = this.config;
-    if (identityDir === undefined) return;
-    this.unsaved.save('the list of managers', () => new ManagerFolder(identityDir).resign(hostId));
-  }
-
-  #ports(): AgentPorts {
-    const { config, logger, runtimes } = this;
-    const { hostId, bootId, vtep, vxlanPort, netnsPrefix, reconcileMs, tunnelPort } = config;
-    const underlay = this.#underlay;
-    const { version } = buildInfo;
-    return {
-      bootId,
-      reconcileMs,
-      tunnelPort,
-      time,
-      logger,
-      settings: {
-        self: hostId,
-        vtep,
-        vxlanPort,
-        netnsPrefix,
-        hasProbes: hasIpv6(),
-        anycast: [resolverPrefix],
-      },
-      waitsForManager: config.waitForManager,
-      messenger: this.#messenger,
-      kernel: this.#kernel,
-      watch: this.#watch,
-      files: this.#files,
-      names: this.#namesAndProbes(),
-      dockerBridge: this.#dockerBridge,
-      peers: this.#prober,
-      followers: this.#followers(),
-      sealing: sealingWith(() => this.#gossip.keys),
-      hasSandbox: isNamespace,
-      gsoMaxBytes: () => underlay.gsoMaxBytes,
-      openBridges: () => this.#openBridges.names,
-      kernelLimits: () => underlay.kernelLimits,
-      tunnelMtu: () => tunnelMtuOf({ vtep, underlayMtu: underlay.mtu }),
-      registration: () => ({
-        name: config.hostName,
-        machine: config.machineId ?? machineId(vtep),
-        gossip: this.#gossip.address,
-        underlayMtu: underlay.mtu,
-        pathMtus: this.#prober.narrowPaths.pathMtus,
-        features: underlay.features,
-        missingFeatures: underlay.missingFeatures,
-        version,
-        labels: config.hostLabels,
-        ...this.#publicAddress.registration,
-        ...(underlay.routes === null ? {} : { routes: underlay.routes }),
-      }),
-      heartbeat: () => ({
-        features: underlay.features,
-        version,
-        ...limitReports(hostId, {
-          opinions: this.#sites.withPorts(this.#gossip.opinions()),
-          reachability: this.#prober.report(),
-        }),
-        ...this.report.droppedTotals,
-        ...runtimes.heartbeatFields,
-      }),
-      onRegistered: ({ host }) => this.#prober.narrowPaths.restore(host.pathMtus),
-      onDismissed: () => this.#stopManaging(),
-      onEnrolment: () => runtimes.followEnrolment(),
-      onManagers: (areNew) => void this.#managers?.answered(areNew),
-      onRepair: (repair) => this.#reportRepair(repair),
-      onHandshakes: () => void this.#sites.follow(),
-    };
-  }
-
-  /** In the order in which they get each share. */
-  #followers(): Follower[] {
-    const [discovery, hostServices] = [this.#discovery, this.#hostServices];
+  /** Returns them in the order in which they get each share. */
+  #listeners({ current }: HostState): Listener[] {
+    const limited = () => this.#names.process.limited.flatMap((id) => current.endpoint(id) ?? []);
     return [
       { faults: tunnelCheck(this.config.vtep) },
-      { faults: () => this.#underlay.faults },
-      { faults: () => this.unsaved.faults },
-      { connect: (peers) => (peers ? this.#gossip.join(peers) : void this.#gossip.search()) },
+      {
+        event: (event) => this.#notice(event),
+        connect: (peers) => (peers ? this.#gossip.join(peers) : void this.#gossip.search()),
+        faults: () => [...this.#underlay.faults, ...this.unsaved.faults],
+      },
       this.runtimes,
       this.#dockerBridge,
       {
-        faults: () =>
-          domainLimitFaults(
-            this.#names.process.limited.flatMap((id) => this.agent.current.endpoint(id) ?? []),
-          ),
+        share: (changes) => {
+          this.flows.follow(changes);
+          this.forwards.closeForbidden();
+          void this.traces.cleanUp();
+          this.#discovery?.follow(changes?.endpoints ?? null);
+          if (changes === null) this.#prober.follow(current.whole);
+        },
+        programmed: () => this.#discovery?.started(),
+        faults: () => domainLimitFaults(limited()),
       },
-      { share: (changes) => this.flows.follow(changes) },
-      { share: () => this.forwards.closeForbidden() },
-      { share: () => void this.traces.cleanUp() },
-      {
-        share: (changes) => discovery?.follow(changes?.endpoints ?? null),
-        programmed: () => discovery?.started(),
-      },
-      { programmed: () => hostServices.programmed(), faults: () => hostServices.faults },
+      this.#hostServices,
     ];
   }
 
-  /** Resolvers and probes. Both have sockets in the namespaces of networks, which must be closed before the namespaces are deleted. */
-  #namesAndProbes(): Names {
-    const names = this.#names;
-    const prober = this.#prober;
+  #notice(event: AgentEvent): void {
+    const { hostId, identityDir } = this.config;
+    if (event.kind === 'registered') this.#prober.narrowPaths.restore(event.reply.host.pathMtus);
+    else if (event.kind === 'managersListed') void this.#managers?.answered(event.areNew);
+    else if (event.kind === 'hostsLost') this.#discovery?.avoid(event.hosts);
+    else if (event.kind === 'handshakesRead')
+      void this.#sites.follow().then((reached) => this.#gossip.rejoin(reached));
+    else if (event.kind === 'dismissed' && identityDir !== undefined)
+      this.unsaved.save('the list of managers', () =>
+        new ManagerFolder(identityDir).resign(hostId),
+      );
+    else if (event.kind === 'displaced') {
+      // The agent only answers `status` and `doctor` until it restarts. The kernel stays (P14).
+      this.#prober.stop();
+      void this.#gossip.stop();
+    } else if (event.kind === 'repaired') {
+      const { kind, networkId, reason, count } = event.repair;
+      const summary = count === 1 ? reason : `${reason}, and ${count - 1} more`;
+      const facts = { hostId, networkId: networkId ?? 'host', kind, reason: summary };
+      this.logger.info(event.repair, 'kernel repaired');
+      this.#messenger.current?.publishEvent(kernelRepairedEvent, { at: Date.now(), ...facts });
+    }
+  }
+
+  #registration() {
+    const { config } = this;
+    const { mtu, features, missingFeatures, routes } = this.#underlay;
     return {
-      withdraw: (share) => {
-        names.withdraw(share);
-        prober.follow(share);
-        this.#hostServices.follow(share);
-      },
-      prepare: (share) => names.prepare(share),
-      announce: (share) => names.announce(share),
-      // The hosts of the networks stay the same, so the probes need no update.
-      withdrawEndpoints: (endpoints) => names.withdrawEndpoints(endpoints),
-      announceEndpoints: (endpoints) => names.announceEndpoints(endpoints),
-      changeServices: (changes) => names.changeServices(changes),
-      addDomains: (domains) => names.addDomains(domains),
-      keepDomains: (domains) => names.keepDomains(domains),
-      open: (netns) => names.open(netns),
-      openAll: () => names.openAll(),
-      release: (netns) => {
-        names.release(netns);
-        prober.release(netns);
-      },
+      name: config.hostName,
+      machine: config.machineId ?? machineId(config.vtep),
+      gossip: this.#gossip.address,
+      underlayMtu: mtu,
+      pathMtus: this.#prober.narrowPaths.pathMtus,
+      features,
+      missingFeatures,
+      version: buildInfo.version,
+      labels: config.hostLabels,
+      ...this.#publicAddress.registration,
+      ...(routes !== null && { routes }),
     };
   }
 
-  #makeFlows(): FlowCollector {
-    return new FlowCollector({
-      ...this.config,
-      kernel: this.#kernel,
-      share: () => this.agent.current.share,
-      namesOf: (netns, pairs) => this.#names.process.ask('namesOf', netns, pairs),
-      isTracing: () => this.traces.isTracing,
-      time,
-      logger: this.logger,
-    });
-  }
-
-  #makeLinks(): ContainerLinks {
-    return new ContainerLinks({
-      netnsPrefix: this.config.netnsPrefix,
-      share: () => this.agent.current.share,
-      closedPorts: async () => bridgeGuardIn(await this.agent.reconciler.read(hostNetns)).closed,
-      resolver: this.#names.process,
-    });
-  }
-
-  #makeDockerBridge(): DockerBridge {
-    return new DockerBridge({
-      links: this.#bridgeLinks,
-      starts: new StartRouter(this.config.dockerSocket, this.logger),
-      networks: () => this.agent.current.share.networks,
-      endpoint: (id) => this.agent.current.endpoint(id),
-      program: async () => {
-        await this.agent.programmer.refresh();
-        return this.agent.reconciler.bridgeGuardFault;
-      },
-      time,
-      logger: this.logger,
-    });
-  }
-
-  #makeProber(): Prober {
-    return new Prober({
-      self: this.config.hostId,
-      netnsPrefix: this.config.netnsPrefix,
-      pathTo: (host, network) => this.agent.tunnel.report.to(host, network, time.wallMs()),
-      link: () => ({ vtep: this.config.vtep, underlayMtu: this.#underlay.mtu }),
-      onChange: () => {
-        const { pathMtus } = this.#prober.narrowPaths;
-        this.logger.warn({ pathMtus }, 'the MTU of a path to another host has changed');
-        this.agent.heartbeats.renew();
-      },
-      open: probeSockets((netns) => this.#kernel.pathOf(netns)),
-      onFrame: (networkId, from, frame) => this.agent.exchange.receive(networkId, from, frame),
-      time,
-      logger: this.logger,
-    });
-  }
-
-  #makeUnderlay(): Underlay {
-    const { config, logger } = this;
-    const { hostId: self, vtep, vxlanPort, netnsPrefix } = config;
-    return new Underlay({
-      vtep,
-      mtu: config.underlayMtu,
-      mayTune: config.tuneUnderlay,
-      tryKernel: () => tryKernel(this.#kernel, { self, vtep, vxlanPort, netnsPrefix }),
-      onChange: () => this.agent.heartbeats.renew(),
-      logger,
-    });
-  }
-
-  #makeHostServices(): HostServices {
-    const { hostId, vtep, netnsPrefix, iptables } = this.config;
-    return new HostServices({
-      hostId,
-      vtep,
-      netnsPrefix,
-      mayChangeIptables: iptables,
-      hasFirewallChanged: () => this.#firewallWatch.changed(new Set([hostNetns])).length > 0,
-      services: () => this.agent.current.share.services,
-      time,
-      logger: this.logger,
-    });
-  }
-
-  #makeGossip(): Gossip {
-    const { config, logger } = this;
-    const { hostId, bootId, vtep, netnsPrefix } = config;
-    const { current, link, programmer } = this.agent;
-    const namespaceOf = (vni: number): string => this.#kernel.pathOf(`${netnsPrefix}${vni}`);
-    return new Gossip({
-      hostId,
-      bootId,
-      vtep,
-      port: config.gossipPort,
-      preset: config.gossipPreset,
-      keys: config.gossipKeys,
-      keysFile: config.gossipKeysFile,
-      detour: this.#sites.sockets,
-      share: () => current.share,
-      isAlone: () => link.aloneSince !== undefined,
-      isListed: (host) => this.#discovery?.hasEndpointsOn(host) === true,
-      networkAnswers: (host, timeoutMs) =>
-        networkAnswers(host, timeoutMs, { hostId, current, namespaceOf }),
-      onLostHosts: (lost) => {
-        this.#discovery?.avoid(lost);
-        programmer.avoid(lost);
-      },
-      time,
-      logger,
-    });
-  }
-
-  #watchAddress(folder: string): void {
-    const faults = tunnelCheck(this.config.vtep);
-    watchAddress({
-      hostId: this.config.hostId,
-      folder: new ManagerFolder(folder),
-      isAddressGone: () => faults().length > 0,
-      save: (write) => this.unsaved.save('the request for an upkeep', write),
-      after: (delayMs, work) => void setTimeout(work, delayMs).unref(),
-    });
-  }
-
-  #reportRepair({ kind, networkId, reason, count }: Repair): void {
-    const summary = count === 1 ? reason : `${reason}, and ${count - 1} more`;
-    this.logger.info({ kind, networkId, reason, count }, 'kernel repaired');
-    this.#messenger.current?.publishEvent(kernelRepairedEvent, {
-      at: Date.now(),
-      hostId: this.config.hostId,
-      networkId: networkId ?? 'host',
-      kind,
-      reason: summary,
-    });
+  #heartbeat() {
+    const opinions = this.#sites.withPorts(this.#gossip.opinions());
+    return {
+      features: this.#underlay.features,
+      version: buildInfo.version,
+      ...limitReports(this.config.hostId, { opinions, reachability: this.#prober.report() }),
+      ...this.runtimes.heartbeatFields,
+    };
   }
 }

@@ -1,5 +1,6 @@
 // Converts committed records to the items of a share. Only the endpoint's own host gets its sandbox and engine (P5).
 
+import { withoutPrefix } from '@skein/ip';
 import { dockerNetworkLabel } from './discovery/listing';
 import { floatingAddressesOf } from './overlay/allowed-addresses';
 import type {
@@ -78,7 +79,7 @@ export function sharedBackend(
   selectors?: string[],
 ): SharedBackend {
   const { id: endpointId, host, mac } = endpoint;
-  const addresses = usedAddressesOf(endpoint).map((text) => text.replace(/\/.*/, ''));
+  const addresses = usedAddressesOf(endpoint).map(withoutPrefix);
   return { endpointId, host, mac, addresses, state, ...(selectors && { selectors }) };
 }
 

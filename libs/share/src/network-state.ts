@@ -1,7 +1,7 @@
 // One network in the committed state: its record, its endpoints, its services and the hosts on it, with hashes that are kept up to
 // date.
 
-import { parseAddress } from '@skein/ip';
+import { parseAddress, withoutPrefix } from '@skein/ip';
 import { floatingAddressesOf } from './overlay/allowed-addresses';
 import {
   addHash,
@@ -161,7 +161,7 @@ export class NetworkState<
       const holder = this.endpoints.get(this.holders.get(via) ?? '');
       const addresses = holder ? usedAddressesOf(holder) : this.#floating.has(via) ? [via] : [];
       const found = addresses.find((text) => text.includes(':') === prefix.includes(':'));
-      return found === undefined ? [] : { prefix, gateway: found.replace(/\/.*/, '') };
+      return found === undefined ? [] : { prefix, gateway: withoutPrefix(found) };
     });
   }
 

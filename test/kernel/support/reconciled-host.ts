@@ -53,8 +53,10 @@ export class ReconciledHost {
       },
     };
     const ports = { kernel: recording, names: noNames, time: systemTime, logger: silentLogger };
-    const renewGuards = async (): Promise<void> => void (await this.openGuards());
-    this.reconciler = new Reconciler({ settings, ...ports, renewGuards });
+    this.reconciler = new Reconciler({ settings, ...ports });
+    // With a lease, the reconciler opens the guards that it takes over from an earlier release.
+    const now = { monotonicMs: systemTime.monotonicMs(), wallMs: systemTime.wallMs() };
+    void this.reconciler.guard.granted(now, 600_000);
   }
 
   /** For ten minutes. */

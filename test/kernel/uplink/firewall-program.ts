@@ -15,21 +15,24 @@ const services = new HostServices({
   netnsPrefix: 'sk-h1-',
   mayChangeIptables: mayChange !== 'false',
   hasFirewallChanged: () => true,
-  services: () => [
-    {
-      id: 'web/api',
-      networkId: share.networks[0]?.id ?? '',
-      name: 'api',
-      addresses: [],
-      backends: [],
-      ports,
-    },
-  ],
+  share: () => ({
+    ...share,
+    services: [
+      {
+        id: 'web/api',
+        networkId: share.networks[0]?.id ?? '',
+        name: 'api',
+        addresses: [],
+        backends: [],
+        ports,
+      },
+    ],
+  }),
   time,
   logger: silentLogger,
 });
-services.follow(share);
+services.share(null);
 await services.check();
 process.stdout.write(
-  JSON.stringify(services.faults.map(({ code, message }) => `${code}: ${message}`)),
+  JSON.stringify(services.faults().map(({ code, message }) => `${code}: ${message}`)),
 );

@@ -3,6 +3,7 @@
 import type { EndpointSpec, Feature, NetworkView } from '@skein/contracts';
 import { errorCodes, isErrorCode, SkeinError } from '@skein/errors';
 import { newKey, type AttachedEndpoint } from '@skein/gateway-client';
+import { withoutPrefix } from '@skein/ip';
 import { memberProcess, ownEtcd, type LocalCluster, type RunResult } from '@skein/local-cluster';
 import { resolverOf } from '@skein/names';
 import { NotYet, poll, within } from '../client/poll';
@@ -93,7 +94,7 @@ export class Stage {
     const container = {
       name,
       endpoint,
-      address: (endpoint.addresses[0] as string).split('/')[0] as string,
+      address: withoutPrefix(endpoint.addresses[0] as string),
     };
     this.containers.set(name, container);
     const address = resolverOf(this.web().subnets);

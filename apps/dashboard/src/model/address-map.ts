@@ -11,6 +11,7 @@ import {
   isUsable,
   offsetOf,
   subnetAt,
+  withoutPrefix,
 } from '@skein/ip';
 import type { AddressRecord, SubnetRecord } from '@skein/contracts';
 import type { World } from './world';
@@ -113,7 +114,7 @@ export function holdingsOf(world: World, networkId: string): Holding[] {
     .filter((endpoint) => endpoint.networkId === networkId)
     .flatMap(({ id, host, addresses }) =>
       addresses.map((prefixed) => ({
-        address: prefixed.split('/')[0] ?? prefixed,
+        address: withoutPrefix(prefixed),
         state: 'held' as const,
         kind: 'endpoint' as const,
         endpointId: id,

@@ -1,7 +1,7 @@
 // Creates and deletes the sandboxes of cluster tests on this host. The registry attaches them like any other namespace.
 
 import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit } from '@nestjs/common';
-import { Programmer } from '@skein/agent';
+import { CurrentShare } from '@skein/agent';
 import { SkeinError, type ProbeResult, type TestProbe } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { loadLibc, NamespaceFiles, ownNamespace } from '@skein/netlink';
@@ -24,7 +24,7 @@ export class TestSandboxes implements OnModuleInit, OnModuleDestroy {
 
   constructor(
     @Inject(CONFIG) private readonly config: HostAgentConfig,
-    @Inject(Programmer) private readonly programmer: Programmer,
+    @Inject(CurrentShare) private readonly current: CurrentShare,
     @Inject(LOGGER) private readonly logger: Logger,
   ) {
     this.#files = new NamespaceFiles(config, 'test-[a-z0-9]{8}-[a-z]+-[0-9]+');
@@ -88,7 +88,7 @@ export class TestSandboxes implements OnModuleInit, OnModuleDestroy {
   }
 
   #closeIfUnused(test: string): void {
-    const used = new Set(this.programmer.share.endpoints.map(({ sandbox }) => sandbox?.netns));
+    const used = new Set(this.current.share.endpoints.map(({ sandbox }) => sandbox?.netns));
     const own = [...(this.#tests.get(test)?.sandboxes.values() ?? [])];
     if (!own.some(({ netns }) => used.has(netns))) void this.close(test);
   }

@@ -1,8 +1,11 @@
 // Looks into this host's containers for `explain` and `doctor`: which links they have, and which
 // of them a connection to a target would take.
 
+import type { Reconciler } from '@skein/agent';
 import type { ContainerLink, InspectedContainer, Share, ShareEndpoint } from '@skein/contracts';
+import { bridgeGuardIn } from '@skein/dataplane';
 import { parseAddress } from '@skein/ip';
+import { hostNetns } from '@skein/kernel';
 import {
   inspect,
   linksOfSandbox,
@@ -15,8 +18,7 @@ import type { NameFeed } from '@skein/resolver';
 export interface ContainerLinksOptions {
   readonly netnsPrefix: string;
   readonly share: () => Share;
-  /** Returns the ports of Docker's bridge that the kernel has closed. */
-  readonly closedPorts: () => Promise<readonly string[]>;
+  readonly reconciler: Pick<Reconciler, 'read'>;
   readonly resolver: NameFeed['process'];
 }
 
@@ -28,7 +30,7 @@ export class ContainerLinks {
   constructor(private readonly options: ContainerLinksOptions) {}
 
   async inspect(endpointIds: readonly string[], target?: string): Promise<InspectedContainer[]> {
-    const closed = await this.options.closedPorts();
+    const { closed } = bridgeGuardIn(await this.options.reconciler.read(hostNetns));
     const local = this.options.share().endpoints.filter(({ sandbox }) => sandbox !== undefined);
     const asked = local.filter(({ id }) => endpointIds.includes(id));
     const found = await inspect(ownNamespace, (host) =>

@@ -11,7 +11,7 @@ import {
   type Share,
   type TracedPlace,
 } from '@skein/contracts';
-import { bareAddress, vethName } from '@skein/dataplane';
+import { canonicalAddress, vethName } from '@skein/dataplane';
 import { sequenceOfTrace } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import {
@@ -225,7 +225,7 @@ async function listenersOnBridge(host: OpenNamespace, { address, port, device }:
       const links = linksOfSandbox(host, sandbox);
       if (!links.some((link) => link.port?.bridge === device)) return undefined;
       const own = (await interfacesOf(path))?.flatMap(({ addresses }) => addresses) ?? [];
-      return own.map(bareAddress).includes(address) ? listenersOf(sandbox, port) : undefined;
+      return own.map(canonicalAddress).includes(address) ? listenersOf(sandbox, port) : undefined;
     });
     if (found) return found;
   }

@@ -12,6 +12,7 @@ import {
   type Share,
   type ShareEndpoint,
 } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import { allowsForward } from '@skein/share';
 import { connectionClosed, ForwardedConnection, type HostLimits } from './forwarded-connection';
 
@@ -136,7 +137,7 @@ export class Forwards {
     if (!allowsForward(network, own, { selectors: endpoint.selectors, port }))
       throw new SkeinError('forbidden', `the policy of network ${network.name} forbids it`);
     const [first = ''] = endpoint.addresses;
-    return { vni: network.vni, address: first.replace(/\/.*/, '') };
+    return { vni: network.vni, address: withoutPrefix(first) };
   }
 
   #remove(entry: Entry, reason: string): void {

@@ -1,7 +1,7 @@
 // Finds the addresses that changes make reachable. Pure.
 
 import type { Change } from '@skein/kernel';
-import { bareAddress, bridgeName } from '@skein/dataplane';
+import { canonicalAddress, bridgeName } from '@skein/dataplane';
 
 export interface Announcement {
   readonly netns: string;
@@ -31,5 +31,9 @@ function announcedBy({ action, object, follows }: Change): Announcement[] {
     return [{ netns, address: object.address, mac: object.mac }];
   // The interface of an endpoint whose veth is created.
   if (object.kind !== 'interface' || object.endpointId === undefined || follows !== true) return [];
-  return object.addresses.map((text) => ({ netns, address: bareAddress(text), mac: object.mac }));
+  return object.addresses.map((text) => ({
+    netns,
+    address: canonicalAddress(text),
+    mac: object.mac,
+  }));
 }

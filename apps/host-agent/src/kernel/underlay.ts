@@ -25,6 +25,7 @@ import {
   wireguardSupport,
   type UnderlayLink,
 } from '@skein/netlink';
+import { tunnelMtuOf } from '@skein/share';
 import { hasIpv6 } from './overlay-probes';
 
 export interface UnderlayOptions {
@@ -71,6 +72,10 @@ export class Underlay {
 
   get mtu(): number {
     return Math.min(this.#linkMtu ?? defaultMtu, largestMtu);
+  }
+
+  get tunnelMtu(): number {
+    return tunnelMtuOf({ vtep: this.#options.vtep, underlayMtu: this.mtu });
   }
 
   get features(): Feature[] {

@@ -1,4 +1,4 @@
-// Lets the registry call this host for a heartbeat while it rests.
+// Lets the registry call this host for a heartbeat while it is quiet.
 
 import { Controller, Inject } from '@nestjs/common';
 import { HeartbeatLoop } from '@skein/agent';
@@ -7,11 +7,11 @@ import { Serve } from '@skein/service-boot';
 
 @Controller()
 export class HeartbeatController {
-  constructor(@Inject(HeartbeatLoop) private readonly heartbeats: Pick<HeartbeatLoop, 'endRest'>) {}
+  constructor(@Inject(HeartbeatLoop) private readonly heartbeats: Pick<HeartbeatLoop, 'beatNow'>) {}
 
   @Serve(sendHeartbeatContract)
   sendHeartbeat() {
-    void this.heartbeats.endRest();
+    void this.heartbeats.beatNow();
     return {};
   }
 }

@@ -1,34 +1,23 @@
 // This host's SWIM member: joins the hosts that the registry or the saved share names, and reports the state of the others to the
 // registry, and lost hosts to the balancer.
 
-import { LostHosts, type LostHostsOptions } from '@skein/agent';
+import { LostHosts, type HostState, type Poster } from '@skein/agent';
 import type { agentStatusContract, Opinion, ReplyOf, Share } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { isLive, swimConfig, type SwimPreset } from '@skein/swim';
+import { isLive, swimConfig } from '@skein/swim';
 import { every, type Time } from '@skein/basics';
+import type { HostAgentConfig } from '../host-agent.config';
 import { GossipKeyFile } from './gossip-keys';
 import { kernelAnswers } from './kernel-answers';
+import { networkAnswers, type Asking } from './network-answers';
 import { formatAddress, parseAddress } from './swim-udp/socket-address';
 import { SwimUdp, type Detour, type Peer } from './swim-udp/swim-udp';
 
-export interface GossipOptions {
-  readonly hostId: string;
-  readonly bootId: string;
-  readonly vtep: string;
-  readonly port: number;
-  readonly preset: SwimPreset;
-  /** Base64. The first key encrypts, any key decrypts. None: messages are not encrypted. */
-  readonly keys: readonly string[];
-  /** A file with keys. It overrides `keys` and is read again when it changes. */
-  readonly keysFile: string | undefined;
+export interface GossipOptions extends HostAgentConfig, Asking {
   /** To the hosts of other sites. */
-  readonly detour?: Detour;
-  readonly share: () => Pick<Share, 'hosts' | 'services' | 'peers'>;
-  readonly isListed?: LostHostsOptions['isListed'];
-  readonly networkAnswers: (host: string, timeoutMs: number) => Promise<boolean>;
-  /** Whether the host runs from its saved state. */
-  readonly isAlone: () => boolean;
-  readonly onLostHosts: LostHostsOptions['onChange'];
+  readonly detour: Detour;
+  readonly link: HostState['link'];
+  readonly mailbox: Poster;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -51,25 +40,29 @@ export class Gossip {
   #searched = 0;
 
   constructor(options: GossipOptions) {
-    const { preset, share, onLostHosts: onChange, time, logger } = options;
-    const answerMs = Math.max(minAnswerMs, swimConfig(preset).probeTimeoutMs);
+    const { gossipPreset, current, mailbox, detour } = options;
+    const answerMs = Math.max(minAnswerMs, swimConfig(gossipPreset).probeTimeoutMs);
     this.#options = options;
     this.#lostHosts = new LostHosts({
-      onChange,
-      time,
-      logger,
-      services: () => share().services ?? [],
-      isListed: options.isListed,
+      ...options,
+      onChange: (hosts) => mailbox.post({ kind: 'hostsLost', hosts }),
+      services: () => current.share.services ?? [],
+      isListed: (host) => options.discoveryDir !== undefined && isListed(host, current.share),
       suspects: () => this.#suspects(),
-      isAlone: options.isAlone,
-      networkAnswers: (host) => options.networkAnswers(host, answerMs),
-      answers: (address) => kernelAnswers(address, answerMs, options.detour),
+      isAlone: () => this.#isAlone,
+      networkAnswers: (host) => networkAnswers(host, answerMs, options),
+      answers: (address) => kernelAnswers(address, answerMs, detour),
     });
+  }
+
+  /** Whether the host runs from its saved state. */
+  get #isAlone(): boolean {
+    return this.#options.link.aloneSince !== undefined;
   }
 
   /** The address at which other hosts reach this one. */
   get address(): string {
-    const { vtep: host, port } = this.#options;
+    const { vtep: host, gossipPort: port } = this.#options;
     return formatAddress({ host, port });
   }
 
@@ -80,7 +73,7 @@ export class Gossip {
 
   /** Reads the keys, and throws if there are none in their file. */
   prepare(): void {
-    this.#keys = bytesOf(this.#startKeyFile() ?? this.#options.keys);
+    this.#keys = bytesOf(this.#startKeyFile() ?? this.#options.gossipKeys);
     this.#cancelSearch = every(this.#options.time, search.everyMs, () => void this.search());
   }
 
@@ -95,8 +88,8 @@ export class Gossip {
 
   /** Joins the hosts of the share while this one has no manager. Never rejects: its own address may come up late after a boot. */
   async search(): Promise<void> {
-    const { isAlone, logger } = this.#options;
-    if (!isAlone() || this.#options.share().hosts.length === 0) return;
+    const { current, logger } = this.#options;
+    if (!this.#isAlone || current.share.hosts.length === 0) return;
     await this.start().catch((thrown: unknown) => {
       logger.warn({ fault: String(thrown) }, 'failed to start gossip');
     });
@@ -106,8 +99,8 @@ export class Gossip {
   }
 
   async #start(): Promise<void> {
-    const { hostId: name, bootId, vtep: host, port, preset, detour, logger } = this.#options;
-    const config = swimConfig(preset);
+    const { hostId: name, bootId, vtep: host, gossipPort: port, detour, logger } = this.#options;
+    const config = swimConfig(this.#options.gossipPreset);
     const keys = this.#keys;
     this.#swim = await SwimUdp.start({ name, bootId, config, bind: { host, port }, keys, detour });
     this.#swim.onEvent((event) => {
@@ -119,7 +112,7 @@ export class Gossip {
   }
 
   #startKeyFile(): readonly string[] | undefined {
-    const { keysFile: path, time, logger } = this.#options;
+    const { gossipKeysFile: path, time, logger } = this.#options;
     if (path === undefined) return undefined;
     const onKeys = (keys: readonly string[]): void => {
       this.#keys = bytesOf(keys);
@@ -159,13 +152,13 @@ export class Gossip {
   }
 
   #suspects(): Map<string, string> {
-    const { hostId, port, share, isAlone } = this.#options;
+    const { hostId, gossipPort: port, current } = this.#options;
     const suspects = new Map<string, string>();
     // Gossip forgets dead members, and a restarted agent has never known them.
-    const { hosts, peers = [] } = share();
+    const { hosts, peers = [] } = current.share;
     const met = new Set(this.members().map(({ name }) => name));
     for (const { id, vtep: host, live } of hosts) {
-      if ((!live || (isAlone() && !met.has(id))) && id !== hostId)
+      if ((!live || (this.#isAlone && !met.has(id))) && id !== hostId)
         suspects.set(id, formatAddress({ host, port }));
     }
     for (const { id, gossip } of peers) if (gossip && suspects.has(id)) suspects.set(id, gossip);
@@ -213,6 +206,12 @@ export class Gossip {
     await this.#swim?.stop();
     this.#swim = null;
   }
+}
+
+/** Whether proxies are offered containers of the host. */
+function isListed(host: string, { networks, endpoints }: Share): boolean {
+  const ids = new Set(networks.flatMap(({ id, discovery }) => (discovery ? id : [])));
+  return ids.size > 0 && endpoints.some((each) => each.host === host && ids.has(each.networkId));
 }
 
 function bytesOf(keys: readonly string[]): Uint8Array[] {

@@ -10,11 +10,11 @@ import { hasIpv6, probePort } from '../kernel/overlay-probes';
 import { kernelAnswers } from './kernel-answers';
 import { formatAddress } from './swim-udp/socket-address';
 
-interface Asking {
+export interface Asking {
   readonly hostId: string;
+  readonly netnsPrefix: string;
   readonly current: Pick<CurrentShare, 'share' | 'members'>;
-  /** The path of a network's namespace. */
-  readonly namespaceOf: (vni: number) => string;
+  readonly pathOf: (netns: string) => string;
 }
 
 /** True if it cannot be tried. A fenced network is silent without a lease, so it tells nothing. Never rejects. */
@@ -37,7 +37,7 @@ export async function networkAnswers(
   const to = { address: probeOf(host).address, port: probePort };
   try {
     const libc = await loadLibc();
-    const fd = inNamespace(libc, asking.namespaceOf(network.vni), () =>
+    const fd = inNamespace(libc, asking.pathOf(`${asking.netnsPrefix}${network.vni}`), () =>
       clientSocket(libc, 'stream', probeOf(asking.hostId).address, to),
     );
     const connect = (): Socket => new Socket({ fd, allowHalfOpen: true });

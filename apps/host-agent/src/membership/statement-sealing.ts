@@ -7,9 +7,9 @@ import { GossipKeyring } from './swim-udp/gossip-keyring';
 /** A host has at most about 1,000 interfaces in a network, each with listings of up to 64 KiB. */
 const maxOutputLength = 96 * 1_024 * 1_024;
 
-export function sealingWith(keys: () => readonly Uint8Array[]): Sealing {
+export function sealingWith(gossip: { readonly keys: readonly Uint8Array[] }): Sealing {
   const keyring = (): GossipKeyring | undefined =>
-    keys().length === 0 ? undefined : new GossipKeyring(keys());
+    gossip.keys.length === 0 ? undefined : new GossipKeyring(gossip.keys);
   return {
     seal: (text) => {
       const packed = deflateRawSync(text);

@@ -9,7 +9,6 @@ import type { Share, ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { IdentityFolder } from '../identity/identity-folder';
 import { endpointEntries, LedgerFile, serviceEntries } from './ledger-file';
-import { isOfRuntime } from '@skein/share';
 import { UnsavedFiles } from './unsaved-files';
 
 let folder: string;
@@ -53,9 +52,7 @@ function open(bootId = 'boot-1'): EndpointLedger {
     storage: new LedgerFile(endpointEntries, folder, bootId, unsaved),
     share: () =>
       ({ hosts: [], networks: [{ id: 'n1', name: 'web' }], endpoints }) as unknown as Share,
-    isOfRuntime,
     hasSandbox: (netns) => sandboxes.has(netns),
-    onRestored: () => undefined,
   });
 }
 

@@ -7,15 +7,15 @@ export function measureAgent(
   meter: Meter,
   { report, flows, agent }: Pick<HostAgent, 'report' | 'flows' | 'agent'>,
 ): void {
-  const status = () => report.status({ rows: false });
-  meter.gauge('programmedRevision', async () => (await status()).programmed);
-  meter.gauge('repairs', async () =>
-    Object.entries((await status()).repairs).map(([kind, count]) => [{ kind }, count] as const),
+  const { status, reconciler, state: host } = agent;
+  meter.gauge('programmedRevision', () => status.programmed.revision);
+  meter.gauge('repairs', () =>
+    Object.entries(status.repairs).map(([kind, count]) => [{ kind }, count] as const),
   );
   meter.gauge('spoofed', () =>
-    [...report.dropped.spoofed].map(([network, count]) => [{ network }, count] as const),
+    status.spoofed.map(([network, count]) => [{ network }, count] as const),
   );
-  meter.gauge('strangers', () => report.dropped.strangers);
+  meter.gauge('strangers', () => reconciler.dropped.strangers);
   meter.gauge('policyRefusals', () =>
     flows.tables.flatMap(([network, { refused }]) =>
       Object.entries(refused).map(([verdict, count]) => [{ network, verdict }, count] as const),
@@ -25,9 +25,9 @@ export function measureAgent(
     flows.tables.map(([network, { missed }]) => [{ network }, missed] as const),
   );
   meter.gauge('tunnelPeers', () => {
-    const { plan, reached } = agent.tunnel;
+    const { plan, reached } = host.tunnel;
     if (plan === undefined) return [];
-    const down = new Set(agent.programmer.share.hosts.flatMap(({ id, live }) => (live ? [] : id)));
+    const down = new Set(host.share().hosts.flatMap(({ id, live }) => (live ? [] : id)));
     const stateOf = (id: string) =>
       reached.has(id) ? 'connected' : down.has(id) ? 'down' : 'stale';
     return (['connected', 'stale', 'down'] as const).map(
@@ -37,7 +37,7 @@ export function measureAgent(
   });
   meter.gauge('members', async () => {
     const counts = new Map<string, number>();
-    for (const { state } of (await status()).members) {
+    for (const { state } of (await report.status({ rows: false })).members) {
       counts.set(state, (counts.get(state) ?? 0) + 1);
     }
     return [...counts].map(([state, count]) => [{ state }, count] as const);

@@ -1,6 +1,6 @@
-// Reports what this host has programmed, dropped and received: for status requests, metrics and heartbeats.
+// Reports what this host has programmed, dropped and received, for status requests and metrics.
 
-import { statusRows, type Prober, type Programmer, type Reconciler } from '@skein/agent';
+import { statusRows, type Agent, type HostState, type Prober, type Reconciler } from '@skein/agent';
 import {
   maxStatusRows,
   type AgentFault,
@@ -11,29 +11,23 @@ import {
   type ShareNetwork,
 } from '@skein/contracts';
 import { receivedIn, spoofedIn, strangersIn } from '@skein/dataplane';
-import type { HostAgentConfig } from '../host-agent.config';
 import type { Gossip } from '../membership/gossip';
 
-interface ReportedParts {
-  readonly config: HostAgentConfig;
-  readonly programmer: Programmer;
+interface ReportedParts extends Pick<HostState, 'hostId' | 'netnsPrefix' | 'current'> {
+  readonly status: Agent['status'];
   readonly reconciler: Reconciler;
   readonly gossip: Gossip;
   readonly prober: Prober;
 }
 
 export class AgentReport {
-  readonly #parts: ReportedParts;
-
-  constructor(parts: ReportedParts) {
-    this.#parts = parts;
-  }
+  constructor(private readonly parts: ReportedParts) {}
 
   async status(
     asked: ParsedRequestOf<typeof agentStatusContract>,
   ): Promise<ReplyOf<typeof agentStatusContract>> {
-    const { share, programmed, repairs } = this.#parts.programmer;
-    const { hostId, bootId, netnsPrefix } = this.#parts.config;
+    const { hostId, netnsPrefix, current, status } = this.parts;
+    const { share } = current;
     const networks = share.networks
       .filter(({ id, name }) => [undefined, id, name].includes(asked.network))
       .map((network) => ({ network, netns: `${netnsPrefix}${network.vni}` }));
@@ -42,82 +36,62 @@ export class AgentReport {
       if (host === hostId) counts.set(networkId, (counts.get(networkId) ?? 0) + 1);
     }
     return {
-      host: hostId,
-      bootId,
-      programmed: programmed.revision,
-      digest: programmed.digest,
+      ...status.head,
       networks: networks.map(({ network: { id, name }, netns }) => ({
         id,
         name,
         netns,
         endpoints: counts.get(id) ?? 0,
       })),
-      repairs,
-      members: this.#parts.gossip.status(),
-      localHealth: this.#parts.gossip.localHealth,
+      repairs: status.repairs,
+      members: this.parts.gossip.status(),
+      localHealth: this.parts.gossip.localHealth,
       faults: this.#faultsIn(networks.map(({ network }) => network)),
       ...(asked.rows ? await this.#kernelStatus(networks, asked.keys) : {}),
     };
-  }
-
-  /** Frames that the kernel has dropped: with spoofed source, by network, and from hosts that are not members of any network. */
-  get dropped(): { readonly spoofed: ReadonlyMap<string, number>; readonly strangers: number } {
-    const { share, dropped } = this.#parts.programmer;
-    const spoofed = share.networks.map(({ name, vni }): [string, number] => [
-      name,
-      dropped.spoofed.get(`${this.#parts.config.netnsPrefix}${vni}`) ?? 0,
-    ]);
-    return { spoofed: new Map(spoofed), strangers: dropped.strangers };
   }
 
   /** Faults of these networks, and of the whole host. */
   #faultsIn(networks: readonly ShareNetwork[]): AgentFault[] {
     const vnis = new Set(networks.map(({ vni }) => vni));
     const ids = new Set(networks.map(({ id }) => id));
-    return this.#parts.programmer.faults.filter(({ endpointId, vni }) => {
+    return this.parts.status.faults.filter(({ endpointId, vni }) => {
       if (endpointId === undefined) return vni === undefined || vnis.has(vni);
-      return ids.has(this.#parts.programmer.endpoint(endpointId)?.networkId ?? '');
+      return ids.has(this.parts.current.endpoint(endpointId)?.networkId ?? '');
     });
-  }
-
-  /** Dropped frames for the heartbeat, if there were any. */
-  get droppedTotals(): { dropped?: { spoofed: number; strangers: number } } {
-    const { spoofed: each, strangers } = this.dropped;
-    const spoofed = [...each.values()].reduce((sum, count) => sum + count, 0);
-    return spoofed + strangers === 0 ? {} : { dropped: { spoofed, strangers } };
   }
 
   /** Received traffic by host and network, from the kernel's counters by VTEP and VNI. */
   async traffic(): Promise<ReplyOf<typeof agentTrafficContract>> {
-    const { share } = this.#parts.programmer;
+    const { share } = this.parts.current;
     const hosts = new Map(share.hosts.map(({ id, vtep }) => [vtep, id]));
     const networks = new Map(share.networks.map(({ id, vni }) => [vni, id]));
-    const found = (await this.#parts.reconciler.readUnderlays()).flat();
+    const found = (await this.parts.reconciler.readUnderlays()).flat();
     const from = receivedIn(found).flatMap(({ vni, vtep, ...received }) => {
       const [host, networkId] = [hosts.get(vtep), networks.get(vni)];
       if (host === undefined || networkId === undefined) return [];
       return [{ host, networkId, ...received }];
     });
-    return { host: this.#parts.config.hostId, from };
+    return { host: this.parts.hostId, from };
   }
 
   async #kernelStatus(
     networks: readonly { network: ShareNetwork; netns: string }[],
     keys?: readonly string[],
   ) {
-    const underlays = await this.#parts.reconciler.readUnderlays();
+    const underlays = await this.parts.reconciler.readUnderlays();
     const strangers = underlays.reduce((sum, found) => sum + strangersIn(found), 0);
     const rows = [];
     const dropped: [string, number][] = [];
     for (const { network, netns } of networks) {
-      const found = await this.#parts.reconciler.read(netns);
+      const found = await this.parts.reconciler.read(netns);
       rows.push(statusRows(network.id, found, keys));
       dropped.push([network.name, spoofedIn(found)]);
     }
     const asked = new Set(networks.map(({ network: { id } }) => id));
     return {
       rows: rows.flat().slice(0, maxStatusRows),
-      ways: this.#parts.prober.ways().filter(({ networkId }) => asked.has(networkId)),
+      ways: this.parts.prober.ways().filter(({ networkId }) => asked.has(networkId)),
       dropped: { networks: Object.fromEntries(dropped), strangers },
     };
   }

@@ -4,20 +4,13 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Agent, HeartbeatLoop, Programmer } from '@skein/agent';
+import { heldOnHost, type Agent } from '@skein/agent';
 import type { LocalStatus, Reachability } from '@skein/contracts';
 import { listenAt, statusSocketName, withdrawSocketName } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 
 export interface StatusSources {
-  readonly hostId: string;
-  readonly programmer: Pick<Programmer, 'share' | 'programmed' | 'faults'>;
-  readonly heartbeats: Pick<
-    HeartbeatLoop,
-    'trouble' | 'troubleCode' | 'awaitsRestore' | 'isDrained'
-  >;
-  readonly link: { readonly aloneSince: number | undefined };
-  readonly held: Agent['held'];
+  readonly agent: Agent;
   readonly prober: { report(): Reachability[] };
   readonly gossip: { members(): readonly { readonly name: string; readonly state: string }[] };
 }
@@ -66,22 +59,16 @@ async function serve(
   return () => void server.close();
 }
 
-function statusOf({
-  hostId,
-  programmer,
-  heartbeats,
-  link,
-  held,
-  prober,
-  gossip,
-}: StatusSources): LocalStatus {
-  const { share, programmed, faults } = programmer;
+function statusOf({ agent, prober, gossip }: StatusSources): LocalStatus {
+  const { heartbeats, status } = agent;
+  const { hostId, link, own } = agent.state;
+  const { share } = agent.state.current;
   const nameOf = (id: string): string => share.networks.find((each) => each.id === id)?.name ?? id;
   const { awaitsRestore, isDrained } = heartbeats;
   const reason = awaitsRestore
     ? "the cluster was restored, and waits for other hosts: 'skein doctor' on a manager names them"
     : 'the registry has sent no state yet';
-  const withoutShare = programmed.revision > 0 ? undefined : reason;
+  const withoutShare = status.programmed.revision > 0 ? undefined : reason;
   const paths = prober.report();
   // Gossip forgets dead members.
   const alive = new Set(
@@ -94,8 +81,8 @@ function statusOf({
     ...(awaitsRestore && { awaitsRestore }),
     ...(isDrained && { isDrained }),
     withoutManagerSince: link.aloneSince,
-    addresses: held(),
-    faults: faults.map(({ endpointId, vni, code, message }) => {
+    addresses: heldOnHost(hostId, share, own.stopped),
+    faults: status.faults.map(({ endpointId, vni, code, message }) => {
       const endpoint = share.endpoints.find(({ id }) => id === endpointId);
       const network = share.networks.find(
         (each) => each.vni === vni || each.id === endpoint?.networkId,

@@ -9,8 +9,6 @@ import { TunnelSockets, type TunnelSocketsOptions } from './tunnel-sockets';
 
 export interface SitesOptions extends TunnelSocketsOptions {
   readonly tunnel: Pick<Tunnel, 'peers' | 'plan' | 'reached' | 'paths'>;
-  /** With the gossip addresses of hosts to which a path has begun to work. */
-  readonly onReached: (addresses: readonly string[]) => void;
   readonly time: Pick<Time, 'monotonicMs'>;
 }
 
@@ -27,9 +25,9 @@ export class Sites {
     this.sockets = new TunnelSockets(options);
   }
 
-  /** Never rejects. */
-  async follow(): Promise<void> {
-    const { tunnel, onReached, time } = this.#options;
+  /** Returns the gossip addresses of the hosts to which a path has begun to work. Never rejects. */
+  async follow(): Promise<string[]> {
+    const { tunnel, time } = this.#options;
     const { plan, reached, paths } = tunnel;
     const peers = tunnel.peers.filter(({ isIndirect }) => isIndirect);
     await this.sockets.follow(peers, plan);
@@ -57,7 +55,7 @@ export class Sites {
     const changed = [...this.#working].filter(
       ([address, isDirect]) => before.get(address) !== isDirect,
     );
-    if (changed.length > 0) onReached(changed.map(([address]) => address));
+    return changed.map(([address]) => address);
   }
 
   /** Adds the ports at which this host sees the hosts behind NAT. */

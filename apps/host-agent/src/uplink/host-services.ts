@@ -3,6 +3,7 @@
 // after it may have changed. What was set stays when the agent ends (P4).
 
 import { networkInterfaces } from 'node:os';
+import type { Listener, ShareChanges } from '@skein/agent';
 import { atMost, Rounds, type Time } from '@skein/basics';
 import { noNetwork, type AgentFault, type Share, type ShareNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
@@ -18,7 +19,7 @@ export interface HostServicesOptions {
   readonly vtep: string;
   readonly netnsPrefix: string;
   readonly mayChangeIptables: boolean;
-  readonly services: () => Share['services'];
+  readonly share: () => Share;
   /** Whether the kernel has announced a change of the host's nftables since the last call. */
   readonly hasFirewallChanged: () => boolean;
   readonly time: Pick<Time, 'after'>;
@@ -29,7 +30,7 @@ const pauseMs = { from: 5_000, to: 5_000 };
 /** How long the answer to a share waits at most for the programs. */
 const maxWaitMs = 1_000;
 
-export class HostServices {
+export class HostServices implements Listener {
   readonly #options: HostServicesOptions;
   /** Those with an uplink. */
   #networks: readonly ShareNetwork[] = [];
@@ -47,12 +48,13 @@ export class HostServices {
     this.#checks = new Rounds(() => this.#tryKeep(), { time: options.time, pauseMs });
   }
 
-  get faults(): readonly AgentFault[] {
+  faults(): readonly AgentFault[] {
     return this.#faults;
   }
 
-  follow({ networks }: Pick<Share, 'networks'>): void {
-    this.#networks = networks.filter(hasUplink);
+  share(changes: ShareChanges | null): void {
+    if (changes !== null) return;
+    this.#networks = this.#options.share().networks.filter(hasUplink);
     const text = JSON.stringify(this.#networks);
     this.#isDue ||= text !== this.#text;
     this.#text = text;
@@ -138,7 +140,8 @@ export class HostServices {
       subnets.some(({ cidr }) => cidr.includes(':') === isIpv6),
     );
     const ids = new Set(networks.map(({ id }) => id));
-    const services = this.#options.services()?.filter(({ networkId }) => ids.has(networkId)) ?? [];
+    const services =
+      this.#options.share().services?.filter(({ networkId }) => ids.has(networkId)) ?? [];
     return {
       ports: services.flatMap(({ id: serviceId, name: service, ports = [] }) =>
         ports

@@ -9,7 +9,7 @@ import {
   type KeyValue,
   type RevisionEvents,
 } from '@skein/contracts';
-import { parseAddress, sortableAddress } from '@skein/ip';
+import { parseAddress, sortableAddress, withoutPrefix } from '@skein/ip';
 import { systemTime } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { RevisionWaiters } from '@skein/registry';
@@ -274,7 +274,7 @@ function namedBy({ event, subject: endpointId, body }: Fact): Named[] {
   if (event !== endpointAttachedEvent && event !== endpointUpdatedEvent) return [];
   const { networkId, name, sharedName, addresses } = body as unknown as Attached;
   return addresses.flatMap((text) => {
-    const parsed = parseAddress(text.split('/', 1).join());
+    const parsed = parseAddress(withoutPrefix(text));
     if (!parsed.ok) return [];
     return [
       { networkId, sortable: sortableAddress(parsed.value), endpointId, name: sharedName ?? name },

@@ -8,7 +8,7 @@ import {
   type RevisionEvents,
   type Run,
 } from '@skein/contracts';
-import { address, formatAddress, sortableAddress } from '@skein/ip';
+import { address, formatAddress, sortableAddress, withoutPrefix } from '@skein/ip';
 import type { Run as StoredRun } from './generated/client';
 
 export type RunRow = Omit<StoredRun, 'network' | 'since' | 'until'> & Pick<Run, 'since' | 'until'>;
@@ -21,7 +21,7 @@ export function runsOf({ revision, events }: RevisionEvents): RunRow[] {
     const { runs, ...report } = runsRecordSchema.parse(JSON.parse(event.kv.value));
     return runs.flatMap(({ addresses, name: endpointName = null, ...run }) =>
       addresses.map((text) => {
-        const parsed = address(text.replace(/\/.*/, ''));
+        const parsed = address(withoutPrefix(text));
         const place = { address: formatAddress(parsed), sortable: sortableAddress(parsed) };
         return { ...report, ...run, ...place, endpointName, revision };
       }),

@@ -6,6 +6,7 @@ import {
   limitReports,
   PushParts,
   ShareIntake,
+  type AgentEvent,
   type HostReports,
   type ProgramReply,
   type ProgramRequest,
@@ -54,9 +55,16 @@ export class SimulatedHost {
     const vtep = `198.18.${(index + 1) >> 8}.${(index + 1) & 255}`;
     const registration = { id, name: id, vtep, gossip: `${vtep}:7946`, underlayMtu: 1_500, bootId };
     const shares = new ShareController({ program: async (push) => this.#program(push) });
-    const calls = new HeartbeatController({ endRest: async () => this.#heartbeats?.endRest() });
+    const calls = new HeartbeatController({ beatNow: async () => this.#heartbeats?.beatNow() });
     serveControllers(new ServiceTransport(messenger, id), [shares, calls]);
     return new Promise((resolve, reject) => {
+      const post = (event: AgentEvent): void => {
+        if (event.kind === 'leaseGranted') this.leasedAt = event.sentAt.monotonicMs;
+        if (event.kind === 'tooOld') reject(event.refusal);
+        if (event.kind !== 'registered') return;
+        this.registrations += 1;
+        resolve();
+      };
       this.#heartbeats = new HeartbeatLoop({
         messenger,
         time: systemTime,
@@ -70,12 +78,7 @@ export class SimulatedHost {
           ...this.#programmed,
           ...this.#reports,
         }),
-        onLease: ({ monotonicMs }) => void (this.leasedAt = monotonicMs),
-        onTooOld: (refusal) => reject(refusal),
-        onRegistered: () => {
-          this.registrations += 1;
-          resolve();
-        },
+        mailbox: { post },
       });
       this.#heartbeats.start();
     });

@@ -141,7 +141,7 @@ it('a host that shuts down keeps the addresses of the containers that it removes
   const all = [];
   for (const name of ['a', 'b', 'c']) all.push(await cluster.run(worker, { name }));
   await cluster.wait(2_000);
-  worker.agent!.endpoints.isHostStopping = true;
+  worker.agent!.endpoints.cluster.isHostStopping = true;
   for (const container of all) await cluster.finish(worker.engine.remove(container));
   await cluster.wait(3_000);
   cluster.turnOff(worker);

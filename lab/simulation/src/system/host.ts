@@ -2,13 +2,15 @@
 // and restart, and the machine can reboot.
 
 import {
-  assembleAgent,
-  type Agent,
+  Agent,
+  loadHostState,
+  Mailbox,
   type AgentPorts,
   type LedgerEntry,
   type Names,
   type ProgramReply,
   type ProgramRequest,
+  type StatePorts,
 } from '@skein/agent';
 import { featureNeeds, type Opinion } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
@@ -154,14 +156,15 @@ export class Host implements KernelPlace {
     const { nats, observer } = this.world;
     const messenger = simulatedConversations(nats, { receiver: this.place, time });
     const isConnected = (): boolean => nats.isConnected(this.id);
-    const agent = assembleAgent(
-      this.ports({
+    const state = loadHostState(
+      this.statePorts({
         request: (contract, body, options) => messenger.request(contract, body, options),
         get connected() {
           return isConnected();
         },
       }),
     );
+    const agent = new Agent(state, this.ports());
     this.agent = agent;
     const releaseKept = (id: string): Promise<boolean> => {
       observer.askedToRelease?.(this, id);
@@ -173,23 +176,17 @@ export class Host implements KernelPlace {
     serveControllers(new ServiceTransport(messenger, this.id), [
       new ShareController({ program: (push) => this.program(agent, push) }),
       new HeartbeatController(agent.heartbeats),
-      new TunnelController(agent.tunnel),
+      new TunnelController(state.tunnel),
       new KeptEndpointsController({ releaseKept }),
-      new AgentStatusController({ agent, report: { status } } as never),
+      new AgentStatusController(agent, { status } as never, {} as never, {} as never),
     ]);
     this.startGossip();
     agent.start();
     agent.heartbeats.start();
   }
 
-  protected ports(messenger: AgentPorts['messenger']): AgentPorts {
+  protected statePorts(messenger: StatePorts['messenger']): StatePorts {
     const { time } = this.place;
-    const { hosts, overlay, observer } = this.world;
-    const send = (networkId: string, address: string, bytes: Uint8Array): void => {
-      const to = [...hosts.values()].find(({ probeAddress }) => probeAddress === address)?.id;
-      if (to !== undefined)
-        overlay.send(this.id, to, { from: this.probeAddress, networkId, bytes });
-    };
     const endpoints = {
       read: () => this.ledger && new Map(this.ledger),
       write: (entries: ReadonlyMap<string, LedgerEntry>) => void (this.ledger = new Map(entries)),
@@ -197,22 +194,33 @@ export class Host implements KernelPlace {
     return {
       messenger,
       time,
-      reconcileMs,
+      mailbox: new Mailbox(),
       logger: silentLogger,
       bootId: this.bootId,
       settings: this.settings,
       tunnelPort: 51_830,
-      waitsForManager: false,
       kernel: this.kernel.portFor(time),
+      underlay: { tunnelMtu: 1_440 },
+      files: { tunnel: this.disk, state: this.stateDisk.open(time), endpoints },
+      hasSandbox: (path) => this.kernel.sandboxes.has(path),
+    };
+  }
+
+  protected ports(): AgentPorts {
+    const { hosts, overlay, observer } = this.world;
+    const send = (networkId: string, address: string, bytes: Uint8Array): void => {
+      const to = [...hosts.values()].find(({ probeAddress }) => probeAddress === address)?.id;
+      if (to !== undefined)
+        overlay.send(this.id, to, { from: this.probeAddress, networkId, bytes });
+    };
+    return {
+      reconcileMs,
+      waitsForManager: false,
       watch: this.kernel.watch(),
       names: noNames,
       peers: { send },
       sealing: { seal: (text) => text, open: (text) => text },
-      files: { tunnel: this.disk, state: this.stateDisk.open(time), endpoints },
-      gsoMaxBytes: () => undefined,
-      tunnelMtu: () => 1_440,
       random: () => 0.5,
-      hasSandbox: (path) => this.kernel.sandboxes.has(path),
       registration: () => ({
         name: `host-${this.id}`,
         gossip: this.gossipAddress,
@@ -221,12 +229,15 @@ export class Host implements KernelPlace {
         features,
       }),
       heartbeat: () => ({ features, opinions: this.opinions() }),
-      followers: [
+      listeners: [
         {
           connect: (addresses = []) => this.join(addresses),
+          event: (event) => {
+            if (event.kind === 'repaired')
+              observer.repaired(this, event.repair.kind, event.repair.count);
+          },
         },
       ],
-      onRepair: ({ kind, count }) => observer.repaired(this, kind, count),
     };
   }
 
@@ -252,10 +263,10 @@ export class Host implements KernelPlace {
     this.startAgent();
   }
 
-  private async program({ programmer }: Agent, push: ProgramRequest): Promise<ProgramReply> {
+  private async program({ pushes }: Agent, push: ProgramRequest): Promise<ProgramReply> {
     const { observer, answersEarly } = this.world;
     observer.pushed(this, push);
-    const replying = programmer.program(push);
+    const replying = pushes.program(push);
     if (answersEarly) {
       const { revision: programmed, digest } = push;
       const { id: host, bootId } = this;
@@ -270,9 +281,9 @@ export class Host implements KernelPlace {
   /** Only a host that has the network gets its frames. */
   receiveFrame({ from, networkId, bytes }: PeerFrame): void {
     const { agent } = this;
-    const vni = agent?.current.share.networks.find(({ id }) => id === networkId)?.vni;
+    const vni = agent?.state.current.share.networks.find(({ id }) => id === networkId)?.vni;
     if (agent === null || !this.kernel.networks.includes(`${netnsPrefix}${vni}`)) return;
-    this.place.whenAwake(() => agent.exchange.receive(networkId, from, bytes));
+    this.place.whenAwake(() => agent.state.mailbox.post({ kind: 'frame', networkId, from, bytes }));
   }
 
   receiveGossip(packet: GossipPacket): void {

@@ -2,9 +2,9 @@
 // and repeated.
 
 import { describe, expect, it } from '@jest/globals';
-import { Programmer, type ProgramRequest, type Reconciler } from '@skein/agent';
+import type { Agent, ProgramRequest } from '@skein/agent';
+import { bareAgent } from '@skein/agent/test';
 import { jsonBytes, SkeinError, type Share } from '@skein/contracts';
-import { silentLogger } from '@skein/messaging';
 import { agentPrograms } from '@skein/registry';
 import { digestOf } from '@skein/share';
 import { systemTime } from '@skein/machine';
@@ -45,30 +45,17 @@ const push = {
   share,
 } as const;
 
-function agent(): Programmer {
-  const reconciler = {
-    isComplete: true,
-    faults: [],
-    forbidden: { isEnding: false },
-    program: () => Promise.resolve([]),
-  };
-  const programmer = new Programmer({
-    hostId: 'h1',
-    bootId: 'b1',
-    reconcileMs: 60_000,
-    onRepair: () => undefined,
-    reconciler: reconciler as unknown as Reconciler,
-    time: { ...systemTime, after: () => () => undefined },
-    logger: silentLogger,
-  });
-  programmer.registered();
-  return programmer;
+function startAgent(): Agent {
+  const time = { ...systemTime, after: () => () => undefined };
+  const agent = bareAgent(time, 60_000, { program: () => Promise.resolve() });
+  agent.pushes.open();
+  return agent;
 }
 
 describe('a share of 50,000 endpoints and 10,000 services', () => {
   it('arrives complete in messages of 1 MiB, though messages are repeated and the agent restarts', async () => {
     const random = new Random(7);
-    let programmer = agent();
+    let agent = startAgent();
     let sent = 0;
     const request = async (_: unknown, body: ProgramRequest): Promise<unknown> => {
       const bytes = jsonBytes(body);
@@ -76,16 +63,16 @@ describe('a share of 50,000 endpoints and 10,000 services', () => {
       if (bytes > maxBytes) throw new SkeinError('payload_too_large', 'Too large', { facts });
       sent += 1;
       // The agent restarts halfway and has lost the parts that it had.
-      if (sent === 10) programmer = agent();
-      const reply = programmer.program(body);
-      return random.chance(0.2) ? programmer.program(body) : reply;
+      if (sent === 10) agent = startAgent();
+      const reply = agent.pushes.program(body);
+      return random.chance(0.2) ? agent.pushes.program(body) : reply;
     };
     const program = agentPrograms({ request: request as never }, systemTime);
     const { programmed, digest } = await program('h1', push);
     expect({ programmed, digest }).toEqual({ programmed: 5, digest: push.digest });
-    expect(programmer.share.endpoints).toHaveLength(50_000);
-    expect(programmer.share.services).toHaveLength(10_000);
+    expect(agent.state.share().endpoints).toHaveLength(50_000);
+    expect(agent.state.share().services).toHaveLength(10_000);
     expect(sent).toBeGreaterThan(20);
-    programmer.stop();
+    agent.stop();
   });
 });

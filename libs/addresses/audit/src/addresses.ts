@@ -10,6 +10,7 @@ import {
   macFromIpv4,
   parsePrefixedAddress,
   sortableAddress,
+  withoutPrefix,
   type Address,
 } from '@skein/ip';
 import type { AuditedNetwork, AuditState } from './audit-state';
@@ -356,5 +357,5 @@ function textOf({ addresses }: EndpointRecord, sortable: string): string {
     const parsed = parsePrefixedAddress(text);
     return parsed.ok && sortableAddress(parsed.value.address) === sortable;
   });
-  return found?.split('/')[0] ?? sortable;
+  return withoutPrefix(found ?? sortable);
 }

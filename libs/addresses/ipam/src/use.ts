@@ -1,7 +1,14 @@
 // Commits what a host uses its addresses for: a container that runs, or one that has stopped.
 // Invariant (P1): the addresses stay with their host, and are never free in between.
 
-import { macFromIpv4, parseAddress, parseMac, sortableAddress, type Address } from '@skein/ip';
+import {
+  macFromIpv4,
+  parseAddress,
+  parseMac,
+  sortableAddress,
+  withoutPrefix,
+  type Address,
+} from '@skein/ip';
 import { floatingAddressesOf } from '@skein/share';
 import { heldRecord, ipv4FromMac, staticAddress } from './allocate';
 import { takeNames } from './attach';
@@ -48,7 +55,7 @@ export function use(
 
 /** Undefined unless the text is an address of the network, with the length of its subnet. */
 function addressIn(view: NetworkView, text: string): Address | undefined {
-  const parsed = parseAddress(text.replace(/\/.*/, ''));
+  const parsed = parseAddress(withoutPrefix(text));
   const isValid = parsed.ok && view.poolOf(parsed.value)?.withPrefix(parsed.value) === text;
   return isValid ? parsed.value : undefined;
 }

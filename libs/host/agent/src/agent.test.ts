@@ -3,10 +3,10 @@
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { Share } from '@skein/contracts';
-import { silentLogger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
 import type { Time } from '@skein/basics';
-import { Programmer } from './programmer';
+import { bareAgent } from '../test/bare-agent';
+import type { Agent } from './agent';
 import type { Reconciler } from './kernel/reconciler';
 
 const reconcileMs = 2_000;
@@ -23,7 +23,7 @@ let lookMs: number;
 /** What a check finds if pushes have outdated it. Undefined: there is nothing to read. */
 let suspects: (() => string[]) | undefined;
 let repaired: number;
-let programmer: Programmer;
+let agent: Agent;
 /** Whether a request is answered when a share arrives. */
 let isAwaited: boolean;
 let soon: (() => void)[];
@@ -39,6 +39,7 @@ const after: Time['after'] = (ms, action) => {
 const turn = () => new Promise<void>((resolve) => void setImmediate(resolve));
 
 async function pass(ms: number): Promise<void> {
+  await turn();
   const end = now + ms;
   for (;;) {
     const next = timers.toSorted((one, other) => one.at - other.at)[0];
@@ -54,7 +55,7 @@ async function pass(ms: number): Promise<void> {
 const push = (pushed = share) => {
   revision += 1;
   const digest = digestOf(pushed);
-  return programmer.program({
+  return agent.pushes.program({
     kind: 'snapshot',
     knowsPolicies: true,
     revision,
@@ -71,9 +72,7 @@ function start(): void {
   programmed = repaired = 0;
   suspects = undefined;
   isAwaited = false;
-  const reconciler = {
-    faults: [],
-    forbidden: { isEnding: false },
+  const reconciler: Partial<Reconciler> = {
     programChanges: async () => false,
     program: () => {
       programmed += 1;
@@ -87,38 +86,32 @@ function start(): void {
     suspectsIn: () => new Set(suspects?.()),
     repair: async () => ((repaired += 1), []),
   };
-  programmer = new Programmer({
-    hostId: 'h1',
-    bootId: 'b1',
+  const clock = { after, monotonicMs: () => now, wallMs: () => now };
+  agent = bareAgent(
+    { ...clock, soon: (action) => void soon.push(action) },
     reconcileMs,
-    reconciler: reconciler as unknown as Reconciler,
-    time: {
-      after,
-      monotonicMs: () => now,
-      wallMs: () => now,
-      soon: (action) => void soon.push(action),
-    },
-    onTaken: () => isAwaited,
-    onRepair: () => undefined,
-    logger: silentLogger,
-  });
+    reconciler,
+  );
+  agent.endpoints.attaches.shareChanged = () => isAwaited;
 }
 
 beforeEach(() => {
   start();
-  programmer.registered();
+  agent.pushes.open();
 });
 
 describe('a restarted agent', () => {
   beforeEach(start);
 
   it('avoids lost hosts only once it has a share, and after the push that it programs', async () => {
-    programmer.avoid(new Set(['h2']));
+    agent.state.mailbox.post({ kind: 'hostsLost', hosts: new Set(['h2']) });
+    await turn();
     expect(programmed).toBe(0);
-    programmer.registered();
+    agent.pushes.open();
     programMs = 10;
     void push();
-    programmer.avoid(new Set());
+    await turn();
+    agent.state.mailbox.post({ kind: 'hostsLost', hosts: new Set() });
     await pass(9);
     expect(programmed).toBe(1);
     await pass(20);
@@ -129,7 +122,7 @@ describe('a restarted agent', () => {
     const [stale, fresh] = [push(), push()];
     await pass(1);
     expect(programmed).toBe(0);
-    programmer.registered(2);
+    agent.pushes.open(2);
     await turn();
     await pass(1);
     expect(await stale).toMatchObject({ snapshotWanted: true, programmed: 0 });
@@ -144,14 +137,14 @@ describe('a restarted agent', () => {
   });
 
   it('withdraws its endpoints without a registration', async () => {
-    await Promise.all([programmer.withdraw(new Error('removed')), pass(1)]);
+    await Promise.all([agent.pushes.withdraw(new Error('removed')), pass(1)]);
     expect(programmed).toBe(1);
   });
 
   it('refuses pushes after a dismissal, until it has registered again', async () => {
-    await Promise.all([programmer.withdraw(new Error('removed')), pass(1)]);
+    await Promise.all([agent.pushes.withdraw(new Error('removed')), pass(1)]);
     await expect(Promise.race([push(), turn()])).rejects.toThrow('removed');
-    programmer.registered();
+    agent.pushes.open();
     const [reply] = await Promise.all([push(), pass(1)]);
     expect(reply.snapshotWanted).toBe(false);
   });
@@ -253,7 +246,7 @@ describe('the check for drift', () => {
   it('stops with the agent', async () => {
     void push();
     await pass(reconcileMs);
-    programmer.stop();
+    agent.stop();
     void push();
     await pass(5 * reconcileMs);
     expect(looks).toHaveLength(1);

@@ -1,378 +1,184 @@
-// Puts a host's agent together. The service and the simulation both call this, and differ only in the ports. The agent needs no manager to
-// start, and none to go on (P12).
+// A host's agent is an actor: its parts post events to one mailbox, and `#handle` says what each
+// event causes. No handler waits. Work on the kernel goes to `Steps`, which does it in order.
 //
-// A share comes from a push of the registry or from the saved state. Then, in this order:
-//
-// 1. `saved` writes it to the disk.
-// 2. `own` and `heard` correct it with the newer uses of this host and of the others.
-// 3. `endpoints` answers the runtime that waits for an address, and the followers are told with `taken`.
-// 4. The ledgers and the followers get it with `share`.
-// 5. `tunnel` plans for its peers, and `reconciler` programs the kernel and the names.
-// 6. The guards of fenced networks are opened, and the followers are told with `programmed`.
-// 7. `exchange` tells the other hosts if no manager does. Only now is the push confirmed.
+// The service and the simulation both run this class, and differ only in the ports. The agent needs
+// no manager to start, and none to go on (P12).
 
-import type { Time } from '@skein/basics';
-import type { AgentFault, Run, SkeinError } from '@skein/contracts';
-import type { KernelLimits, OverlaySettings } from '@skein/dataplane';
-import type { Kernel } from '@skein/kernel';
-import type { Logger, Messenger } from '@skein/messaging';
-import { hashText, hashToHex, isOfRuntime } from '@skein/share';
-import { CurrentShare } from './share/current-share';
-import type { Repair } from './kernel/repairs';
-import { HeartbeatLoop, type HeartbeatLoopOptions } from './managers/heartbeat-loop';
-import { heldOnHost } from './containers/held-on-host';
-import { LateRuns } from './managers/late-runs';
-import { ManagerLink } from './managers/manager-link';
-import { EndpointLedger, type LedgerStorage } from './share/endpoint-ledger';
-import { LeaseGuard } from './kernel/lease-guard';
+import type { PageRequest, SkeinError } from '@skein/contracts';
 import { HostEndpoints } from './containers/host-endpoints';
-import { stoppedItem } from './share/own-endpoint';
-import { OwnUses } from './share/own-uses';
-import { UseReports } from './managers/use-reports';
-import { HeardUses } from './share/heard-uses';
-import { StatementExchange, type PeerLink, type Sealing } from './peers/statement-exchange';
-import type { BridgeGuardSource, ChangeWatch, Names } from './ports';
-import { Programmer } from './programmer';
+import type { HostState } from './host-state';
+import { DriftCheck } from './kernel/drift-check';
 import { Reconciler } from './kernel/reconciler';
-import { withRegistryProtocol } from './older/registry-protocol';
-import { SavedStart, savedUses } from './saved/saved-start';
-import { SavedState, type StateFile } from './saved/saved-state';
-import { RevivedHosts } from './share/revived-hosts';
-import { ServiceLedger, type ServiceStorage } from './share/service-ledger';
-import { ShareIntake, type ShareChanges } from './share/share-intake';
-import { Tunnel, type TunnelStorage } from './tunnel/tunnel';
+import type { AgentEvent } from './mailbox';
+import { HeartbeatLoop } from './managers/heartbeat-loop';
+import { HostStatus } from './managers/host-status';
+import { LateRuns } from './managers/late-runs';
+import { PushGate } from './managers/push-gate';
+import { UseReports } from './managers/use-reports';
+import { OlderRegistry } from './older/older-registry';
+import { StatementExchange } from './peers/statement-exchange';
+import type { AgentPorts, Listener } from './ports';
+import { SavedStart } from './saved/saved-start';
+import { stoppedItem } from './share/own-endpoint';
+import { Steps } from './steps';
 
-/** A part of the host outside this library. `changes` is null if not only endpoints, services and rules have changed. */
-export interface Follower {
-  /** The host has a share, or the registry has answered. `gossip` has the addresses of other hosts if the registry has named them. */
-  connect?(gossip?: readonly string[]): void;
-  taken?(changes: ShareChanges | null): void;
-  share?(changes: ShareChanges | null): void;
-  /** Awaited before a change of this host's own endpoints is confirmed. */
-  programmed?(): Promise<unknown> | undefined;
-  /** The registry answers again after an outage. */
-  resume?(): void;
-  /** The store was restored, and may lack what this host has sent. */
-  restored?(): void;
-  faults?(): readonly AgentFault[];
-}
+export class Agent {
+  readonly reconciler: Reconciler;
+  readonly status: HostStatus;
+  readonly pushes: PushGate;
+  readonly heartbeats: HeartbeatLoop;
+  readonly endpoints: HostEndpoints;
+  readonly #listeners: readonly Listener[];
+  readonly #drift: DriftCheck;
+  readonly #reports: UseReports;
+  readonly #runs: LateRuns;
+  readonly #savedStart: SavedStart;
+  readonly #exchange: StatementExchange;
+  readonly #steps: Steps;
 
-type Registration = ReturnType<HeartbeatLoopOptions['registration']>;
-type Heartbeat = ReturnType<HeartbeatLoopOptions['heartbeat']>;
+  /** Each part gets only parts that are built before it. Nothing runs before `start` is called. */
+  constructor(
+    readonly state: HostState,
+    ports: AgentPorts,
+  ) {
+    const { hostId, bootId, settings, files, loaded, tunnel, ledger } = state;
+    const base = { ...state, ...ports };
+    this.#listeners = ports.listeners;
 
-export interface AgentPorts extends Pick<
-  HeartbeatLoopOptions,
-  'onDismissed' | 'onEnrolment' | 'onManagers'
-> {
-  readonly bootId: string;
-  readonly settings: OverlaySettings;
-  readonly reconcileMs: number;
-  readonly tunnelPort: number;
-  /** After a boot, the host starts nothing until a manager answers. */
-  readonly waitsForManager: boolean;
-  /** Rejects with `unavailable` while NATS is not connected. */
-  readonly messenger: Pick<Messenger, 'request' | 'connected'>;
-  readonly kernel: Kernel;
-  readonly watch: ChangeWatch;
-  readonly names: Names;
-  readonly dockerBridge?: BridgeGuardSource;
-  readonly peers: PeerLink;
-  readonly sealing: Sealing;
-  readonly gsoMaxBytes: () => number | undefined;
-  readonly openBridges?: () => readonly string[];
-  readonly kernelLimits?: () => KernelLimits;
-  readonly tunnelMtu: () => number;
-  /** If a file is absent, its content is lost when the agent ends. */
-  readonly files: {
-    readonly tunnel: TunnelStorage;
-    readonly state?: StateFile | undefined;
-    readonly endpoints?: LedgerStorage | undefined;
-    readonly services?: ServiceStorage | undefined;
-    readonly runs?: LedgerStorage<Run> | undefined;
-  };
-  readonly hasSandbox: (netns: string) => boolean;
-  readonly registration: () => Omit<Registration, 'id' | 'bootId' | 'vtep'>;
-  readonly onRegistered?: HeartbeatLoopOptions['onRegistered'];
-  readonly heartbeat: () => Omit<
-    Heartbeat,
-    'host' | 'bootId' | 'programmed' | 'digest' | 'repairs'
-  >;
-  readonly followers: readonly Follower[];
-  readonly onRepair: (repair: Repair) => void;
-  readonly onHandshakes?: (() => void) | undefined;
-  /** Returns a number in [0, 1). Default: `Math.random`. */
-  readonly random?: (() => number) | undefined;
-  readonly time: Time;
-  readonly logger: Logger;
-}
+    // The kernel.
+    const reconciler = (this.reconciler = new Reconciler(base));
+    const drift = (this.#drift = new DriftCheck({ ...base, reconciler }));
 
-export type Agent = ReturnType<typeof assembleAgent>;
+    // The managers.
+    const reports = (this.#reports = new UseReports({ ...base, older: new OlderRegistry(base) }));
+    const faultSources = [...ports.listeners, tunnel, ledger, reports];
+    const status = (this.status = new HostStatus({ ...base, reconciler, faultSources }));
+    const pushes = (this.pushes = new PushGate({ ...base, status }));
+    const heartbeats = (this.heartbeats = new HeartbeatLoop({
+      ...base,
+      registration: () => ({ id: hostId, bootId, vtep: settings.vtep, ...ports.registration() }),
+      heartbeat: () => ({ ...status.heartbeat, ...ports.heartbeat() }),
+      needsLease: () => reconciler.guarded.length > 0,
+    }));
+    this.#runs = new LateRuns({ ...base, saved: loaded?.own ?? [], storage: files.runs });
+    const savedStart = (this.#savedStart = new SavedStart(base));
 
-/** Uses only the file ports. Nothing else runs before `start` is called. */
-export function assembleAgent(ports: AgentPorts) {
-  const { bootId, settings, kernel, files, followers, time, logger } = ports;
-  const messenger = withRegistryProtocol(ports.messenger);
-  const { self: hostId, netnsPrefix } = settings;
-  const common = { hostId, bootId, messenger, kernel, time, logger };
+    // The other hosts, and the containers.
+    const exchange = (this.#exchange = new StatementExchange({ ...base, heartbeats }));
+    const parts = { ...base, reports, status, heartbeats, savedStart, exchange };
+    const endpoints = (this.endpoints = new HostEndpoints(parts));
 
-  // The share, and what corrects it.
-  const committed = new ShareIntake((share) => tunnel.guard(share));
-  const saved: SavedState = new SavedState({
-    ...common,
-    file: files.state,
-    current: () => ({
-      share: committed.received,
-      own: own.records,
-      heard: heard.all,
-      aloneSince: link.aloneSince,
-    }),
-  });
-  const ledger: EndpointLedger = new EndpointLedger({
-    hostId,
-    isOfRuntime,
-    hasSandbox: ports.hasSandbox,
-    storage: files.endpoints,
-    share: () => current.share,
-    stopped: () => own.idle.map((use) => stoppedItem(use, hostId)),
-    onRestored: () => {
-      for (const follower of followers) follower.restored?.();
-    },
-  });
-  const program = (): void => void programmer.refresh();
-  const own: OwnUses = new OwnUses({
-    hostId,
-    committed,
-    program,
-    writer: hashToHex(hashText(`${bootId} ${time.wallMs()} ${time.monotonicMs()}`)).slice(0, 8),
-    saved: savedUses(saved.loaded, ledger.programmedIds),
-    hasRebooted: saved.loaded?.hasRebooted === true,
-    isOnItsWay: (key) => !reports.isOverdue(key),
-    save: (key, use) => saved.note({ key, own: use }),
-    onStep: (key, isReportDue) => {
-      reports.stepped(key, isReportDue);
-      runs.stepped(key);
-    },
-  });
-  const heard: HeardUses = new HeardUses({
-    committed,
-    saved: saved.loaded?.heard ?? [],
-    save: (key, use) => saved.note({ key, heard: use }),
-  });
-  const revived = new RevivedHosts(committed, time, program);
-  const current = new CurrentShare(committed, [saved, own, heard, revived]);
-
-  // The kernel.
-  const reconciler: Reconciler = new Reconciler({
-    ...common,
-    settings,
-    watch: ports.watch,
-    names: ports.names,
-    dockerBridge: ports.dockerBridge,
-    gsoMaxBytes: ports.gsoMaxBytes,
-    openBridges: ports.openBridges,
-    kernelLimits: ports.kernelLimits,
-    renewGuards: () => guard.reopen(),
-  });
-  const guard = new LeaseGuard({ ...common, guarded: () => reconciler.guarded });
-  const tunnel: Tunnel = new Tunnel({
-    ...common,
-    netnsPrefix,
-    port: ports.tunnelPort,
-    storage: files.tunnel,
-    mtu: ports.tunnelMtu,
-    hasOutdatedRows: () => reconciler.hasOutdatedRows,
-    onPlan: () => programmer.replan(),
-    onHandshakes: ports.onHandshakes,
-  });
-  const services = new ServiceLedger(files.services, () => current.share);
-  const programmer: Programmer = new Programmer({
-    ...common,
-    reconcileMs: ports.reconcileMs,
-    current,
-    saved,
-    reconciler,
-    tunnel,
-    admits: (share) => own.admits(share),
-    onTaken: (changes) => {
-      link.update();
-      reports.waiters.check();
-      for (const follower of followers) follower.taken?.(changes);
-      return endpoints.attaches.shareChanged();
-    },
-    onShare: (changes, isPushed) => {
-      ledger.follow(changes?.endpoints ?? null, isPushed);
-      services.follow(changes?.services ?? null);
-      for (const follower of followers) follower.share?.(changes);
-    },
-    onProgrammed: async () => {
-      await heartbeats.programmed();
-      await guard.refresh();
-      await Promise.all(followers.map(async (follower) => follower.programmed?.()));
-    },
-    onDone: () => exchange.programmed(),
-    onRepair: ports.onRepair,
-    onGuardRepaired: () => guard.reopen(),
-    hostFaults: () => [
-      ...followers.flatMap((follower) => follower.faults?.() ?? []),
-      ...tunnel.faults,
-      ...ledger.faults(),
-      ...reports.faults,
-    ],
-  });
-
-  // The managers.
-  const heartbeats: HeartbeatLoop = new HeartbeatLoop({
-    ...common,
-    registration: () => ({ id: hostId, bootId, vtep: settings.vtep, ...ports.registration() }),
-    heartbeat: () => ({
-      host: hostId,
-      bootId,
-      programmed: programmer.programmed.revision,
-      digest: programmer.programmed.digest,
-      repairs: programmer.repairs,
-      ...programmer.listedFaults,
-      ...ports.heartbeat(),
-    }),
-    onRegistered: (reply) => {
-      const { peers, minRevision } = reply;
-      ports.onRegistered?.(reply);
-      programmer.registered(minRevision);
-      connect(peers.map(({ gossip }) => gossip));
-    },
-    onAnswer: () => {
-      if (link.answered()) for (const follower of followers) follower.resume?.();
-    },
-    onTurn: () => link.update(),
-    onDismissed: (refusal) => {
-      ports.onDismissed?.(refusal);
-      withdraw(refusal);
-    },
-    onTooOld: (refusal) => programmer.refusePushes(refusal),
-    onEnrolment: ports.onEnrolment,
-    onManagers: ports.onManagers,
-    needsLease: () => reconciler.guarded.length > 0,
-    onLease: (sentAt, leaseMs) => void guard.granted(sentAt, leaseMs),
-  });
-  const link: ManagerLink = new ManagerLink({
-    time,
-    aloneSince: saved.loaded?.aloneSince,
-    isAnswered: () => ports.messenger.connected && heartbeats.isAnswered && committed.revision > 0,
-    ask: () => void heartbeats.endRest(),
-    onChange: () => {
-      saved.note({ aloneSince: link.aloneSince ?? null });
-      reports.waiters.check();
-      runs.check();
-      if (own.aheadKeys.size > 0) program();
-      else exchange.changed();
-    },
-  });
-  const reports: UseReports = new UseReports({
-    ...common,
-    own,
-    link,
-    revision: () => committed.revision,
-    onOverdue: () => {
-      runs.check();
-      program();
-    },
-  });
-  const runs: LateRuns = new LateRuns({
-    ...common,
-    own,
-    link,
-    saved: saved.loaded?.own ?? [],
-    storage: files.runs,
-    isOverdue: (key) => reports.isOverdue(key),
-  });
-
-  // The other hosts, and the container runtimes.
-  const exchange: StatementExchange = new StatementExchange({
-    ...common,
-    current,
-    own,
-    heard,
-    revived,
-    link,
-    peers: ports.peers,
-    sealing: ports.sealing,
-    isOverdue: (key) => reports.isOverdue(key),
-    isHeldBack: () => heartbeats.isHeldBack,
-    program: () => programmer.refresh(),
-  });
-  const endpoints: HostEndpoints = new HostEndpoints({
-    ...common,
-    programmer,
-    link,
-    own,
-    reports,
-    exchange,
-    isShareKnown: () => committed.isKnown,
-    isShareSaved: () => committed.isKnown && committed.revision === 0,
-    isDrained: () => heartbeats.isDrained,
-    savedStartMs: () => savedStart.withinMs,
-    random: ports.random,
-    onDetach: (id) => ledger.release(id),
-  });
-  const savedStart: SavedStart = new SavedStart({
-    time,
-    logger,
-    saved,
-    committed,
-    waitsForManager: ports.waitsForManager,
-    programmedIds: ledger.programmedIds,
-    isConnected: () => ports.messenger.connected,
-    run: async () => {
-      link.goAlone();
-      await programmer.refresh();
-      connect();
-    },
-  });
-
-  function connect(gossip?: readonly string[]): void {
-    endpoints.cluster.connect();
-    for (const follower of followers) follower.connect?.(gossip);
+    this.#steps = new Steps({ ...parts, reconciler, drift, pushes, endpoints });
+    state.mailbox.open((event) => this.#handle(event));
   }
 
-  function withdraw(refusal: SkeinError): void {
-    // Lets the runtimes' calls fail with the reason, instead of a timeout.
-    connect([]);
-    programmer.withdraw(refusal).catch((thrown: unknown) => {
-      logger.error({ fault: String(thrown) }, 'failed to remove the networks of this host');
+  /** Gives a manager a moment to answer, and then runs from the saved state. */
+  start(): void {
+    this.#savedStart.start();
+  }
+
+  /** Invariant (P1): a restored store also learns what the host may use from its saved state. */
+  async reportEndpoints(page: PageRequest): Promise<ReturnType<HostState['ledger']['report']>> {
+    const { hostId, own, ledger } = this.state;
+    await this.#savedStart.now();
+    const stopped = own.idle.map((use) => stoppedItem(use, hostId));
+    return ledger.report(page, stopped);
+  }
+
+  /** The cluster does not know this host's key. So what an earlier boot has saved must not run. */
+  disown(refusal: SkeinError): void {
+    const { loaded, saved } = this.state;
+    this.heartbeats.noteTrouble(refusal);
+    if (loaded !== undefined && !saved.isConfirmed) this.#removeNetworks(refusal);
+  }
+
+  /** Resolves when no new connection goes to this host's containers, or through this host. */
+  async withdrawHost(): Promise<void> {
+    this.endpoints.cluster.isHostStopping = true;
+    this.reconciler.arePortsClosed = true;
+    await Promise.all([this.endpoints.withdraw(() => true), this.state.mailbox.program(true)]);
+  }
+
+  /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
+  stop(): void {
+    const { link, revived, tunnel } = this.state;
+    const managers = [this.#savedStart, this.heartbeats, link, this.#reports, this.#runs];
+    for (const part of [...managers, this.#exchange, revived, tunnel, this.#steps, this.#drift])
+      part.stop();
+  }
+
+  #handle(event: AgentEvent): void {
+    const { mailbox, saved, link, own, waiters } = this.state;
+    for (const listener of this.#listeners) listener.event?.(event);
+    switch (event.kind) {
+      case 'push':
+      case 'program':
+      case 'checkDue':
+      case 'kernelRead':
+        return this.#steps.add(event);
+      case 'hostsLost':
+        this.reconciler.lostHosts = event.hosts;
+        return mailbox.post({ kind: 'program', isWhole: true });
+      case 'save':
+        return saved.note(event.change);
+      case 'use':
+        this.#reports.stepped(event.key, event.isReportDue);
+        return this.#runs.stepped(event.key);
+      case 'reportOverdue':
+        // A quiet host learns only from a heartbeat whether the managers are gone.
+        void this.heartbeats.beatNow();
+        this.#runs.check();
+        return mailbox.post({ kind: 'program' });
+      case 'frame':
+        return this.#exchange.receive(event.networkId, event.from, event.bytes);
+      case 'registrationChanged':
+        return this.heartbeats.renew();
+      case 'registered':
+        this.pushes.open(event.reply.minRevision);
+        return this.#connect(event.reply.peers.map(({ gossip }) => gossip));
+      case 'savedStarted':
+        return this.#connect();
+      case 'heartbeatEnded':
+        if (event.isAnswered && link.answered())
+          for (const listener of this.#listeners) listener.resume?.();
+        return this.#steps.updateLink();
+      case 'natsChanged':
+        return this.#steps.updateLink();
+      case 'linkChanged':
+        saved.note({ aloneSince: link.aloneSince ?? null });
+        waiters.check();
+        this.#runs.check();
+        if (own.aheadKeys.size === 0) return this.#exchange.changed();
+        return mailbox.post({ kind: 'program' });
+      case 'leaseGranted':
+        return void this.reconciler.guard.granted(event.sentAt, event.leaseMs);
+      case 'tooOld':
+        return this.pushes.close(event.refusal);
+      case 'dismissed':
+        return this.#removeNetworks(event.refusal);
+      case 'displaced':
+        // Two agents with one key would share the pushes, and take each other's tunnels.
+        return this.stop();
+      case 'managersListed':
+      case 'enrolmentChanged':
+      case 'handshakesRead':
+      case 'repaired':
+        // These concern only the listeners.
+        return;
+    }
+  }
+
+  #connect(gossip?: readonly string[]): void {
+    this.endpoints.cluster.connect();
+    for (const listener of this.#listeners) listener.connect?.(gossip);
+  }
+
+  #removeNetworks(refusal: SkeinError): void {
+    // The runtimes' calls then fail with the reason, instead of a timeout.
+    this.#connect([]);
+    this.pushes.withdraw(refusal).catch((thrown: unknown) => {
+      const facts = { fault: String(thrown) };
+      this.state.logger.error(facts, 'failed to remove the networks of this host');
     });
   }
-
-  return {
-    current,
-    programmer,
-    reconciler,
-    tunnel,
-    heartbeats,
-    link,
-    exchange,
-    endpoints,
-    services,
-    held: () => heldOnHost(hostId, current.share, own.stopped),
-    /** Gives a manager a moment to answer, and then runs from the saved state. The caller starts `heartbeats` when NATS is connected. */
-    start: (): void => savedStart.start(),
-    /** Reports this host's endpoints to a restored store. A host that will run from its saved state must report what it may use (P1). */
-    reportEndpoints: async (page: Parameters<EndpointLedger['report']>[0]) => {
-      await savedStart.now();
-      return ledger.report(page);
-    },
-    /** The cluster does not know this host's key. What an earlier boot has saved must not run then, since the host may have been removed. */
-    disown: (refusal: SkeinError): void => {
-      heartbeats.noteTrouble(refusal);
-      if (saved.loaded !== undefined && !saved.isConfirmed) withdraw(refusal);
-    },
-    /** The first step of a shutdown. Resolves when no new connection goes to this host's containers, or through this host. */
-    withdrawHost: async (): Promise<void> => {
-      endpoints.isHostStopping = true;
-      await Promise.all([endpoints.withdraw(() => true), programmer.closePorts()]);
-    },
-    /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
-    stop: (): void => {
-      const parts = [savedStart, heartbeats, link, reports, exchange, revived, programmer, tunnel];
-      for (const part of [...parts, runs]) part.stop();
-    },
-  };
 }

@@ -1,8 +1,10 @@
 // For tests of a runtime's plugin: the host's endpoints, with a registry whose answers are given. The host keeps no addresses.
 
-import type { Time } from '@skein/basics';
+import { Waiters, type Time } from '@skein/basics';
 import type { AgentFault, Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
+import { Mailbox } from '../src/mailbox';
+import { OlderRegistry } from '../src/older/older-registry';
 import { ManagerLink } from '../src/managers/manager-link';
 import { HostEndpoints } from '../src/containers/host-endpoints';
 import type { OwnEndpoint } from '../src/share/own-endpoint';
@@ -20,6 +22,8 @@ export interface GivenRegistry {
   readonly saved?: readonly OwnEndpoint[];
 }
 
+export { bareAgent } from './bare-agent';
+
 const nothing = (): undefined => undefined;
 
 /** The host is `h1`. It has not reached the cluster until `endpoints.cluster.connect` is called. */
@@ -32,50 +36,34 @@ export function withGivenRegistry(given: GivenRegistry): {
   const { time, share = () => ({ networks: [], endpoints: [] }), faults = () => [] } = given;
   const messenger = { request: given.request } as Messenger;
   const common = { hostId: 'h1', bootId: 'boot', messenger, time, logger: silentLogger };
-  const callbacks = {
-    ask: nothing,
-    save: nothing,
-    onChange: nothing,
-    program: nothing,
-    onStep: nothing,
-  };
-  const link = new ManagerLink({
-    ...callbacks,
-    time,
-    aloneSince: undefined,
-    isAnswered: () => true,
-  });
-  link.update();
-  const committed = new ShareIntake((each) => each);
-  const own = new OwnUses({
-    ...common,
-    ...callbacks,
-    committed,
-    saved: given.saved ?? [],
-    writer: 'test',
-    hasRebooted: false,
-    isOnItsWay: () => true,
-  });
+  const mailbox = new Mailbox();
+  const link = new ManagerLink({ time, mailbox, aloneSince: undefined });
+  link.update(true);
+  const committed = new ShareIntake();
+  const state = { ...common, mailbox, link, committed, waiters: new Waiters(time) };
+  const saved = given.saved ?? [];
+  const own = new OwnUses({ ...state, saved, writer: 'test', hasRebooted: false });
   const endpoints = new HostEndpoints({
-    ...common,
-    link,
+    ...state,
     own,
-    reports: new UseReports({ ...common, own, link, revision: () => 0, onOverdue: nothing }),
-    programmer: {
+    reports: new UseReports({ ...state, own, older: new OlderRegistry({ ...state, own }) }),
+    committed: { isKnown: given.saved === undefined, revision: 1 },
+    current: {
       get share() {
         return share() as Share;
       },
+      endpoint: nothing,
+    },
+    status: {
       get faults() {
         return faults() as AgentFault[];
       },
-      endpoint: nothing,
-      refresh: () => Promise.resolve(),
     },
+    mailbox: { program: () => Promise.resolve() },
     exchange: { told: () => Promise.resolve() },
-    isShareKnown: () => given.saved === undefined,
-    isShareSaved: () => false,
-    savedStartMs: () => 0,
-    onDetach: nothing,
+    heartbeats: { isDrained: false },
+    savedStart: { withinMs: 0 },
+    ledger: { release: nothing },
   });
   return { endpoints, link, own, committed };
 }

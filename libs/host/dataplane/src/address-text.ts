@@ -1,6 +1,6 @@
 // Addresses in the canonical text in which the kernel's objects are compared.
 
-import { address, addressBytes, addressFromBytes, formatAddress } from '@skein/ip';
+import { address, addressBytes, addressFromBytes, formatAddress, withoutPrefix } from '@skein/ip';
 
 /** IPv4 addresses have only one textual form, so most need no parsing. */
 export function canonical(text: string): string {
@@ -9,13 +9,13 @@ export function canonical(text: string): string {
 
 export const isIpv6 = (text: string): boolean => text.includes(':');
 
-/** Without its prefix length. */
-export function bareAddress(text: string): string {
-  return canonical(text.slice(0, text.indexOf('/')));
+/** Takes an address with its prefix length, and returns only the address. */
+export function canonicalAddress(text: string): string {
+  return canonical(withoutPrefix(text));
 }
 
 export function withPrefixLength(text: string): string {
-  return `${bareAddress(text)}${text.slice(text.indexOf('/'))}`;
+  return `${canonicalAddress(text)}${text.slice(text.indexOf('/'))}`;
 }
 
 /** Its bytes in hexadecimal. */

@@ -1,6 +1,6 @@
 // What a host's kernel should hold for its share: the features that features.ts lists, as pure functions that return the objects of libs/host/kernel.
 
-export { bareAddress } from './address-text';
+export { canonicalAddress } from './address-text';
 export { slotsOf } from './services/backend-slots';
 export { DesiredState, type EndpointChange, type ServiceChange } from './desired-state';
 export { entriesOf } from './services/entry-plan';

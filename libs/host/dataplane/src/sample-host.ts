@@ -3,7 +3,7 @@
 
 import { isFirewall, nftScript, type Change } from '@skein/kernel';
 import { hasPolicy, parseRule, usesTunnel } from '@skein/share';
-import { bareAddress } from './address-text';
+import { canonicalAddress } from './address-text';
 import { DesiredState } from './desired-state';
 import { guardedNetworks, guardRenewal } from './overlay/fencing';
 import type {
@@ -91,7 +91,7 @@ const serviceOf = (
     host,
     mac,
     selectors,
-    addresses: addresses.map(bareAddress),
+    addresses: addresses.map(canonicalAddress),
     state: 'serving',
   })),
 });

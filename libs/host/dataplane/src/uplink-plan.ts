@@ -8,6 +8,7 @@ import {
   contains,
   formatAddress,
   parseAddress,
+  withoutPrefix,
 } from '@skein/ip';
 import { hostLinkPrefix, type Family } from '@skein/kernel';
 import { hasPolicy } from '@skein/share';
@@ -79,7 +80,7 @@ export function uplinkOf(network: OverlayNetwork, { vtep }: Pick<OverlaySettings
   // Containers see `outer` as the address of the host, so it differs between hosts.
   const first = ((network.vni + hostNumber(vtep)) % 2 ** 24) * 2;
   const addressAt = (family: Family, offset: number): string => {
-    const bytes = Uint8Array.from(addressBytes(address(uplinkRanges[family].split('/')[0] ?? '')));
+    const bytes = Uint8Array.from(addressBytes(address(withoutPrefix(uplinkRanges[family]))));
     const view = new DataView(bytes.buffer, bytes.length - 4);
     view.setUint32(0, view.getUint32(0) + offset);
     return formatAddress(addressFromBytes(bytes));

@@ -7,6 +7,7 @@ import type {
   ShareEndpoint,
   ShareNetwork,
 } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import { composeLabel, isOneOff, namedVariables, projectOf, type Listing } from '@skein/share';
 
 /** Absent fields stay as they are. */
@@ -107,7 +108,7 @@ export class Catalog {
       const { host, given, name, listings } = endpoint;
       const network = this.#networks.get(endpoint.networkId);
       if (network === undefined) return [];
-      const addresses = endpoint.addresses.map((text) => text.replace(/\/.*/, ''));
+      const addresses = endpoint.addresses.map(withoutPrefix);
       const place = { host, network: network.name, addresses };
       const isOlder = hasOlderAgent(network, host);
       if (isOlder || listingsOf(endpoint).length === 0) {

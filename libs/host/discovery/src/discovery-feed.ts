@@ -36,8 +36,6 @@ export class DiscoveryFeed {
   /** By id. */
   #networks = new Map<string, ShareNetwork>();
   readonly #endpoints = new Map<string, ShareEndpoint>();
-  /** Those that have had endpoints in the networks since the last whole share. */
-  #hosts = new Set<string>();
   #lostHosts: readonly string[] = [];
   #started: Promise<unknown> | undefined;
   #isStopped = false;
@@ -55,17 +53,12 @@ export class DiscoveryFeed {
         ? [before.id]
         : [],
     );
-    for (const { host } of put) this.#hosts.add(host);
     if (put.length + removed.length > 0) this.#send({ put, removed });
   }
 
   avoid(lostHosts: ReadonlySet<string>): void {
     this.#lostHosts = [...lostHosts];
     this.#send({ lostHosts: this.#lostHosts });
-  }
-
-  hasEndpointsOn(host: string): boolean {
-    return this.#hosts.has(host);
   }
 
   /** Resolves when the socket exists, if it is needed: a proxy may be this host's first container in its network. */
@@ -93,7 +86,6 @@ export class DiscoveryFeed {
       });
     }
     this.#networks = new Map(networks.map((network) => [network.id, network]));
-    this.#hosts = new Set(all.map(({ host }) => host));
     // An earlier server may list networks that this host has left since.
     if (ids.size > 0 || server.hasSocket)
       this.#started ??= atMost(time, startLimitMs, this.#start());

@@ -4,6 +4,7 @@
 // A caller waits only for the first connections of a namespace. The others are checked beside the
 // next changes, since the traffic of one container must not delay those.
 
+import { withoutPrefix } from '@skein/ip';
 import { keyOf, type Change, type Translation } from '@skein/kernel';
 import { getAddresses, parseAddress } from './address-messages';
 import { AF, type Request } from './codec';
@@ -225,7 +226,7 @@ async function byDestination(
 
 async function ownAddresses({ socket }: OpenNamespace): Promise<string[]> {
   const found = await socket.list(getAddresses, parseAddress);
-  return found.map(({ address }) => address.replace(/\/.*/, ''));
+  return found.map(({ address }) => withoutPrefix(address));
 }
 
 function violates(

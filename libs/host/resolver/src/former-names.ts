@@ -2,7 +2,7 @@
 // gone and another one has its address.
 
 import type { ShareEndpoint } from '@skein/contracts';
-import { address, addressBytes } from '@skein/ip';
+import { address, addressBytes, withoutPrefix } from '@skein/ip';
 import { readMessage, replyTo } from '@skein/names';
 import type { Upstream } from './responder';
 
@@ -19,7 +19,7 @@ export class FormerNames {
     // Without a sandbox, it has had only the name that the registry gave it.
     if (before.engine === undefined || before.sandbox === undefined) return;
     if (name === (after.given ?? after).name) return;
-    const plain = before.addresses.map((text) => address(text.slice(0, text.indexOf('/'))));
+    const plain = before.addresses.map((text) => address(withoutPrefix(text)));
     this.#names.delete(name);
     this.#names.set(
       name,

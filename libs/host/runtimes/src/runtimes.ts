@@ -1,7 +1,7 @@
 // The table of plugins for container runtimes. Starts, connects and stops those that this host is configured for.
 
 import { join } from 'node:path';
-import type { Follower, HostEndpoints, ShareChanges, TimeLimit } from '@skein/agent';
+import type { AgentEvent, HostEndpoints, Listener, ShareChanges, TimeLimit } from '@skein/agent';
 import type { AgentFault } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
@@ -38,7 +38,7 @@ const pluginTable: readonly OpenPlugin[] = [
   },
 ];
 
-export class Runtimes implements Follower {
+export class Runtimes implements Listener {
   readonly #plugins: RuntimePlugin[] = [];
   /** Undefined before `start`, and once the plugins are connected. */
   #unconnected: HostEndpoints | undefined;
@@ -105,7 +105,7 @@ export class Runtimes implements Follower {
     await Promise.all(this.#plugins.map(async (plugin) => plugin.awaitNetwork?.(networkId, limit)));
   }
 
-  followEnrolment(): void {
-    for (const plugin of this.#plugins) plugin.followEnrolment?.();
+  event({ kind }: AgentEvent): void {
+    if (kind === 'enrolmentChanged') for (const plugin of this.#plugins) plugin.followEnrolment?.();
   }
 }

@@ -66,7 +66,7 @@ export class UsedNetworks {
   async report(isUsed: (network: ComposeNetwork) => boolean, limit?: TimeLimit): Promise<void> {
     const { endpoints, enrolment } = this.#options;
     // Invariant (P12): a host that shuts down keeps its networks for its next boot.
-    if (endpoints.isHostStopping) return;
+    if (endpoints.cluster.isHostStopping) return;
     const listed = enrolment.networks?.flatMap(({ id, name, labels }) => {
       const engineName = labels[dockerNetworkLabel];
       return engineName === undefined ? [] : { id, name, engineName };

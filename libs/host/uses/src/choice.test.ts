@@ -1,8 +1,8 @@
 import { expect, it } from '@jest/globals';
-import type { OwnEndpoint } from '../../agent/src/share/own-endpoint';
 import { chooseKept, type Starting } from './choice';
+import type { ContainerUse } from './container-use';
 
-const kept = (name: string, last: number, more: object = {}): OwnEndpoint => ({
+const kept = (name: string, last: number, more: object = {}): ContainerUse => ({
   id: name,
   networkId: 'n1',
   addresses: [`10.1.0.${last}/24`],

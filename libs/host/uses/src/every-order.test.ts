@@ -1,6 +1,6 @@
 // An exhaustive search over the core: every order of starts, stops, releases, lost, late and
 // repeated messages, refusals, crashes, power cuts, rollbacks and restores. It checks P1, P4, P12,
-// P14 and convergence in each world. SKEIN_DEPTH searches deeper.
+// P14, convergence and the choice of addresses in each world. SKEIN_DEPTH searches deeper.
 
 import { expect, it } from '@jest/globals';
 import { settle } from '../test/checks';

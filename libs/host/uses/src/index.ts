@@ -2,9 +2,10 @@
 // writes a versioned use of them. Under one grant, the highest version wins, whether it travels
 // through the registry or directly between hosts.
 //
-// order.ts    how two stamps compare
-// holding.ts  the writer: what a host does with one of its addresses
-// readers.ts  what the registry and the other hosts do with a use
+// order.ts          how two stamps compare
+// address-state.ts  the writer: what a host does with one of its addresses
+// choice.ts         which addresses a container gets when it starts
+// readers.ts        what the registry and the other hosts do with a use
 
 export {
   isAhead,
@@ -13,9 +14,13 @@ export {
   step,
   type Effect,
   type Grant,
-  type Holding,
+  type AddressState,
   type Input,
   type Use,
-} from './holding';
+} from './address-state';
+export { chooseAddresses, chooseSpare, hasRun, idleUses } from './choice';
+export type { Choice, Situation, Starting } from './choice';
+export { isGivenUp, isGuessed, isOfOne, keptAs } from './container-use';
+export type { Container, ContainerUse } from './container-use';
 export { isWritten, outranks, stampUnder } from './order';
 export { judgeEntry, judgeReport } from './readers';

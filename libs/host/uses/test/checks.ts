@@ -1,14 +1,49 @@
 // The promises that must hold in every world of the search. Each check returns what is wrong.
 
-import { isAhead } from '../src';
-import { both, otherThan, type Index, type World } from './model';
+import { isAhead, isWritten } from '../src';
+import { both, otherThan, type Host, type Index, type World } from './model';
+import { choose, containerOf } from './starts';
 
 const places = both.flatMap((host) => both.map((address) => [host, address] as const));
 /** An objection, the outbidding, and one round to spare. A claim takes two more. */
 const rounds = { exchange: 3, manager: 5 };
 
 export function violationIn(world: World): string | undefined {
-  return oneHolder(world) ?? keepsNetwork(world) ?? runsAlone(world) ?? converges(world);
+  const [first, second] = world.hosts;
+  const ofHosts = choosesWell(first, 0) ?? choosesWell(second, 1);
+  return ofHosts ?? oneHolder(world) ?? keepsNetwork(world) ?? runsAlone(world) ?? converges(world);
+}
+
+/** The facts of the hosts whose choices were right. Many worlds share them. */
+const goodChoosers = new Set<string>();
+
+/** Asks what each known container and a new one would get, with and without a manager. */
+function choosesWell({ states, containers, share }: Host, host: Index): string | undefined {
+  const isFree = (at: Index): boolean => !containers[at] && share[at]?.host === host;
+  const facts = both.map((at) => {
+    const { use, grant } = states[at] ?? {};
+    return [use?.state, use && isWritten(use.stamp), grant !== undefined, isFree(at)];
+  });
+  if (goodChoosers.has(facts.join())) return undefined;
+  for (const managers of ['answering', 'silent', 'lost'] as const)
+    for (const former of [0, 1, 2])
+      for (const isGuess of [false, true]) {
+        const choice = choose(states, { containers: [containerOf(former)], isGuess }, managers);
+        const { use, grant } = states[former] ?? {};
+        const isKept = grant && use?.state === 'stopped' && isWritten(use.stamp);
+        if (isKept && !(choice.kind === 'kept' && choice.use.at === former))
+          return 'P12: a stopped container does not get its address again';
+        if ('use' in choice && !isFree(choice.use.at))
+          return 'P1: a container gets an address that is in use, or not granted to its host';
+        if ('use' in choice && choice.use.container && choice.use.at !== former)
+          return 'P12: a container gets the address that is kept for another';
+        if (managers === 'answering' && ['wait', 'refuse'].includes(choice.kind))
+          return 'a container is held up although a manager answers';
+        if (managers === 'lost' && choice.kind === 'ask')
+          return 'a container waits for a manager that is lost';
+      }
+  goodChoosers.add(facts.join());
+  return undefined;
 }
 
 /** A host with an outdated disk may use an address that has moved, but nobody follows it. */
@@ -74,8 +109,8 @@ function converges(before: World): string | undefined {
 export function settle(world: World): void {
   for (const host of both) world.exchange(host);
   for (const [from, address] of places) {
-    const { holdings, boot, agentCount } = world.hosts[from];
-    const sent = holdings[address];
+    const { states, boot, agentCount } = world.hosts[from];
+    const sent = states[address];
     if (sent && (isAhead(sent) || sent.claim === 'due'))
       world.report({ from, address, boot, agentCount, sent });
   }
@@ -87,17 +122,17 @@ export function settle(world: World): void {
 /** The runtime's plugin stops an endpoint that no container has, as after a late claim. */
 function sweep(world: World, host: Index): void {
   for (const at of both) {
-    const { containers, holdings } = world.hosts[host];
-    if (!containers[at] && holdings[at]?.use.state === 'running') world.stop(host, at);
+    const { containers, states } = world.hosts[host];
+    if (!containers[at] && states[at]?.use.state === 'running') world.stop(host, at);
   }
 }
 
 function isSettled(world: World): boolean {
   return places.every(([host, at]) => {
-    const { holdings, heard, needsSnapshot } = world.hosts[host];
+    const { states, heard, needsSnapshot } = world.hosts[host];
     const running = world.hosts[0].containers[at] ?? world.hosts[1].containers[at];
     const stored = world.store[at]?.state === 'attached' ? world.store[at].id : undefined;
-    const isQuiet = !needsSnapshot && !heard[at] && !(holdings[at] && isAhead(holdings[at]));
+    const isQuiet = !needsSnapshot && !heard[at] && !(states[at] && isAhead(states[at]));
     return isQuiet && stored === running && world.view(host, at) === running;
   });
 }

@@ -13,7 +13,8 @@ import {
   stampUnder,
   step,
 } from '../src';
-import type { Holding, Input, Use } from '../src';
+import type { AddressState, Input, Use } from '../src';
+import { choose, containerOf } from './starts';
 
 /** The number of a host or of an address. */
 export type Index = 0 | 1;
@@ -39,7 +40,7 @@ export interface Disk {
 
 export interface Host {
   readonly share: ByAddress<Row>;
-  readonly holdings: ByAddress<Holding<Use>>;
+  readonly states: ByAddress<AddressState<Use>>;
   readonly heard: ByAddress<Use>;
   /** The grants that the other host has named in its objections. */
   readonly peerGrants: ByAddress<string>;
@@ -65,12 +66,12 @@ export interface Message {
   readonly address: Index;
   readonly boot: number;
   readonly agentCount: number;
-  readonly sent: Holding<Use>;
+  readonly sent: AddressState<Use>;
 }
 
 const emptyDisk: Disk = { share: [], uses: [], heard: [] };
 const counters = { runCount: 0, agentCount: 0, boot: 0, registeredBoot: 0 };
-const lists = { share: [], holdings: [], heard: [], peerGrants: [], containers: [] };
+const lists = { share: [], states: [], heard: [], peerGrants: [], containers: [] };
 const newHost: Host = {
   ...counters,
   ...lists,
@@ -127,16 +128,20 @@ export class World {
 
   /** A copy of the host's disk starts a container, and tells the registry and the other host. */
   startOnCopy(host: Index, address: Index): void {
-    const before = this.hosts[host].holdings[address] as Holding<Use>;
-    const { holding: sent } = step(before, { kind: 'start', facts: { id: 'copy' } }, 'copy');
+    const before = this.hosts[host].states[address] as AddressState<Use>;
+    const { after: sent } = step(before, { kind: 'start', facts: { id: 'copy' } }, 'copy');
     this.report({ from: host, address, boot: -1, agentCount: -1, sent });
     this.tell(host, address, sent.use);
   }
 
-  start(host: Index, address: Index): void {
+  /** The container that is named after `former` starts, if the host has addresses for it. */
+  start(host: Index, former: Index): void {
+    const choice = choose(this.hosts[host].states, { containers: [containerOf(former)] }, 'lost');
+    if (!('use' in choice)) return;
+    const address = choice.use.at;
     const id = `${host}.${this.hosts[host].runCount}`;
     this.input(host, address, { kind: 'start', facts: { id } });
-    if (this.hosts[host].holdings[address]?.use.id !== id) return;
+    if (this.hosts[host].states[address]?.use.id !== id) return;
     this.#run(host, address);
     this.input(host, address, { kind: 'plugged' });
   }
@@ -154,15 +159,15 @@ export class World {
   }
 
   input(host: Index, address: Index, input: Input<Use>, unknown?: Use): void {
-    const { holdings, agentCount, boot } = this.hosts[host];
-    const before = holdings[address] ?? (unknown && { use: unknown });
+    const { states, agentCount, boot } = this.hosts[host];
+    const before = states[address] ?? (unknown && { use: unknown });
     if (before === undefined) return;
-    const { holding, effects } = step(before, input, `${host}/${agentCount}`);
-    this.#change(host, { holdings: put(holdings, address, holding) });
+    const { after, effects } = step(before, input, `${host}/${agentCount}`);
+    this.#change(host, { states: put(states, address, after) });
     if (!effects.includes('report')) return;
     const isSent = ({ sent, agentCount: sentBy }: Message): boolean =>
-      sent.use.stamp === holding.use.stamp && sent.claim === holding.claim && sentBy === agentCount;
-    const sent = { use: holding.use, claim: holding.claim };
+      sent.use.stamp === after.use.stamp && sent.claim === after.claim && sentBy === agentCount;
+    const sent = { use: after.use, claim: after.claim };
     if (!this.messages.some(isSent))
       this.messages = [...this.messages, { from: host, address, boot, agentCount, sent }];
   }
@@ -199,11 +204,9 @@ export class World {
     this.#register(host);
     const rows = late ?? this.store;
     const share = both.map((at) => (rows[at]?.state === 'detached' ? undefined : rows[at]));
-    const { holdings, needsSnapshot, containers, share: before } = this.hosts[host];
+    const { states, needsSnapshot, containers, share: before } = this.hosts[host];
     const lacking = both.filter((at) => share[at]?.host !== host);
-    const missing = lacking.filter(
-      (at) => needsSnapshot && holdings[at] && !mayRevoke(holdings[at]),
-    );
+    const missing = lacking.filter((at) => needsSnapshot && states[at] && !mayRevoke(states[at]));
     for (const address of missing) this.input(host, address, { kind: 'missing' });
     if (missing.length > 0) return;
     this.#change(host, { share, needsSnapshot: false, isOutdated: false, latePush: undefined });
@@ -237,8 +240,8 @@ export class World {
   /** The host sends its present statement, and gets the objections to it. */
   exchange(from: Index): void {
     for (const address of both) {
-      const { holdings, peerGrants } = this.hosts[from];
-      const { use, grant } = holdings[address] ?? {};
+      const { states, peerGrants } = this.hosts[from];
+      const { use, grant } = states[address] ?? {};
       const named = peerGrants[address] ?? (grant && use?.stamp.grant);
       const told = use && named ? { ...use, stamp: stampUnder(named, use.stamp) } : undefined;
       const stamp = this.tell(from, address, told);
@@ -256,8 +259,8 @@ export class World {
   }
 
   disk(host: Index): Disk {
-    const { share, holdings, heard } = this.hosts[host];
-    return { share, heard, uses: holdings.map((holding) => holding?.use) };
+    const { share, states, heard } = this.hosts[host];
+    return { share, heard, uses: states.map((own) => own?.use) };
   }
 
   crashAgent(host: Index): void {
@@ -278,7 +281,7 @@ export class World {
   /** The store goes back to the backup, and adds what the hosts report. */
   restore(backup: ByAddress<Row>): void {
     const reported = (host: Index, address: Index): Row | undefined => {
-      const { use, grant } = this.hosts[host].holdings[address] ?? {};
+      const { use, grant } = this.hosts[host].states[address] ?? {};
       if (!use || !grant) return undefined;
       if (backup[address]?.id === use.id && backup[address].state !== 'detached')
         return backup[address];
@@ -294,21 +297,21 @@ export class World {
 
   /** Returns the id of the container that the host's kernel has at the address. */
   view(host: Index, address: Index): string | undefined {
-    const { share, holdings, heard } = this.hosts[host];
-    const holding = holdings[address];
-    const newer = holding && isAhead(holding) ? holding.use : heard[address];
+    const { share, states, heard } = this.hosts[host];
+    const own = states[address];
+    const newer = own && isAhead(own) ? own.use : heard[address];
     if (newer !== undefined) return isRunning(newer) ? newer.id : undefined;
     const row = share[address];
     return row?.state === 'attached' && !row.isSpare ? row.id : undefined;
   }
 
   #load(host: Index, { share, uses, heard }: Disk): void {
-    const holdings = uses.map((use) => use && { use });
+    const states = uses.map((use) => use && { use });
     const fresh = { peerGrants: [], needsSnapshot: true, latePush: undefined };
     this.#change(host, {
       ...fresh,
       share,
-      holdings,
+      states,
       heard,
       agentCount: this.hosts[host].agentCount + 1,
     });

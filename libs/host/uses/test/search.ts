@@ -52,12 +52,12 @@ export function search(first: World, backup: World, depth: number, hasSpares = f
 
 function* eventsIn({ hosts, store, messages }: World, backup: World): Generator<Event> {
   for (const host of both) {
-    const { containers, holdings, needsSnapshot, latePush, synced } = hosts[host];
+    const { containers, states, needsSnapshot, latePush, synced } = hosts[host];
     for (const at of both) {
       const place = `address ${at} on host ${host}`;
       if (containers[at]) yield [`stop ${place}`, (world) => world.stop(host, at)];
-      else if (holdings[at]) yield [`start ${place}`, (world) => world.start(host, at)];
-      if (holdings[at])
+      else if (states[at]) yield [`start ${place}`, (world) => world.start(host, at)];
+      if (states[at])
         yield [`release ${place}`, (world) => world.input(host, at, { kind: 'release' })];
       if (!store[at] && !needsSnapshot)
         yield [`attach ${place}`, (world) => world.attach(host, at)];
@@ -84,7 +84,7 @@ function* eventsIn({ hosts, store, messages }: World, backup: World): Generator<
 
 function* spareEventsIn({ hosts, store }: World): Generator<Event> {
   yield ['removal of host 0', (world) => world.removeHost(0)];
-  if (hosts[0].holdings[0]?.use.state === 'stopped')
+  if (hosts[0].states[0]?.use.state === 'stopped')
     yield ['a start on a copy of host 0', (world) => world.startOnCopy(0, 0)];
   for (const host of store[0] ? [] : both)
     yield [`spare for host ${host}`, (world) => world.grantSpare(host, 0)];

@@ -17,6 +17,12 @@ export interface PrefixedAddress {
   readonly prefixLength: number;
 }
 
+/** Returns `10.1.0.5` for `10.1.0.5/24`, and a text without a prefix length as it is. */
+export function withoutPrefix(text: string): string {
+  const slash = text.indexOf('/');
+  return slash < 0 ? text : text.slice(0, slash);
+}
+
 export function parsePrefixedAddress(text: string): Parsed<PrefixedAddress> {
   const slash = text.indexOf('/');
   if (slash < 0) return refused('prefix_missing', `'${text}' has no prefix length, as in '/24'`);

@@ -40,6 +40,7 @@ export {
   subnetCount,
   usableCount,
   usableOffsets,
+  withoutPrefix,
   type Cidr,
 } from './cidr';
 export { checksum } from './checksum';

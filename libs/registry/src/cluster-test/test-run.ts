@@ -12,6 +12,7 @@ import {
   type TestProbe,
   type TestReport,
 } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import { Deadline, type Messenger, type RequestContext } from '@skein/messaging';
 import {
   defaultTunnelPort,
@@ -154,7 +155,7 @@ export class TestRun {
       const own = batch.flatMap((member, at) => {
         const { id, addresses = [] } = reply.endpoints[at] ?? {};
         const fault = reply.faults.find(({ endpointId }) => endpointId === id);
-        if (fault === undefined) return { ...member, address: addresses[0]?.split('/')[0] ?? '' };
+        if (fault === undefined) return { ...member, address: withoutPrefix(addresses[0] ?? '') };
         this.#fail(kind, member.host, `the endpoint was not connected: ${fault.message}`);
         return [];
       });

@@ -10,7 +10,7 @@ import {
   type Run,
   type RunsRecord,
 } from '@skein/contracts';
-import { parseAddress, sortableAddress } from '@skein/ip';
+import { parseAddress, sortableAddress, withoutPrefix } from '@skein/ip';
 import type { RequestContext } from '@skein/messaging';
 import { parseValue, type Store } from '@skein/store-client';
 import type { Fence } from '../ports';
@@ -42,7 +42,7 @@ export class ReportedRuns {
 
 function keysOf({ networkId, addresses }: Run): string[] {
   return addresses.map((text) => {
-    const parsed = parseAddress(text.replace(/\/.*/, ''));
+    const parsed = parseAddress(withoutPrefix(text));
     if (!parsed.ok) throw new SkeinError('invalid_request', parsed.message, { field: 'runs' });
     return keys.address(networkId, sortableAddress(parsed.value));
   });

@@ -1,6 +1,7 @@
 // Which containers a connection may reach, and so which hosts must trace it. Pure.
 
 import { attemptLimits } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import { runtimePortsOf } from '@skein/share';
 import type { EndpointEntry, EntryState, HostEntry } from '../state/entries';
 import { publishedAt } from './policy-step';
@@ -18,7 +19,7 @@ export interface TracePlan {
 
 /** The addresses of an endpoint have a prefix length, and those of a service have none. */
 export function hasAddress(addresses: readonly string[], address: string): boolean {
-  return addresses.some((text) => text.split('/')[0] === address);
+  return addresses.some((text) => withoutPrefix(text) === address);
 }
 
 export function backendsOf(service: Service | undefined): EndpointEntry[] {

@@ -16,7 +16,7 @@ import {
   type TriedConnection,
   type tryConnectionContract,
 } from '@skein/contracts';
-import { bareAddress } from '@skein/dataplane';
+import { canonicalAddress } from '@skein/dataplane';
 import { formatAddress, parseAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import { collectedFlows, shownNameOf } from '@skein/share';
@@ -129,7 +129,7 @@ export class ConnectionAttempts {
       return view.state.host(source.host)?.vtep;
     // DNS knows neither ids nor NAME@HOST.
     const [first] = named.find(({ id }) => id === to || to.includes('@'))?.addresses ?? [];
-    if (first !== undefined) return bareAddress(first);
+    if (first !== undefined) return canonicalAddress(first);
     if (dnsName.test(to)) return undefined;
     const message = `Invalid target '${to}': expected a name or an address, without a port`;
     throw new SkeinError('invalid_request', message, { field: 'to' });

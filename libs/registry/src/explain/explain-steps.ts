@@ -3,6 +3,7 @@
 
 import { maxStatusRows, type ReplyOf, type explainContract } from '@skein/contracts';
 import { spoofingRemedy } from '@skein/errors';
+import { withoutPrefix } from '@skein/ip';
 import { usedAddressesOf } from '@skein/share';
 import { isPluggedRow } from '@skein/dataplane';
 import type { NetworkEntry } from '../state/entries';
@@ -210,8 +211,4 @@ function rowStep(network: NetworkEntry, at: End, target: End): Step {
 /** The keys of all rows that the steps between these endpoints read. */
 export function rowKeysOf(endpoints: readonly End['endpoint'][]): string[] {
   return endpoints.flatMap(({ mac, addresses }) => [mac, ...addresses.map(withoutPrefix)]);
-}
-
-function withoutPrefix(address: string): string {
-  return address.split('/')[0] ?? address;
 }

@@ -12,7 +12,14 @@ import {
   type ServiceView,
   type explainContract,
 } from '@skein/contracts';
-import { cidr, contains, formatAddress, parseAddress, sortableAddress } from '@skein/ip';
+import {
+  cidr,
+  contains,
+  formatAddress,
+  parseAddress,
+  sortableAddress,
+  withoutPrefix,
+} from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import { formatPort, hasPolicy, networkMtu, parseDomain, withTraffic } from '@skein/share';
 import type { Store } from '@skein/store-client';
@@ -300,7 +307,7 @@ export class Explainer {
 
   /** `text`: an address, with or without prefix length. Anything else has no record. */
   async #record(networkId: string, text: string): Promise<End['records'][number]> {
-    const [address = ''] = text.split('/');
+    const address = withoutPrefix(text);
     const parsed = parseAddress(address);
     if (!parsed.ok) return { address, record: null };
     const key = keys.address(networkId, sortableAddress(parsed.value));

@@ -11,6 +11,7 @@ import {
   type ParsedRequestOf,
   type ReplyOf,
 } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import { allowCommand, allowsForward, forwardKey, isLive, shownNameOf } from '@skein/share';
 import type { Store } from '@skein/store-client';
@@ -90,7 +91,7 @@ export class ForwardOpener {
     { forward, token, port, dryRun }: Request,
     { requestId }: RequestContext,
   ): Promise<ReplyOf<typeof connectForwardContract>> {
-    if (dryRun === true) return { address: first.replace(/\/.*/, '') };
+    if (dryRun === true) return { address: withoutPrefix(first) };
     const options = { instance: host, requestId, timeoutMs: tryMs };
     const body = { forward, token, endpointId, port };
     const reply = await this.options.messenger.request(connectForwardContract, body, options);

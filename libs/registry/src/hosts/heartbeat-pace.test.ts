@@ -44,7 +44,7 @@ async function pass(ms: number, turn = (): unknown => undefined): Promise<string
   return down;
 }
 
-it('lets calm hosts rest for five seconds, and does not call them', async () => {
+it('lets calm hosts be quiet for five seconds, and does not call them', async () => {
   expect(hosts.map((host) => beat(host))).toEqual([5_000, 5_000, 5_000]);
   expect([await pass(5_000), called]).toEqual([[], []]);
 });
@@ -66,7 +66,7 @@ it('does not count the old silence of a host that is just coming up', async () =
   expect(down).toEqual([]);
 });
 
-it('gives no rest to an older agent, or to a host with a fenced network', async () => {
+it('gives no quiet time to an older agent, or to a host with a fenced network', async () => {
   await world.host('h2');
   await world.network('n1', 'fenced', { onHostLoss: 'fence' });
   await world.attach('fenced', 'h3');
@@ -78,7 +78,7 @@ it('gives no rest to an older agent, or to a host with a fenced network', async 
   ]);
 });
 
-it('calls a resting host that others doubt, and keeps it up if it answers', async () => {
+it('calls a quiet host that others doubt, and keeps it up if it answers', async () => {
   beat('h3');
   await pass(3_000);
   const turn = (): void => {
@@ -88,7 +88,7 @@ it('calls a resting host that others doubt, and keeps it up if it answers', asyn
   expect(await pass(20_000, turn)).toEqual([]);
 });
 
-it('marks a resting host as down soon after the first doubt if it does not answer', async () => {
+it('marks a quiet host as down soon after the first doubt if it does not answer', async () => {
   beat('h3');
   expect(await pass(1_500, () => ['h1', 'h2'].map((host) => beat(host, ['h3'])))).toEqual(['h3']);
 });
@@ -109,7 +109,7 @@ it('calls the hosts for which a new network is news', async () => {
   expect(called).toEqual(['h1']);
 });
 
-it('refuses another boot until the resting one has had time to answer', async () => {
+it('refuses another boot until the quiet one has had time to answer', async () => {
   beat('h1');
   // The world lets two seconds pass before a new boot.
   await expect(world.host('h1', { bootId: 'boot-2', features })).rejects.toMatchObject({

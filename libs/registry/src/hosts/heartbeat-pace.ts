@@ -1,6 +1,6 @@
-// Lets hosts rest between heartbeats while nothing depends on them, and calls a host for a heartbeat as soon as something does: the answer
+// Lets hosts be quiet between heartbeats while nothing depends on them, and calls a host for a heartbeat as soon as something does: the answer
 // would have news for it, or another host doubts that it is alive.
-// Invariant: a host's silence counts only from the end of its rest, and a rest ends early only with a call.
+// Invariant: a host's silence counts only from the end of its quiet time, and that ends early only with a call.
 
 import { every, type Time } from '@skein/basics';
 import { sendHeartbeatContract, type ReplyOf, type heartbeatContract } from '@skein/contracts';
@@ -22,18 +22,18 @@ export interface HeartbeatPaceOptions {
   readonly time: Time;
 }
 
-/** From all resting hosts together. */
+/** From all quiet hosts together. */
 const heartbeatsPerSecond = 50;
 const checkEveryMs = 200;
 const callAgainMs = 1_000;
 /** So that their answers leave the registry time for other work. */
 const callsPerCheck = 400;
 
-const canRest = ({ features }: HostEntry): boolean => features?.includes('rest') === true;
+const canBeQuiet = ({ features }: HostEntry): boolean => features?.includes('rest') === true;
 
 export class HeartbeatPace {
-  /** The last heartbeat of each resting host. */
-  readonly #resting = new Map<string, Heartbeat>();
+  /** The last heartbeat of each quiet host. */
+  readonly #quiet = new Map<string, Heartbeat>();
   /** When to call each host that owes a heartbeat. Those that have waited longest come first. */
   readonly #calls = new Map<string, number>();
   #checkedState = '';
@@ -42,11 +42,11 @@ export class HeartbeatPace {
 
   constructor(private readonly options: HeartbeatPaceOptions) {}
 
-  /** Hosts may rest with the permission of an earlier registry. */
+  /** Hosts may be quiet with the permission of an earlier registry. */
   start(): void {
     const { view, time } = this.options;
     for (const host of view.state.hosts()) {
-      if (host.state === 'up' && canRest(host)) this.#calls.set(host.id, 0);
+      if (host.state === 'up' && canBeQuiet(host)) this.#calls.set(host.id, 0);
     }
     this.#cancel = every(time, checkEveryMs, () => this.check());
   }
@@ -62,25 +62,25 @@ export class HeartbeatPace {
     // A heartbeat of another boot says nothing about the one that rests.
     if (view.state.host(host)?.bootId !== heartbeat.bootId) return reply;
     this.#calls.delete(host);
-    this.#resting.delete(host);
+    this.#quiet.delete(host);
     const doubted = opinions.filter(
       (each) => each.state !== 'alive' && view.state.host(each.host)?.state === 'up',
     );
-    for (const each of doubted) this.endRest(each.host);
+    for (const each of doubted) this.endQuiet(each.host);
     const news = this.#newsFor(heartbeat);
     const isSettled = reply.leaseMs !== undefined && !reply.registerAgain && isStopping !== true;
     const isCalm = doubted.length === 0 && Object.keys(news).length === 0;
-    if (!isSettled || !isCalm || !this.#mayRest(host)) return { ...reply, ...news };
-    this.#resting.set(host, heartbeat);
-    roster.rests(host, this.#restMs);
+    if (!isSettled || !isCalm || !this.#mayBeQuiet(host)) return { ...reply, ...news };
+    this.#quiet.set(host, heartbeat);
+    roster.allowQuiet(host, this.#restMs);
     return { ...reply, restMs: this.#restMs };
   }
 
-  /** Has no effect on a host that does not rest. */
-  endRest(host: string): void {
-    if (!this.#resting.delete(host)) return;
+  /** Has no effect on a host that is not quiet. */
+  endQuiet(host: string): void {
+    if (!this.#quiet.delete(host)) return;
     const { roster, time } = this.options;
-    roster.endRest(host, time.monotonicMs());
+    roster.endQuiet(host, time.monotonicMs());
     this.#calls.set(host, 0);
   }
 
@@ -90,19 +90,19 @@ export class HeartbeatPace {
       ...(enrolments.isNew(heartbeat) && { isEnrolmentNew: true }),
       ...(managers?.isNewFor(heartbeat.host) === true && { areManagersNew: true }),
       ...(view.isRestored && { isRestored: true }),
-      // So a drained host does not rest, and learns at once that its containers may start again.
+      // So a drained host is never quiet, and learns at once that its containers may start again.
       ...(view.state.host(heartbeat.host)?.isDraining && { isDraining: true }),
     };
   }
 
-  #mayRest(hostId: string): boolean {
+  #mayBeQuiet(hostId: string): boolean {
     const { view, feeds } = this.options;
     const host = view.state.host(hostId);
     const needsLease = [...view.state.networksOf(hostId)].some(
       (id) => view.state.network(id)?.onHostLoss === 'fence',
     );
     return (
-      host !== undefined && canRest(host) && !needsLease && feeds.feed(hostId)?.agrees === true
+      host !== undefined && canBeQuiet(host) && !needsLease && feeds.feed(hostId)?.agrees === true
     );
   }
 
@@ -128,12 +128,12 @@ export class HeartbeatPace {
   #followState(): void {
     const { state } = this.options.view;
     const up = state.hosts().filter((host) => host.state === 'up');
-    // While a host has an older release, an older registry may take over. It would take a long rest for a failure.
-    const sharedMs = up.every(canRest) ? (up.length * 1_000) / heartbeatsPerSecond : 0;
+    // While a host has an older release, an older registry may take over. It would take a long quiet time for a failure.
+    const sharedMs = up.every(canBeQuiet) ? (up.length * 1_000) / heartbeatsPerSecond : 0;
     this.#restMs = Math.max(shortestRestMs, sharedMs);
-    for (const [host, heartbeat] of this.#resting) {
+    for (const [host, heartbeat] of this.#quiet) {
       const hasNews = Object.keys(this.#newsFor(heartbeat)).length > 0;
-      if (hasNews || state.host(host)?.state !== 'up') this.endRest(host);
+      if (hasNews || state.host(host)?.state !== 'up') this.endQuiet(host);
     }
   }
 }

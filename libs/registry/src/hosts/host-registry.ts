@@ -369,7 +369,7 @@ export class HostRegistry {
     const { view, roster, pace, time } = this.#options;
     const known = view.state.host(id);
     if (known?.state !== 'up' || known.bootId === bootId) return;
-    pace.endRest(id);
+    pace.endQuiet(id);
     const silentForMs = time.monotonicMs() - (roster.silentFrom(id) ?? -Infinity);
     if (silentForMs >= bootAliveMs) return;
     const message = `Host ${id} still sends heartbeats with another boot id: try again when they have stopped`;

@@ -10,7 +10,7 @@ import {
   type NetworkCommand,
   type NetworkRecord,
 } from '@skein/contracts';
-import { address, cidr, contains } from '@skein/ip';
+import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import { composeLabelPrefix, isOneOff, projectOf } from '@skein/share';
 import type { SendCommand } from '../network-commands';
@@ -152,8 +152,7 @@ function keptInRange(
   const wishes = command.kind === 'attach' ? command.endpoints : [];
   const ranges = wishes.flatMap((wish) => wish.ranges ?? []).map((text) => cidr(text));
   const isInRange = (text: string): boolean =>
-    ranges.length === 0 ||
-    ranges.some((range) => contains(range, address(text.replace(/\/.*/, ''))));
+    ranges.length === 0 || ranges.some((range) => contains(range, address(withoutPrefix(text))));
   return [...state.keptOf(networkId).values()]
     .filter(({ addresses }) => addresses.some(isInRange))
     .sort((one, other) => valueOf(one) - valueOf(other) || one.revision - other.revision);

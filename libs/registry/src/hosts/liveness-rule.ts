@@ -18,7 +18,7 @@ export const limits = {
   limitWindowMs: 10_000,
 } as const;
 
-/** How long a host may rest between heartbeats in a cluster of up to 250 hosts. */
+/** How long a host may be quiet between heartbeats in a cluster of up to 250 hosts. */
 export const shortestRestMs = 5_000;
 
 export interface ObservedHost {

@@ -100,15 +100,15 @@ export class Roster {
     this.#heard.set(host, { at, programmed, repairs: total, ...said });
   }
 
-  /** The answer to its last heartbeat has allowed the host to rest. */
-  rests(hostId: string, restMs: number): void {
+  /** The answer to its last heartbeat has allowed the host to be quiet. */
+  allowQuiet(hostId: string, restMs: number): void {
     const heard = this.#heard.get(hostId);
     if (heard !== undefined) this.#heard.set(hostId, { ...heard, restMs });
   }
 
-  endRest(hostId: string, now: number): void {
+  endQuiet(hostId: string, now: number): void {
     const { at = now, restMs = 0 } = this.#heard.get(hostId) ?? {};
-    this.rests(hostId, Math.min(restMs, now - at));
+    this.allowQuiet(hostId, Math.min(restMs, now - at));
   }
 
   /** From when the host's silence counts. Undefined if this replica has not heard it. */
@@ -126,7 +126,7 @@ export class Roster {
     return this.#grantedAt.get(hostId);
   }
 
-  /** Reports about each host, from hosts that were heard or resting since `since`. Contains only hosts with reports. */
+  /** Reports about each host, from hosts that were heard or quiet since `since`. Contains only hosts with reports. */
   opinions(since: number): ReadonlyMap<string, Opinions> {
     const opinions = new Map<string, Opinions>();
     const of = (host: string): Opinions => {

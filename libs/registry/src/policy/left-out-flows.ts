@@ -1,7 +1,7 @@
 // Why `deny` would refuse a flow in spite of the suggested rules. Pure.
 
 import type { LeftOutFlow } from '@skein/contracts';
-import { cidr, containsCidr, overlaps } from '@skein/ip';
+import { cidr, containsCidr, overlaps, withoutPrefix } from '@skein/ip';
 import { prefixOfPeer, type EndpointFact, type Flow, type SharedNetwork } from '@skein/share';
 
 const details = {
@@ -29,7 +29,7 @@ export function unroutedTest(
   const routed = routes.map(({ prefix }) => cidr(prefix));
   const unrouted = endpoints
     .filter(({ addresses, allowedAddresses = [] }) => {
-      const own = [...addresses.map((text) => text.replace(/\/.*/, '')), ...allowedAddresses];
+      const own = [...addresses.map(withoutPrefix), ...allowedAddresses];
       return !own.some((address) => gateways.has(address));
     })
     .flatMap(({ allowedAddresses = [] }) => allowedAddresses.filter((text) => text.includes('/')))

@@ -6,6 +6,7 @@ import type {
   ReportedService,
   ShareEndpoint,
 } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import { floatingAddressesOf, isOfRuntime } from '@skein/share';
 
 export interface HostReport {
@@ -80,7 +81,7 @@ function floatingClaimsOf(endpoint: EndpointRecord | ShareEndpoint): string[] {
 function claimsOf(endpoint: EndpointRecord | ShareEndpoint): string[] {
   const { networkId, host, name, addresses, mac, sandbox } = endpoint;
   return [
-    ...[...addresses, mac].map((each) => `address ${each.split('/')[0]}`),
+    ...[...addresses, mac].map((each) => `address ${withoutPrefix(each)}`),
     `name ${name}`,
     ...(sandbox === undefined ? [] : [`sandbox ${host} ${sandbox.netns}`]),
   ].map((claim) => `${networkId} ${claim}`);

@@ -60,9 +60,7 @@ async function restore(): Promise<void> {
       hostId,
       storage: undefined,
       share: () => agent.kept.toShare() as Share,
-      isOfRuntime: () => false,
       hasSandbox: () => true,
-      onRestored: () => undefined,
     });
     ledger.follow(null);
     ledgers.set(hostId, ledger);

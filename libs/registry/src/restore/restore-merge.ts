@@ -15,6 +15,7 @@ import {
   type EndpointRecord,
   type ShareEndpoint,
 } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import { Deadline, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
 import { readAll, type Store } from '@skein/store-client';
 import { atMost, elapsed, type Time } from '@skein/basics';
@@ -287,7 +288,7 @@ export class RestoreMerge {
         host: host.id,
         bootId: host.bootId,
         mac,
-        addresses: addresses.map((text) => text.slice(0, text.indexOf('/'))),
+        addresses: addresses.map(withoutPrefix),
         families: [...new Set(addresses.map((text) => (text.includes(':') ? 'ipv6' : 'ipv4')))],
         record: { ...record, use, labels: {}, created: this.#cause() },
       };

@@ -2,6 +2,7 @@
 // agree. Pure.
 
 import type { ReportedService, ServiceRecord } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import { floatingAddressesOf } from '@skein/share';
 import type { HostReport } from './merge-plan';
 
@@ -27,7 +28,7 @@ export function planServices(
   for (const { endpoints = [], services } of reports.values()) {
     for (const endpoint of endpoints) {
       for (const text of [...endpoint.addresses, ...floatingAddressesOf(endpoint)])
-        used.add(`${endpoint.networkId} ${text.split('/')[0]}`);
+        used.add(`${endpoint.networkId} ${withoutPrefix(text)}`);
     }
     for (const { networkId, name, addresses } of services) {
       const key = `${networkId}/${name} ${addresses.join()}`;

@@ -216,7 +216,7 @@ export class Queries {
     };
   }
 
-  /** A resting host only acknowledges its changes. */
+  /** A quiet host only acknowledges its changes. */
   #programmed(hostId: string): number {
     const feed = this.#options.feeds.feed(hostId);
     return feed?.agrees === true ? feed.programmed : (this.#roster.heard(hostId)?.programmed ?? 0);

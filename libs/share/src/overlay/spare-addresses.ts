@@ -1,6 +1,6 @@
 // Tells which addresses can serve as a spare. The registry and the hosts must agree on that.
 
-import { address, cidr, contains } from '@skein/ip';
+import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import type { NetworkFact } from '../facts';
 
 /**
@@ -12,7 +12,7 @@ export function suitsAnyContainer(
   { subnets }: Pick<NetworkFact, 'subnets'>,
 ): boolean {
   const ranges = subnets.map((subnet) => cidr(subnet.range ?? subnet.cidr));
-  const held = addresses.map((text) => address(text.replace(/\/.*/, '')));
+  const held = addresses.map((text) => address(withoutPrefix(text)));
   const isInRange = held.every((own) => ranges.some((range) => contains(range, own)));
   return isInRange && held.length === new Set(ranges.map(({ family }) => family)).size;
 }

@@ -1,5 +1,6 @@
 // One service in the committed state: its records, the endpoints that imply it, and what shares contain of it.
 
+import { withoutPrefix } from '@skein/ip';
 import {
   allNamesOf,
   backendEndpoints,
@@ -195,7 +196,7 @@ export class ServiceState<
 function grantsOf(endpoints: readonly EndpointFact[]): SharedService['grants'] {
   const grants = endpoints.slice(0, maxSharedBackends).map((endpoint) => {
     const [address = ''] = endpoint.addresses;
-    return [address.replace(/\/.*/, ''), { host: endpoint.host, use: stampOf(endpoint) }] as const;
+    return [withoutPrefix(address), { host: endpoint.host, use: stampOf(endpoint) }] as const;
   });
   return Object.fromEntries(grants);
 }

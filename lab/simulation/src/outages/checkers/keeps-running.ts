@@ -17,7 +17,7 @@ const readyWithinMs = 11_000;
 export function isReady({ agent, engine }: DockerHost): boolean {
   return (
     agent?.endpoints.side.isShareKnown() === true &&
-    !agent.endpoints.isHostStopping &&
+    !agent.endpoints.cluster.isHostStopping &&
     engine.state === 'up'
   );
 }

@@ -1,6 +1,6 @@
 // A simulated host with a Docker engine. Its agent has the production plugins.
 
-import type { AgentPorts } from '@skein/agent';
+import type { AgentPorts, StatePorts } from '@skein/agent';
 import { silentLogger, type Logger } from '@skein/messaging';
 import { Runtimes } from '@skein/runtimes';
 import { DisabledIpv6, DockerPlugin, ServiceChecks } from '@skein/runtimes/plugins';
@@ -101,16 +101,18 @@ export class DockerHost extends Host {
     };
   }
 
-  protected override ports(messenger: AgentPorts['messenger']): AgentPorts {
-    const ports = super.ports(messenger);
-    const { runtimes, names, logger } = this;
+  protected override statePorts(messenger: StatePorts['messenger']): StatePorts {
+    return { ...super.statePorts(messenger), logger: this.logger };
+  }
+
+  protected override ports(): AgentPorts {
+    const ports = super.ports();
+    const { runtimes, names } = this;
     return {
       ...ports,
       names,
-      logger,
-      followers: [...ports.followers, runtimes],
+      listeners: [...ports.listeners, runtimes],
       heartbeat: () => ({ ...ports.heartbeat(), ...runtimes.heartbeatFields }),
-      onEnrolment: () => runtimes.followEnrolment(),
     };
   }
 

@@ -42,9 +42,8 @@ export const noLimit: TimeLimit = { remainingMs: () => Infinity };
 export interface ClusterAccessOptions {
   readonly hostId: string;
   readonly link: Pick<ManagerLink, 'isUp' | 'untilOutageMs'>;
-  readonly isDrained?: (() => boolean) | undefined;
-  /** How long the host may take to run from its saved state. */
-  readonly savedStartMs: () => number;
+  readonly heartbeats: { readonly isDrained: boolean };
+  readonly savedStart: { readonly withinMs: number };
   /** Spreads the repetitions of requests. Default: `Math.random`. */
   readonly random?: (() => number) | undefined;
   readonly time: Time;
@@ -58,6 +57,8 @@ export const answerMs = 200;
 export class ClusterAccess {
   /** Resolves when `connect` is called. */
   readonly reached: Promise<void>;
+  /** While the host shuts down, no report of a runtime puts a container back into its services. */
+  isHostStopping = false;
   #resolveReached = (): void => undefined;
   #isConnected = false;
 
@@ -77,7 +78,7 @@ export class ClusterAccess {
   }
 
   get isDrained(): boolean {
-    return this.options.isDrained?.() === true;
+    return this.options.heartbeats.isDrained;
   }
 
   /** How much longer the registry may be silent until that counts as an outage. 0 during an outage. */
@@ -105,9 +106,9 @@ export class ClusterAccess {
 
   /** Waits for `connect`. Throws `unavailable` during an outage: the host has no saved state then, or must not use it. */
   async demandConnected(): Promise<void> {
-    const { time, savedStartMs } = this.options;
+    const { time, savedStart } = this.options;
     if (!this.#isConnected)
-      await atMost(time, Math.max(savedStartMs(), this.untilOutageMs), this.reached);
+      await atMost(time, Math.max(savedStart.withinMs, this.untilOutageMs), this.reached);
     if (!this.#isConnected) throw noManager('this host has no saved state to run from');
   }
 

@@ -3,9 +3,10 @@
 
 import type { Share } from '@skein/contracts';
 import { idleHolder, nothingHeld, type Held } from '@skein/share';
-import { keptAs, type OwnEndpoint } from '../share/own-endpoint';
+import { keptAs } from '@skein/uses';
+import type { OwnEndpoint } from '../share/own-endpoint';
 
-/** Returns the counts by the name of the network. `share` has the corrections of this host. */
+/** Returns the counts by the name of the network. `share` has the newer uses of this host. */
 export function heldOnHost(
   hostId: string,
   share: Share,

@@ -1,5 +1,5 @@
-// Attaches and detaches this host's endpoints, for all container runtimes. A new container gets a
-// spare, or else addresses from the registry. Each call becomes an input for their use.
+// Attaches and detaches this host's endpoints, for all container runtimes. `chooseAddresses` decides
+// which addresses a container gets, and each call becomes an input for their use.
 // The waits here only bound how long a runtime is kept waiting for the other hosts (P6, P12).
 //
 // An attach has two steps, so that a runtime can go on while the hosts program the endpoint.
@@ -14,14 +14,16 @@ import {
   type ShareNetwork,
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import { elapsed } from '@skein/basics';
+import { elapsed, type Waiters } from '@skein/basics';
 import { canonicalJson } from '@skein/share';
-import { isRunning } from '@skein/uses';
+import { chooseAddresses, chooseSpare, hasRun, isGivenUp, isGuessed } from '@skein/uses';
+import { isOfOne, isRunning, keptAs, type Container, type Starting } from '@skein/uses';
 import * as z from 'zod';
-import { bare, keyOf } from '../share/current-share';
-import type { Programmer } from '../programmer';
+import type { HostStatus } from '../managers/host-status';
+import { keyOf, type CurrentShare } from '../share/current-share';
 import {
   ClusterAccess,
+  newContainerRefused,
   noLimit,
   registryTimeoutMs,
   type ClusterAccessOptions,
@@ -35,35 +37,27 @@ import {
   type Description,
   type TakenName,
 } from '../managers/describe-endpoint';
-import { keptAs, merged, type Container, type OwnEndpoint } from '../share/own-endpoint';
+import { merged, type OwnEndpoint } from '../share/own-endpoint';
 import type { OwnUses } from '../share/own-uses';
 import { lastTryMs, RegistryAttaches } from './registry-attaches';
 import type { AttachRequest, CommittedEndpoint } from './registry-attaches';
-import {
-  chooseKept,
-  formerAddresses,
-  isGivenUp,
-  isGuessed,
-  isOfOne,
-  type Starting,
-} from '../../../uses/src/choice';
 import { overdueMs, type UseReports } from '../managers/use-reports';
-import { AddressStock, macForNew } from './idle-addresses';
+import { IdleAddresses, macForNew } from './idle-addresses';
 
 export type DetachRequest = Omit<RequestOf<typeof detachOwnContract>, 'host' | 'keeps'>;
 
 export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly messenger: Pick<Messenger, 'request'>;
-  readonly programmer: Pick<Programmer, 'share' | 'endpoint' | 'faults' | 'refresh'>;
-  readonly isShareKnown: () => boolean;
-  /** Whether the host runs from its saved share, and the registry has sent none since. */
-  readonly isShareSaved: () => boolean;
+  readonly committed: { readonly isKnown: boolean; readonly revision: number };
+  readonly current: Pick<CurrentShare, 'share' | 'endpoint'>;
+  readonly status: Pick<HostStatus, 'faults'>;
+  readonly ledger: { release(endpointId: string): void };
+  readonly mailbox: { program(): Promise<unknown> };
+  readonly waiters: Waiters;
   readonly own: OwnUses;
   readonly reports: UseReports;
   /** `told` resolves when the other hosts of the network have programmed this host's statement. */
   readonly exchange: { told(networkId: string, waitMs: number): Promise<void> };
-  /** Called before an endpoint is detached. */
-  readonly onDetach: (endpointId: string) => void;
   readonly logger: Logger;
 }
 
@@ -78,61 +72,47 @@ export class HostEndpoints {
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
   readonly attaches: RegistryAttaches;
-  readonly #stock: AddressStock;
-  /** While the host shuts down, no report of a runtime puts a container back into its services. */
-  isHostStopping = false;
-  readonly #options: HostEndpointsOptions;
+  readonly #idle: IdleAddresses;
 
-  constructor(options: HostEndpointsOptions) {
-    const { messenger, programmer, isShareKnown } = options;
-    this.#options = options;
+  constructor(private readonly options: HostEndpointsOptions) {
+    const { messenger, committed, current, status } = options;
     this.side = {
       messenger,
-      isShareKnown,
-      share: () => programmer.share,
-      committed: (id) => programmer.endpoint(id),
-      faults: () => programmer.faults,
+      isShareKnown: () => committed.isKnown,
+      share: () => current.share,
+      committed: (id) => current.endpoint(id),
+      faults: () => status.faults,
       describe: (description) => this.describe(description),
     };
     this.cluster = new ClusterAccess(this.side, options);
-    this.#stock = new AddressStock({
-      ...options,
-      cluster: this.cluster,
-      network: (id) => this.network(id),
-      isHostStopping: () => this.isHostStopping,
-    });
-    this.attaches = new RegistryAttaches({
-      ...options,
-      side: this.side,
-      cluster: this.cluster,
-      abandon: (endpointId, network) => void this.tryDetach(endpointId, network),
-    });
+    const parts = { ...options, side: this.side, cluster: this.cluster };
+    this.#idle = new IdleAddresses(parts);
+    this.attaches = new RegistryAttaches(parts);
   }
 
   /** The endpoints that this host keeps for stopped containers, the last to stop first. */
   get stopped(): readonly OwnEndpoint[] {
-    return this.#options.own.stopped.filter((use) => keptAs(use) !== 'spare');
+    return this.options.own.stopped.filter((use) => keptAs(use) !== 'spare');
   }
 
   /** Whether this host has had a container of this name in the network, and may have it again. */
   hasRun(networkId: string, containers: readonly Container[]): boolean {
-    return this.#options.own.records.some(
-      (own) => own.networkId === networkId && !isGivenUp(own) && isOfOne(own, containers),
-    );
+    return hasRun(this.options.own.records, networkId, containers);
   }
 
   /**
    * Whether a guess may have given the endpoint the only addresses that another container can get.
    */
   mayDisplace(endpointId: string): boolean {
-    const use = this.#options.own.running(endpointId);
+    const use = this.options.own.running(endpointId);
     if (use?.isGuessed !== true || use.container === undefined) return false;
-    return this.#stock.choose({ networkId: use.networkId }) === undefined;
+    const { networkId } = use;
+    return chooseSpare({ networkId }, this.#idle.situationIn(networkId)) === undefined;
   }
 
   /** The containers that have had addresses in the network and have none now, the last to stop first. */
   idleContainers(networkId: string): Container[] {
-    const idle = this.#options.own.records.filter(
+    const idle = this.options.own.records.filter(
       (own) => own.networkId === networkId && (!isRunning(own) || isGuessed(own)),
     );
     return idle.flatMap(({ container }) => container ?? []).reverse();
@@ -140,7 +120,7 @@ export class HostEndpoints {
 
   /** Waits until this host has its share, which has all its endpoints. */
   async list(idPrefix: string): Promise<ShareEndpoint[]> {
-    const { hostId, time } = this.#options;
+    const { hostId, time } = this.options;
     await this.cluster.reached;
     while (!this.side.isShareKnown()) await elapsed(time, sharePollMs);
     return this.side
@@ -149,7 +129,7 @@ export class HostEndpoints {
   }
 
   hasAddressIn(networkId: string): boolean {
-    return this.#options.own.records.some((own) => own.networkId === networkId && !isGivenUp(own));
+    return this.options.own.records.some((own) => own.networkId === networkId && !isGivenUp(own));
   }
 
   /** A network on which this host has or keeps an endpoint, by id or name. */
@@ -160,44 +140,44 @@ export class HostEndpoints {
 
   /** The first step of an attach. Resolves when the endpoint has its addresses. */
   async attach(request: AttachRequest, limit: TimeLimit): Promise<CommittedEndpoint> {
-    const { own, reports } = this.#options;
-    const { endpointId: id, engine, containers, isGuess, addresses, ranges, mac } = request;
+    const { own, reports, waiters } = this.options;
+    const { endpointId: id, engine, isGuess, mac } = request;
     await this.cluster.demandConnected();
     await this.#shareKnown(limit);
     const known = own.running(id);
     if (known !== undefined) return known;
     const networkId =
       this.network(request.network)?.id ?? (await this.#leftNetworkId(request, limit));
-    const starting: Starting = { networkId, engine, containers, addresses, ranges, mac };
-    const findKept = (): OwnEndpoint | undefined => chooseKept(starting, own.stopped, own.records);
-    const findSpare = (): OwnEndpoint | undefined => {
-      // A container that is created again asks for its former addresses, which peers may remember.
-      const asksStore = this.cluster.hasManager && formerAddresses(starting, own.records);
-      return asksStore || request.families ? undefined : this.#stock.choose(starting);
-    };
-    // A new container may have got its addresses by a guess, and gives them back when it is refused.
-    if (!this.cluster.hasManager && isGuess === true && this.hasRun(networkId, containers ?? []))
-      await reports.waiters.until(() => (findKept() ?? findSpare()) !== undefined, storeWaitMs);
-    const kept = findKept();
-    const chosen = kept ?? findSpare();
-    if (chosen === undefined)
-      return this.attaches.attach(request, await this.#preferred(starting), limit);
+    const choose = (more?: Partial<Starting>) =>
+      chooseAddresses({ ...request, networkId, ...more }, this.#idle.situationIn(networkId));
+    let choice = choose();
+    if (choice.kind === 'wait') {
+      await waiters.until(() => 'use' in choose(), storeWaitMs);
+      choice = choose({ isGuess: false });
+    }
+    if (choice.kind === 'ask') {
+      await Promise.all(choice.released.map((use) => reports.settled(use, registryTimeoutMs)));
+      const abandon = (): void => void this.tryDetach(id, request.network);
+      return this.attaches.attach(request, choice.preferred, limit, abandon);
+    }
+    if (!('use' in choice)) throw newContainerRefused();
+    const kept = choice.kind === 'kept' ? choice.use : undefined;
     const { name, aliases, labels, container, sandbox } = request;
     const facts = {
       id,
       engine,
-      mac: mac ?? kept?.mac ?? macForNew(chosen),
+      mac: mac ?? kept?.mac ?? macForNew(choice.use),
       container: kept?.container && { ...kept.container, isRemoved: undefined },
       description: engine ? undefined : { name, aliases, labels, container, sandbox },
       isGuessed: isGuess,
     };
     this.#demandFree(networkId, facts.mac);
-    return own.apply(chosen, { kind: 'start', facts });
+    return own.apply(choice.use, { kind: 'start', facts });
   }
 
   /** Refuses the MAC of a running container, as a manager would. */
   #demandFree(networkId: string, mac: string): void {
-    const { hostId, own } = this.#options;
+    const { hostId, own } = this.options;
     const others = this.cluster.hasManager ? [] : this.side.share().endpoints;
     const all = [...own.records.filter(isRunning), ...others.filter(({ host }) => host !== hostId)];
     const holder = all.find((endpoint) => endpoint.networkId === networkId && endpoint.mac === mac);
@@ -209,7 +189,7 @@ export class HostEndpoints {
     { network, containers = [] }: AttachRequest,
     limit: TimeLimit,
   ): Promise<string> {
-    const former = this.#options.own.records.filter((own) => isOfOne(own, containers));
+    const former = this.options.own.records.filter((own) => isOfOne(own, containers));
     if (former.length === 0 || former.some(({ networkId }) => networkId === network))
       return network;
     // If the lookup fails, the attach that follows reports the error.
@@ -221,33 +201,20 @@ export class HostEndpoints {
 
   /** The first share has the addresses that this host keeps. It follows the registration within a moment, unless the manager fails then. */
   async #shareKnown(limit: TimeLimit): Promise<void> {
-    const { reports, programmer, isShareKnown, savedStartMs } = this.#options;
-    if (isShareKnown()) return;
-    const waitMs = Math.max(savedStartMs(), Math.min(storeWaitMs, limit.remainingMs()));
-    await reports.waiters.until(isShareKnown, waitMs);
-    await programmer.refresh();
+    const { committed, savedStart, waiters, mailbox } = this.options;
+    if (committed.isKnown) return;
+    const waitMs = Math.max(savedStart.withinMs, Math.min(storeWaitMs, limit.remainingMs()));
+    await waiters.until(() => committed.isKnown, waitMs);
+    await mailbox.program();
   }
 
   /** A saved use must not be taken for a new endpoint, only because the first share is late. */
   async #demandShareFor(endpointId: string, limit: TimeLimit): Promise<void> {
-    const { own, isShareKnown } = this.#options;
+    const { own } = this.options;
+    const { isShareKnown } = this.side;
     if (isShareKnown() || own.records.every(({ id }) => id !== endpointId)) return;
     await this.#shareKnown(limit);
     if (!isShareKnown()) throw new SkeinError('unavailable', 'This host has not got its state yet');
-  }
-
-  /** Returns the container's former addresses. If it wants addresses that this host has just released, first waits until they are free. */
-  async #preferred(starting: Starting): Promise<string[] | undefined> {
-    const { own, reports } = this.#options;
-    const { records } = own;
-    const former = formerAddresses(starting, records);
-    const wanted = starting.addresses ?? former ?? [];
-    const isWanted = (use: OwnEndpoint): boolean =>
-      isGivenUp(use) && use.addresses.some((text) => wanted.includes(bare(text)));
-    await Promise.all(
-      records.filter(isWanted).map((use) => reports.settled(use, registryTimeoutMs)),
-    );
-    return former;
   }
 
   /**
@@ -255,7 +222,7 @@ export class HostEndpoints {
    * rejects, the endpoint stays attached.
    */
   async waitUntilPlugged(request: AttachRequest, limit: TimeLimit): Promise<void> {
-    const { own, programmer } = this.#options;
+    const { own, status } = this.options;
     const { endpointId: id, containers = [], isGuess, addresses } = request;
     await this.#demandShareFor(id, limit);
     const known = own.find(id);
@@ -263,7 +230,7 @@ export class HostEndpoints {
     if (known !== undefined && !this.attaches.has(id)) {
       await this.#reachHosts(id, limit, (whileUp) => this.attaches.waitForHosts(request, whileUp));
       own.apply(this.#demandRunning(id), { kind: 'plugged' });
-      const fault = programmer.faults.find(({ endpointId }) => endpointId === id);
+      const fault = status.faults.find(({ endpointId }) => endpointId === id);
       if (fault !== undefined) throw new SkeinError('program_failed', fault.message);
     } else await this.attaches.waitForHosts(request, limit);
     const [container] = containers;
@@ -280,14 +247,14 @@ export class HostEndpoints {
     limit: TimeLimit,
     byRegistry: (limit: TimeLimit) => Promise<unknown>,
   ): Promise<void> {
-    const { own, reports, programmer, exchange } = this.#options;
+    const { own, reports, waiters, mailbox, exchange } = this.options;
     const known = this.#demandRunning(id);
     await reports.settled(known, storeWaitMs);
     this.#demandRunning(id);
     if (!own.aheadKeys.has(keyOf(known)) && this.cluster.hasManager) {
       const whileUp = { remainingMs: () => (this.cluster.hasManager ? limit.remainingMs() : 0) };
       // A request to a lost manager ends only with its timeout, which the runtime cannot spare.
-      const lost = reports.waiters.until(() => !this.cluster.hasManager, registryTimeoutMs);
+      const lost = waiters.until(() => !this.cluster.hasManager, registryTimeoutMs);
       const answered = byRegistry(whileUp).then(() => false);
       try {
         const isLost = await Promise.race([answered, lost]);
@@ -297,13 +264,13 @@ export class HostEndpoints {
         if (whileUp.remainingMs() >= lastTryMs || !mayPass(SkeinError.from(thrown))) throw thrown;
       }
     }
-    await programmer.refresh();
+    await mailbox.program();
     await exchange.told(known.networkId, peersWaitMs);
   }
 
   /** Throws the registry's reason if it has refused the start. */
   #demandRunning(id: string): OwnEndpoint {
-    const { own, reports } = this.#options;
+    const { own, reports } = this.options;
     const known = own.running(id);
     if (known !== undefined) return known;
     const refusal = reports.answerFor(id)?.refusal;
@@ -321,7 +288,7 @@ export class HostEndpoints {
     find: () => Promise<Partial<Description> | undefined>,
     limit: TimeLimit,
   ): Promise<void> {
-    const { hostId: host, logger } = this.#options;
+    const { hostId: host, logger } = this.options;
     try {
       const found = await find();
       if (found === undefined) return;
@@ -338,7 +305,7 @@ export class HostEndpoints {
     { id: endpointId, networkId: network }: Pick<CommittedEndpoint, 'id' | 'networkId'>,
     limit: TimeLimit,
   ): Promise<void> {
-    const body = { host: this.#options.hostId, network, endpointId, waitMs: descriptionWaitMs };
+    const body = { host: this.options.hostId, network, endpointId, waitMs: descriptionWaitMs };
     const waitForHosts = ({ messenger }: ClusterSide, timeoutMs: number) =>
       messenger.request(describeOwnContract, body, { timeoutMs });
     return this.#reachHosts(endpointId, limit, (whileUp) =>
@@ -348,7 +315,7 @@ export class HostEndpoints {
 
   /** Takes running containers out of their services, and waits until the other hosts have done that. Never rejects. */
   async withdraw(isStopping: (endpoint: OwnEndpoint) => boolean): Promise<void> {
-    const { hostId: host, own, time } = this.#options;
+    const { hostId: host, own, time } = this.options;
     const endMs = time.monotonicMs() + registryTimeoutMs;
     const limit = { remainingMs: () => endMs - time.monotonicMs() };
     const tell = async ({ id, networkId }: OwnEndpoint): Promise<void> => {
@@ -362,7 +329,7 @@ export class HostEndpoints {
 
   /** Notes which container has the endpoint, so that it can get the addresses again. */
   name(endpointId: string, container: Container): void {
-    const { own } = this.#options;
+    const { own } = this.options;
     const known = own.running(endpointId);
     if (known === undefined) return;
     const isSame = known.container?.name === container.name;
@@ -388,12 +355,12 @@ export class HostEndpoints {
    * Rejects if the registry refuses it meanwhile.
    */
   async describe(description: Description): Promise<TakenName[]> {
-    const { own, reports, messenger } = this.#options;
+    const { own, reports, messenger } = this.options;
     const { host, network, endpointId, waitMs: _, ...given } = description;
     // An invalid field would make every later report of the use invalid too.
     const { data: said, error } = descriptionSchema.safeParse(given);
     if (error) throw new SkeinError('invalid_request', z.prettifyError(error));
-    if (this.isHostStopping && said.readiness === 'ready') said.readiness = 'stopping';
+    if (this.cluster.isHostStopping && said.readiness === 'ready') said.readiness = 'stopping';
     await this.#demandShareFor(endpointId, noLimit);
     // The share of a slow host may still lack a new endpoint.
     if (own.find(endpointId) === undefined) {
@@ -423,13 +390,13 @@ export class HostEndpoints {
    * waits until the interface is gone, and while a manager answers, until released addresses are free.
    */
   async detach(request: DetachRequest, limit?: TimeLimit): Promise<void> {
-    const { hostId: host, own, reports, programmer, onDetach } = this.#options;
+    const { hostId: host, own, reports, mailbox, ledger } = this.options;
     const { endpointId: id, waitMs = 0 } = request;
     this.attaches.forget(id);
     await this.cluster.reached;
     // After a power cut, Docker detaches its former endpoints at once. Only the share tells that their addresses are kept (P12).
     await this.#shareKnown(limit ?? noLimit);
-    onDetach(id);
+    ledger.release(id);
     const known = own.find(id);
     if (known === undefined) {
       if (!this.side.isShareKnown() && own.records.some((each) => each.id === id)) return;
@@ -443,21 +410,21 @@ export class HostEndpoints {
     const isForgotten =
       !known.engine && known.container?.isListed !== true && this.cluster.hasManager;
     const mayReturn = known.container !== undefined && !isForgotten;
-    const becomesSpare = !mayReturn && isRunning(known) && this.#stock.takesBack(known);
+    const becomesSpare = !mayReturn && isRunning(known) && this.#idle.takesBack(known);
     const stopped = own.apply(known, { kind: 'stop', mayReturn: mayReturn || becomesSpare });
     if (becomesSpare && known.container !== undefined) void this.giveBack(id);
     await reports.settled(stopped, Math.max(overdueMs, waitMs));
-    if (waitMs > 0) await programmer.refresh();
+    if (waitMs > 0) await mailbox.program();
   }
 
   /** To be called when a stopped container has been removed. */
   giveBack(endpointId: string): Promise<void> {
-    return this.#stock.giveBack(endpointId);
+    return this.#idle.giveBack(endpointId);
   }
 
   /** For the registry, which needs kept addresses back. Returns whether they are free. */
   releaseKept(endpointId: string): Promise<boolean> {
-    return this.#stock.release(endpointId);
+    return this.#idle.release(endpointId);
   }
 
   /** Tries once, and returns whether it has succeeded. Each plugin searches for endpoints without a container, and then tries again. */
@@ -467,7 +434,7 @@ export class HostEndpoints {
       return true;
     } catch (thrown) {
       const facts = { endpoint: endpointId, fault: String(thrown) };
-      this.#options.logger.warn(facts, 'failed to release an endpoint: it is released later');
+      this.options.logger.warn(facts, 'failed to release an endpoint: it is released later');
       return false;
     }
   }

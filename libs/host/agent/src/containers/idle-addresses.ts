@@ -1,60 +1,49 @@
-// The addresses that this host holds without a running container: which of them a new container
-// gets, and how they go back to the stock or to the store. The registry refills and trims the
-// stock.
+// The addresses that this host holds without a running container, and how they become spares again
+// or go back to the store. The registry adds and takes spares to keep their number.
 
-import type { ShareNetwork } from '@skein/contracts';
-import { address, macFromAddress } from '@skein/ip';
-import { suitsAnyContainer, type KeptAs } from '@skein/share';
-import { isRunning } from '@skein/uses';
-import { bare, keyOf } from '../share/current-share';
-import { registryTimeoutMs, type ClusterAccess } from './cluster-access';
-import { keptAs, type OwnEndpoint } from '../share/own-endpoint';
-import type { OwnUses } from '../share/own-uses';
-import { fits, type Starting } from '../../../uses/src/choice';
+import { address, macFromAddress, withoutPrefix } from '@skein/ip';
+import { idleUses, isRunning, keptAs, type Situation } from '@skein/uses';
 import type { UseReports } from '../managers/use-reports';
+import { keyOf } from '../share/current-share';
+import type { OwnEndpoint } from '../share/own-endpoint';
+import type { OwnUses } from '../share/own-uses';
+import { registryTimeoutMs, type ClusterAccess, type ClusterSide } from './cluster-access';
 
-export interface AddressStockOptions {
+export interface IdleAddressesOptions {
   readonly own: OwnUses;
   readonly reports: Pick<UseReports, 'settled'>;
-  readonly cluster: Pick<ClusterAccess, 'hasManager' | 'isDrained'>;
-  readonly network: (id: string) => ShareNetwork | undefined;
-  readonly isHostStopping: () => boolean;
+  readonly side: ClusterSide;
+  readonly cluster: ClusterAccess;
 }
 
-export class AddressStock {
-  constructor(private readonly options: AddressStockOptions) {}
+export class IdleAddresses {
+  constructor(private readonly options: IdleAddressesOptions) {}
 
-  /**
-   * Returns the addresses for a new container: the spare that has been idle for longest, since
-   * clients may remember the others. Without a manager, those of an exited job come next.
-   */
-  choose(starting: Starting): OwnEndpoint | undefined {
-    const { cluster } = this.options;
-    const oldest = (kind: KeptAs): OwnEndpoint | undefined =>
-      this.#idle(starting.networkId, kind).findLast((use) =>
-        fits(use, { ...starting, engine: use.engine }),
-      );
-    if (cluster.isDrained) return undefined;
-    return oldest('spare') ?? (cluster.hasManager ? undefined : oldest('job'));
+  /** Returns the facts from which the addresses of a container are chosen. */
+  situationIn(networkId: string): Situation<OwnEndpoint> {
+    const { own, side, cluster } = this.options;
+    const { hasManager, untilOutageMs, isDrained } = cluster;
+    const managers = hasManager ? 'answering' : untilOutageMs > 0 ? 'silent' : 'lost';
+    const network = side.share().networks.find(({ id }) => id === networkId);
+    return { uses: own.records, stopped: own.stopped, network, managers, isDrained };
   }
 
   /** Whether the addresses of a removed container stay with this host. */
   takesBack({ networkId, container }: OwnEndpoint): boolean {
-    const { cluster, network, isHostStopping } = this.options;
-    const { spares = 0 } = network(networkId) ?? {};
+    const { hasManager, isHostStopping } = this.options.cluster;
+    const situation = this.situationIn(networkId);
+    const { spares = 0 } = situation.network ?? {};
     // The next container with that fixed address must find it free.
     if (spares === 0 || container?.isFixed === true) return false;
-    return (
-      !cluster.hasManager || isHostStopping() || this.#idle(networkId, 'spare').length < spares
-    );
+    return !hasManager || isHostStopping || idleUses(situation, networkId, 'spare').length < spares;
   }
 
   /** To be called when the container of a stopped use has been removed. */
   async giveBack(endpointId: string): Promise<void> {
-    const { own, isHostStopping } = this.options;
+    const { own, cluster } = this.options;
     const use = own.find(endpointId);
     // A unit that removes its containers at a shutdown creates them again at the boot.
-    if (use?.id !== endpointId || isHostStopping()) return;
+    if (use?.id !== endpointId || cluster.isHostStopping) return;
     if (!this.takesBack(use) && (await this.release(endpointId))) return;
     const left = own.find(endpointId);
     if (left?.id !== endpointId || left.state !== 'stopped' || !this.takesBack(left)) return;
@@ -64,9 +53,9 @@ export class AddressStock {
 
   /** Gives addresses back to the store. Returns false if they are in use, or no manager answers. */
   async release(endpointId: string): Promise<boolean> {
-    const { own, reports, cluster, isHostStopping } = this.options;
+    const { own, reports, cluster } = this.options;
     const known = own.find(endpointId);
-    if (known === undefined || isRunning(known) || !cluster.hasManager || isHostStopping())
+    if (known === undefined || isRunning(known) || !cluster.hasManager || cluster.isHostStopping)
       return false;
     const key = keyOf(known);
     if (known.state === 'stopped' && keptAs(known) !== 'spare') {
@@ -81,21 +70,9 @@ export class AddressStock {
     await reports.settled(own.apply(known, { kind: 'release' }), registryTimeoutMs);
     return own.find(known.id) === undefined;
   }
-
-  /** Returns the uses of one kind that any container may get, the last to stop first. */
-  #idle(networkId: string, kind: KeptAs): OwnEndpoint[] {
-    const network = this.options.network(networkId);
-    if (!network?.spares) return [];
-    return this.options.own.stopped.filter(
-      (use) =>
-        use.networkId === networkId &&
-        keptAs(use) === kind &&
-        suitsAnyContainer(use.addresses, network),
-    );
-  }
 }
 
 /** Returns the MAC for a new container. That of the last container may be a fixed one. */
 export function macForNew({ addresses: [first = ''], mac, stamp }: OwnEndpoint): string {
-  return stamp.version === 0 ? mac : macFromAddress(address(bare(first)));
+  return stamp.version === 0 ? mac : macFromAddress(address(withoutPrefix(first)));
 }

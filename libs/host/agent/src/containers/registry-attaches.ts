@@ -4,21 +4,17 @@
 import { elapsed, type Time } from '@skein/basics';
 import { asksForRetry, attachOwnContract, leavesOpen, SkeinError } from '@skein/contracts';
 import type { ReplyOf, RequestOf, ShareEndpoint } from '@skein/contracts';
+import type { Starting } from '@skein/uses';
 import { answerMs, newContainerRefused } from './cluster-access';
 import type { ClusterAccess, ClusterSide, TimeLimit } from './cluster-access';
 import { mayPass } from '../managers/describe-endpoint';
-import type { Container } from '../share/own-endpoint';
 import type { OwnUses } from '../share/own-uses';
 
 export type AttachRequest = Omit<
   RequestOf<typeof attachOwnContract>,
   'host' | 'resumes' | 'preferredAddresses'
-> & {
-  /** The container that starts is one of these. Absent: it may be any. */
-  readonly containers?: readonly Container[] | undefined;
-  /** The runtime has not named it, so `containers` is a guess. */
-  readonly isGuess?: boolean | undefined;
-};
+> &
+  Pick<Starting, 'containers' | 'isGuess'>;
 export type CommittedEndpoint = Pick<ShareEndpoint, 'id' | 'networkId' | 'addresses' | 'mac'>;
 type AttachReply = ReplyOf<typeof attachOwnContract>;
 
@@ -27,9 +23,7 @@ interface RegistryAttachesOptions {
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
   readonly own: Pick<OwnUses, 'isMacOfEnded'>;
-  readonly isShareSaved: () => boolean;
-  /** Detaches an endpoint whose attach has failed with an unknown outcome. */
-  readonly abandon: (endpointId: string, network: string) => void;
+  readonly committed: { readonly isKnown: boolean; readonly revision: number };
   readonly time: Time;
 }
 
@@ -62,14 +56,15 @@ export class RegistryAttaches {
 
   /**
    * Resolves when the endpoint is committed, which this host's share usually shows before the
-   * registry answers.
+   * registry answers. Calls `abandon` if the attach fails, but may have taken effect.
    */
   async attach(
     request: AttachRequest,
     preferredAddresses: string[] | undefined,
     limit: TimeLimit,
+    abandon: () => void,
   ): Promise<CommittedEndpoint> {
-    const { endpointId, network } = request;
+    const { endpointId } = request;
     let mayTakeEffect = false;
     const wish = { ...request, ...(preferredAddresses && { preferredAddresses }) };
     const answer = this.#askAttach(wish, limit, () => (mayTakeEffect = true));
@@ -85,7 +80,7 @@ export class RegistryAttaches {
       return endpoint;
     } catch (thrown) {
       // The runtime will not mention this endpoint again.
-      if (mayTakeEffect) this.options.abandon(endpointId, network);
+      if (mayTakeEffect) abandon();
       const isOutage = this.options.cluster.untilOutageMs === 0 && mayPass(SkeinError.from(thrown));
       throw isOutage ? newContainerRefused() : thrown;
     } finally {
@@ -136,7 +131,8 @@ export class RegistryAttaches {
     const body = { host: this.options.hostId, ...request };
     return this.options.cluster.ask(async ({ messenger }, timeoutMs) => {
       // Invariant (P1): the store may have freed an address that the saved share lets the host use.
-      if (this.options.isShareSaved() && this.options.side.share().endpoints.length > 0)
+      const { isKnown, revision } = this.options.committed;
+      if (isKnown && revision === 0 && this.options.side.share().endpoints.length > 0)
         throw new SkeinError(
           'unavailable',
           "The managers have not sent this host its state yet: see 'skein doctor'",

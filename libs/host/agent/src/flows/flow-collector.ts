@@ -19,7 +19,7 @@ import {
 import type { Logger } from '@skein/messaging';
 import type { NamesOfAddress } from '@skein/names';
 import { collectedFlows, fewerFlows, flowsByService } from '@skein/share';
-import { bareAddress, policyTable } from '@skein/dataplane';
+import { canonicalAddress, policyTable } from '@skein/dataplane';
 import { FlowPeers } from './flow-peers';
 import { FlowTable, keepMs, type DomainsOf } from './flow-table';
 import type { ShareChanges } from '../share/share-intake';
@@ -229,7 +229,7 @@ export class FlowCollector {
       .share()
       .endpoints.flatMap(({ networkId, sandbox, addresses }) =>
         networkId === id && sandbox !== undefined
-          ? { sandbox: sandbox.netns, addresses: addresses.map(bareAddress) }
+          ? { sandbox: sandbox.netns, addresses: addresses.map(canonicalAddress) }
           : [],
       );
   }

@@ -3,7 +3,7 @@
 
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import { floatingAddressesOf, type FlowPeer } from '@skein/share';
-import { addressKindsIn, bareAddress } from '@skein/dataplane';
+import { addressKindsIn, canonicalAddress } from '@skein/dataplane';
 
 export interface Holder {
   /** Flows refer to this object, so they get a name that the container's runtime reports later. */
@@ -60,7 +60,7 @@ export class FlowPeers {
   }
 
   put(endpoint: ShareEndpoint): void {
-    for (const text of endpoint.addresses) this.#hold(bareAddress(text), endpoint);
+    for (const text of endpoint.addresses) this.#hold(canonicalAddress(text), endpoint);
     for (const text of floatingAddressesOf(endpoint)) {
       const holders = this.#floating.get(text) ?? new Map<string, ShareEndpoint>();
       this.#floating.set(text, holders.set(endpoint.id, endpoint));
@@ -69,7 +69,10 @@ export class FlowPeers {
   }
 
   remove(endpoint: ShareEndpoint): void {
-    for (const text of [...endpoint.addresses.map(bareAddress), ...floatingAddressesOf(endpoint)]) {
+    for (const text of [
+      ...endpoint.addresses.map(canonicalAddress),
+      ...floatingAddressesOf(endpoint),
+    ]) {
       const holders = this.#floating.get(text);
       if (holders?.delete(endpoint.id) && holders.size === 0) this.#floating.delete(text);
       if (!this.#isOther(text, endpoint.id)) this.#release(text);

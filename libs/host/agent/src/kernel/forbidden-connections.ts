@@ -5,7 +5,7 @@
 // beside the programming of the kernel, and only the confirmation of that policy waits for it.
 
 import { hostNetns, type Connections, type ConnectionScope } from '@skein/kernel';
-import { bareAddress, policyTable, type DesiredState, type Narrowed } from '@skein/dataplane';
+import { canonicalAddress, policyTable, type DesiredState, type Narrowed } from '@skein/dataplane';
 import type { Logger } from '@skein/messaging';
 
 export interface ForbiddenConnectionsOptions {
@@ -71,7 +71,7 @@ function scopeOf({ kernel }: DesiredState, { netns, isNew }: Narrowed): Connecti
   for (const each of isNew ? kernel.wantedIn(netns).values() : []) {
     if (each.kind !== 'interface' || each.endpointId === undefined) continue;
     if (each.sandbox === null || each.sandbox === hostNetns) continue;
-    sandboxes.push({ path: each.sandbox, addresses: each.addresses.map(bareAddress) });
+    sandboxes.push({ path: each.sandbox, addresses: each.addresses.map(canonicalAddress) });
   }
   return { netns, table: policyTable, sandboxes };
 }

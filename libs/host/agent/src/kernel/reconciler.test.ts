@@ -40,10 +40,14 @@ function startAgent(): void {
   const names = new Proxy({} as Names, {
     get: (_, name: string) => async () => void calls.push(name),
   });
-  const time = { after: () => () => undefined };
+  const time = { after: () => () => undefined, monotonicMs: () => 0 };
   reconciler = new Reconciler({
     settings,
-    gsoMaxBytes: () => gsoMaxBytes,
+    underlay: {
+      get gsoMaxBytes() {
+        return gsoMaxBytes;
+      },
+    },
     kernel,
     names,
     time,

@@ -28,7 +28,6 @@ import {
   tablePrefixIn,
   type GuardedNetwork,
   type Narrowed,
-  type KernelLimits,
   type OverlaySettings,
   type TunnelPlan,
 } from '@skein/dataplane';
@@ -36,9 +35,10 @@ import type { HostShare } from '../share/current-share';
 import { DriftSchedule } from './drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
 import { ForbiddenConnections } from './forbidden-connections';
-import { withoutHosts } from '../peers/lost-hosts';
+import { LeaseGuard } from './lease-guard';
+import { withoutHosts } from './lost-backends';
 import { mappedPortsOf, withoutMappedPorts } from './mapped-ports';
-import type { BridgeGuardSource, ChangeWatch, Names } from '../ports';
+import type { AgentPorts, BridgeGuardSource, ChangeWatch, Names, UnderlayFacts } from '../ports';
 import { repairsOf, type Repair } from './repairs';
 import type { ShareChanges } from '../share/share-intake';
 
@@ -55,20 +55,14 @@ export interface Dropped {
 
 export interface ReconcilerOptions {
   readonly settings: OverlaySettings;
-  /** The setting that may change while the agent runs. Devices follow it with the next share or check. */
-  readonly gsoMaxBytes?: () => number | undefined;
-  /** Returns the same list as long as it does not change. */
-  readonly openBridges?: (() => readonly string[]) | undefined;
-  /** Known once the kernel has been tried. */
-  readonly kernelLimits?: (() => KernelLimits) | undefined;
+  readonly underlay?: Partial<UnderlayFacts>;
+  readonly openBridges?: AgentPorts['openBridges'];
   readonly kernel: Kernel;
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;
   readonly names: Names;
   readonly dockerBridge?: BridgeGuardSource | undefined;
-  /** Opens the guards of the fenced networks, if the host has a lease. */
-  readonly renewGuards?: () => Promise<void>;
-  readonly time: Pick<Time, 'after'>;
+  readonly time: Pick<Time, 'after' | 'monotonicMs'>;
   readonly logger: Logger;
 }
 
@@ -88,10 +82,12 @@ const resolverWaitMs = 250;
 
 export class Reconciler {
   readonly forbidden: ForbiddenConnections;
+  readonly guard: LeaseGuard;
+  /** New connections to published ports are refused, so that a load balancer turns elsewhere. */
   arePortsClosed: true | undefined;
   /** The balancer avoids the backends of these hosts, starting with the next whole share. */
   lostHosts: ReadonlySet<string> = new Set();
-  /** Takes effect with the next share or changes, or with `programTunnel`. */
+  /** Takes effect with the next share or changes. */
   tunnelPlan: TunnelPlan | undefined;
   #downHosts: ReadonlySet<string> = new Set();
   /** The endpoints with port mappings, and by service id the faults that they cause. */
@@ -113,6 +109,7 @@ export class Reconciler {
     const { kernel, logger } = options;
     const desired = (): DesiredState => this.#desired;
     this.forbidden = new ForbiddenConnections({ connections: kernel.connections, desired, logger });
+    this.guard = new LeaseGuard({ ...options, guarded: () => this.guarded });
   }
 
   /** Everything that could not be programmed. */
@@ -202,11 +199,6 @@ export class Reconciler {
     return true;
   }
 
-  /** Programs `tunnelPlan` when the share is the same as before. False: a whole share is needed first. */
-  programTunnel(): Promise<boolean> {
-    return this.programChanges({ endpoints: [], services: [] });
-  }
-
   /** Reads the namespaces that may have drifted. Changes nothing. Null if there is nothing to read. */
   async look(): Promise<Look | null> {
     if (!this.#isInStep) return null;
@@ -250,15 +242,17 @@ export class Reconciler {
     for (const netns of look.keys()) this.#schedule.done(netns);
     void this.#options.names.openAll();
     const ids = new Map(this.#desired.networks.map(({ netns, network }) => [netns, network.id]));
-    return [...made].flatMap(([netns, changes]) => repairsOf(changes, ids.get(netns) ?? null));
+    const repairs = [...made].flatMap(([netns, own]) => repairsOf(own, ids.get(netns) ?? null));
+    if (repairs.some(({ kind }) => kind === 'guard')) await this.guard.reopen();
+    return repairs;
   }
 
   #followSettings(): boolean {
-    const gsoMaxBytes = this.#options.gsoMaxBytes?.();
+    const { underlay, openBridges } = this.#options;
     return this.#desired.setSettings({
-      ...this.#options.kernelLimits?.(),
-      gsoMaxBytes,
-      openBridges: this.#options.openBridges?.(),
+      ...underlay?.kernelLimits,
+      gsoMaxBytes: underlay?.gsoMaxBytes,
+      openBridges: openBridges?.names,
       arePortsClosed: this.arePortsClosed,
     });
   }
@@ -312,7 +306,7 @@ export class Reconciler {
     const look = await this.#readAll(this.#namespaces());
     this.#options.dockerBridge?.adopt(bridgeGuardIn(look.get(hostNetns) ?? []));
     if (![...look.values()].some((found) => found.some(isFormerGuard))) return look;
-    await this.#options.renewGuards?.();
+    await this.guard.reopen();
     return this.#readAll(this.#namespaces());
   }
 

@@ -3,6 +3,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
+import type { AgentEvent } from '../mailbox';
 import { HeartbeatLoop } from './heartbeat-loop';
 
 type Answer = object | SkeinError;
@@ -18,6 +19,13 @@ let repairs: Record<string, number>;
 let needsLease: boolean;
 let refusesPushes: boolean;
 let heartbeats: HeartbeatLoop;
+
+function post(event: AgentEvent): void {
+  if (event.kind === 'leaseGranted')
+    leases.push([event.sentAt.monotonicMs, event.sentAt.wallMs, event.leaseMs]);
+  if (event.kind === 'tooOld') refusesPushes = true;
+  if (event.kind === 'dismissed') dismissed.push(event.refusal.code);
+}
 
 beforeEach(() => {
   now = 1_000;
@@ -67,10 +75,7 @@ beforeEach(() => {
       version: '0.2.0',
     }),
     needsLease: () => needsLease,
-    onRegistered: () => undefined,
-    onLease: (sentAt, leaseMs) => leases.push([sentAt.monotonicMs, sentAt.wallMs, leaseMs]),
-    onTooOld: () => void (refusesPushes = true),
-    onDismissed: ({ code }) => dismissed.push(code),
+    mailbox: { post },
   });
   heartbeats.start();
 });
@@ -96,7 +101,7 @@ it('registers again if the data has changed while a registration was on its way'
   expect(asked).toEqual(['register-host', 'register-host']);
 });
 
-describe('a rest', () => {
+describe('a quiet time', () => {
   beforeEach(async () => {
     answers = [welcome, { revision: 1, registerAgain: false, leaseMs: 5_000, restMs: 5_000 }];
     for (let step = 0; step < 3; step += 1) await next();
@@ -117,7 +122,7 @@ describe('a rest', () => {
   });
 
   it('ends at once when the registry calls', async () => {
-    await heartbeats.endRest();
+    await heartbeats.beatNow();
     expect([asked, timers.length]).toEqual([['heartbeat'], 1]);
   });
 

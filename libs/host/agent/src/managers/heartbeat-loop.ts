@@ -1,6 +1,6 @@
 // Registers this host at the registry, repeating until it succeeds, and then sends heartbeats with the programmed
 // revision and the state of other hosts as its gossip sees them. Registers again when the registry asks for it.
-// If the registry allows a rest, a heartbeat that has no news is left out until the rest is over.
+// The registry may let the host be quiet for a while. It then sends only heartbeats that have news.
 
 import {
   asksForRetry,
@@ -10,39 +10,24 @@ import {
   registerHostContract,
   SkeinError,
   withRetry,
-  type ReplyOf,
   type RequestOf,
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { elapsed, type Time } from '@skein/basics';
-import type { Moment } from '../kernel/lease';
+import type { AgentEvent, Poster } from '../mailbox';
+
+export type Registration = RequestOf<typeof registerHostContract>;
+export type Heartbeat = RequestOf<typeof heartbeatContract>;
 
 export interface HeartbeatLoopOptions {
   readonly messenger: Pick<Messenger, 'request'>;
   readonly time: Pick<Time, 'after' | 'monotonicMs' | 'wallMs'>;
   readonly logger: Logger;
-  readonly registration: () => RequestOf<typeof registerHostContract>;
-  readonly heartbeat: () => RequestOf<typeof heartbeatContract>;
-  readonly onRegistered: (reply: ReplyOf<typeof registerHostContract>) => void;
+  readonly mailbox: Poster;
+  readonly registration: () => Registration;
+  readonly heartbeat: () => Heartbeat;
   /** Whether a network of this host is fenced, so that its lease must not end. */
   readonly needsLease?: (() => boolean) | undefined;
-  /** The registry answered the heartbeat sent at `sentAt` with a lease. */
-  readonly onLease?: ((sentAt: Moment, leaseMs: number) => void) | undefined;
-  /** The registry has accepted a request, refused this boot, or expects no heartbeat now. */
-  readonly onAnswer?: (() => void) | undefined;
-  /** After each heartbeat or registration, whether or not it was answered. */
-  readonly onTurn?: (() => void) | undefined;
-  /** The networks that this host may use have changed. */
-  readonly onEnrolment?: (() => void) | undefined;
-  /** After each heartbeat, also one that is left out. `areNew`: this host has not confirmed the current list of managers. */
-  readonly onManagers?: ((areNew: boolean) => void) | undefined;
-  /**
-   * An operator has removed this host, so its endpoints must be withdrawn. Called at each such
-   * refusal.
-   */
-  readonly onDismissed?: ((refusal: SkeinError) => void) | undefined;
-  /** The registry is too old for this agent, so the host must change nothing until it has registered again. */
-  readonly onTooOld: (refusal: SkeinError) => void;
 }
 
 export const heartbeatMs = 500;
@@ -56,7 +41,6 @@ const stopNoticeMs = 1_000;
 const dismissedRetryMs = 5_000;
 
 export class HeartbeatLoop {
-  readonly #options: HeartbeatLoopOptions;
   /** Cancels the timer of the next request. Undefined while a request is in flight. */
   #cancel: (() => void) | undefined;
   #isStopped = false;
@@ -74,15 +58,13 @@ export class HeartbeatLoop {
   #replaces: string | undefined;
   /** The protocol version of the registry at which this host has registered. */
   #registeredVersion = 0;
-  /** The current rest. `news` is what the last heartbeat reported: any change of it ends the rest. */
-  #rest: { readonly untilMs: number; readonly news: string } | undefined;
-  /** The rest has ended while a heartbeat was on its way, so its answer starts no new one. */
+  /** Set while the host is quiet. Any change of `news`, its last report, ends that. */
+  #quiet: { readonly untilMs: number; readonly news: string } | undefined;
+  /** A heartbeat was asked for while one was on its way, so the host must not become quiet. */
   #isCalled = false;
   #beating: Promise<void> = Promise.resolve();
 
-  constructor(options: HeartbeatLoopOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: HeartbeatLoopOptions) {}
 
   /** Why this host is not registered, or why its heartbeats fail. A single lost heartbeat is not reported. */
   get trouble(): string | undefined {
@@ -124,24 +106,24 @@ export class HeartbeatLoop {
     this.#isRegistered = false;
   }
 
-  /** If this host rests, it sends a heartbeat now. Resolves when that is answered or has failed. */
-  endRest(): Promise<void> {
+  /** If this host is quiet, it sends a heartbeat now. Resolves when that is answered or has failed. */
+  beatNow(): Promise<void> {
     this.#isCalled = true;
-    if (this.#rest !== undefined && this.#cancel !== undefined && !this.#isStopped) {
+    if (this.#quiet !== undefined && this.#cancel !== undefined && !this.#isStopped) {
       this.#cancel();
       this.#beating = this.#beat();
     }
     return this.#beating;
   }
 
-  /** Invariant (P6): a host that has rested gets a lease before it confirms its first fenced endpoint. */
+  /** Invariant (P6): a quiet host gets a lease before it confirms its first fenced endpoint. */
   async programmed(): Promise<void> {
-    if (this.#rest !== undefined && this.#options.needsLease?.() === true) await this.endRest();
+    if (this.#quiet !== undefined && this.options.needsLease?.() === true) await this.beatNow();
   }
 
   /** NATS is connected again: a call may have been missed, and a registration that waits for its next attempt is sent now. */
   reconnected(): void {
-    void this.endRest();
+    void this.beatNow();
     if (this.#isRegistered || this.#wasDismissed || this.#cancel === undefined) return;
     this.#cancel();
     this.#after(0);
@@ -154,7 +136,7 @@ export class HeartbeatLoop {
 
   /** Stops, and asks the registry to keep this host up while the agent restarts. Never rejects. */
   async announceStop(): Promise<void> {
-    const { messenger, heartbeat, time, logger } = this.#options;
+    const { messenger, heartbeat, time, logger } = this.options;
     this.stop();
     if (!this.#isRegistered) return;
     const endMs = time.monotonicMs() + stopNoticeMs;
@@ -175,15 +157,19 @@ export class HeartbeatLoop {
   #after(delayMs: number): void {
     if (this.#isStopped) return;
     const beat = (): void => void (this.#beating = this.#beat());
-    this.#cancel = this.#options.time.after(delayMs, beat, this.#rest !== undefined && delayMs > 0);
+    this.#cancel = this.options.time.after(delayMs, beat, this.#quiet !== undefined && delayMs > 0);
+  }
+
+  #post(event: AgentEvent): void {
+    if (!this.#isStopped) this.options.mailbox.post(event);
   }
 
   async #beat(): Promise<void> {
-    await this.#tryBeat();
-    if (!this.#isStopped) this.#options.onTurn?.();
+    this.#post({ kind: 'heartbeatEnded', isAnswered: await this.#tryBeat() });
   }
 
-  async #tryBeat(): Promise<void> {
+  /** Returns whether the registry has accepted a request, dismissed the host, or expects none. */
+  async #tryBeat(): Promise<boolean> {
     this.#cancel = undefined;
     try {
       if (this.#isRegistered) await this.#heartbeat();
@@ -191,30 +177,31 @@ export class HeartbeatLoop {
       this.#failures = 0;
       this.#lastCode = undefined;
       this.#lastFailure = 'registering again';
-      if (!this.#isStopped) this.#options.onAnswer?.();
       this.#after(this.#isRegistered ? heartbeatMs : 0);
+      return true;
     } catch (thrown) {
       const refusal = SkeinError.from(thrown);
-      this.#rest = undefined;
+      this.#quiet = undefined;
       // Invariant (P14): no other refusal comes from an operator's command.
       if (refusal.code === 'host_removed') {
         this.dismiss(refusal);
-        if (!this.#isStopped) this.#options.onAnswer?.();
-        return this.#after(dismissedRetryMs);
+        this.#after(dismissedRetryMs);
+        return true;
       }
       // After a reboot, the registry tells a removed host only that it has not joined.
       if (!this.#wasDismissed || refusal.code !== 'host_not_joined') this.noteTrouble(refusal);
       const { code, message, facts } = refusal;
       if (code === 'version_unsupported') {
         this.#isRegistered = false;
-        this.#options.onTooOld(refusal);
+        this.#post({ kind: 'tooOld', refusal });
       }
       if (code === 'boot_unconfirmed') this.#replaces = String(facts['registered']);
-      else this.#options.logger.warn({ code, fault: message }, 'request to the registry failed');
+      else this.options.logger.warn({ code, fault: message }, 'request to the registry failed');
       this.#failures += 1;
       this.#after(
         this.#isRegistered ? heartbeatMs : pauseMs(this.#failures, registrationPauses, () => 1),
       );
+      return false;
     }
   }
 
@@ -226,7 +213,7 @@ export class HeartbeatLoop {
 
   /** To be called when the registry has said that an operator has removed this host. */
   dismiss(refusal: SkeinError): void {
-    const { logger, onDismissed } = this.#options;
+    const { logger } = this.options;
     this.noteTrouble(refusal);
     this.#isRegistered = false;
     if (!this.#wasDismissed) {
@@ -234,11 +221,11 @@ export class HeartbeatLoop {
       logger.error({ code, remedy }, 'the registry refuses this host: withdrawing its endpoints');
     }
     this.#wasDismissed = true;
-    if (!this.#isStopped) onDismissed?.(refusal);
+    this.#post({ kind: 'dismissed', refusal });
   }
 
   async #register(): Promise<void> {
-    const { messenger, registration, onRegistered, logger } = this.#options;
+    const { messenger, registration, logger } = this.options;
     const replaces = this.#replaces === undefined ? {} : { replaces: this.#replaces };
     this.#isOutdated = false;
     const request = { ...registration(), protocolVersion, ...replaces };
@@ -247,43 +234,45 @@ export class HeartbeatLoop {
     });
     this.#isRegistered = !this.#isOutdated;
     this.#registeredVersion = reply.protocolVersion ?? 0;
-    this.#rest = undefined;
+    this.#quiet = undefined;
     this.#wasDismissed = false;
     logger.info({ revision: reply.revision, peers: reply.peers.length }, 'registered');
-    if (!this.#isStopped) onRegistered(reply);
+    this.#post({ kind: 'registered', reply });
   }
 
   async #heartbeat(): Promise<void> {
-    const { messenger, heartbeat, time, onLease, onEnrolment } = this.#options;
+    const { messenger, heartbeat, time } = this.options;
     const sentAt = { monotonicMs: time.monotonicMs(), wallMs: time.wallMs() };
     const report = { ...heartbeat(), protocolVersion };
     const news = newsOf(report);
-    if (this.#isResting(news, sentAt.monotonicMs)) return this.#options.onManagers?.(false);
+    if (this.#staysQuiet(news, sentAt.monotonicMs))
+      return this.#post({ kind: 'managersListed', areNew: false });
     this.#isCalled = false;
     const reply = await messenger.request(heartbeatContract, report, {
       timeoutMs: heartbeatTimeoutMs,
     });
-    // The last turn before the end of the rest sends the next heartbeat.
+    // The last turn of the quiet time sends the next heartbeat.
     const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - heartbeatMs;
-    this.#rest = reply.restMs === undefined ? undefined : { untilMs, news };
+    this.#quiet = reply.restMs === undefined ? undefined : { untilMs, news };
     this.#isRestored = reply.isRestored === true;
     this.#isDrained = reply.isDraining === true;
-    if (reply.isEnrolmentNew === true && !this.#isStopped) onEnrolment?.();
-    if (!this.#isStopped) this.#options.onManagers?.(reply.areManagersNew === true);
+    if (reply.isEnrolmentNew === true) this.#post({ kind: 'enrolmentChanged' });
+    this.#post({ kind: 'managersListed', areNew: reply.areManagersNew === true });
     // An older registry has not stored the fields that it did not know.
     if ((reply.protocolVersion ?? 0) > this.#registeredVersion) this.renew();
     if (reply.registerAgain) this.#isRegistered = false;
-    else if (reply.leaseMs !== undefined && !this.#isStopped) onLease?.(sentAt, reply.leaseMs);
+    else if (reply.leaseMs !== undefined)
+      this.#post({ kind: 'leaseGranted', sentAt, leaseMs: reply.leaseMs });
   }
 
-  #isResting(news: string, nowMs: number): boolean {
-    if (this.#isCalled || this.#options.needsLease?.() === true) return false;
-    return this.#rest?.news === news && nowMs < this.#rest.untilMs;
+  #staysQuiet(news: string, nowMs: number): boolean {
+    if (this.#isCalled || this.options.needsLease?.() === true) return false;
+    return this.#quiet?.news === news && nowMs < this.#quiet.untilMs;
   }
 }
 
 /** Leaves out measurements, which always differ, and what the registry knows from the answers to its pushes. */
-function newsOf(heartbeat: RequestOf<typeof heartbeatContract>): string {
+function newsOf(heartbeat: Heartbeat): string {
   const { programmed: _revision, digest: _digest, reachability = [], ...rest } = heartbeat;
   const paths = reachability.map(({ rttMs: _rtt, handshakeAgoMs: _ago, ...path }) => path);
   return JSON.stringify([rest, paths]);

@@ -20,7 +20,7 @@ const db: ShareEndpoint = {
   mac: '02:00:00:00:00:02',
 };
 const nothing = (): undefined => undefined;
-const link = { isUp: true };
+const link = { isUp: true, isOverdue: (): boolean => isSlow || !link.isUp };
 
 let nowMs: number;
 let isSlow: boolean;
@@ -40,24 +40,22 @@ async function request(_: unknown, body: { runs: Run[] }): Promise<object> {
 
 function startAgent(saved: readonly OwnEndpoint[], hasRebooted: boolean): void {
   const common = { hostId: 'h1', saved };
-  const effects = { save: nothing, program: nothing, isOnItsWay: () => false };
   const after = (_: number, action: () => void): (() => void) => {
     retry = action;
     return nothing;
   };
   own = new OwnUses({
     ...common,
-    ...effects,
+    link,
     committed,
     hasRebooted,
     writer: `w${nowMs}`,
-    onStep: (key) => runs.stepped(key),
+    mailbox: { post: (event) => event.kind === 'use' && runs.stepped(event.key) },
   });
   runs = new LateRuns({
     ...common,
     own,
     link,
-    isOverdue: () => isSlow || !link.isUp,
     storage: { read: () => new Map(journal), write: (entries) => (journal = entries) },
     messenger: { request: request as Messenger['request'] },
     time: { wallMs: () => nowMs, monotonicMs: () => nowMs, after, soon: nothing },

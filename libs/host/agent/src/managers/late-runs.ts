@@ -23,8 +23,7 @@ export interface LateRunsOptions {
   readonly own: Pick<OwnUses, 'at' | 'aheadKeys'>;
   /** The uses of the agent's last run. */
   readonly saved: readonly OwnEndpoint[];
-  readonly isOverdue: (key: string) => boolean;
-  readonly link: Pick<ManagerLink, 'isUp'>;
+  readonly link: Pick<ManagerLink, 'isUp' | 'isOverdue'>;
   readonly storage: LedgerStorage<Run> | undefined;
   readonly messenger: Pick<Messenger, 'request'>;
   readonly time: Time;
@@ -72,10 +71,10 @@ export class LateRuns {
 
   /** To be called when a report has become overdue, or a manager was lost or found. */
   check(): void {
-    const { own, isOverdue } = this.#options;
+    const { own, link } = this.#options;
     for (const [id, run] of this.#pending) {
       const isAhead = own.aheadKeys.has(keyOf(run));
-      if (isAhead && !isOverdue(keyOf(run))) continue;
+      if (isAhead && !link.isOverdue(keyOf(run))) continue;
       this.#pending.delete(id);
       if (isAhead) this.#keep(run);
     }

@@ -1,16 +1,12 @@
-// Whether a manager answers this host, and since when none has.
+// Whether a manager answers this host, since when none has, and which reports are overdue.
 
 import type { Time } from '@skein/basics';
+import type { Poster } from '../mailbox';
 
 export interface ManagerLinkOptions {
-  /** The registry answered the last heartbeat, and has sent this run of the agent a share. */
-  readonly isAnswered: () => boolean;
-  /** Sends a heartbeat, if the host rests. */
-  readonly ask: () => void;
   /** From the agent's last run, if that had no manager either. */
   readonly aloneSince: number | undefined;
-  /** `isUp` or `aloneSince` has changed. */
-  readonly onChange: () => void;
+  readonly mailbox: Poster;
   readonly time: Time;
 }
 
@@ -20,7 +16,8 @@ const aloneAfterMs = 3_000;
 const outageMs = 10_000;
 
 export class ManagerLink {
-  readonly #options: ManagerLinkOptions;
+  /** The keys of the uses whose reports have waited too long. */
+  readonly overdueKeys = new Set<string>();
   #isUp = false;
   /** When the last manager was lost, or the agent started. */
   #lostAtWallMs: number;
@@ -29,9 +26,8 @@ export class ManagerLink {
   #answeredAtMs: number;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(options: ManagerLinkOptions) {
+  constructor(private readonly options: ManagerLinkOptions) {
     const { time, aloneSince } = options;
-    this.#options = options;
     this.#lostAtWallMs = aloneSince ?? time.wallMs();
     this.#answeredAtMs = aloneSince === undefined ? time.monotonicMs() : -Infinity;
   }
@@ -47,38 +43,37 @@ export class ManagerLink {
 
   /** How much longer the registry may be silent until new containers are refused at once. 0 during an outage. */
   get untilOutageMs(): number {
-    return Math.max(0, this.#answeredAtMs + outageMs - this.#options.time.monotonicMs());
+    return Math.max(0, this.#answeredAtMs + outageMs - this.options.time.monotonicMs());
   }
 
   /** To be called with each answer of the registry. Returns true if it ends an outage. */
   answered(): boolean {
     const wasOutage = this.untilOutageMs === 0;
-    this.#answeredAtMs = this.#options.time.monotonicMs();
+    this.#answeredAtMs = this.options.time.monotonicMs();
     return wasOutage;
   }
 
-  /** To be called when `isAnswered` may have changed. */
-  update(): void {
-    const { isAnswered, time, onChange } = this.#options;
-    if (isAnswered() === this.#isUp) return;
-    this.#isUp = !this.#isUp;
+  /** Whether the store will not have a use soon, so that the other hosts must be told directly. */
+  isOverdue(key: string): boolean {
+    return !this.#isUp || this.overdueKeys.has(key);
+  }
+
+  update(isUp: boolean): void {
+    const { time, mailbox } = this.options;
+    if (isUp === this.#isUp) return;
+    this.#isUp = isUp;
     this.#cancelTimer?.();
-    if (this.#isUp) this.#isAlone = false;
+    if (isUp) this.#isAlone = false;
     else {
       this.#lostAtWallMs = time.wallMs();
       this.#cancelTimer = time.after(aloneAfterMs, () => this.goAlone());
     }
-    onChange();
+    mailbox.post({ kind: 'linkChanged' });
   }
 
   goAlone(): void {
     this.#isAlone = true;
-    this.#options.onChange();
-  }
-
-  /** For a request that has waited too long: finds out whether the managers are only slow. */
-  check(): void {
-    this.#options.ask();
+    this.options.mailbox.post({ kind: 'linkChanged' });
   }
 
   stop(): void {

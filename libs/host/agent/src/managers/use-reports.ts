@@ -2,7 +2,7 @@
 // and no history, so an outage of any length costs one request for each address. The timers here
 // only pace the repetitions, and decide when the other hosts are told too.
 
-import { Waiters, type Time } from '@skein/basics';
+import type { Time, Waiters } from '@skein/basics';
 import {
   maxEndedOfReport,
   reportUseContract,
@@ -11,23 +11,24 @@ import {
   type EndpointDescription,
 } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
-import { isRunning } from '@skein/uses';
+import { isRunning, keptAs } from '@skein/uses';
+import type { Poster } from '../mailbox';
 import { keyOf } from '../share/current-share';
 import type { ManagerLink } from './manager-link';
 import { mayPass, sendWhatFits, type TakenName } from './describe-endpoint';
-import { tellOlderRegistry } from '../older/older-registry';
-import { keptAs, type OwnEndpoint } from '../share/own-endpoint';
-import type { OwnHolding, OwnUses } from '../share/own-uses';
+import type { OwnEndpoint } from '../share/own-endpoint';
+import type { OwnAddress, OwnUses } from '../share/own-uses';
 
 export interface UseReportsOptions {
   readonly hostId: string;
   readonly bootId: string;
   readonly own: OwnUses;
-  readonly link: Pick<ManagerLink, 'isUp' | 'check'>;
-  /** Returns the revision of the committed share. */
-  readonly revision: () => number;
+  readonly link: ManagerLink;
+  readonly waiters: Waiters;
   readonly messenger: Pick<Messenger, 'request'>;
-  readonly onOverdue: () => void;
+  /** Takes the reports that the registry is too old for. */
+  readonly older: { report(sent: OwnAddress, said: EndpointDescription): Promise<TakenName[]> };
+  readonly mailbox: Poster;
   readonly time: Time;
 }
 
@@ -44,41 +45,32 @@ export const overdueMs = 500;
 const repeatAfterMs = { failure: 250, answer: 2_000 };
 
 export class UseReports {
-  readonly waiters: Waiters;
-  readonly #options: UseReportsOptions;
   /** By key, while a use is reported. */
-  readonly #reporting = new Map<string, { isDue: boolean; isOverdue: boolean }>();
+  readonly #reporting = new Map<string, { isDue: boolean }>();
   readonly #answers = new Map<string, Answer>();
   #isStopped = false;
 
-  constructor(options: UseReportsOptions) {
-    this.#options = options;
-    this.waiters = new Waiters(options.time);
-  }
+  constructor(private readonly options: UseReportsOptions) {}
 
   /** One fault for each container that runs although the registry refuses it. */
-  get faults(): AgentFault[] {
-    return [...this.#options.own.aheadKeys].flatMap((key) => {
+  faults(): AgentFault[] {
+    return [...this.options.own.aheadKeys].flatMap((key) => {
       const { use, refusal } = this.#answers.get(key) ?? {};
-      const isRefused = use?.state === 'running' && use === this.#options.own.at(key)?.use;
+      const isRefused = use?.state === 'running' && use === this.options.own.at(key)?.use;
       if (!isRefused || refusal === undefined) return [];
       const message = `${use.container?.name ?? use.id} runs, but other hosts may not reach it: ${refusal.message}`;
       return { endpointId: use.id, code: refusal.code, message };
     });
   }
 
-  /**
-   * Whether the store will not have the use soon, so that the other hosts must be told directly.
-   */
-  isOverdue(key: string): boolean {
-    return !this.#options.link.isUp || this.#reporting.get(key)?.isOverdue === true;
-  }
-
   /** Waits until the share shows the use, a manager refuses it, none answers, or `waitMs` end. */
   async settled(use: OwnEndpoint, waitMs: number): Promise<void> {
+    const { own, link, waiters } = this.options;
     const key = keyOf(use);
-    const isOver = (): boolean => !this.#reporting.has(key) || !this.#options.link.isUp;
-    await this.waiters.until(() => isOver() || this.#isRefused(use), waitMs);
+    // The event that starts the report may still be in the mailbox.
+    const isOpen = (): boolean => this.#reporting.has(key) || own.aheadKeys.has(key);
+    const isOver = (): boolean => !isOpen() || !link.isUp || this.#isStopped;
+    await waiters.until(() => isOver() || this.#isRefused(use), waitMs);
   }
 
   answerFor(endpointId: string): Answer | undefined {
@@ -88,15 +80,15 @@ export class UseReports {
   /** To be called after each input for the addresses. */
   stepped(key: string, isDue: boolean): void {
     const progress = this.#reporting.get(key);
-    if (this.#options.own.at(key)?.use.state === 'ended') this.#answers.delete(key);
+    if (this.options.own.at(key)?.use.state === 'ended') this.#answers.delete(key);
     if (progress !== undefined) progress.isDue = isDue;
     else if (isDue) void this.#reportWhileDue(key);
-    if (progress !== undefined || isDue) this.waiters.check();
+    if (progress !== undefined || isDue) this.options.waiters.check();
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.waiters.check();
+    this.options.waiters.check();
   }
 
   #isRefused(use: OwnEndpoint): boolean {
@@ -105,13 +97,12 @@ export class UseReports {
   }
 
   async #reportWhileDue(key: string): Promise<void> {
-    const { own, link, time, onOverdue } = this.#options;
-    const progress = { isDue: true, isOverdue: false };
+    const { own, link, time, mailbox } = this.options;
+    const progress = { isDue: true };
     this.#reporting.set(key, progress);
     const cancelTimer = time.after(overdueMs, () => {
-      progress.isOverdue = true;
-      link.check();
-      onOverdue();
+      link.overdueKeys.add(key);
+      mailbox.post({ kind: 'reportOverdue' });
     });
     const isOver = (): boolean => !progress.isDue || this.#isStopped;
     // A claim is sent before the host takes a share, and so before the link is up.
@@ -122,16 +113,17 @@ export class UseReports {
       const sent = maySend() ? own.at(key) : undefined;
       const pauseMs = sent === undefined ? repeatAfterMs.answer : await this.#report(sent);
       const hasNews = (): boolean => maySend() && own.at(key) !== sent;
-      await this.waiters.until(() => isOver() || hasNews(), pauseMs);
+      await this.options.waiters.until(() => isOver() || hasNews(), pauseMs);
     }
     cancelTimer();
+    link.overdueKeys.delete(key);
     this.#reporting.delete(key);
-    this.waiters.check();
+    this.options.waiters.check();
   }
 
   /** Returns the time after which the report is repeated. */
-  async #report(sent: OwnHolding): Promise<number> {
-    const { own } = this.#options;
+  async #report(sent: OwnAddress): Promise<number> {
+    const { own } = this.options;
     const { use } = sent;
     const note = (taken: TakenName[], refusal?: SkeinError): void => {
       if (isRunning(use)) this.#answers.set(keyOf(use), { use, taken, refusal });
@@ -150,8 +142,8 @@ export class UseReports {
     return repeatAfterMs.answer;
   }
 
-  async #send(sent: OwnHolding, description: EndpointDescription): Promise<TakenName[]> {
-    const { hostId: host, bootId, messenger } = this.#options;
+  async #send(sent: OwnAddress, description: EndpointDescription): Promise<TakenName[]> {
+    const { hostId: host, bootId, messenger } = this.options;
     const { id: endpointId, networkId: network, addresses, mac, engine, stamp, state } = sent.use;
     if (state === 'ended') return [];
     const facts = {
@@ -169,14 +161,14 @@ export class UseReports {
       return (await messenger.request(reportUseContract, report)).taken;
     } catch (thrown) {
       if (SkeinError.from(thrown).code !== 'version_unsupported') throw thrown;
-      return tellOlderRegistry({ ...this.#options, waiters: this.waiters }, sent, description);
+      return this.options.older.report(sent, description);
     }
   }
 
   /** Returns the ids of ended containers for which the store still has the use's MAC or name. */
   #ended(use: OwnEndpoint): string[] {
     if (!isRunning(use)) return [];
-    const { own } = this.#options;
+    const { own } = this.options;
     const names = [use.description?.name, ...(use.description?.aliases ?? [])];
     const ids = [...own.aheadKeys].flatMap((key) => {
       const stored = own.stored(key);

@@ -12,14 +12,13 @@ import {
 import type { Messenger } from '@skein/messaging';
 import { isRunning } from '@skein/uses';
 import { mayPass, type TakenName } from '../managers/describe-endpoint';
-import type { OwnHolding, OwnUses } from '../share/own-uses';
+import type { OwnAddress, OwnUses } from '../share/own-uses';
 
-interface OlderRegistry {
+export interface OlderRegistryOptions {
   readonly hostId: string;
   readonly own: OwnUses;
   readonly messenger: Pick<Messenger, 'request'>;
-  /** Returns the revision of the committed share. */
-  readonly revision: () => number;
+  readonly committed: { readonly revision: number };
   readonly waiters: Waiters;
 }
 
@@ -33,42 +32,43 @@ const passingRefusals = [
   'endpoint_name_taken',
 ];
 
-export async function tellOlderRegistry(
-  { hostId: host, own, messenger, revision, waiters }: OlderRegistry,
-  sent: OwnHolding,
-  description: EndpointDescription,
-): Promise<TakenName[]> {
-  const { use, grant, claim } = sent;
-  if (grant === undefined || claim === 'due')
-    throw new SkeinError('version_unsupported', 'The managers are too old to take a claim');
-  const stored = { host, network: use.networkId, endpointId: grant.id };
-  if (isRunning(use) && use.id === grant.id) {
-    const reply = await messenger.request(describeOwnContract, { ...stored, ...description });
-    if (await waiters.until(() => revision() >= reply.revision, waitMs))
-      own.apply(use, { kind: 'takenWithoutStamp', sent });
-    return reply.taken;
-  }
-  if (isRunning(use)) {
-    const { id: endpointId, engine, mac, state } = use;
-    const resumes = {
-      endpointId: grant.id,
-      description,
-      isRunning: state === 'running' || undefined,
-    };
-    const request = { ...stored, endpointId, engine, mac, resumes, waitMs: 0 };
-    await messenger.request(attachOwnContract, request).catch((thrown: unknown) => {
-      const { code, message } = SkeinError.from(thrown);
-      throw passingRefusals.includes(code) ? new SkeinError('unavailable', message) : thrown;
-    });
-  } else if (use.state === 'stopped') {
-    try {
-      await messenger.request(detachOwnContract, { ...stored, keeps: true, waitMs: 0 });
-      if (grant.isKept) own.apply(use, { kind: 'takenWithoutStamp', sent });
-    } catch (thrown) {
-      if (mayPass(SkeinError.from(thrown))) throw thrown;
-      // Managers before release 0.3.0 keep no addresses.
-      own.apply(use, { kind: 'release' });
+export class OlderRegistry {
+  constructor(private readonly options: OlderRegistryOptions) {}
+
+  async report(sent: OwnAddress, description: EndpointDescription): Promise<TakenName[]> {
+    const { hostId: host, own, messenger, committed, waiters } = this.options;
+    const { use, grant, claim } = sent;
+    if (grant === undefined || claim === 'due')
+      throw new SkeinError('version_unsupported', 'The managers are too old to take a claim');
+    const stored = { host, network: use.networkId, endpointId: grant.id };
+    if (isRunning(use) && use.id === grant.id) {
+      const reply = await messenger.request(describeOwnContract, { ...stored, ...description });
+      if (await waiters.until(() => committed.revision >= reply.revision, waitMs))
+        own.apply(use, { kind: 'takenWithoutStamp', sent });
+      return reply.taken;
     }
-  } else await messenger.request(detachOwnContract, { ...stored, waitMs });
-  return [];
+    if (isRunning(use)) {
+      const { id: endpointId, engine, mac, state } = use;
+      const resumes = {
+        endpointId: grant.id,
+        description,
+        isRunning: state === 'running' || undefined,
+      };
+      const request = { ...stored, endpointId, engine, mac, resumes, waitMs: 0 };
+      await messenger.request(attachOwnContract, request).catch((thrown: unknown) => {
+        const { code, message } = SkeinError.from(thrown);
+        throw passingRefusals.includes(code) ? new SkeinError('unavailable', message) : thrown;
+      });
+    } else if (use.state === 'stopped') {
+      try {
+        await messenger.request(detachOwnContract, { ...stored, keeps: true, waitMs: 0 });
+        if (grant.isKept) own.apply(use, { kind: 'takenWithoutStamp', sent });
+      } catch (thrown) {
+        if (mayPass(SkeinError.from(thrown))) throw thrown;
+        // Managers before release 0.3.0 keep no addresses.
+        own.apply(use, { kind: 'release' });
+      }
+    } else await messenger.request(detachOwnContract, { ...stored, waitMs });
+    return [];
+  }
 }

@@ -2,7 +2,8 @@ import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { Time } from '@skein/basics';
 import { silentLogger } from '@skein/messaging';
 import type { OverlayService } from '@skein/dataplane';
-import { LostHosts, withoutHosts } from './lost-hosts';
+import { withoutHosts } from '../kernel/lost-backends';
+import { LostHosts } from './lost-hosts';
 
 type OverlayBackend = OverlayService['backends'][number];
 

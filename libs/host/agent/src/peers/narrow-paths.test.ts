@@ -1,11 +1,16 @@
 import { expect, it } from '@jest/globals';
+import { silentLogger } from '@skein/messaging';
 import { NarrowPaths } from './narrow-paths';
 
 it('does not take an outage in the middle of a search for a narrow path', () => {
   let carriedBytes = 0;
   const sizes: number[] = [];
   const paths = new NarrowPaths(
-    { link: () => ({ vtep: '192.0.2.1', underlayMtu: 1_500 }), onChange: () => undefined },
+    {
+      link: () => ({ vtep: '192.0.2.1', underlayMtu: 1_500 }),
+      onChange: () => undefined,
+      logger: silentLogger,
+    },
     () => [{ isTunneled: false, ask: (bytes) => sizes.push(bytes) - 1 }],
   );
   const pass = (rounds: number): void => {

@@ -2,6 +2,7 @@
 // host's link again. The registry lowers the MTU only in the networks that have both ends of such a
 // path.
 
+import type { Logger } from '@skein/messaging';
 import type { HostRecord } from '@skein/contracts';
 import { maxNarrowPaths, overlayMtuOf, type HostLink } from '@skein/share';
 import { PathMtu } from './path-mtu';
@@ -20,6 +21,7 @@ export interface NarrowPathsOptions {
   readonly link: () => HostLink;
   /** The result of `pathMtus` has changed. */
   readonly onChange: () => void;
+  readonly logger: Pick<Logger, 'warn'>;
 }
 
 interface Measurement {
@@ -98,6 +100,8 @@ export class NarrowPaths {
     const text = JSON.stringify(this.pathMtus ?? []);
     if (text === this.#reported) return;
     this.#reported = text;
+    const facts = { pathMtus: this.pathMtus };
+    this.options.logger.warn(facts, 'the MTU of a path to another host has changed');
     this.options.onChange();
   }
 

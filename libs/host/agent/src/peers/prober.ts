@@ -112,7 +112,7 @@ export class Prober {
     for (const id of [...this.#places.keys()]) this.#leave(id);
   }
 
-  /** Call with each programmed share: determines the networks and hosts to probe. */
+  /** Call with each whole share: determines the networks and hosts to probe. */
   follow(share: HostShare): void {
     const { self, netnsPrefix } = this.#options;
     const live = new Set(share.hosts.filter((host) => host.live).map(({ id }) => id));

@@ -35,12 +35,13 @@ const network = { id: 'n1', name: 'n1', vni: 1, mtu: 446, internal: false, subne
 const fits = (frame: Uint8Array): boolean => frame.length + 48 <= network.mtu;
 const db = endpoint('db', 'h1', 2);
 const web = endpoint('web', 'h2', 3);
+const link = { aloneSince: 1, isOverdue: () => true };
 
 function hostOf(hostId: string, endpoints: ShareEndpoint[]) {
   const sent: Uint8Array[] = [];
   const committed = new ShareIntake();
-  const parts = { hostId, committed, saved: [], save: nothing, program: nothing, onStep: nothing };
-  const own = new OwnUses({ ...parts, writer: 'now', hasRebooted: false, isOnItsWay: () => false });
+  const parts = { hostId, committed, saved: [], link, mailbox: { post: nothing } };
+  const own = new OwnUses({ ...parts, writer: 'now', hasRebooted: false });
   const heard = new HeardUses(parts);
   const current = new CurrentShare(committed, [own, heard]);
   const program = async (): Promise<void> => {
@@ -52,11 +53,10 @@ function hostOf(hostId: string, endpoints: ShareEndpoint[]) {
     current,
     own,
     heard,
-    program,
+    mailbox: { program },
     revived: { answered: nothing, revived: () => [] },
-    link: { aloneSince: 1 },
-    isOverdue: () => true,
-    isHeldBack: () => false,
+    link,
+    heartbeats: { isHeldBack: false },
     peers: { send: (_network, _address, frame) => void sent.push(frame) },
     sealing: { seal: (text) => text.padEnd(2_000), open: String },
     time: { monotonicMs: () => 0, after: () => nothing } as unknown as Time,

@@ -40,16 +40,14 @@ export interface StatementExchangeOptions {
   readonly hostId: string;
   readonly current: CurrentShare;
   readonly own: OwnUses;
-  readonly isOverdue: (key: string) => boolean;
   readonly heard: HeardUses;
   readonly revived: Pick<RevivedHosts, 'answered' | 'revived'>;
-  readonly link: Pick<ManagerLink, 'aloneSince'>;
+  readonly link: Pick<ManagerLink, 'aloneSince' | 'isOverdue'>;
   /** The registry keeps this host down because it is flapping. Its peers must not take it for up. */
-  readonly isHeldBack: () => boolean;
+  readonly heartbeats: { readonly isHeldBack: boolean };
   readonly peers: PeerLink;
   readonly sealing: Sealing;
-  /** Programs what was heard. Never rejects. */
-  readonly program: () => Promise<void>;
+  readonly mailbox: { program(): Promise<unknown> };
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -90,7 +88,6 @@ const hurriedMs = 100;
 const busyPeerWaitMs = 3_000;
 
 export class StatementExchange {
-  readonly #options: StatementExchangeOptions;
   readonly #waiters: Waiters;
   /** By network and address. Undefined: they must be found again. */
   #peers: Map<string, Peer> | undefined;
@@ -103,8 +100,7 @@ export class StatementExchange {
   #isProgrammed = false;
   #isStopped = false;
 
-  constructor(options: StatementExchangeOptions) {
-    this.#options = options;
+  constructor(private readonly options: StatementExchangeOptions) {
     this.#waiters = new Waiters(options.time);
   }
 
@@ -120,8 +116,8 @@ export class StatementExchange {
     this.#formerPeers = this.#peers ?? this.#formerPeers;
     this.#peers = undefined;
     if (!this.#isNeeded()) return;
-    this.#cancelRounds ??= every(this.#options.time, roundMs, () => this.#round());
-    const nowMs = this.#options.time.monotonicMs();
+    this.#cancelRounds ??= every(this.options.time, roundMs, () => this.#round());
+    const nowMs = this.options.time.monotonicMs();
     const speaks = this.#speaksIn();
     for (const peer of this.#allPeers().values()) {
       const listens = speaks(peer.networkId) || nowMs - peer.askedAtMs < askedForMs;
@@ -134,7 +130,7 @@ export class StatementExchange {
    * hosts get `waitMs`. One that was just heard is only busy, and gets longer.
    */
   async told(networkId: string, waitMs: number): Promise<void> {
-    const { current, time } = this.#options;
+    const { current, time } = this.options;
     const behind = (): Peer[] => {
       const live = new Set(current.share.hosts.flatMap(({ id, live }) => (live ? id : [])));
       const all = [...this.#allPeers().values()].filter((peer) => peer.networkId === networkId);
@@ -156,7 +152,7 @@ export class StatementExchange {
     const frame = decodeFrame(bytes);
     const peer = frame && this.#allPeers().get(`${networkId} ${address}`);
     if (!frame || !peer || this.#isStopped || !this.#isProgrammed) return;
-    peer.heardAtMs = this.#options.time.monotonicMs();
+    peer.heardAtMs = this.options.time.monotonicMs();
     if (frame.kind === 'part') this.#takePart(peer, frame);
     else this.#takeHello(peer, frame);
   }
@@ -167,24 +163,28 @@ export class StatementExchange {
   }
 
   #isNeeded(): boolean {
-    const { link, own, isOverdue, heard, revived, time } = this.#options;
+    const { link, heard, revived, time } = this.options;
     if (this.#isStopped) return false;
-    if (link.aloneSince !== undefined || [...own.aheadKeys].some(isOverdue)) return true;
+    if (link.aloneSince !== undefined || this.#overdueKeys().length > 0) return true;
     if (heard.all.length > 0 || revived.revived().length > 0) return true;
     return time.monotonicMs() - this.#askedAtMs < askedForMs;
   }
 
   /** In which networks this host greets all peers: it has no manager, or news that no manager has taken. */
   #speaksIn(): (networkId: string) => boolean {
-    const { link, own, isOverdue } = this.#options;
+    const { link, own } = this.options;
     if (link.aloneSince !== undefined) return () => true;
-    const overdue = [...own.aheadKeys].filter(isOverdue);
-    const networks = new Set(overdue.map((key) => own.at(key)?.use.networkId));
+    const networks = new Set(this.#overdueKeys().map((key) => own.at(key)?.use.networkId));
     return (networkId) => networks.has(networkId);
   }
 
+  #overdueKeys(): string[] {
+    const { link, own } = this.options;
+    return [...own.aheadKeys].filter((key) => link.isOverdue(key));
+  }
+
   #round(): void {
-    const { heard, revived, current } = this.#options;
+    const { heard, revived, current } = this.options;
     const peers = [...this.#allPeers().values()];
     // Another share may grant other addresses, so the statements are asked for again.
     for (const peer of peers)
@@ -206,7 +206,7 @@ export class StatementExchange {
   }
 
   #greet(peer: Peer, kind: Hello['kind']): void {
-    const { time } = this.#options;
+    const { time } = this.options;
     const yours = peer.heard?.version ?? none;
     const { version: begun = none, parts = [] } = peer.begun ?? {};
     if (kind === 'hello') peer.greetedAtMs = time.monotonicMs();
@@ -220,7 +220,7 @@ export class StatementExchange {
   }
 
   #takeHello(peer: Peer, { kind, mine, yours, begun, partsHeld }: Hello): void {
-    const { revived, time } = this.#options;
+    const { revived, time } = this.options;
     if (peer.heard?.version === mine) revived.answered(peer.host);
     peer.has = yours;
     const { version } = this.#statementFor(peer);
@@ -233,8 +233,8 @@ export class StatementExchange {
 
   #sendParts(peer: Peer, from: number): void {
     const prepared = this.#statementFor(peer);
-    const sealed = (prepared.sealed ??= this.#options.sealing.seal(prepared.text));
-    const network = this.#options.current.share.networks.find(({ id }) => id === peer.networkId);
+    const sealed = (prepared.sealed ??= this.options.sealing.seal(prepared.text));
+    const network = this.options.current.share.networks.find(({ id }) => id === peer.networkId);
     // If the length changes between two parts, the peer cannot open the seal, and asks again.
     const partLength = partLengthIn(network?.pathMtu ?? network?.mtu);
     const count = Math.ceil(sealed.length / partLength);
@@ -245,7 +245,7 @@ export class StatementExchange {
   }
 
   #takePart(peer: Peer, { version, index, count, text }: Part): void {
-    const { own, heard, revived, current, sealing, program, logger } = this.#options;
+    const { own, heard, revived, current, sealing, mailbox, logger } = this.options;
     const { networkId, host } = peer;
     if (peer.heard?.version === version) return;
     if (index === 0) peer.begun = { version, parts: [] };
@@ -267,12 +267,12 @@ export class StatementExchange {
       own.objected(networkId, address, stamp);
     }
     revived.answered(host);
-    void program().then(() => this.#greet(peer, 'reply'));
+    void mailbox.program().then(() => this.#greet(peer, 'reply'));
   }
 
   #send({ networkId, address }: Peer, frame: Hello | Part): void {
-    const { peers, isHeldBack } = this.#options;
-    if (this.#isProgrammed && !this.#isStopped && !isHeldBack())
+    const { peers, heartbeats } = this.options;
+    if (this.#isProgrammed && !this.#isStopped && !heartbeats.isHeldBack)
       peers.send(networkId, address, encodeFrame(frame));
   }
 
@@ -285,7 +285,7 @@ export class StatementExchange {
     const key = `${networkId} ${isEntry} ${objections.length + grants.size > 0 ? peer.host : ''}`;
     const known = this.#prepared.get(key);
     if (known !== undefined) return known;
-    const { hostId: host, current, own } = this.#options;
+    const { hostId: host, current, own } = this.options;
     const entries = entriesFor(peer, own, current.committed);
     const text = JSON.stringify({ host, networkId, entries, objections, isPartial: isEntry });
     const prepared = { version: hashToHex(hashText(text)), text };
@@ -296,7 +296,7 @@ export class StatementExchange {
   /** A fenced network has none: without a lease it is silent. Two hosts that only publish ports have nothing to tell each other. */
   #allPeers(): Map<string, Peer> {
     if (this.#peers !== undefined) return this.#peers;
-    const { hostId, current } = this.#options;
+    const { hostId, current } = this.options;
     const { members, share } = current;
     const peers = new Map<string, Peer>();
     const add = (networkId: string, host: string, isEntry: boolean): void => {

@@ -3,19 +3,18 @@
 
 import type { Time } from '@skein/basics';
 import type { Logger } from '@skein/messaging';
-import type { OwnEndpoint } from '../share/own-endpoint';
-import type { LoadedState, SavedState } from './saved-state';
+import type { Mailbox } from '../mailbox';
 import type { ShareIntake } from '../share/share-intake';
+import type { LoadedState, SavedState } from './saved-state';
 
 export interface SavedStartOptions {
-  readonly saved: Pick<SavedState, 'loaded' | 'saveAll'>;
+  readonly loaded: LoadedState | undefined;
+  readonly saved: Pick<SavedState, 'saveAll'>;
   readonly committed: ShareIntake;
   readonly waitsForManager: boolean;
-  /** The endpoints that an agent of any release has programmed during this boot. */
-  readonly programmedIds: readonly string[];
-  /** Whether a NATS server answers. */
-  readonly isConnected: () => boolean;
-  readonly run: () => Promise<void>;
+  readonly nats: { readonly connected: boolean };
+  readonly link: { goAlone(): void };
+  readonly mailbox: Mailbox;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -28,45 +27,40 @@ const afterBootMs = { toConnect: 3_000, toRegister: 7_000 };
 const longestMs = 30_000;
 
 export class SavedStart {
-  readonly #options: SavedStartOptions;
   #cancel: (() => void) | undefined;
   #running: Promise<void> | undefined;
 
-  constructor(options: SavedStartOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: SavedStartOptions) {}
 
-  /** The longest time until the host runs from its saved state, unless a manager answers first. 0 if it will not. */
+  /** The longest time until the host runs from its saved state. 0 if it never will. */
   get withinMs(): number {
-    const state = this.#options.saved.loaded;
-    return state !== undefined && this.#isUsable(state) ? longestMs : 0;
+    return this.#usable === undefined ? 0 : longestMs;
   }
 
   start(): void {
-    const { saved, time, isConnected } = this.#options;
+    const { loaded, time, nats } = this.options;
     const run = (): void => void this.now();
-    if (saved.loaded === undefined) return;
-    if (saved.loaded.isConfirmed) this.#cancel = time.after(afterRestartMs, run);
+    if (loaded === undefined) return;
+    if (loaded.isConfirmed) this.#cancel = time.after(afterRestartMs, run);
     else {
       this.#cancel = time.after(afterBootMs.toConnect, () => {
-        if (isConnected()) this.#cancel = time.after(afterBootMs.toRegister, run);
+        if (nats.connected) this.#cancel = time.after(afterBootMs.toRegister, run);
         else run();
       });
     }
   }
 
-  /** Runs from the saved state, unless the host has a share already or must not. Resolves when that is programmed. */
+  /** Runs from the saved state, unless the host has a share. Resolves when that is programmed. */
   async now(): Promise<void> {
-    const { saved, committed, run, logger } = this.#options;
-    const state = saved.loaded;
-    if (state !== undefined && !committed.isKnown && this.#isUsable(state)) {
-      logger.warn(
-        { hasRebooted: state.hasRebooted },
-        'no manager answers: running from the saved state',
-      );
+    const { saved, committed, link, mailbox, logger } = this.options;
+    const state = this.#usable;
+    if (state !== undefined && !committed.isKnown) {
+      const facts = { hasRebooted: state.hasRebooted };
+      logger.warn(facts, 'no manager answers: running from the saved state');
       committed.restore(state.share);
       saved.saveAll();
-      this.#running = run();
+      link.goAlone();
+      this.#running = mailbox.program().then(() => mailbox.post({ kind: 'savedStarted' }));
     }
     await this.#running;
   }
@@ -75,26 +69,9 @@ export class SavedStart {
     this.#cancel?.();
   }
 
-  #isUsable(state: LoadedState): boolean {
-    const { waitsForManager, programmedIds } = this.#options;
-    return (state.isConfirmed || !waitsForManager) && !isOutdated(state, programmedIds);
+  get #usable(): LoadedState | undefined {
+    const { loaded, waitsForManager } = this.options;
+    if (loaded === undefined || loaded.isOutdated) return undefined;
+    return loaded.isConfirmed || !waitsForManager ? loaded : undefined;
   }
-}
-
-/** Returns the saved uses that the host goes by. An outdated state may have ended containers. */
-export function savedUses(
-  state: LoadedState | undefined,
-  programmedIds: readonly string[],
-): readonly OwnEndpoint[] {
-  if (state === undefined || !isOutdated(state, programmedIds)) return state?.own ?? [];
-  return state.own.filter(({ id }) => programmedIds.includes(id));
-}
-
-/**
- * Invariant (P4): an agent before release 0.3.0 saves nothing. If it has attached containers since,
- * this state would unplug them.
- */
-function isOutdated({ share, own }: LoadedState, programmedIds: readonly string[]): boolean {
-  const known = new Set([...share.endpoints, ...own].map(({ id }) => id));
-  return programmedIds.some((id) => !known.has(id));
 }

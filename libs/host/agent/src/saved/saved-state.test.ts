@@ -3,7 +3,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import type { OwnEndpoint } from '../share/own-endpoint';
-import { SavedState } from './saved-state';
+import { loadState, SavedState, type StateFile } from './saved-state';
 import type { ShareChanges } from '../share/share-intake';
 
 const endpoint: ShareEndpoint = {
@@ -29,20 +29,22 @@ function opened(
   { bootId = 'boot-1', hostId = 'h1', isFull = false, now = share } = {},
 ) {
   const disk = { text, syncs: 0 };
-  const saved = new SavedState({
-    hostId,
-    bootId,
-    current: () => ({ share: now, own: [], heard: [] }),
-    file: {
-      read: () => disk.text,
-      write: (whole, line) => {
-        if (!isFull) disk.text = line === undefined ? whole() : disk.text + line;
-      },
-      sync: async () => (disk.syncs += 1) > 0 && !isFull,
-      discard: () => void (disk.text = ''),
+  const file: StateFile = {
+    read: () => disk.text,
+    write: (whole, line) => {
+      if (!isFull) disk.text = line === undefined ? whole() : disk.text + line;
     },
-  });
-  return { saved, disk };
+    sync: async () => (disk.syncs += 1) > 0 && !isFull,
+    discard: () => void (disk.text = ''),
+  };
+  const loaded = loadState(file, { hostId, bootId });
+  const parts = {
+    committed: { received: now },
+    own: { records: [] },
+    heard: { all: [] },
+    link: {},
+  };
+  return { saved: new SavedState({ hostId, bootId, file, loaded, ...parts }), loaded, disk };
 }
 
 /** The whole state, and a line that says that the container runs. */
@@ -55,13 +57,13 @@ function written(): string {
 
 describe('the saved state', () => {
   it('tells a restart of the agent from a boot', () => {
-    expect(opened(written()).saved.loaded).toMatchObject({
+    expect(opened(written()).loaded).toMatchObject({
       share,
       own: [{ state: 'running', stamp: own.stamp }],
       hasRebooted: false,
       isConfirmed: true,
     });
-    expect(opened(written(), { bootId: 'boot-2' }).saved.loaded).toMatchObject({
+    expect(opened(written(), { bootId: 'boot-2' }).loaded).toMatchObject({
       hasRebooted: true,
       isConfirmed: false,
     });
@@ -73,7 +75,7 @@ describe('the saved state', () => {
       { key: 'n1 10.1.0.2', own: restart },
       { key: 'n1 h2', heard: { statement: {}, version: 'v', isNewer: true } },
     ].map((line) => `${JSON.stringify(line)}\n`);
-    expect(opened(written() + lines.join('')).saved.loaded).toMatchObject({
+    expect(opened(written() + lines.join('')).loaded).toMatchObject({
       own: [{ id: 'e2', state: 'running', stamp: { grant: 'e1', version: 1 } }],
       heard: [],
     });
@@ -96,9 +98,7 @@ describe('the saved state', () => {
     ['half a line', '{"key":"n1 10.1.0.2","ow'],
     ['zeros, and lines after them', '\0\0\0\n{"key":"n1 10.1.0.2","own":null}\n'],
   ])('is used up to where a power cut has left %s', (_, end) => {
-    expect(opened(written() + end).saved.loaded?.own).toMatchObject([
-      { container: { name: 'db' } },
-    ]);
+    expect(opened(written() + end).loaded?.own).toMatchObject([{ container: { name: 'db' } }]);
   });
 
   it.each([
@@ -107,7 +107,7 @@ describe('the saved state', () => {
     ['has a later format', () => written().replace('"format":1', '"format":2')],
     ['is that of another host', () => written().replace('"hostId":"h1"', '"hostId":"h2"')],
   ])('is not used if the file %s', (_, text) => {
-    expect(opened(text()).saved.loaded).toBeUndefined();
+    expect(opened(text()).loaded).toBeUndefined();
   });
 
   it('stays as it is until the agent has a share', () => {

@@ -8,10 +8,11 @@
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import { canonicalJson, isOfRuntime } from '@skein/share';
-import { keyOf, type CorrectionSource } from '../share/current-share';
+import { keyOf } from '../share/current-share';
 import { shownUse } from '../share/own-endpoint';
-import { changeLine, readState, wholeLine, type Change, type State } from '../older/saved-format';
-import type { Push, ShareChanges } from '../share/share-intake';
+import type { Push, ShareChanges, ShareIntake } from '../share/share-intake';
+import { changeLine, readState, wholeLine } from './saved-format';
+import type { Change, State, WholeState } from './saved-format';
 
 /** None of its methods fails. If it cannot write, it keeps the file, and tries again later. */
 export interface StateFile {
@@ -27,11 +28,13 @@ export interface StateFile {
   discard(): void;
 }
 
-export interface LoadedState extends State {
+export interface LoadedState extends WholeState {
   /** The containers of the share have ended with an earlier boot. */
   readonly hasRebooted: boolean;
   /** A manager has sent a share during this boot. */
   readonly isConfirmed: boolean;
+  /** An agent that saves no state has run since, so the host must not run from this one. */
+  readonly isOutdated?: boolean;
 }
 
 export interface SavedStateOptions {
@@ -39,13 +42,29 @@ export interface SavedStateOptions {
   readonly bootId: string;
   /** Absent: nothing is saved. */
   readonly file: StateFile | undefined;
-  readonly current: () => State;
+  readonly loaded: LoadedState | undefined;
+  readonly committed: Pick<ShareIntake, 'received'>;
+  readonly own: { readonly records: State['own'] };
+  readonly heard: { readonly all: State['heard'] };
+  readonly link: Pick<State, 'aloneSince'>;
 }
 
-export class SavedState implements CorrectionSource {
-  /** From the agent's last run. Undefined if there is none, or the file is damaged. */
-  readonly loaded: LoadedState | undefined;
-  readonly #options: SavedStateOptions;
+/** Returns what the agent's last run has saved. Undefined if there is none, or it is damaged. */
+export function loadState(
+  file: StateFile | undefined,
+  { hostId, bootId }: Pick<WholeState, 'hostId' | 'bootId'>,
+): LoadedState | undefined {
+  const read = readState(file?.readUnsaved?.() ?? file?.read() ?? '');
+  if (read?.hostId !== hostId) return undefined;
+  const hasRebooted = read.bootId !== bootId;
+  // A use that says no more than the share is not saved.
+  const keys = new Set(read.own.map(keyOf));
+  const shown = read.share.endpoints.filter(({ host }) => host === hostId).map(shownUse);
+  const own = [...shown.filter((use) => !keys.has(keyOf(use))), ...read.own];
+  return { ...read, own, hasRebooted, isConfirmed: read.confirmedBootId === bootId };
+}
+
+export class SavedState {
   #confirmedBootId: string | undefined;
   /** Until this run has a share, the file stays as the last one has left it. */
   #isBegun = false;
@@ -53,18 +72,8 @@ export class SavedState implements CorrectionSource {
   #hasDeltas = false;
   #synced: Promise<void> = Promise.resolve();
 
-  constructor(options: SavedStateOptions) {
-    const { hostId, bootId, file } = options;
-    this.#options = options;
-    const read = readState(file?.readUnsaved?.() ?? file?.read() ?? '');
-    if (read?.hostId !== hostId) return;
-    const hasRebooted = read.bootId !== bootId;
-    // A use that says no more than the share is not saved.
-    const keys = new Set(read.own.map(keyOf));
-    const shown = read.share.endpoints.filter(({ host }) => host === hostId).map(shownUse);
-    const own = [...shown.filter((use) => !keys.has(keyOf(use))), ...read.own];
-    this.#confirmedBootId = read.confirmedBootId;
-    this.loaded = { ...read, own, hasRebooted, isConfirmed: read.confirmedBootId === bootId };
+  constructor(private readonly options: SavedStateOptions) {
+    this.#confirmedBootId = options.loaded?.confirmedBootId;
   }
 
   /** Must have resolved before the share is confirmed. */
@@ -74,12 +83,12 @@ export class SavedState implements CorrectionSource {
 
   /** Whether a manager has sent a share during this boot. */
   get isConfirmed(): boolean {
-    return this.#confirmedBootId === this.#options.bootId;
+    return this.#confirmedBootId === this.options.bootId;
   }
 
   /** To be called before the push is programmed, so that the file is never older than the kernel (P4). */
   pushed(push: Push): void {
-    if (push.revision > 0) this.#confirmedBootId = this.#options.bootId;
+    if (push.revision > 0) this.#confirmedBootId = this.options.bootId;
     if (push.kind !== 'delta') return this.saveAll();
     this.#hasDeltas = true;
     this.note({ delta: push.delta });
@@ -87,15 +96,15 @@ export class SavedState implements CorrectionSource {
 
   saveAll(): void {
     [this.#isBegun, this.#hasDeltas] = [true, false];
-    this.#options.file?.write(() => this.#whole());
+    this.options.file?.write(() => this.#whole());
   }
 
   note(change: Change): void {
-    if (this.#isBegun) this.#options.file?.write(() => this.#whole(), changeLine(change));
+    if (this.#isBegun) this.options.file?.write(() => this.#whole(), changeLine(change));
   }
 
   follow(changes: ShareChanges | null): void {
-    const { file } = this.#options;
+    const { file } = this.options;
     const mayClose = changes === null || changesRulesOrPorts(changes);
     if (mayClose && this.#hasDeltas) this.saveAll();
     if (file !== undefined && (mayClose || this.#takesAddress(changes)))
@@ -104,17 +113,17 @@ export class SavedState implements CorrectionSource {
 
   /** On a full disk, the file stays until it would allow something that has been taken away. */
   async #sync(file: StateFile): Promise<void> {
-    const { hostId, current } = this.#options;
+    const { hostId, committed } = this.options;
     if (await file.sync()) return;
     const saved = readState(file.read() ?? '');
     if (saved === undefined) return;
-    const allowed = new Set(permissionsIn(current().share, hostId));
+    const allowed = new Set(permissionsIn(committed.received, hostId));
     if (permissionsIn(saved.share, hostId).some((text) => !allowed.has(text))) file.discard();
   }
 
   /** The other changes are synced a moment later, so that starts and stops of containers don't wait for the disk. */
   #takesAddress({ endpoints }: ShareChanges): boolean {
-    const { hostId } = this.#options;
+    const { hostId } = this.options;
     const stillUsed = new Set(endpoints.flatMap(({ after }) => addressesOf(after, hostId)));
     return endpoints.some(({ before }) =>
       addressesOf(before, hostId).some((each) => !stillUsed.has(each)),
@@ -122,8 +131,10 @@ export class SavedState implements CorrectionSource {
   }
 
   #whole(): string {
-    const { hostId, bootId, current } = this.#options;
-    return wholeLine({ hostId, bootId, confirmedBootId: this.#confirmedBootId, ...current() });
+    const { hostId, bootId, committed, own, heard, link } = this.options;
+    const state = { share: committed.received, own: own.records, heard: heard.all };
+    const owner = { hostId, bootId, confirmedBootId: this.#confirmedBootId };
+    return wholeLine({ ...owner, ...state, aloneSince: link.aloneSince });
   }
 }
 

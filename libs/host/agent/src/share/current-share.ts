@@ -1,23 +1,18 @@
-// The share that the host programs: the committed one, corrected by what hosts know of their own containers and the store does not yet.
-// While a manager answers, a correction lasts for a few milliseconds. Without one, it lasts until a manager is back (P12).
+// The share that the host programs: the committed one, with the uses that are newer than the store.
+// While a manager answers, the store has a use after a few milliseconds. Without one, a use stays
+// newer until a manager is back (P12).
 
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import type { Member } from '@skein/dataplane';
+import { withoutPrefix } from '@skein/ip';
 import { append } from '@skein/share';
-import {
-  bare,
-  withCorrectedBackends,
-  withCorrectedRoutes,
-  type Correction,
-} from './newer-uses';
+import { withNewerBackends, withNewerRoutes, type NewerUse } from './newer-uses';
 import type { ItemChange, ShareChanges, ShareIntake } from './share-intake';
 
-export { bare, type Correction };
-
-export interface CorrectionSource {
+export interface UseSource {
   /** Called first, with the changes of the committed share. Null: anything may have changed. */
   follow?(changes: ShareChanges | null): void;
-  corrections?(): readonly Correction[];
+  newerUses(): readonly NewerUse[];
   /** Hosts that the committed share has as down, although they answer. */
   revived?(): readonly string[];
 }
@@ -35,7 +30,7 @@ interface Corrected {
 
 /** Identifies an address of a network. An endpoint with several addresses is known by its first. */
 export function addressKey(networkId: string, [address = '']: readonly string[]): string {
-  return `${networkId} ${bare(address)}`;
+  return `${networkId} ${withoutPrefix(address)}`;
 }
 
 export function keyOf({
@@ -73,7 +68,7 @@ export class CurrentShare {
 
   constructor(
     readonly committed: ShareIntake,
-    private readonly sources: readonly CorrectionSource[] = [],
+    private readonly sources: readonly UseSource[] = [],
   ) {}
 
   /** Without kept endpoints. */
@@ -88,21 +83,27 @@ export class CurrentShare {
     return this.#members;
   }
 
+  get whole(): HostShare {
+    return { ...this.share, members: this.#members };
+  }
+
   endpoint(id: string): ShareEndpoint | undefined {
     const { endpoints } = this.#corrected;
     return endpoints.has(id) ? endpoints.get(id) : unlessKept(this.committed.endpoint(id));
   }
 
-  /** Takes in the pushes and corrections since the last call. Returns the changes, or null if more than endpoints, services and rules changed. */
-  advance(): ShareChanges | null {
+  /**
+   * Takes in the changes of the committed share, and the newer uses. Returns the changes of this
+   * share, or null if more than endpoints, services and rules have changed.
+   */
+  advance(changes = this.committed.changes()): ShareChanges | null {
     const { committed, sources } = this;
-    const changes = committed.changes();
     if (changes === null) this.#findMembers();
     for (const source of sources) source.follow?.(changes);
     const before = this.#corrected;
     const wereRevived = this.#revived;
     this.#revived = sources.flatMap((source) => source.revived?.() ?? []).sort();
-    const after = this.#itemsOf(sources.flatMap((source) => source.corrections?.() ?? []));
+    const after = this.#itemsOf(sources.flatMap((source) => source.newerUses()));
     this.#corrected = {
       endpoints: withSameObjects(after.endpoints, before.endpoints),
       services: withSameObjects(after.services, before.services),
@@ -138,16 +139,16 @@ export class CurrentShare {
     );
   }
 
-  #itemsOf(corrections: readonly Correction[]): Corrected {
+  #itemsOf(newerUses: readonly NewerUse[]): Corrected {
     const endpoints = new Map<string, ShareEndpoint | undefined>();
     const services = new Map<string, ShareService>();
     const networks = new Map<string, ShareNetwork>();
     const revived = this.#revived;
-    if (corrections.length + revived.length === 0) return { endpoints, services, networks };
-    const byNetwork = new Map<string, Correction[]>();
-    for (const correction of corrections) {
-      const { networkId, replaces, endpoint } = correction;
-      append(byNetwork, networkId, correction);
+    if (newerUses.length + revived.length === 0) return { endpoints, services, networks };
+    const byNetwork = new Map<string, NewerUse[]>();
+    for (const newer of newerUses) {
+      const { networkId, replaces, endpoint } = newer;
+      append(byNetwork, networkId, newer);
       if (!this.#joined.has(networkId)) continue;
       if (replaces !== undefined) endpoints.set(replaces, undefined);
       if (endpoint !== undefined) endpoints.set(endpoint.id, endpoint);
@@ -157,12 +158,12 @@ export class CurrentShare {
     const drained = share.networks.flatMap(({ drainedHosts = [] }) => drainedHosts);
     for (const service of share.services ?? []) {
       const ofNetwork = byNetwork.get(service.networkId) ?? [];
-      const changed = withCorrectedBackends(service, ofNetwork, { down, revived, drained });
+      const changed = withNewerBackends(service, ofNetwork, { down, revived, drained });
       if (changed !== service) services.set(service.id, changed);
     }
     for (const network of share.networks) {
       const ofNetwork = byNetwork.get(network.id) ?? [];
-      const changed = withCorrectedRoutes(network, ofNetwork, (id) => this.committed.endpoint(id));
+      const changed = withNewerRoutes(network, ofNetwork, (id) => this.committed.endpoint(id));
       if (changed !== network) networks.set(network.id, changed);
     }
     return { endpoints, services, networks };
@@ -200,7 +201,7 @@ function withSameObjects<Item>(
   return new Map([...items].map(([id, item]) => [id, same(item, before.get(id))]));
 }
 
-/** The changes of the corrected items, from those of the committed ones and the corrections before and after. Deletions come first. */
+/** The changes of the corrected items, from those of the committed ones. Deletions come first. */
 function corrected<Item extends { readonly id: string }>(
   changes: readonly ItemChange<Item>[],
   before: ReadonlyMap<string, Item | undefined>,

@@ -11,6 +11,8 @@ import {
   type Share,
   type ShareEndpoint,
 } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
+import { isOfRuntime } from '@skein/share';
 import * as z from 'zod';
 import type { EndpointChange } from './share-intake';
 
@@ -34,13 +36,7 @@ export interface EndpointLedgerOptions {
   readonly hostId: string;
   readonly storage: LedgerStorage | undefined;
   readonly share: () => Share;
-  /** Whether a container runtime has attached the endpoint, and therefore asks for its detach. */
-  readonly isOfRuntime: (endpoint: ShareEndpoint) => boolean;
   readonly hasSandbox: (netns: string) => boolean;
-  /** The endpoints that the host keeps for stopped containers. They are reported too. */
-  readonly stopped?: (() => readonly ShareEndpoint[]) | undefined;
-  /** The first share after a report has arrived. */
-  readonly onRestored: () => void;
 }
 
 export class EndpointLedger {
@@ -73,14 +69,12 @@ export class EndpointLedger {
     return faults;
   }
 
-  /** The ids that the host has programmed during this boot, and still needs. */
-  get programmedIds(): string[] {
-    return [...this.#entries].flatMap(([id, { state }]) => (state === 'attached' ? id : []));
-  }
-
-  /** To be called with each share. `changes` is null if they are not known. `isPushed`: it is not only a correction. */
-  follow(changes: readonly EndpointChange[] | null, isPushed = true): void {
-    const { hostId, onRestored } = this.#options;
+  /**
+   * To be called with each share. `changes` is null if they are not known. Returns true for the
+   * first pushed share after a restore.
+   */
+  follow(changes: readonly EndpointChange[] | null, isPushed = true): boolean {
+    const { hostId } = this.#options;
     const changed: string[] = [];
     for (const { before, after } of changes ?? this.#compareAll()) {
       if (after?.host === hostId) changed.push(...this.#put(after));
@@ -88,9 +82,9 @@ export class EndpointLedger {
     }
     if (changed.length > 0 || !this.#isKnown) this.#save(changed);
     this.#isKnown = true;
-    if (!isPushed) return;
-    if (this.#isReported) onRestored();
+    if (!isPushed || !this.#isReported) return false;
     this.#isReported = false;
+    return true;
   }
 
   /** To be called before this host asks to detach the endpoint. */
@@ -102,10 +96,14 @@ export class EndpointLedger {
     this.#save([id]);
   }
 
-  report(page: PageRequest): ReplyOf<typeof reportEndpointsContract> {
+  /** `stopped` has the endpoints that the host keeps for stopped containers. */
+  report(
+    page: PageRequest,
+    stopped: readonly ShareEndpoint[] = [],
+  ): ReplyOf<typeof reportEndpointsContract> {
     if (!this.#isKnown) return {};
     this.#isReported = true;
-    const all = [...this.#programmed(), ...(this.#options.stopped?.() ?? [])];
+    const all = [...this.#programmed(), ...stopped];
     const { items: endpoints, ...rest } = pageOf(all, ({ id }) => id, page);
     return { endpoints, ...rest };
   }
@@ -150,7 +148,7 @@ export class EndpointLedger {
     if (entry?.state !== 'attached' || entry.endpoint.sandbox === undefined)
       return this.#delete(id);
     // Otherwise a client has detached it on purpose.
-    if (!this.#isReported && !this.#options.isOfRuntime(entry.endpoint)) return this.#delete(id);
+    if (!this.#isReported && !isOfRuntime(entry.endpoint)) return this.#delete(id);
     this.#entries.set(id, { ...entry, state: 'lost' });
     this.#lost.add(id);
     return id;
@@ -169,7 +167,7 @@ export class EndpointLedger {
 
 function faultOf({ endpoint, network }: LedgerEntry): AgentFault {
   const { id: endpointId, name, given, addresses } = endpoint;
-  const plain = addresses.map((text) => text.split('/')[0]).join(', ');
+  const plain = addresses.map(withoutPrefix).join(', ');
   const message =
     `${given?.name ?? name} runs without its interface on network ${network}, because the cluster no longer has its endpoint ` +
     `(${plain}): create the network if it is missing, then replace the container or attach it again`;

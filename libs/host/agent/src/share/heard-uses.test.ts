@@ -65,7 +65,7 @@ const ids = (): string[] => current.share.endpoints.map(({ id }) => id).sort();
 
 beforeEach(() => {
   const committed = new ShareIntake();
-  heard = new HeardUses({ committed, saved: [], save: () => undefined });
+  heard = new HeardUses({ committed, saved: [], mailbox: { post: () => undefined } });
   current = new CurrentShare(committed, [heard]);
   commit();
 });

@@ -4,7 +4,9 @@
 import { stampOf, stampSchema } from '@skein/share';
 import { judgeEntry, outranks } from '@skein/uses';
 import * as z from 'zod';
-import { addressKey, isFenced, type Correction, type CorrectionSource } from './current-share';
+import type { Poster } from '../mailbox';
+import { addressKey, isFenced, type UseSource } from './current-share';
+import type { NewerUse } from './newer-uses';
 import type { ShareIntake } from './share-intake';
 import { KnownNetwork } from './known-network';
 import { entrySchema, type Objection, type Statement } from './statement';
@@ -24,11 +26,10 @@ export interface HeardUsesOptions {
   readonly committed: ShareIntake;
   /** The uses that the agent's last run has heard. */
   readonly saved: readonly Heard[];
-  /** Null: the use is forgotten. */
-  readonly save: (key: string, heard: Heard | null) => void;
+  readonly mailbox: Poster;
 }
 
-export class HeardUses implements CorrectionSource {
+export class HeardUses implements UseSource {
   readonly #heard: Map<string, Heard>;
   /** The networks of the share with this digest, indexed when they are needed. */
   #indexed = { digest: '', networks: new Map<string, KnownNetwork>() };
@@ -71,8 +72,8 @@ export class HeardUses implements CorrectionSource {
     for (const [key, heard] of this.#heard) if (!this.#isNews(heard)) this.#set(key, undefined);
   }
 
-  corrections(): Correction[] {
-    return this.all.map((heard) => this.#network(heard.networkId).correctionBy(heard.host, heard));
+  newerUses(): NewerUse[] {
+    return this.all.map((heard) => this.#network(heard.networkId).newerUseOf(heard.host, heard));
   }
 
   #isNews({ networkId, host, address, stamp, isPartial, services = [] }: Heard): boolean {
@@ -92,7 +93,7 @@ export class HeardUses implements CorrectionSource {
     if (JSON.stringify(news) === JSON.stringify(this.#heard.get(key))) return;
     if (news === undefined) this.#heard.delete(key);
     else this.#heard.set(key, news);
-    this.options.save(key, news ?? null);
+    this.options.mailbox.post({ kind: 'save', change: { key, heard: news ?? null } });
   }
 
   #network(id: string): KnownNetwork {

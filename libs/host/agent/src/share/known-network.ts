@@ -4,9 +4,10 @@
 // that was removed, or has missed that an address was taken from it, changes nothing here.
 
 import type { Share, ShareEndpoint, ShareService } from '@skein/contracts';
-import { cidr, contains, parseAddress } from '@skein/ip';
+import { cidr, contains, parseAddress, withoutPrefix } from '@skein/ip';
 import { floatingAddressesOf } from '@skein/share';
-import { bare, holdsFloating, type Correction } from './current-share';
+import { holdsFloating } from './current-share';
+import type { NewerUse } from './newer-uses';
 import { forOthers, type Entry } from './statement';
 
 /** An endpoint, or as much of it as a published service shows. */
@@ -28,7 +29,8 @@ export class KnownNetwork {
     const endpoints = share.endpoints.filter((endpoint) => endpoint.networkId === networkId);
     this.#services = (share.services ?? []).filter((service) => service.networkId === networkId);
     this.isEntry = endpoints.length === 0;
-    for (const endpoint of endpoints) this.holders.set(bare(endpoint.addresses[0] ?? ''), endpoint);
+    for (const endpoint of endpoints)
+      this.holders.set(withoutPrefix(endpoint.addresses[0] ?? ''), endpoint);
     for (const { backends, grants = {} } of this.isEntry ? this.#services : []) {
       for (const [address, grant] of Object.entries(grants))
         this.holders.set(address, { ...grant, id: '', isKept: true });
@@ -44,10 +46,10 @@ export class KnownNetwork {
   }
 
   /** The address is granted to `host`, or this is an entry host that knows no holder of it. */
-  correctionBy(
+  newerUseOf(
     host: string,
     { address, endpoint: told, services = [], checks, labels }: Entry,
-  ): Correction {
+  ): NewerUse {
     const holder = this.holders.get(address);
     const isKnown = (service: ShareService): boolean =>
       services.includes(service.name) &&
@@ -71,15 +73,15 @@ export class KnownNetwork {
   ): ShareEndpoint | undefined {
     const { id, mac } = told;
     const place = { host, networkId: this.networkId };
-    const held = holder?.addresses?.map(bare);
+    const held = holder?.addresses?.map(withoutPrefix);
     const addresses = told.addresses.filter(
-      (text) => held?.includes(bare(text)) ?? this.#mayBeOfBackend(bare(text)),
+      (text) => held?.includes(withoutPrefix(text)) ?? this.#mayBeOfBackend(withoutPrefix(text)),
     );
     const hasOtherId = (this.#addressById.get(id) ?? address) !== address;
     const hasOtherMac = (this.#hostByMac.get(mac) ?? host) !== host;
     // The registry stops the containers of an earlier boot without a new version.
     const hasEnded = holder?.id === id && holder.isKept;
-    if (hasOtherId || hasOtherMac || hasEnded || bare(addresses[0] ?? '') !== address)
+    if (hasOtherId || hasOtherMac || hasEnded || withoutPrefix(addresses[0] ?? '') !== address)
       return undefined;
     // The two hosts may know different rules, and the labels of an id never change.
     const known = holder?.id === id ? (holder.selectors ?? []) : [];

@@ -2,6 +2,7 @@
 // their endpoints. Pure.
 
 import type { ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import {
   backendStates,
   backendsToReset,
@@ -13,7 +14,7 @@ import {
 } from '@skein/share';
 
 /** What one address of a host is used for now. */
-export interface Correction {
+export interface NewerUse {
   readonly networkId: string;
   /** The id of the committed endpoint with that address. An entry host may know none. */
   readonly replaces: string | undefined;
@@ -35,22 +36,20 @@ export interface HostStates {
 
 type Candidate = Omit<SharedBackend, 'state'> & Pick<EndpointFact, 'unready' | 'checks'>;
 
-export const bare = (address: string): string => address.replace(/\/.*/, '');
-
 /** Returns the service itself if nothing concerns it. Otherwise the registry's rules decide. */
-export function withCorrectedBackends(
+export function withNewerBackends(
   committed: ShareService,
-  corrections: readonly Correction[],
+  newerUses: readonly NewerUse[],
   hosts: HostStates,
 ): ShareService {
-  const service = withLabeledOptions(committed, corrections);
-  const replaced = new Set(corrections.map(({ replaces }) => replaces));
+  const service = withLabeledOptions(committed, newerUses);
+  const replaced = new Set(newerUses.map(({ replaces }) => replaces));
   const others = service.backends.filter(({ endpointId }) => !replaced.has(endpointId));
-  const added = corrections.flatMap(({ endpoint, services = [], checks }): Candidate[] => {
+  const added = newerUses.flatMap(({ endpoint, services = [], checks }): Candidate[] => {
     if (endpoint === undefined || !services.includes(service.name)) return [];
     const { id: endpointId, host, mac, addresses, unready } = endpoint;
     const selectors = service.backendHosts && endpoint.selectors;
-    const backend = { endpointId, host, mac, addresses: addresses.map(bare) };
+    const backend = { endpointId, host, mac, addresses: addresses.map(withoutPrefix) };
     return [{ ...backend, unready, checks, ...(selectors && { selectors }) }];
   });
   const isRevived = others.some(({ host }) => hosts.revived.includes(host));
@@ -61,7 +60,7 @@ export function withCorrectedBackends(
     isTrafficDrained: hosts.drained.includes(id) || undefined,
   });
   // A container that has started since the commit may ask for the address by a label.
-  const members = corrections.filter(({ services }) => services?.includes(service.name));
+  const members = newerUses.filter(({ services }) => services?.includes(service.name));
   const isAutomatic = service.isAutomatic && hasNoAddressWish(members, service.name);
   const states = backendStates({ ...service, isBalanced: true, isAutomatic }, candidates, hostOf);
   const backends = states
@@ -73,13 +72,10 @@ export function withCorrectedBackends(
 }
 
 /** The committed service has lost the options of labels if none of its backends ran then. */
-function withLabeledOptions(
-  service: ShareService,
-  corrections: readonly Correction[],
-): ShareService {
-  const labels = corrections
-    .filter((correction) => correction.labels && correction.services?.includes(service.name))
-    .map((correction) => correction.labels);
+function withLabeledOptions(service: ShareService, newerUses: readonly NewerUse[]): ShareService {
+  const labels = newerUses
+    .filter((newer) => newer.labels && newer.services?.includes(service.name))
+    .map((newer) => newer.labels);
   if (labels.length === 0 || service.backends.length > 0) return service;
   const labeled = labeledService(labels, service.onlyOf?.service ?? service.name);
   const { hasAddress: _, resetsOnFailure, ...options } = { ...labeled.options, ...service.options };
@@ -110,27 +106,27 @@ function withHealth(
 }
 
 /** A route through an endpoint follows its name. Returns the network itself if none has moved. */
-export function withCorrectedRoutes(
+export function withNewerRoutes(
   network: ShareNetwork,
-  corrections: readonly Correction[],
+  newerUses: readonly NewerUse[],
   committed: (id: string) => ShareEndpoint | undefined,
 ): ShareNetwork {
   const { routers, routes: before = [] } = network;
   if (routers === undefined) return network;
-  const replaced = corrections.flatMap(({ replaces = '' }) => committed(replaces)?.addresses ?? []);
+  const replaced = newerUses.flatMap(({ replaces = '' }) => committed(replaces)?.addresses ?? []);
   const gateways = new Map<string, string | undefined>(
     before.map((route) => [route.prefix, route.gateway]),
   );
   for (const [prefix, router] of Object.entries(routers)) {
     const gateway = gateways.get(prefix);
-    if (gateway !== undefined && !replaced.map(bare).includes(gateway)) continue;
-    const addresses = corrections.flatMap(({ endpoint }) => {
+    if (gateway !== undefined && !replaced.map(withoutPrefix).includes(gateway)) continue;
+    const addresses = newerUses.flatMap(({ endpoint }) => {
       const { name, aliases = [] } = endpoint?.given ?? endpoint ?? {};
       return [name, ...aliases].includes(router) ? (endpoint?.addresses ?? []) : [];
     });
     gateways.set(
       prefix,
-      addresses.map(bare).find((text) => text.includes(':') === prefix.includes(':')),
+      addresses.map(withoutPrefix).find((text) => text.includes(':') === prefix.includes(':')),
     );
   }
   const routes = [...gateways].flatMap(([prefix, gateway]) => (gateway ? { prefix, gateway } : []));

@@ -6,23 +6,19 @@ import {
   type EndpointDescription,
   type ShareEndpoint,
 } from '@skein/contracts';
-import { hashText, hashToHex, stampOf, stampSchema, type KeptAs } from '@skein/share';
+import { hashText, hashToHex, stampOf, stampSchema } from '@skein/share';
 import * as z from 'zod';
 
 const containerSchema = z.object({
   name: z.string(),
   id: z.string().optional(),
-  /** It asks for its addresses, so no other container may get them by a guess. */
   isFixed: z.boolean().optional(),
-  /** Podman lists it, so the agent can tell when it has been removed. */
   isListed: z.boolean().optional(),
-  /** It has no restart policy, as far as the host knows. */
   isJob: z.boolean().optional(),
-  /** Its addresses are a spare now. It still gets them if it is created again in time. */
   isRemoved: z.boolean().optional(),
 });
-export type Container = z.output<typeof containerSchema>;
 
+/** Has the fields of `ContainerUse`, which explains them. */
 export const ownEndpointSchema = z.object({
   id: z.string(),
   state: z.enum(['starting', 'running', 'stopped', 'released', 'ended']),
@@ -31,9 +27,7 @@ export const ownEndpointSchema = z.object({
   addresses: z.array(z.string()),
   mac: z.string(),
   engine: engineSchema.optional(),
-  /** Absent until the runtime has named it. */
   container: containerSchema.optional(),
-  /** The runtime did not say which container starts, so `container` is still the former one. */
   isGuessed: z.boolean().optional(),
   /** All that the runtime has said since the container started. */
   description: descriptionSchema.optional(),
@@ -45,13 +39,6 @@ export function shownUse(stored: ShareEndpoint): OwnEndpoint {
   const { id, networkId, addresses, mac, engine, isKept, isSpare } = stored;
   const state = isSpare ? 'stopped' : isKept ? 'released' : 'running';
   return { id, state, stamp: stampOf(stored), networkId, addresses, mac, engine };
-}
-
-/** Returns why a stopped use gives way before others. Undefined: its container is expected back. */
-export function keptAs({ state, container }: OwnEndpoint): KeptAs | undefined {
-  if (state !== 'stopped') return undefined;
-  if (container === undefined || container.isRemoved === true) return 'spare';
-  return container.isJob === true && container.isFixed !== true ? 'job' : undefined;
 }
 
 /** A restored store must also learn of stopped containers, which may start at any time (P1). */

@@ -3,7 +3,7 @@
 import { expect, it } from '@jest/globals';
 import type { Share, ShareEndpoint, ShareService } from '@skein/contracts';
 import type { ShareIntake } from './share-intake';
-import { correctionOf } from './own-items';
+import { newerUseOf } from './own-items';
 
 const stored: ShareEndpoint = {
   id: 'old',
@@ -40,7 +40,7 @@ function started(name: string, labels?: Record<string, string>) {
   const description = { name, service: 'app', labels };
   const stamp = { grant: 'old', version: 1, writer: 'a' };
   const own = { ...stored, id: 'new', state: 'running' as const, stamp, description };
-  return correctionOf(own, stored, committed as unknown as ShareIntake);
+  return newerUseOf(own, stored, committed as unknown as ShareIntake);
 }
 
 it('inherits no rights from the container that had its addresses (P10)', () => {

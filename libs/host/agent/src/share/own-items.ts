@@ -12,15 +12,16 @@ import {
   type EndpointFact,
 } from '@skein/share';
 import { isRunning } from '@skein/uses';
-import { holdsFloating, type Correction } from './current-share';
+import { holdsFloating } from './current-share';
+import type { NewerUse } from './newer-uses';
 import type { ShareIntake } from './share-intake';
 import { isComplete, unnamed, type OwnEndpoint } from './own-endpoint';
 
-export function correctionOf(
+export function newerUseOf(
   own: OwnEndpoint,
   stored: ShareEndpoint,
   committed: ShareIntake,
-): Correction {
+): NewerUse {
   const { networkId, description } = own;
   if (!isRunning(own)) return { networkId, replaces: stored.id };
   const endpoint = itemOf(own, stored, committed.share);

@@ -5,7 +5,7 @@ import type { Share, ShareEndpoint } from '@skein/contracts';
 import { keyOf } from './current-share';
 import { ShareIntake } from './share-intake';
 import { shownUse } from './own-endpoint';
-import { OwnUses, type OwnHolding } from './own-uses';
+import { OwnUses, type OwnAddress } from './own-uses';
 
 const nothing = (): undefined => undefined;
 const db: ShareEndpoint = {
@@ -23,9 +23,9 @@ const shareOf = (...endpoints: ShareEndpoint[]): Share => ({ hosts: [], networks
 
 function started(hasRebooted: boolean, stored = db): OwnUses {
   const committed = new ShareIntake();
-  const effects = { save: nothing, program: nothing, onStep: nothing, isOnItsWay: () => false };
   const own = new OwnUses({
-    ...effects,
+    mailbox: { post: nothing },
+    link: { isOverdue: () => true },
     hostId: 'h1',
     writer: 'a',
     committed,
@@ -45,7 +45,7 @@ it('has running containers after a restart of the agent, and stopped ones after 
 it('admits a share without a running container only after its claim was refused (P14)', () => {
   const own = started(false);
   expect([own.admits(shareOf(db)), own.admits(shareOf())]).toEqual([true, false]);
-  own.apply(use, { kind: 'refused', sent: own.at(keyOf(db)) as OwnHolding });
+  own.apply(use, { kind: 'refused', sent: own.at(keyOf(db)) as OwnAddress });
   expect(own.admits(shareOf())).toBe(true);
 });
 

@@ -9,12 +9,14 @@ import {
   isWritten,
   mayRevoke,
   step,
-  type Holding,
+  type AddressState,
   type Input,
 } from '@skein/uses';
-import { isFenced, keyOf, type Correction, type CorrectionSource } from './current-share';
+import type { Poster } from '../mailbox';
+import { isFenced, keyOf, type UseSource } from './current-share';
+import type { NewerUse } from './newer-uses';
 import type { ShareChanges, ShareIntake } from './share-intake';
-import { correctionOf, lacksAddress } from './own-items';
+import { newerUseOf, lacksAddress } from './own-items';
 import { shownUse, type OwnEndpoint } from './own-endpoint';
 
 export interface OwnUsesOptions {
@@ -25,42 +27,35 @@ export interface OwnUsesOptions {
   /** The uses of the agent's last run. */
   readonly saved: readonly OwnEndpoint[];
   readonly hasRebooted: boolean;
-  /** Whether the registry is expected to take the use with this key in a moment. */
-  readonly isOnItsWay: (key: string) => boolean;
-  /** Null: the use is forgotten. */
-  readonly save: (key: string, own: OwnEndpoint | null) => void;
-  readonly program: () => void;
-  /** Called after each input, with whether the use must be reported. */
-  readonly onStep: (key: string, isReportDue: boolean) => void;
+  readonly link: { isOverdue(key: string): boolean };
+  readonly mailbox: Poster;
 }
 
-export type OwnHolding = Holding<OwnEndpoint>;
+export type OwnAddress = AddressState<OwnEndpoint>;
 
 /** Ended uses are remembered, so that a container that is created again can ask for its address. */
 const maxEnded = 1_000;
 
-export class OwnUses implements CorrectionSource {
-  readonly #options: OwnUsesOptions;
+export class OwnUses implements UseSource {
   /** By key, in the order of their last change. */
-  readonly #holdings = new Map<string, OwnHolding>();
+  readonly #addresses = new Map<string, OwnAddress>();
   /** The keys of the uses that the committed share does not show yet. */
   readonly #ahead = new Set<string>();
   /** The keys of the ended uses, oldest first. */
   readonly #ended = new Set<string>();
 
-  constructor(options: OwnUsesOptions) {
-    this.#options = options;
+  constructor(private readonly options: OwnUsesOptions) {
     for (const use of options.saved) {
       // The addresses of a container that was never named become a spare.
       const stop = { kind: 'stop', mayReturn: isOfRuntime(use) } as const;
-      const holding = options.hasRebooted ? step({ use }, stop, options.writer).holding : { use };
-      this.#holdings.set(keyOf(use), holding);
+      const address = options.hasRebooted ? step({ use }, stop, options.writer).after : { use };
+      this.#addresses.set(keyOf(use), address);
     }
   }
 
   /** All uses but those that say no more than the share. */
   get records(): OwnEndpoint[] {
-    return [...this.#holdings.values()].flatMap(({ use }) => (isWorthSaving(use) ? use : []));
+    return [...this.#addresses.values()].flatMap(({ use }) => (isWorthSaving(use) ? use : []));
   }
 
   /** The uses whose addresses a container may get again, the last to stop first. */
@@ -70,7 +65,7 @@ export class OwnUses implements CorrectionSource {
 
   /** The stopped uses, and the released ones, which a power cut can make stopped again (P1). */
   get idle(): OwnEndpoint[] {
-    const granted = [...this.#holdings.values()].filter(({ grant }) => grant?.isResumable);
+    const granted = [...this.#addresses.values()].filter(({ grant }) => grant?.isResumable);
     return granted.flatMap(({ use }) => (isRunning(use) ? [] : use));
   }
 
@@ -78,22 +73,22 @@ export class OwnUses implements CorrectionSource {
     return this.#ahead;
   }
 
-  at(key: string): OwnHolding | undefined {
-    return this.#holdings.get(key);
+  at(key: string): OwnAddress | undefined {
+    return this.#addresses.get(key);
   }
 
   /** Returns the committed endpoint with the addresses. */
   stored(key: string): ShareEndpoint | undefined {
-    return this.#options.committed.endpoint(this.at(key)?.grant?.id ?? '');
+    return this.options.committed.endpoint(this.at(key)?.grant?.id ?? '');
   }
 
   /** Returns the present use of the granted addresses that this id has, or has in the store. */
   find(id: string): OwnEndpoint | undefined {
-    const stored = this.#options.committed.endpoint(id);
-    const holding = stored
+    const stored = this.options.committed.endpoint(id);
+    const address = stored
       ? this.at(keyOf(stored))
-      : [...this.#holdings.values()].find(({ use }) => use.id === id);
-    return holding?.grant && holding.use;
+      : [...this.#addresses.values()].find(({ use }) => use.id === id);
+    return address?.grant && address.use;
   }
 
   /** Returns the use if a container runs with this id. */
@@ -111,21 +106,22 @@ export class OwnUses implements CorrectionSource {
 
   /** Gives an input to the addresses of `use`. Returns their use afterwards. */
   apply(use: OwnEndpoint, input: Input<OwnEndpoint>): OwnEndpoint {
-    const { writer, save, program, onStep } = this.#options;
+    const { writer, mailbox } = this.options;
     const key = keyOf(use);
     const before = this.at(key) ?? { use };
-    const { holding, effects } = step(before, input, writer);
-    if (effects.includes('save')) this.#holdings.delete(key);
-    this.#holdings.set(key, holding);
-    this.#ahead[isAhead(holding) ? 'add' : 'delete'](key);
-    this.#ended[holding.use.state === 'ended' ? 'add' : 'delete'](key);
-    if (effects.includes('save')) save(key, holding.use);
+    const { after: address, effects } = step(before, input, writer);
+    if (effects.includes('save')) this.#addresses.delete(key);
+    this.#addresses.set(key, address);
+    this.#ahead[isAhead(address) ? 'add' : 'delete'](key);
+    this.#ended[address.use.state === 'ended' ? 'add' : 'delete'](key);
+    if (effects.includes('save')) mailbox.post({ kind: 'save', change: { key, own: address.use } });
     // A share is programmed anyway.
-    if (effects.includes('program') && !['granted', 'revoked'].includes(input.kind)) program();
-    onStep(key, effects.includes('report'));
+    if (effects.includes('program') && !['granted', 'revoked'].includes(input.kind))
+      mailbox.post({ kind: 'program' });
+    mailbox.post({ kind: 'use', key, isReportDue: effects.includes('report') });
     const [oldest] = this.#ended;
     if (oldest !== undefined && this.#ended.size > maxEnded) this.#forget(oldest);
-    return holding.use;
+    return address.use;
   }
 
   /** Another host knows this stamp. If the use was lost with the disk, its container has ended. */
@@ -138,19 +134,19 @@ export class OwnUses implements CorrectionSource {
   /** Invariant (P14): a whole share unplugs a container only after its claim has been refused. */
   admits(share: Share): boolean {
     const granted = new Set(share.endpoints.filter(this.#isOwn).map(keyOf));
-    const missing = [...this.#holdings.values()].filter((holding) => {
-      const isResumable = holding.grant?.isResumable ?? isOfRuntime(holding.use);
-      return isResumable && !mayRevoke(holding) && !granted.has(keyOf(holding.use));
+    const missing = [...this.#addresses.values()].filter((address) => {
+      const isResumable = address.grant?.isResumable ?? isOfRuntime(address.use);
+      return isResumable && !mayRevoke(address) && !granted.has(keyOf(address.use));
     });
     for (const { use } of missing) this.apply(use, { kind: 'missing' });
     return missing.length === 0;
   }
 
   follow(changes: ShareChanges | null): void {
-    const { committed } = this.#options;
+    const { committed } = this.options;
     const before = changes?.endpoints.map((change) => change.before).filter(this.#isOwn);
     const after = changes?.endpoints.map((change) => change.after) ?? committed.share.endpoints;
-    const revoked = new Set(before?.map(keyOf) ?? this.#holdings.keys());
+    const revoked = new Set(before?.map(keyOf) ?? this.#addresses.keys());
     for (const stored of after.filter(this.#isOwn)) {
       const { id, networkId, addresses, isKept = false } = stored;
       const isResumable = (isKept || isOfRuntime(stored)) && !isFenced(committed.share, networkId);
@@ -166,29 +162,30 @@ export class OwnUses implements CorrectionSource {
       const use = this.at(key)?.use;
       if (use !== undefined && isWorthSaving(use))
         this.apply(use, { kind: 'revoked', facts: { description: undefined } });
-      else this.#holdings.delete(key);
+      else this.#addresses.delete(key);
     }
   }
 
-  corrections(): Correction[] {
-    const { committed, isOnItsWay } = this.#options;
+  newerUses(): NewerUse[] {
+    const { committed, link } = this.options;
     return [...this.#ahead].flatMap((key) => {
-      const { use } = this.at(key) as OwnHolding;
+      const { use } = this.at(key) as OwnAddress;
       const stored = this.stored(key) as ShareEndpoint;
       // The first backend of a service gets its names together with the service's address.
-      const waits = stored.id === use.id && !stored.isKept && isRunning(use) && isOnItsWay(key);
+      const waits =
+        stored.id === use.id && !stored.isKept && isRunning(use) && !link.isOverdue(key);
       if (waits && lacksAddress(committed.share, use.networkId, use.description)) return [];
-      return correctionOf(use, stored, committed);
+      return newerUseOf(use, stored, committed);
     });
   }
 
   readonly #isOwn = (endpoint: ShareEndpoint | undefined): endpoint is ShareEndpoint =>
-    endpoint?.host === this.#options.hostId;
+    endpoint?.host === this.options.hostId;
 
   #forget(key: string): void {
-    this.#holdings.delete(key);
+    this.#addresses.delete(key);
     this.#ended.delete(key);
-    this.#options.save(key, null);
+    this.options.mailbox.post({ kind: 'save', change: { key, own: null } });
   }
 }
 

@@ -2,28 +2,30 @@
 // have their names and serve again. The timer only suspects that such a host has failed again.
 
 import type { Time } from '@skein/basics';
-import { isFenced, type Correction, type CorrectionSource } from './current-share';
+import type { Poster } from '../mailbox';
+import { isFenced, type UseSource } from './current-share';
+import type { NewerUse } from './newer-uses';
 import { unnamed } from './own-endpoint';
 import type { ShareIntake } from './share-intake';
 
 /** Hosts without a manager greet each other every second. */
 const revivedForMs = 5_000;
 
-export class RevivedHosts implements CorrectionSource {
+export class RevivedHosts implements UseSource {
   /** By host: cancels the timer that runs from its last answer. */
   readonly #answering = new Map<string, () => void>();
 
   constructor(
     private readonly committed: ShareIntake,
     private readonly time: Pick<Time, 'after'>,
-    private readonly program: () => void,
+    private readonly mailbox: Poster,
   ) {}
 
   /** To be called when the host has confirmed that this one has its present statement. */
   answered(host: string): void {
     const cancel = this.#answering.get(host);
     const changed = (): void => {
-      if (this.#downHosts().includes(host)) this.program();
+      if (this.#downHosts().includes(host)) this.mailbox.post({ kind: 'program' });
     };
     const forget = (): void => {
       this.#answering.delete(host);
@@ -40,7 +42,7 @@ export class RevivedHosts implements CorrectionSource {
   }
 
   /** A host that is down has no lease, so its endpoints in fenced networks get no names back. */
-  corrections(): Correction[] {
+  newerUses(): NewerUse[] {
     const revived = this.revived();
     if (revived.length === 0) return [];
     const { share } = this.committed;

@@ -158,25 +158,3 @@ describe('changes of a share', () => {
     expect(changesOver([a, b], [a])).toBeNull();
   });
 });
-
-describe('a network with deny', () => {
-  const network = { id: 'n', name: 'n', vni: 7, mtu: 1_450, internal: false, subnets: [] };
-  const endpoint = { id: 'a', networkId: 'n', host: 'h1', name: 'a', aliases: [], mac: '' };
-  const open = { ...first, networks: [network], endpoints: [{ ...endpoint, addresses: [] }] };
-  const denying: Share = { ...open, networks: [{ ...network, policy: 'deny' }] };
-  const push = (share: Share, revision: number, mark: { knowsPolicies?: true } = {}) =>
-    ({ kind: 'snapshot', revision, digest: digestOf(share), share, ...mark }) as const;
-
-  it('is opened only by a registry that knows policies', () => {
-    const intake = new ShareIntake();
-    intake.take(push(denying, 5, { knowsPolicies: true }));
-    expect(intake.take(push(open, 6))).toBe(false);
-    expect(intake.take(push({ ...open, networks: [] }, 6))).toBe(false);
-    expect(intake.share).toEqual(denying);
-    expect(intake.take(push(open, 6, { knowsPolicies: true }))).toBe(true);
-  });
-
-  it('is not removed by an earlier registry after a restart of the agent', () => {
-    expect(new ShareIntake().take(push({ ...open, networks: [] }, 6))).toBe(false);
-  });
-});

@@ -4,10 +4,10 @@
 import type {
   ParsedRequestOf,
   programContract,
+  ReplyOf,
   Share,
   ShareDelta,
   ShareEndpoint,
-  ShareNetwork,
   ShareRule,
   ShareService,
 } from '@skein/contracts';
@@ -36,6 +36,7 @@ interface Replaced {
 }
 
 export type ProgramRequest = ParsedRequestOf<typeof programContract>;
+export type ProgramReply = ReplyOf<typeof programContract>;
 /** A complete push. PushParts joins those that were split. */
 export type Push = Exclude<ProgramRequest, { kind: 'part' }>;
 
@@ -54,7 +55,7 @@ export class ShareIntake {
   #changed: Replaced | null = null;
 
   /** `amend` gives the share to program in place of the one that was received. */
-  constructor(private readonly amend = (share: Share): Share => share) {}
+  constructor(readonly amend = (share: Share): Share => share) {}
 
   /** Revision of the last accepted push. 0 before the first. */
   get revision(): number {
@@ -132,7 +133,6 @@ export class ShareIntake {
     if (isRepeated && this.#isKnown) return true;
     if (push.kind === 'snapshot') {
       const before = this.#kept.toShare();
-      if (!push.knowsPolicies && this.#losesRules(before, push.share)) return false;
       if (admits?.(push.share) === false) return false;
       this.#kept.replace(push.share);
       if (this.#kept.digest !== push.digest) {
@@ -158,21 +158,6 @@ export class ShareIntake {
     this.#share = null;
     if (this.#changed === null) this.#peers = null;
     return true;
-  }
-
-  /**
-   * Invariant (P10): a registry of an earlier release does not open a network with `deny`. It sends the network as it was before, or only
-   * its endpoints. Such a share is refused, so the kernel stays as it is.
-   */
-  #losesRules(before: Share, after: Share): boolean {
-    const used = new Set(after.endpoints.map(({ networkId }) => networkId));
-    const lacks = ({ networks }: Share) =>
-      [...used].some((id) => !networks.some((each) => each.id === id));
-    const isOpened = ({ id, policy }: ShareNetwork): boolean =>
-      policy === 'deny' && after.networks.some((each) => each.id === id && each.policy !== 'deny');
-    const isMissing = ({ id, policy }: ShareNetwork): boolean => policy === 'deny' && used.has(id);
-    if (before.networks.some(isOpened)) return true;
-    return lacks(after) && (before.networks.some(isMissing) || lacks(this.amend(after)));
   }
 
   #noteChanges({ put, removed }: ShareDelta): void {

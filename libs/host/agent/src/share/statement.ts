@@ -2,11 +2,12 @@
 // entry has facts and no conclusions. So the receiver's share decides which backends serve. Pure.
 
 import { checksSchema, shareEndpointSchema, type ShareEndpoint } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import { stampSchema } from '@skein/share';
 import { stampUnder } from '@skein/uses';
 import * as z from 'zod';
-import { bare, keyOf } from './current-share';
-import { correctionOf } from './own-items';
+import { keyOf } from './current-share';
+import { newerUseOf } from './own-items';
 import type { OwnUses } from './own-uses';
 import type { ShareIntake } from './share-intake';
 
@@ -61,13 +62,13 @@ export function entriesFor(receiver: Receiver, own: OwnUses, committed: ShareInt
   const { networkId, isEntry, grants } = receiver;
   const entries = own.records.flatMap((use): Entry[] => {
     const key = keyOf(use);
-    const address = bare(use.addresses[0] ?? '');
+    const address = withoutPrefix(use.addresses[0] ?? '');
     const stored = own.stored(key);
     if (use.networkId !== networkId || (stored === undefined && !grants.has(address))) return [];
     if (own.at(key)?.accepted !== undefined && !own.aheadKeys.has(key)) return [{ address }];
     const stamp = stampUnder(grants.get(address), use.stamp);
     const { endpoint, services, checks, labels } =
-      (stored && correctionOf(use, stored, committed)) ?? {};
+      (stored && newerUseOf(use, stored, committed)) ?? {};
     return [
       { address, stamp, endpoint: endpoint && forOthers(endpoint), services, checks, labels },
     ];

@@ -14,6 +14,7 @@ import {
 import { tunnelNetns, type Kernel, type Peer } from '@skein/kernel';
 import type { TunnelPeer } from '@skein/share';
 import type { PlannedPeer, TunnelPlan } from '@skein/dataplane';
+import type { Poster } from '../mailbox';
 import { FirstHandshakes } from './first-handshakes';
 import { HandshakeTurns } from './handshake-turns';
 import { keepEncrypted } from './kept-encryption';
@@ -32,16 +33,10 @@ export interface TunnelStorage extends KeyStorage {
 
 export interface TunnelOptions extends OwnKeysOptions {
   readonly netnsPrefix: string;
-  /** Of the WireGuard devices. */
-  readonly mtu: () => number;
+  readonly underlay: { readonly tunnelMtu: number };
   readonly storage: TunnelStorage;
   readonly kernel: Pick<Kernel, 'peers'>;
-  /** Then the kernel may send with other keys than the plan says. */
-  readonly hasOutdatedRows: () => boolean;
-  /** The plan has changed without a new share. */
-  readonly onPlan: () => void;
-  /** After each reading of the handshakes, and when the kernel has got a plan. */
-  readonly onHandshakes?: (() => void) | undefined;
+  readonly mailbox: Poster;
   readonly time: Pick<Time, 'after' | 'monotonicMs'>;
 }
 
@@ -50,7 +45,6 @@ const readEveryMs = { least: 15, most: 5_000, betweenSites: 1_000, part: 1 / 4 }
 
 export class Tunnel {
   readonly paths: PathFinder;
-  readonly #options: TunnelOptions;
   readonly #keys: OwnKeys;
   readonly #first: FirstHandshakes;
   readonly #turns: HandshakeTurns;
@@ -62,15 +56,16 @@ export class Tunnel {
   /** The plan that the kernel has, and when it got it. */
   #programmed: TunnelPlan | undefined;
   #programmedAt = 0;
+  /** The kernel has refused to replace rows, so it may send with other keys than the plan says. */
+  #isInDoubt = false;
   #reached: ReadonlySet<string> = new Set();
   #report: PathReport | undefined;
   readonly #waiters: Waiters;
   #cancelReading: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(options: TunnelOptions) {
-    this.#options = options;
-    this.#keys = new OwnKeys(options, () => this.#replan() && options.onPlan());
+  constructor(private readonly options: TunnelOptions) {
+    this.#keys = new OwnKeys(options, () => this.#programNewPlan());
     this.#first = new FirstHandshakes(options.hostId, options.time);
     this.#turns = new HandshakeTurns(options.hostId, options.time);
     this.#waiters = new Waiters(options.time);
@@ -101,7 +96,7 @@ export class Tunnel {
     return this.#reached;
   }
 
-  get faults(): AgentFault[] {
+  faults(): AgentFault[] {
     return this.#overruled.map(({ name }) => ({
       vni: noNetwork,
       code: 'encryption_kept',
@@ -111,7 +106,7 @@ export class Tunnel {
 
   /** The share to program in place of this one (P9). */
   guard(given: Share): Share {
-    const { storage } = this.#options;
+    const { storage } = this.options;
     const { share, encrypted, overruled } = keepEncrypted(given, storage.encrypted);
     this.#overruled = overruled;
     if (JSON.stringify(encrypted) !== JSON.stringify(storage.encrypted))
@@ -121,7 +116,7 @@ export class Tunnel {
 
   /** Plans for the peers of a new share. Costs nothing if they are the same list as before. */
   async follow(peers: readonly TunnelPeer[]): Promise<void> {
-    const { hostId } = this.#options;
+    const { hostId } = this.options;
     if (peers === this.#peers) return;
     if (this.#peers === undefined && peers.length > 0) await this.#read();
     this.#peers = peers;
@@ -130,23 +125,23 @@ export class Tunnel {
   }
 
   /** The kernel has got this plan. */
-  programmed(plan: TunnelPlan | undefined): void {
-    const { storage, time, onPlan } = this.#options;
+  programmed(plan: TunnelPlan | undefined, hasOutdatedRows: boolean): void {
+    const { storage, time } = this.options;
+    this.#isInDoubt = hasOutdatedRows;
     if (plan === this.#programmed && plan === storage.plan) return;
     this.#found = stillIn(plan, onSameDevices(this.#found, this.#kernelKeys, plan?.keys));
     this.#programmed = plan;
     this.#programmedAt = time.monotonicMs();
     this.#noteHandshakes();
     this.#readLater();
-    if (this.#first.endRestarts(plan) && this.#replan()) onPlan();
-    else storage.savePlan(plan);
+    if (!this.#first.endRestarts(plan) || !this.#programNewPlan()) storage.savePlan(plan);
   }
 
   async status(asked: ParsedRequestOf<typeof tunnelStatusContract>): Promise<TunnelStatus> {
-    const { port, storage, hasOutdatedRows } = this.#options;
+    const { port, storage } = this.options;
     await this.#awaitHandshakes(asked.peers, asked.waitMs);
     const plan = this.#programmed ?? storage.plan;
-    const isInDoubt = hasOutdatedRows();
+    const isInDoubt = this.#isInDoubt;
     const old = plan?.peers.filter((peer) => isInDoubt || !this.#hasSettled(plan, peer)) ?? [];
     // A peer that is gone must not hold up a rotation.
     return {
@@ -166,7 +161,7 @@ export class Tunnel {
 
   /** Those of the kernel's devices. */
   get #kernelKeys(): TunnelPlan['keys'] | undefined {
-    return (this.#programmed ?? this.#options.storage.plan)?.keys;
+    return (this.#programmed ?? this.options.storage.plan)?.keys;
   }
 
   /** Whether this host will keep sending to the peer with the keys that it uses now. */
@@ -179,15 +174,22 @@ export class Tunnel {
     if (waitMs > 0) await this.#waiters.until(isDone, waitMs);
   }
 
+  /** Plans again without a new share. Returns whether the plan has changed. */
+  #programNewPlan(): boolean {
+    const hasChanged = this.#replan();
+    if (hasChanged) this.options.mailbox.post({ kind: 'program' });
+    return hasChanged;
+  }
+
   /** Returns whether the plan has changed. */
   #replan(): boolean {
-    const { hostId: self, port, mtu, time } = this.#options;
+    const { hostId: self, port, underlay, time } = this.options;
     const [peers = [], previous] = [this.#peers, this.#plan];
     // P4: a registry that does not know encryption sends no peers.
     if (peers.length === 0 && this.#overruled.length > 0) return false;
     const keys = this.#keys.all;
     const found = onSameDevices(this.#found, this.#kernelKeys, keys);
-    const facts = { self, port, mtu: mtu(), keys, peers, found };
+    const facts = { self, port, mtu: underlay.tunnelMtu, keys, peers, found };
     this.paths.observe(facts.keys, peers, facts.found, time.monotonicMs());
     const planned = planTunnel({ ...facts, paths: this.paths, previous });
     const plan = this.#turns.apply(this.#first.withoutRestarting(planned), previous, this.#reached);
@@ -201,11 +203,11 @@ export class Tunnel {
     this.#first.follow(this.#programmed, this.#reached);
     this.#report = undefined;
     this.#waiters.check();
-    this.#options.onHandshakes?.();
+    this.options.mailbox.post({ kind: 'handshakesRead' });
   }
 
   async #read(): Promise<void> {
-    const { kernel, netnsPrefix, logger } = this.#options;
+    const { kernel, netnsPrefix, logger } = this.options;
     try {
       this.#found = await kernel.peers(tunnelNetns(netnsPrefix));
     } catch (thrown) {
@@ -215,7 +217,7 @@ export class Tunnel {
   }
 
   #readLater(): void {
-    const { time, onPlan } = this.#options;
+    const { time } = this.options;
     const plan = this.#programmed;
     this.#cancelReading?.();
     if (plan === undefined || this.#isStopped) return;
@@ -227,7 +229,7 @@ export class Tunnel {
       await this.#read();
       this.#noteHandshakes();
       this.#first.restartOverdue();
-      if (this.#replan()) onPlan();
+      this.#programNewPlan();
       this.#readLater();
     };
     this.#cancelReading = time.after(isSettled ? most : Math.min(most, soonMs), () => void read());

@@ -10,7 +10,7 @@ import {
   type Port,
 } from '@skein/kernel';
 import { leastIpv6Mtu } from '@skein/share';
-import { bareAddress, canonical, isIpv6, withPrefixLength } from '../address-text';
+import { canonicalAddress, canonical, isIpv6, withPrefixLength } from '../address-text';
 import { bridgeName, gatewayMac, sourceName, tunnelVxlanName, vethName, vxlanName } from '../names';
 import { hasClearDevice, rowTo } from './paths';
 import { routesUsedBy } from './routed';
@@ -46,7 +46,7 @@ export const overlay: Feature = (part, settings) => {
       return localEndpoint(part, part.endpoint, settings);
     case 'remote': {
       const { mac, addresses } = part.endpoint;
-      return remoteRows(part, mac, addresses.map(bareAddress));
+      return remoteRows(part, mac, addresses.map(canonicalAddress));
     }
   }
 };
@@ -206,7 +206,7 @@ function localEndpoint(
     // For packets that the namespace sends or routes. A learned entry would keep the MAC of the address's former holder for 8 s. And without
     // a link-local address, the bridge can't ask for an IPv6 neighbor on behalf of a packet with another source.
     ...endpoint.addresses.map((each): KernelObject => {
-      return { kind: 'neighbor', ...own, device: bridgeName, address: bareAddress(each), mac };
+      return { kind: 'neighbor', ...own, device: bridgeName, address: canonicalAddress(each), mac };
     }),
   ];
 }
@@ -220,7 +220,7 @@ function routesOf(
   const hasFamilyOf = (text: string): boolean => addresses.map(isIpv6).includes(isIpv6(text));
   const subnets = network.subnets
     .map((subnet) => cidr(subnet.cidr))
-    .filter((subnet) => !addresses.some((own) => contains(subnet, address(bareAddress(own)))))
+    .filter((subnet) => !addresses.some((own) => contains(subnet, address(canonicalAddress(own)))))
     .map((subnet) => ({ prefix: cidrText(subnet) }));
   // An engine sets these routes itself. The metric differs between networks, so that another one takes over if the endpoint leaves this one.
   const shared =
@@ -237,7 +237,7 @@ function defaultRoutesOf(
   return familiesOf(network).flatMap((family) => {
     const own = addresses.find((each) => familyOfAddress(each) === family);
     const subnet = network.subnets.find(
-      (each) => own !== undefined && contains(cidr(each.cidr), address(bareAddress(own))),
+      (each) => own !== undefined && contains(cidr(each.cidr), address(canonicalAddress(own))),
     );
     return subnet ? [{ prefix: defaultPrefix[family], gateway: canonical(subnet.gateway) }] : [];
   });

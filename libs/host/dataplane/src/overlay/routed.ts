@@ -3,12 +3,12 @@
 import { cidr, formatAddress, lastAddress, type Cidr } from '@skein/ip';
 import type { Destination } from '@skein/kernel';
 import { floatingAddressesOf, specialPrefixes } from '@skein/share';
-import { bareAddress, isIpv6 } from '../address-text';
+import { canonicalAddress, isIpv6 } from '../address-text';
 import type { OverlayEndpoint, OverlayNetwork } from '../share';
 
 /** Its own addresses, and the floating ones that it may hold. */
 export function sourcesOf(endpoint: OverlayEndpoint): string[] {
-  return [...endpoint.addresses.map(bareAddress), ...floatingAddressesOf(endpoint)];
+  return [...endpoint.addresses.map(canonicalAddress), ...floatingAddressesOf(endpoint)];
 }
 
 /** Those through other endpoints, in the families that it has. */

@@ -5,7 +5,7 @@
 // slot to a backend. A chain or a map for each service would make every change slower the more services there are.
 
 import { markText, type Chain, type Family, type KernelObject } from '@skein/kernel';
-import { bareAddress, canonical } from '../address-text';
+import { canonicalAddress, canonical } from '../address-text';
 import { slotsOf, type Slots } from './backend-slots';
 import { entriesOf, isEntryHost } from './entry-plan';
 import { bridgeName, serviceMac, vethName } from '../names';
@@ -147,7 +147,7 @@ function hairpin(netns: string, { id, addresses }: OverlayEndpoint): KernelObjec
   const own = { kind: 'element', netns, purpose, endpointId: id } as const;
   return [
     { ...own, table: bridgeTable, set: 'sk-hairpins', key: `${vethName(id)} . ${vethName(id)}` },
-    ...addresses.map(bareAddress).map((address) => ({
+    ...addresses.map(canonicalAddress).map((address) => ({
       ...own,
       table,
       set: `sk-self-${familyOfAddress(address)}`,

@@ -2,7 +2,7 @@
 // lead to one endpoint on this host. In other families and networks, a bridge of the runtime publishes them.
 
 import type { KernelObject } from '@skein/kernel';
-import { bareAddress } from '../address-text';
+import { canonicalAddress } from '../address-text';
 import { entriesOfPorts } from './entry-plan';
 import type { Feature } from '../share';
 import { familyOfAddress, hasOutbound, nftNames } from '../uplink-plan';
@@ -26,7 +26,7 @@ export const containerPorts: Feature = (part, settings) => {
   if (entries.length === 0) return [];
   const own = { netns, purpose: 'published' };
   const place = { ...own, table: 'inet skein-container-ports' };
-  const targets = endpoint.addresses.map(bareAddress);
+  const targets = endpoint.addresses.map(canonicalAddress);
   return [
     // Podman binds the ports itself to reserve them, so they are not claimed.
     ...hostSide(part, entries, settings),

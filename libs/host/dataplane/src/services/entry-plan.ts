@@ -1,7 +1,7 @@
 // A host leads each published port to an entry address, which it routes into the network's namespace. There the balancer treats it like a
 // service address. An entry address is derived from its port, so nothing allocates it, and it never leaves its host.
 
-import { address, addressBytes, addressFromBytes, formatAddress } from '@skein/ip';
+import { address, addressBytes, addressFromBytes, formatAddress, withoutPrefix } from '@skein/ip';
 import type { Family, PortRange } from '@skein/kernel';
 import { bindingNumber } from '@skein/share';
 import { canonical } from '../address-text';
@@ -44,7 +44,7 @@ export function entriesOfPorts(network: OverlayNetwork, ports: readonly OverlayP
 
 /** The last 17 bits are protocol and port. Those before them tell the addresses of the host apart; the registry refuses two that they don't. */
 function entryAddress(family: Family, bound: string, { protocol, port }: OverlayPort): string {
-  const bytes = Uint8Array.from(addressBytes(address(entryRanges[family].replace(/\/.*/, ''))));
+  const bytes = Uint8Array.from(addressBytes(address(withoutPrefix(entryRanges[family]))));
   const view = new DataView(bytes.buffer);
   const ofPort = (protocol === 'udp' ? 0x1_0000 : 0) + port;
   if (family === 'ipv4')

@@ -8,7 +8,7 @@
 // entry-zones.ts tells how the connections from different hosts are kept apart.
 
 import { markText, pickUpSetting, type KernelObject, type RoutingRule } from '@skein/kernel';
-import { bareAddress } from '../address-text';
+import { canonicalAddress } from '../address-text';
 import { bridgeName, gatewayMac } from '../names';
 import { mainDevice, rowTo, vxlanMatch } from '../overlay/paths';
 import type { Feature, InNetwork, NetworkPart, OverlayEndpoint, RemoteHost } from '../share';
@@ -213,6 +213,6 @@ function masqueraded(
       endpointId: id,
       table: packets,
       set: `sk-masqueraded-${familyOfAddress(address)}`,
-      key: bareAddress(address),
+      key: canonicalAddress(address),
     }));
 }

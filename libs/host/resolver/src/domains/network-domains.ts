@@ -4,7 +4,7 @@
 // whether a rule allows that client and port.
 
 import { elapsed, type Time } from '@skein/basics';
-import { bareAddress, domainNumber, familyOfAddress } from '@skein/dataplane';
+import { canonicalAddress, domainNumber, familyOfAddress } from '@skein/dataplane';
 import type { LearnedAddress } from '@skein/kernel';
 import { isAddressTarget, type Lookup, type NamesOfAddress } from '@skein/names';
 import { pairKey, type LearnedMaps } from '@skein/netlink';
@@ -182,7 +182,7 @@ export class NetworkDomains {
   #clientOf({ id, addresses }: Endpoint): Client {
     const client = this.#clients.get(id) ?? {
       id,
-      sources: addresses.map(bareAddress),
+      sources: addresses.map(canonicalAddress),
       memory: new LookupMemory(),
     };
     this.#clients.set(id, client);

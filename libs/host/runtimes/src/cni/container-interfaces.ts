@@ -17,7 +17,7 @@ import {
   type ContainerReference,
   type ShareEndpoint,
 } from '@skein/contracts';
-import { address, cidr, contains } from '@skein/ip';
+import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
 import { cniIdStart, hasPolicy } from '@skein/share';
@@ -255,7 +255,7 @@ export class ContainerInterfaces {
     const network = this.#options.endpoints.network(networkId);
     const subnets = network?.subnets ?? [];
     const gateways = addresses.map((prefixed) => {
-      const own = address(prefixed.slice(0, prefixed.indexOf('/')));
+      const own = address(withoutPrefix(prefixed));
       return subnets.find((subnet) => contains(cidr(subnet.cidr), own))?.gateway;
     });
     const own = gateways.filter((each) => each !== undefined);

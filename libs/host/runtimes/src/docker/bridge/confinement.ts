@@ -1,7 +1,7 @@
 // Decides what its networks demand of a container that Docker may connect to its own bridge. Pure.
 
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
-import { bareAddress, hasOutbound } from '@skein/dataplane';
+import { canonicalAddress, hasOutbound } from '@skein/dataplane';
 import { address, cidr, contains, formatAddress } from '@skein/ip';
 import type { Exit } from '@skein/netlink';
 import type { JoinedSandbox } from '../plugin-core';
@@ -72,7 +72,7 @@ function inDockersOrder(one: Candidate, other: Candidate): number {
 }
 
 function exitsOf(network: ShareNetwork, { addresses }: ShareEndpoint): Exit[] {
-  return addresses.map(bareAddress).map((own) => {
+  return addresses.map(canonicalAddress).map((own) => {
     const subnet = network.subnets.find((each) => contains(cidr(each.cidr), address(own)));
     const gateway = subnet && hasOutbound(network) && formatAddress(address(subnet.gateway));
     return { address: own, ...(gateway && { gateway }) };

@@ -1,14 +1,14 @@
 // The address driver's calls. A pool is a subnet of a network. Gateways and reserved addresses are the same on every host and belong to
 // no endpoint. For any other address, an endpoint is attached at the registry before the engine gets the address.
 
-import { parseMac } from '@skein/ip';
+import { parseMac, withoutPrefix } from '@skein/ip';
 import { reply, type Action } from './actions';
 import type { CallContext } from './call-context';
 import { latePoolOf } from './late-binding';
 import { boundPool, objectAddress, requestLatePool } from './late-pools';
 import { refuse, type Hold } from './plugin-state';
 import {
-  bare,
+  validAddress,
   isInside,
   isVersion6,
   networkIdOf,
@@ -95,7 +95,7 @@ export function requestAddress(
     late === undefined ? poolOf(body.PoolID, known.find) : boundPool(body.PoolID, late, known);
   if ('kind' in pool) return pool.kind === 'refuse' && !known.isFresh ? { kind: 'ask' } : pool;
   const { subnet } = pool;
-  const wanted = body.Address === '' ? undefined : bare(body.Address);
+  const wanted = body.Address === '' ? undefined : validAddress(body.Address);
   if (body.Address !== '' && wanted === undefined) {
     return refuse('invalid_request', `invalid address '${body.Address}'`);
   }
@@ -115,7 +115,7 @@ export function requestAddress(
 }
 
 function gateway(subnet: Subnet, wanted: string | undefined): Action {
-  const own = bare(subnet.gateway) ?? subnet.gateway;
+  const own = validAddress(subnet.gateway) ?? subnet.gateway;
   if (wanted !== undefined && wanted !== own) {
     return refuse(
       'network_differs',
@@ -127,7 +127,7 @@ function gateway(subnet: Subnet, wanted: string | undefined): Action {
 
 /** A request without a MAC address is for a network object, not for an endpoint. */
 function reservedAddress({ network, subnet }: Pool, wanted: string | undefined): Action {
-  const reserved = [subnet.gateway, ...Object.values(subnet.reserved)].map(bare);
+  const reserved = [subnet.gateway, ...Object.values(subnet.reserved)].map(validAddress);
   if (wanted !== undefined && reserved.includes(wanted)) {
     return reply({ Address: withPrefix(subnet, wanted), Data: {} });
   }
@@ -166,11 +166,11 @@ function endpointAddress(
     );
   }
   // A repeated call, or the call for the other address family of the same endpoint.
-  const held = addressOf(hold.addresses, subnet)?.split('/')[0];
+  const held = addressOf(hold.addresses.map(withoutPrefix), subnet);
   const fits = wanted === undefined ? isInRange(held, range) : held === wanted;
   if (held !== undefined && fits) return addressReply(hold.addresses, subnet);
   const kept = hold.addresses
-    .map((text) => text.split('/')[0] ?? '')
+    .map(withoutPrefix)
     .filter((plain) => plain.includes(':') !== isVersion6(subnet));
   const addresses = wanted === undefined ? kept : [...kept, wanted];
   const request = {
@@ -219,7 +219,7 @@ export function attach(known: CallContext, request: AttachRequest, begun?: Hold)
 /** The address in the pool's subnet, else one of its family: if a subnet is full, the registry uses the next one. */
 function addressOf(addresses: readonly string[], subnet: Subnet): string | undefined {
   return (
-    addresses.find((text) => isInside(subnet, text.split('/')[0] ?? '')) ??
+    addresses.find((text) => isInside(subnet, withoutPrefix(text))) ??
     addresses.find((text) => text.includes(':') === isVersion6(subnet))
   );
 }
@@ -236,7 +236,7 @@ export function releaseAddress(
   { pluginState }: CallContext,
 ): Action {
   const network = pluginState.networkOfPool(poolId) ?? networkIdOf(poolId);
-  const plain = bare(text);
+  const plain = validAddress(text);
   if (network === undefined || plain === undefined) return reply();
   const isOfFormerHolder = pluginState.takeRelease(network, plain);
   const hold = pluginState.byAddress(network, plain);

@@ -2,14 +2,22 @@
 // another address driver, which is attached now. On join, the engine itself moves the interface into the sandbox. Leave and delete
 // succeed for unknown endpoints too.
 
-import { cidr, cidrText, contains, overlaps, parseAddress, parseMac } from '@skein/ip';
+import {
+  cidr,
+  cidrText,
+  contains,
+  overlaps,
+  parseAddress,
+  parseMac,
+  withoutPrefix,
+} from '@skein/ip';
 import { resolverRoute } from '@skein/names';
 import { sourceName } from '@skein/dataplane';
 import { reply, type Action } from './actions';
 import { attach } from './address-calls';
 import type { CallContext } from './call-context';
 import { refuse, type Hold } from './plugin-state';
-import { bare, isInside, unsupportedOption, type KnownNetwork } from './networks';
+import { validAddress, isInside, unsupportedOption, type KnownNetwork } from './networks';
 import type { CallOf } from './protocol';
 
 /** Interfaces are called `eth0`, `eth1`, … inside. */
@@ -33,7 +41,7 @@ export function createEndpoint(
   }
   if (known.pluginState.placeholders.has(engineNetwork))
     return known.isFresh ? reply() : { kind: 'declareFor', placeholder: engineNetwork };
-  const plain = [asked.Address, asked.AddressIPv6].flatMap((text) => bare(text) ?? []);
+  const plain = [asked.Address, asked.AddressIPv6].flatMap((text) => validAddress(text) ?? []);
   const mac = asked.MacAddress === '' ? undefined : parseMac(asked.MacAddress);
   if (mac?.ok === false)
     return refuse('invalid_request', `invalid MAC address '${asked.MacAddress}'`);
@@ -146,7 +154,7 @@ function gatewaysOf(
   if (network?.outbound !== true || (Array.isArray(ports) && ports.length > 0)) return {};
   if (pluginState.bindings.get(NetworkID)?.isInternal === true) return {};
   const gateways = addresses.flatMap((text) => {
-    const subnet = network.subnets.find((each) => isInside(each, bare(text) ?? ''));
+    const subnet = network.subnets.find((each) => isInside(each, validAddress(text) ?? ''));
     return subnet === undefined
       ? []
       : [[text.includes(':') ? 'GatewayIPv6' : 'Gateway', subnet.gateway]];
@@ -171,7 +179,7 @@ function refuseOverlap(network: KnownNetwork | undefined, others: Hold[], { find
 /** Routes to the network's other subnets, which are on the same link, and to the resolver. */
 function routesOf({ addresses }: Hold, network: KnownNetwork | undefined, nth: number) {
   const own = addresses.flatMap((text) => {
-    const parsed = parseAddress(text.split('/')[0] ?? '');
+    const parsed = parseAddress(withoutPrefix(text));
     return parsed.ok ? [parsed.value] : [];
   });
   const subnets = (network?.subnets ?? [])

@@ -5,7 +5,7 @@ import { addressAt, cidrSize, formatAddress, parseCidr } from '@skein/ip';
 import { reply, type Action } from './actions';
 import type { CallContext } from './call-context';
 import { latePoolId, neutralRanges, neutralSubnet, type LatePool } from './late-binding';
-import { bare, isVersion6, prefixOf, rangeIn, subnetOf, type Pool } from './networks';
+import { validAddress, isVersion6, prefixOf, rangeIn, subnetOf, type Pool } from './networks';
 import { refuse } from './plugin-state';
 import type { CallOf } from './protocol';
 
@@ -38,7 +38,7 @@ export function objectAddress({ subnet }: LatePool, wanted: string): Action {
   const parsed = parseCidr(subnet);
   if (!parsed.ok || cidrSize(parsed.value) < 4n)
     return refuse('invalid_request', 'the subnet is too small');
-  const plain = bare(wanted) ?? formatAddress(addressAt(parsed.value, 1n));
+  const plain = validAddress(wanted) ?? formatAddress(addressAt(parsed.value, 1n));
   return reply({ Address: `${plain}/${parsed.value.prefixLength}`, Data: {} });
 }
 

@@ -10,6 +10,7 @@ import {
   formatAddress,
   parseAddress,
   parsePrefixedAddress,
+  withoutPrefix,
 } from '@skein/ip';
 import type { HostOptions } from '@skein/share';
 import { refuse, type Refusal } from './plugin-state';
@@ -113,8 +114,8 @@ export function isVersion6({ cidr: text }: Subnet): boolean {
 }
 
 /** The address in canonical form, without prefix length. Undefined if it is invalid. */
-export function bare(text: string): string | undefined {
-  const parsed = parseAddress(text.split('/')[0] ?? '');
+export function validAddress(text: string): string | undefined {
+  const parsed = parseAddress(withoutPrefix(text));
   return parsed.ok ? formatAddress(parsed.value) : undefined;
 }
 
@@ -146,14 +147,16 @@ export function differenceOf(
     const has = network.subnets.map((each) => each.cidr).join(', ');
     if (subnet === undefined)
       return { message: `Network ${network.name} has the subnet ${has}, not ${pool}` };
-    const given = bare(gateway);
+    const given = validAddress(gateway);
     if (given !== undefined && given !== formatAddress(address(subnet.gateway))) {
       return { message: `Network ${network.name} has the gateway ${subnet.gateway}, not ${given}` };
     }
-    const kept = [subnet.gateway, ...Object.values(subnet.reserved)].map(bare);
-    const other = Object.values(AuxAddresses).find((text) => !kept.includes(bare(text)));
+    const kept = [subnet.gateway, ...Object.values(subnet.reserved)].map(validAddress);
+    const other = Object.values(AuxAddresses).find((text) => !kept.includes(validAddress(text)));
     if (other !== undefined)
-      return { message: `Address ${bare(other)} is not reserved on network ${network.name}` };
+      return {
+        message: `Address ${validAddress(other)} is not reserved on network ${network.name}`,
+      };
   }
   return null;
 }

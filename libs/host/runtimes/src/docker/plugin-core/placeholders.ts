@@ -19,7 +19,7 @@ import {
 } from './network-objects';
 import type { NetworkObject } from './object-body';
 import { readOptions, type NetworkOptions } from './network-options';
-import { bare, isInside } from './networks';
+import { validAddress, isInside } from './networks';
 import type { Refusal } from './plugin-state';
 
 /** A prefix that an engine cuts into subnets of this prefix length. */
@@ -156,13 +156,13 @@ function isChosenByUser(
 function hasDefaultGateway({ cidr: text, range = text, gateway = '' }: EngineSubnet): boolean {
   const [subnet, first] = [cidr(text), formatAddress(addressAt(cidr(range), 0n))];
   const isAtStart = first === formatAddress(addressAt(subnet, 0n));
-  return bare(gateway) === (isAtStart ? formatAddress(addressAt(subnet, 1n)) : first);
+  return validAddress(gateway) === (isAtStart ? formatAddress(addressAt(subnet, 1n)) : first);
 }
 
 function subnetSpecOf({ cidr: text, gateway: given = '', reserved: aux = {} }: EngineSubnet) {
-  const gateway = bare(given);
+  const gateway = validAddress(given);
   const reserved = Object.entries(aux).flatMap(([name, each]) => {
-    const plain = bare(each);
+    const plain = validAddress(each);
     return plain === undefined ? [] : [[name.toLowerCase().replaceAll('_', '-'), plain] as const];
   });
   return {

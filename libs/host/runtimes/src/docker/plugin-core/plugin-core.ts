@@ -1,6 +1,7 @@
 // The decisions of the Docker plugin, as a state machine: takes a call and its context, returns an action. Calls may be repeated, out of
 // order, or have unknown ids. None of this takes an address from a container that uses it, or leaks an address permanently.
 
+import { withoutPrefix } from '@skein/ip';
 import { reply, type Action, type Attached, type AttachOrder } from './actions';
 import { addressReply, releaseAddress, requestAddress, requestPool } from './address-calls';
 import type { CallContext, Circumstances } from './call-context';
@@ -59,7 +60,7 @@ export class PluginCore {
     const { id, network, then } = order;
     // Only free addresses are assigned. So an earlier holder is gone without a call of the engine, as in a reboot.
     for (const text of addresses) {
-      const earlier = this.pluginState.byAddress(network, text.split('/')[0] ?? '');
+      const earlier = this.pluginState.byAddress(network, withoutPrefix(text));
       if (earlier !== undefined) this.pluginState.holds.delete(earlier.id);
     }
     const isClaimed = then.reply === 'endpoint';
@@ -74,7 +75,7 @@ export class PluginCore {
       ...(then.reply === 'endpoint' ? { engineId: then.engineId } : {}),
     });
     // Before a restart, the agent has already attached this endpoint, with other addresses.
-    const has = (plain: string) => addresses.some((text) => text.split('/')[0] === plain);
+    const has = (plain: string) => addresses.some((text) => withoutPrefix(text) === plain);
     if (order.addresses?.every(has) === false) return { kind: 'wait', id };
     if (then.reply === 'endpoint') {
       return reply({ Interface: then.hasMac ? {} : { MacAddress: mac } });

@@ -2,6 +2,7 @@
 // engine sends some of it only once, so it is saved. `EngineLink` corrects differences from the engine's own state.
 
 import type { ErrorCode } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import type { Sandbox } from '@skein/resolver';
 import * as z from 'zod';
 import type { NetworkObject } from './object-body';
@@ -102,7 +103,7 @@ export class PluginState {
 
   /** The engine's release names only an address, and another container may have that by then. */
   expectReleases({ network, addresses }: Hold): void {
-    for (const text of addresses) this.#dueReleases.add(`${network} ${text.split('/')[0]}`);
+    for (const text of addresses) this.#dueReleases.add(`${network} ${withoutPrefix(text)}`);
   }
 
   /** Returns whether the release was expected for an endpoint that is already detached. */
@@ -137,7 +138,7 @@ export class PluginState {
 
   /** `address` without prefix length. */
   byAddress(network: string, address: string): Hold | undefined {
-    const holds = (hold: Hold) => hold.addresses.some((text) => text.split('/')[0] === address);
+    const holds = (hold: Hold) => hold.addresses.some((text) => withoutPrefix(text) === address);
     return this.#find((hold) => hold.network === network && holds(hold));
   }
 

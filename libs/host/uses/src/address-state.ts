@@ -34,7 +34,7 @@ export interface Use {
   readonly stamp: Stamp;
 }
 
-export interface Holding<Facts extends Use> {
+export interface AddressState<Facts extends Use> {
   /** Only the use is saved. */
   readonly use: Facts;
   /** Absent until the host has a share, and after the grant has ended. */
@@ -56,7 +56,7 @@ export type Input<Facts extends Use> =
   // A whole share lacks the addresses, and the host has not taken that share yet.
   | { readonly kind: 'missing' }
   // From the registry, which answers the report of `sent`.
-  | { readonly kind: 'taken' | 'takenWithoutStamp' | 'refused'; readonly sent: Holding<Facts> }
+  | { readonly kind: 'taken' | 'takenWithoutStamp' | 'refused'; readonly sent: AddressState<Facts> }
   // From another host, which knows this stamp for the addresses.
   | { readonly kind: 'objected'; readonly stamp: Stamp };
 
@@ -65,17 +65,17 @@ export type Effect = 'save' | 'program' | 'report';
 
 /** `writer` is different for each start of the agent. */
 export function step<Facts extends Use>(
-  before: Holding<Facts>,
+  before: AddressState<Facts>,
   input: Input<Facts>,
   writer: string,
-): { readonly holding: Holding<Facts>; readonly effects: readonly Effect[] } {
-  const holding = next(before, input, writer);
-  const isRewritten = holding.use.stamp !== before.use.stamp;
+): { readonly after: AddressState<Facts>; readonly effects: readonly Effect[] } {
+  const after = next(before, input, writer);
+  const isRewritten = after.use.stamp !== before.use.stamp;
   const effects: Effect[] = [];
-  if (holding.use !== before.use) effects.push('save');
-  if (isRewritten || isAhead(holding) !== isAhead(before)) effects.push('program');
-  if (isAhead(holding) || holding.claim === 'due') effects.push('report');
-  return { holding, effects };
+  if (after.use !== before.use) effects.push('save');
+  if (isRewritten || isAhead(after) !== isAhead(before)) effects.push('program');
+  if (isAhead(after) || after.claim === 'due') effects.push('report');
+  return { after, effects };
 }
 
 export function isRunning({ state }: Pick<Use, 'state'>): boolean {
@@ -83,7 +83,7 @@ export function isRunning({ state }: Pick<Use, 'state'>): boolean {
 }
 
 /** Whether the committed endpoint does not show the use yet. */
-export function isAhead({ use, grant, accepted }: Holding<Use>): boolean {
+export function isAhead({ use, grant, accepted }: AddressState<Use>): boolean {
   if (grant === undefined) return false;
   const isStored = isSameStamp(use.stamp, grant.stamp) || isSameStamp(use.stamp, accepted);
   return !isStored || !agrees(use, grant);
@@ -94,54 +94,54 @@ export function isAhead({ use, grant, accepted }: Holding<Use>): boolean {
  * they are gone. The host may have started the container from an outdated disk, and then the
  * addresses are probably still free.
  */
-export function mayRevoke({ use, claim }: Holding<Use>): boolean {
+export function mayRevoke({ use, claim }: AddressState<Use>): boolean {
   return !isRunning(use) || claim === 'refused';
 }
 
 function next<Facts extends Use>(
-  holding: Holding<Facts>,
+  before: AddressState<Facts>,
   input: Input<Facts>,
   writer: string,
-): Holding<Facts> {
-  const { use, grant } = holding;
-  const write = (change: Partial<Use>): Holding<Facts> => ({
+): AddressState<Facts> {
+  const { use, grant } = before;
+  const write = (change: Partial<Use>): AddressState<Facts> => ({
     grant,
     use: rewritten({ ...use, ...change }, use.stamp, writer),
   });
   switch (input.kind) {
     case 'start':
-      if (use.state !== 'stopped' || grant === undefined) return holding;
+      if (use.state !== 'stopped' || grant === undefined) return before;
       return write({ ...input.facts, state: 'starting' });
     case 'plugged':
-      return use.state === 'starting' ? { ...holding, use: { ...use, state: 'running' } } : holding;
+      return use.state === 'starting' ? { ...before, use: { ...use, state: 'running' } } : before;
     case 'describe':
-      return { ...holding, ...write(input.facts) };
+      return { ...before, ...write(input.facts) };
     case 'note':
-      return { ...holding, use: { ...use, ...input.facts } };
+      return { ...before, use: { ...use, ...input.facts } };
     case 'stop': {
       const isKept = input.mayReturn && grant?.isResumable !== false;
-      return isRunning(use) ? write({ state: isKept ? 'stopped' : 'released' }) : holding;
+      return isRunning(use) ? write({ state: isKept ? 'stopped' : 'released' }) : before;
     }
     case 'release':
-      return use.state === 'stopped' ? write({ state: 'released' }) : holding;
+      return use.state === 'stopped' ? write({ state: 'released' }) : before;
     case 'granted':
       return { grant: input.grant, use: underGrant(use, input, writer) };
     case 'revoked':
       return { use: use.state === 'ended' ? use : write({ ...input.facts, state: 'ended' }).use };
     case 'missing':
-      return mayRevoke(holding) ? holding : { ...holding, claim: 'due' };
+      return mayRevoke(before) ? before : { ...before, claim: 'due' };
     case 'taken':
-      return input.sent.claim === 'due' ? { ...holding, claim: undefined } : holding;
+      return input.sent.claim === 'due' ? { ...before, claim: undefined } : before;
     case 'takenWithoutStamp':
-      return { ...holding, accepted: input.sent.use.stamp };
+      return { ...before, accepted: input.sent.use.stamp };
     case 'refused':
-      if (input.sent.use.id !== use.id) return holding;
+      if (input.sent.use.id !== use.id) return before;
       if (use.state === 'starting') return write({ state: 'stopped' });
-      return input.sent.claim === 'due' ? { ...holding, claim: 'refused' } : holding;
+      return input.sent.claim === 'due' ? { ...before, claim: 'refused' } : before;
     case 'objected': {
       const told = stampUnder(input.stamp.grant, use.stamp);
-      if (outranks(told, input.stamp) || isSameStamp(told, input.stamp)) return holding;
-      return { ...holding, use: rewritten(use, stampUnder(use.stamp.grant, input.stamp), writer) };
+      if (outranks(told, input.stamp) || isSameStamp(told, input.stamp)) return before;
+      return { ...before, use: rewritten(use, stampUnder(use.stamp.grant, input.stamp), writer) };
     }
   }
 }

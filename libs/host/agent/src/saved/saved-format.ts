@@ -1,12 +1,11 @@
 // The text of a host's saved state. The first line has all of it, and each further line one change.
-// Release 0.3.0 and the later ones read each other's files, so that a host can be upgraded and go
-// back without losing the addresses of its stopped containers.
 
 import { shareDeltaSchema, shareSchema, type Share, type ShareDelta } from '@skein/contracts';
-import { KeptShare, stampOf, stampSchema } from '@skein/share';
+import { KeptShare } from '@skein/share';
 import * as z from 'zod';
+import { fromSaved, savedUseSchema, toSaved } from '../older/saved-uses';
 import { keyOf } from '../share/current-share';
-import { ownEndpointSchema, type OwnEndpoint } from '../share/own-endpoint';
+import type { OwnEndpoint } from '../share/own-endpoint';
 import { heardKey, heardSchema, type Heard } from '../share/heard-uses';
 
 export interface State {
@@ -29,13 +28,6 @@ export type Change =
   | { readonly key: string; readonly own: OwnEndpoint | null }
   | { readonly key: string; readonly heard: Heard | null }
   | { readonly aloneSince: number | null };
-
-/** Release 0.3.0 has no stamps, and marks an ended use by an empty `storedIds`. */
-const savedUseSchema = ownEndpointSchema.extend({
-  stamp: stampSchema.optional(),
-  storedIds: z.array(z.string()),
-});
-type SavedUse = z.output<typeof savedUseSchema>;
 
 /** Release 0.3.0 has statements in `heard`. They have no order, so they are asked for again. */
 const wholeSchema = z.object({
@@ -91,21 +83,6 @@ export function readState(text: string): WholeState | undefined {
   } catch {
     return undefined;
   }
-}
-
-function toSaved(use: OwnEndpoint): SavedUse {
-  const { id, state, stamp } = use;
-  if (state === 'ended') return { ...use, state: 'released', storedIds: [] };
-  // A registry of release 0.3.0 has the addresses under the id of their grant.
-  return { ...use, state: state === 'starting' ? 'running' : state, storedIds: [stamp.grant, id] };
-}
-
-function fromSaved({ storedIds, stamp, ...use }: SavedUse, share: KeptShare): OwnEndpoint {
-  const state = storedIds.length === 0 ? 'ended' : use.state;
-  if (stamp !== undefined) return { ...use, state, stamp };
-  // The use is at least as new as the share that was saved with it.
-  const { grant, version } = stampOf(storedIds.flatMap((id) => share.endpoint(id) ?? [])[0] ?? use);
-  return { ...use, state, stamp: { grant, version: version + 1, writer: 'upgrade' } };
 }
 
 function replace<Item>(items: Map<string, Item>, key: string, item: Item | null): void {

@@ -3,16 +3,23 @@
 
 import { expect, it } from '@jest/globals';
 import type { Stamp } from '@skein/share';
-import { isAhead, step, type Grant, type Holding, type Input, type Use } from './holding';
+import {
+  isAhead,
+  step,
+  type Grant,
+  type AddressState,
+  type Input,
+  type Use,
+} from './address-state';
 
 const stamp = (version: number, writer = 'now', grant = 'a'): Stamp => ({ grant, version, writer });
 const grant: Grant = { id: 'a', stamp: stamp(1), isKept: false, isResumable: true };
-const running: Holding<Use> = { grant, use: { id: 'a', state: 'running', stamp: stamp(1) } };
+const running: AddressState<Use> = { grant, use: { id: 'a', state: 'running', stamp: stamp(1) } };
 const stop: Input<Use> = { kind: 'stop', mayReturn: true };
 const start: Input<Use> = { kind: 'start', facts: { id: 'b' } };
 
-function after(first: Holding<Use>, ...inputs: Input<Use>[]): Holding<Use> {
-  return inputs.reduce((holding, input) => step(holding, input, 'now').holding, first);
+function after(first: AddressState<Use>, ...inputs: Input<Use>[]): AddressState<Use> {
+  return inputs.reduce((before, input) => step(before, input, 'now').after, first);
 }
 
 function granted(change: Partial<Grant>): Input<Use> {

@@ -2,11 +2,11 @@
 
 import { dirname, join } from 'node:path';
 import { systemTime } from '@skein/machine';
-import type { HostAgentConfig } from '../host-agent.config';
-import { endpointEntries, LedgerFile, runEntries, serviceEntries } from './ledger-file';
-import { DiskStateFile, stateFileName } from './state-file';
-import { TunnelFolder } from '../tunnel/tunnel-folder';
-import type { UnsavedFiles } from './unsaved-files';
+import type { HostAgentConfig } from './host-agent.config';
+import { endpointEntries, LedgerFile, runEntries, serviceEntries } from './share/ledger-file';
+import { DiskStateFile, stateFileName } from './share/state-file';
+import { TunnelFolder } from './tunnel/tunnel-folder';
+import type { UnsavedFiles } from './share/unsaved-files';
 
 export type AgentFiles = ReturnType<typeof agentFiles>;
 

@@ -1,0 +1,53 @@
+// What a host knows and saves: its share, the uses that are newer, and whether a manager answers.
+// It is loaded before the other parts of the agent are built, so all of them can read it.
+
+import { Waiters } from '@skein/basics';
+import { hashText, hashToHex } from '@skein/share';
+import { ManagerLink } from './managers/manager-link';
+import { withRegistryProtocol } from './older/registry-protocol';
+import { withoutOutdatedUses } from './older/saved-uses';
+import type { StatePorts } from './ports';
+import { loadState, SavedState } from './saved/saved-state';
+import { CurrentShare } from './share/current-share';
+import { EndpointLedger } from './share/endpoint-ledger';
+import { HeardUses } from './share/heard-uses';
+import { OwnUses } from './share/own-uses';
+import { RevivedHosts } from './share/revived-hosts';
+import { ServiceLedger } from './share/service-ledger';
+import { ShareIntake } from './share/share-intake';
+import { Tunnel } from './tunnel/tunnel';
+
+export type HostState = ReturnType<typeof loadHostState>;
+
+/** Reads the files, and starts nothing. */
+export function loadHostState(ports: StatePorts) {
+  const { bootId, settings, files, time, mailbox } = ports;
+  const { self: hostId, netnsPrefix } = settings;
+  const nats = ports.messenger;
+  const base = { ...ports, hostId, netnsPrefix, nats, messenger: withRegistryProtocol(nats) };
+  const loaded = withoutOutdatedUses(loadState(files.state, base), files.endpoints?.read());
+  const link = new ManagerLink({ ...base, aloneSince: loaded?.aloneSince });
+  const tunnel = new Tunnel({ ...base, port: ports.tunnelPort, storage: files.tunnel });
+  const committed = new ShareIntake((share) => tunnel.guard(share));
+  const own = new OwnUses({
+    ...base,
+    committed,
+    link,
+    writer: hashToHex(hashText(`${bootId} ${time.wallMs()} ${time.monotonicMs()}`)).slice(0, 8),
+    saved: loaded?.own ?? [],
+    hasRebooted: loaded?.hasRebooted === true,
+  });
+  const heard = new HeardUses({ committed, mailbox, saved: loaded?.heard ?? [] });
+  const revived = new RevivedHosts(committed, time, mailbox);
+  const current = new CurrentShare(committed, [own, heard, revived]);
+  const share = () => current.share;
+  const parts = { ...base, loaded, link, tunnel, committed, own, heard, revived, current, share };
+  return {
+    ...parts,
+    saved: new SavedState({ ...parts, file: files.state }),
+    ledger: new EndpointLedger({ ...parts, storage: files.endpoints }),
+    services: new ServiceLedger(files.services, share),
+    /** Checked when the share, the link to the managers or a report has changed. */
+    waiters: new Waiters(time),
+  };
+}
