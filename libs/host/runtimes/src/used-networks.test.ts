@@ -37,7 +37,7 @@ function agent(
   const network = (name: string) => (name === shared.name ? shared : undefined);
   return new UsedNetworks({
     bootId,
-    endpoints: { isHostStopping, cluster: { ask }, network, hasAddressIn: () => hasAddress },
+    endpoints: { cluster: { ask, isHostStopping }, network, hasAddressIn: () => hasAddress },
     enrolment: { networks: hasManager ? [{ ...shared, labels }] : null },
     file: { read: () => saved, write: (value: object) => (saved = value) },
   } as never);
