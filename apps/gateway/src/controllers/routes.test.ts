@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import { errorCodes } from '@skein/contracts';
 import { methodsOf } from '../problem.filter';
@@ -33,6 +34,17 @@ describe('route table', () => {
     const posts = named.filter(({ name }) => name.startsWith('POST /v1/networks'));
     expect(posts.length).toBeGreaterThan(3);
     expect(posts.filter(({ route }) => !takesKey(route))).toEqual([]);
+  });
+
+  it('has each route for which the client lists a reply', () => {
+    const file = '../../../../libs/messages/gateway-client/src/replies.ts';
+    const source = readFileSync(new URL(file, import.meta.url), 'utf8');
+    const lists = [...source.matchAll(/^export interface (\w+)Replies \{(.*?)^\}/gms)];
+    const listed = lists.flatMap(([, method = '', body = '']) =>
+      [...body.matchAll(/^ {2}'(.+)':/gm)].map(([, path]) => `${method.toUpperCase()} ${path}`),
+    );
+    expect(lists).toHaveLength(4);
+    expect(named.map(({ name }) => name)).toEqual(expect.arrayContaining(listed));
   });
 
   // Add a new route to this list. Never remove a released one.

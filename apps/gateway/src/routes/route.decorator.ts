@@ -1,5 +1,6 @@
 // `@Route` makes a controller's method a route of the API. It combines Nest's decorators for method, path, status, parameters and
 // interceptors. A method does not compile if its first parameter or its result does not fit the schemas of the route.
+// A route does not compile if its reply does not fit the type that `GatewayClient` returns for it.
 
 import {
   createParamDecorator,
@@ -14,6 +15,7 @@ import {
 } from '@nestjs/common';
 import { MetadataScanner, Reflector } from '@nestjs/core';
 import { RouteConfig } from '@nestjs/platform-fastify';
+import type { Replies } from '@skein/gateway-client';
 import * as z from 'zod';
 import { ContextPipe } from './context.pipe';
 import { HeadersInterceptor } from './headers.interceptor';
@@ -40,13 +42,26 @@ const FromHttp = createParamDecorator((_, host) => host.switchToHttp());
 
 type Handler<In, Reply> = (input: In, context: RouteContext) => Promise<Reply> | Reply;
 
+type JsonReply<R, J> = z.output<J extends z.ZodNever ? R : J>;
+type FitsClient<Listed, Path, Reply> = Path extends keyof Listed
+  ? [Reply] extends [Listed[Path]]
+    ? unknown
+    : { readonly clientExpects: Listed[Path] }
+  : unknown;
+
 export function Route<
+  Verb extends Method,
+  Path extends string,
   R extends z.ZodType,
   P extends z.ZodType = z.ZodUnknown,
   Q extends z.ZodType = z.ZodUnknown,
   B extends z.ZodType = z.ZodUnknown,
   J extends z.ZodType = z.ZodNever,
->(method: Method, path: string, options: RouteOptions<P, Q, B, R, J>) {
+>(
+  method: Verb,
+  path: Path,
+  options: RouteOptions<P, Q, B, R, J> & NoInfer<FitsClient<Replies[Verb], Path, JsonReply<R, J>>>,
+) {
   return <M extends Handler<WholeInput<P, Q, B>, z.output<R> | z.output<J>>>(
     target: object,
     operation: string,

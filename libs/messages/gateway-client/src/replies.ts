@@ -1,5 +1,6 @@
 // The replies of the gateway's routes, and some request bodies, as defined by the contracts. Only routes that the
-// command line or the page uses are listed.
+// command line or the page uses are listed. The gateway's `@Route` checks each reply when it is
+// compiled, and its tests check that each listed route exists.
 
 import type {
   AccessReply,
@@ -92,6 +93,13 @@ export type AttachedEndpoint = EndpointView & {
   readonly hostFaults?: NetworkFault[] | undefined;
 };
 type Members = Pick<ClusterStatus, 'leaderId' | 'configuration' | 'members'>;
+
+export interface Replies {
+  GET: GetReplies;
+  POST: PostReplies;
+  PATCH: PatchReplies;
+  DELETE: DeleteReplies;
+}
 
 export interface GetReplies {
   '/healthz': unknown;
