@@ -7,7 +7,7 @@ import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
 import { guardRenewal, type OverlaySettings, type OverlayShare } from '@skein/dataplane';
-import { namespacesPerCheck } from '../../../libs/host/agent/src/drift/drift-schedule';
+import { namespacesPerCheck } from '../../../libs/host/agent/src/kernel/drift-schedule';
 
 export interface Outcome {
   /** Such as "put link br0". */
@@ -53,8 +53,10 @@ export class ReconciledHost {
       },
     };
     const ports = { kernel: recording, names: noNames, time: systemTime, logger: silentLogger };
-    const renewGuards = async (): Promise<void> => void (await this.openGuards());
-    this.reconciler = new Reconciler({ settings, ...ports, renewGuards });
+    this.reconciler = new Reconciler({ settings, ...ports });
+    // With a lease, the reconciler opens the guards that it takes over from an earlier release.
+    const now = { monotonicMs: systemTime.monotonicMs(), wallMs: systemTime.wallMs() };
+    void this.reconciler.guard.granted(now, 600_000);
   }
 
   /** For ten minutes. */

@@ -1,0 +1,96 @@
+// The agent's sockets for root on its own machine: one tells the status, and one takes the calls of `skein agent withdraw`.
+
+import { once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { heldOnHost, type Agent } from '@skein/agent';
+import type { LocalStatus, Reachability } from '@skein/contracts';
+import { listenAt, statusSocketName, withdrawSocketName } from '@skein/machine';
+import type { Logger } from '@skein/messaging';
+
+export interface StatusSources {
+  readonly agent: Agent;
+  readonly prober: { report(): Reachability[] };
+  readonly gossip: { members(): readonly { readonly name: string; readonly state: string }[] };
+}
+
+export function serveStatus(
+  folder: string,
+  sources: StatusSources,
+  logger: Logger,
+): Promise<() => void> {
+  return serve(join(folder, statusSocketName), logger, (socket) =>
+    socket.end(JSON.stringify(statusOf(sources))),
+  );
+}
+
+/** The caller sends a line with what is stopping, `engine` or `host`. The answer comes when the other hosts have withdrawn the backends. */
+export function serveWithdrawals(
+  folder: string,
+  withdraw: (what: string) => Promise<void>,
+  logger: Logger,
+): Promise<() => void> {
+  return serve(join(folder, withdrawSocketName), logger, (socket) =>
+    createInterface(socket)
+      .on('error', () => undefined)
+      .once('line', (what) => {
+        void withdraw(what).then(
+          () => socket.end('done'),
+          (thrown: unknown) => socket.end(String(thrown)),
+        );
+      }),
+  );
+}
+
+/** Returns a function that closes the socket. Never rejects: the host works without it. */
+async function serve(
+  path: string,
+  logger: Logger,
+  answer: (socket: Socket) => unknown,
+): Promise<() => void> {
+  const server = createServer((socket) => answer(socket.on('error', () => undefined)));
+  server.on('error', () => undefined);
+  try {
+    await listenAt(path, (shortPath) => once(server.listen(shortPath), 'listening'));
+  } catch (thrown) {
+    logger.warn({ path, fault: String(thrown) }, 'failed to open a socket');
+  }
+  return () => void server.close();
+}
+
+function statusOf({ agent, prober, gossip }: StatusSources): LocalStatus {
+  const { heartbeats, status } = agent;
+  const { hostId, link, own } = agent.state;
+  const { share } = agent.state.current;
+  const nameOf = (id: string): string => share.networks.find((each) => each.id === id)?.name ?? id;
+  const { awaitsRestore, isDrained } = heartbeats;
+  const reason = awaitsRestore
+    ? "the cluster was restored, and waits for other hosts: 'skein doctor' on a manager names them"
+    : 'the registry has sent no state yet';
+  const withoutShare = status.programmed.revision > 0 ? undefined : reason;
+  const paths = prober.report();
+  // Gossip forgets dead members.
+  const alive = new Set(
+    gossip.members().flatMap(({ name, state }) => (state === 'alive' ? name : [])),
+  );
+  return {
+    host: hostId,
+    trouble: heartbeats.trouble ?? withoutShare,
+    troubleCode: heartbeats.troubleCode,
+    ...(awaitsRestore && { awaitsRestore }),
+    ...(isDrained && { isDrained }),
+    withoutManagerSince: link.aloneSince,
+    addresses: heldOnHost(hostId, share, own.stopped),
+    faults: status.faults.map(({ endpointId, vni, code, message }) => {
+      const endpoint = share.endpoints.find(({ id }) => id === endpointId);
+      const network = share.networks.find(
+        (each) => each.vni === vni || each.id === endpoint?.networkId,
+      );
+      return { network: network?.name, endpoint: endpoint?.name, code, message };
+    }),
+    paths: paths.map((path) => ({ ...path, network: nameOf(path.network) })),
+    silentHosts: paths.map(({ host }) => host).filter((host) => !alive.has(host)),
+    downHosts: share.hosts.flatMap(({ id, live }) => (live || id === hostId ? [] : id)),
+  };
+}
