@@ -122,19 +122,9 @@ describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain 
   it('open only those answers of a name server in a container that the host confirms', async () => {
     await sites.network('sidecar', 'deny');
     const forged = '198.18.0.2';
-    const zone = `api.corp.example ${api}\\nwww.corp.example ${forged}\\n`;
-    const server = ['sh', '-c', `printf '${zone}' >/tmp/zone; exec dnsd -c /tmp/zone`];
-    await sites.engine.run(
-      'run',
-      '-d',
-      '--name',
-      'liar',
-      '--network',
-      'sidecar',
-      imageName,
-      ...server,
-    );
+    await sites.start('liar', '--network', 'sidecar');
     const liar = await docker.addressOf('h2', 'liar', 'sidecar');
+    await sites.serveNames('liar', liar, `api.corp.example=${api}`, `www.corp.example=${forged}`);
     await sites.setRules('sidecar', 'deceived liar', 'deceived domain=*.corp.example');
     await sites.start('deceived', '--network', 'sidecar', '--dns', liar);
     expect(await sites.lookUp('deceived', 'api.corp.example')).toEqual([api]);

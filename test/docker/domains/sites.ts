@@ -66,6 +66,15 @@ export class Sites {
     await this.engine.run('run', '-d', '--name', name, ...options, imageName, ...server);
   }
 
+  /** Runs a name server in the network of a container. A record is `NAME=ADDRESS`. */
+  async serveNames(container: string, address: string, ...records: string[]): Promise<void> {
+    const pid = await this.engine.run('inspect', '-f', '{{.State.Pid}}', container);
+    const program = `${process.execPath} ${join(home, 'lab/application/name-server.mjs')}`;
+    await this.stack.sh(`cd ${this.stack.dataDir}
+      nsenter -t ${pid} -n ${program} ${address} ${records.join(' ')} >names.log 2>&1 &
+      until [ -s names.log ]; do sleep 0.05; done; grep listening names.log`);
+  }
+
   async setPolicy(network: string, policy: Policy): Promise<void> {
     await this.#confirmed('PATCH', `/v1/networks/${network}?wait=20000`, { policy });
   }
