@@ -15,13 +15,15 @@ host)
   esac
   ;;
 # A host with the distribution's own kernel, for QEMU.
-guest) base=$("$0" host "$suite") packages='udev kmod initramfs-tools linux-image-amd64' ;;
+guest) base=$("$0" host "$suite") packages='udev kmod initramfs-tools linux-image-amd64 wireguard-tools' ;;
 # The same for arm64, without an engine. The package for arm64 uses Debian's Node.
 arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping busybox-static nodejs udev kmod initramfs-tools linux-image-cloud-arm64' ;;
 # A host for the examples of cloud-init and Ansible.
 cloud) base=$("$0" host "$suite") packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
 # A host with the firewalls that people install.
 firewalls) base=$("$0" host "$suite") packages='ufw firewalld' ;;
+# A host with the clients and servers of `bench installed`.
+bench) base=$("$0" host "$suite") packages='dnsperf dnsmasq-base iperf3' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
 # The packages of examples/postgres/Dockerfile, the other clustered systems, and their clients.

@@ -37,7 +37,7 @@ describe('skein bench store', () => {
         measure: 'rate',
         skein: expect.objectContaining({ median: expect.any(Number) }),
         peer: null,
-        goal: '≥ 4×',
+        goal: '≥ 5×',
         met: null,
       }),
     );

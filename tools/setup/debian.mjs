@@ -65,12 +65,18 @@ export async function unpackDebianPackages(names, temporary, suite, architecture
   return join(folder, 'unpacked');
 }
 
+/** Returns all that apt would install for the packages. In another release, nothing is installed. */
+export async function dependenciesOf(names, temporary, suite) {
+  const options = await aptOptions(temporary, suite);
+  const simulation = ['install', '--simulate', '--no-install-recommends', ...names];
+  const plan = await run('apt-get', [...options, ...simulation]);
+  return [...plan.matchAll(/^Inst (\S+)/gm)].map(([, name]) => name);
+}
+
 /** Returns the package, and the libraries that it needs and this machine lacks. */
 export async function withMissingLibraries(name, temporary) {
-  const options = await aptOptions(temporary);
-  const simulation = ['install', '--simulate', '--no-install-recommends', name];
-  const plan = await run('apt-get', [...options, ...simulation]);
-  const libraries = [...plan.matchAll(/^Inst (z?lib\S+)/gm)].map(([, library]) => library);
+  const needed = await dependenciesOf([name], temporary);
+  const libraries = needed.filter((library) => /^z?lib/.test(library));
   // Another libc would not fit the machine's loader.
   return [name, ...libraries.filter((library) => library !== 'libc6')];
 }

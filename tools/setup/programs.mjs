@@ -1,14 +1,17 @@
 // Finds the programs of local clusters, tests and benchmarks on PATH, or unpacks them into .skein/tools, where libs/local-cluster looks
 // too. Nothing is installed on the machine, and root is not needed.
+import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
-import { unpackDebianPackages, withMissingLibraries } from './debian.mjs';
+import { dependenciesOf, unpackDebianPackages, withMissingLibraries } from './debian.mjs';
 import { natsPins, unpackNatsRelease, unpackPortableNats } from './nats.mjs';
 import { createCondaFolder, nodePins, unpackNode } from './node.mjs';
 import { demandChecksum, isFile, onPath, root, run, SetupError } from './process.mjs';
 
 const tools = join(root, '.skein', 'tools');
+
+const etcdLoadSource = join(root, 'lab', 'bench', 'etcd-load.go');
 
 const natsSource = (name, arch = process.arch) => [
   `release ${natsPins.version}`,
@@ -77,9 +80,17 @@ const peerPrograms = {
     sources: [debian('etcd-server')],
     remedy: 'Install etcd 3.4 or newer and run this again: https://etcd.io/docs/latest/install/',
   },
+  'etcd-load': {
+    paths: ['etcd-load/etcd-load'],
+    get version() {
+      return createHash('sha256').update(readFileSync(etcdLoadSource)).digest('hex');
+    },
+    sources: [["Debian's Go and etcd client of forky", buildEtcdLoad]],
+    remedy: 'Build lab/bench/etcd-load.go with Go, and put it on PATH as etcd-load.',
+  },
   serf: {
     paths: ['serf/usr/bin/serf'],
-    sources: [debian('serf')],
+    sources: [["Debian's package of forky", unpackNewerSerf], debian('serf')],
     remedy: 'Install serf 0.9 or newer and run this again: https://github.com/hashicorp/serf',
   },
 };
@@ -367,6 +378,28 @@ async function unpackNewerPrometheus(temporary) {
 
 async function unpackNewerEtcd(temporary) {
   install(await unpackDebianPackages(['etcd-server'], temporary, 'forky'), 'etcd-3.5');
+}
+
+async function unpackNewerSerf(temporary) {
+  install(await unpackDebianPackages(['serf'], temporary, 'forky'), 'serf');
+}
+
+/** Debian has the sources of all Go libraries in one tree, so the build needs no Go modules. */
+async function buildEtcdLoad(temporary) {
+  const needed = await dependenciesOf(['golang-go', 'golang-etcd-server-dev'], temporary, 'forky');
+  const packages = needed.filter((name) => name.startsWith('golang-'));
+  const unpacked = await unpackDebianPackages(packages, temporary, 'forky');
+  const folder = join(temporary, 'etcd-load');
+  const env = {
+    GOROOT: join(unpacked, 'usr/lib/go'),
+    GOPATH: join(unpacked, 'usr/share/gocode'),
+    GOCACHE: join(temporary, 'go-cache'),
+    GO111MODULE: 'off',
+    CGO_ENABLED: '0',
+  };
+  const build = ['build', '-o', join(folder, 'etcd-load'), etcdLoadSource];
+  await run(join(env.GOROOT, 'bin/go'), build, { env });
+  install(folder, 'etcd-load');
 }
 
 /** For programs that need no library but libc. */

@@ -8,8 +8,8 @@ export { outcomeText } from './clusters/outcomes';
 export { clusterNames } from './clusters/rows';
 export { programsForClusters, runClusters, type ClustersReport } from './clusters/run';
 export { freshNames, runFresh, type FreshReport } from './fresh-machines';
-export { addSmallHost, joinCommandIn } from './host-setup';
-export { Hosts, type HostId } from './hosts';
+export { addSmallHost, busyboxArchive, joinCommandIn, versionsOf } from './host-setup';
+export { addressOf, Hosts, type HostId } from './hosts';
 export {
   checkNames,
   kernels,

@@ -34,6 +34,7 @@ export async function system(
   kind:
     | 'host'
     | 'firewalls'
+    | 'bench'
     | 'guest'
     | 'arm64'
     | 'cloud'

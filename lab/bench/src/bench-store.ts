@@ -2,8 +2,16 @@
 // affects both. Runs as the first process in private namespaces.
 
 import { join } from 'node:path';
-import { callFigures, fillKeys, measureCalls, warmUp } from './calls';
+import {
+  callFigures,
+  measureCalls,
+  measureWatches,
+  warmUp,
+  watcherCounts,
+  watchMeasures,
+} from './calls';
 import { EtcdApiPeer } from './etcd-api-peer';
+import type { EtcdPrograms } from './etcd-clients';
 import { EtcdPeer } from './etcd-peer';
 import { type FigureRow, type Measure, rowsOf, type Sample } from './figure';
 import {
@@ -14,17 +22,16 @@ import {
   measureKeys,
 } from './loss-figures';
 import { describeMachine, type Machine } from './machine';
-import type { Peer } from './peer';
+import { electionMs, type Peer } from './peer';
 import type { BenchPlan, Group } from './plan';
 import { ofPairs } from './ratio';
 import { SkeinPeer } from './skein-peer';
 import type { Spread } from './spread';
-import { measureWatches, watcherCounts, watchMeasures } from './watch-figure';
 import type { WorldSettings } from './world-settings';
 
 export interface StoreTask {
-  /** Path of the etcd program; null: measure only Skein. */
-  readonly etcd: string | null;
+  /** Null: measure only Skein. */
+  readonly etcd: EtcdPrograms | null;
   /** Another clone, whose managers are the peer instead. The client is the same for both. */
   readonly build?: string | undefined;
   readonly plan: BenchPlan;
@@ -60,9 +67,12 @@ export class StoreBench {
 
   async run(): Promise<BenchReport> {
     const { dataDir, natsServer, etcd, build, plan } = this.settings;
-    const machine = describeMachine({ folder: dataDir, natsServer, etcd });
+    const machine = describeMachine({ folder: dataDir, natsServer, etcd: etcd?.server ?? null });
     if (this.has('puts', 'gets', 'transactions', 'watches')) await this.calls();
-    if (this.has('failover')) await this.failover();
+    if (this.has('failover')) {
+      await this.failover('failover', electionMs.usual);
+      await this.failover('failover-wide', electionMs.wide);
+    }
     if (this.has('keys')) await this.keys();
     return {
       what: 'store',
@@ -86,12 +96,9 @@ export class StoreBench {
 
   private async calls(): Promise<void> {
     const { plan } = this.settings;
-    const peers = await this.start(this.together());
-    for (const peer of peers) {
-      await fillKeys(peer);
-      await warmUp(peer, plan.warmUpMs);
-    }
-    for (const each of callFigures.filter(({ group }) => this.has(group))) {
+    const peers = await this.start(this.peers(undefined, true));
+    for (const peer of peers) await warmUp(peer, plan.warmUpMs);
+    for (const each of callFigures.filter(({ kind }) => this.has(kind))) {
       if (plan.figures?.includes(each.figure) === false) continue;
       await this.inTurns(each, each.measures, peers, (peer) => measureCalls(peer, each, plan));
     }
@@ -104,9 +111,10 @@ export class StoreBench {
     await this.stop();
   }
 
-  private async failover(): Promise<void> {
-    const head = { figure: 'failover', title: 'leader killed to next write' };
-    await this.oneByOne(head, failoverMeasures, async (peer) => {
+  /** Both sides have the same election timeout. */
+  private async failover(figure: string, timeoutMs: number): Promise<void> {
+    const head = { figure, title: `leader killed to next write, timeout ${timeoutMs} ms` };
+    await this.oneByOne(head, failoverMeasures, timeoutMs, async (peer) => {
       const times = await killLeaders(peer, this.settings.plan.kills, (kill, ms) =>
         this.progress(`${head.title}, ${peer.name}: kill ${kill}, ${Math.round(ms)} ms`),
       );
@@ -117,51 +125,35 @@ export class StoreBench {
   private async keys(): Promise<void> {
     const { keys } = this.settings.plan;
     const head = { figure: 'keys', title: `${keys.toLocaleString('en')} keys` };
-    await this.oneByOne(head, keysMeasures, (peer) =>
-      measureKeys(peer, keys, (done) =>
-        this.progress(`${head.title}, ${peer.name}: ${done.toLocaleString('en')} written`),
-      ),
-    );
+    await this.oneByOne(head, keysMeasures, undefined, (peer) => measureKeys(peer, keys));
   }
 
-  /** Peers that are measured at the same time. Both ways to Skein lead to the same managers. */
-  private together(): Peer[] {
-    const { etcd, build, plan } = this.settings;
-    if (build !== undefined) return [this.skein(false), this.other(build)];
-    if (etcd === null) return [this.skein(false)];
-    if (!plan.withEtcdApi) return [this.skein(false), this.etcd(etcd)];
-    const skein = this.skein(true);
-    return [skein, new EtcdApiPeer(skein), this.etcd(etcd)];
-  }
-
-  /** Peers that are measured one after the other. */
-  private makers(): (() => Peer)[] {
-    const { etcd, build, plan } = this.settings;
-    const skein = (): Peer => this.skein(false);
-    if (build !== undefined) return [skein, () => this.other(build)];
-    if (etcd === null) return [skein];
-    if (!plan.withEtcdApi) return [skein, () => this.etcd(etcd)];
-    return [skein, () => new EtcdApiPeer(this.skein(true)), () => this.etcd(etcd)];
-  }
-
-  private skein(etcdApi: boolean): SkeinPeer {
-    const { home, dataDir, natsServer, profileDir } = this.settings;
-    return new SkeinPeer({
-      home,
-      natsServer,
-      profileDir,
-      etcdApi,
-      dataDir: join(dataDir, 'skein'),
-    });
-  }
-
-  private other(home: string): SkeinPeer {
-    const { dataDir, natsServer } = this.settings;
-    return new SkeinPeer({ name: 'build', home, natsServer, dataDir: join(dataDir, 'build') });
-  }
-
-  private etcd(program: string): EtcdPeer {
-    return new EtcdPeer({ dataDir: join(this.settings.dataDir, 'etcd'), etcd: program });
+  /**
+   * Without a timeout, each store has its default. If the peers run together, both ways to Skein
+   * lead to the same managers.
+   */
+  private peers(timeoutMs?: number, isTogether = false): Peer[] {
+    const { home, dataDir, natsServer, profileDir, etcd, build, plan } = this.settings;
+    const common = { natsServer, electionMs: timeoutMs ?? electionMs.usual };
+    const skein = (etcdApi: boolean): SkeinPeer =>
+      new SkeinPeer({ ...common, home, profileDir, etcdApi, dataDir: join(dataDir, 'skein') });
+    if (build !== undefined) {
+      const other = { name: 'build', home: build, dataDir: join(dataDir, 'build') } as const;
+      return [skein(false), new SkeinPeer({ ...common, ...other })];
+    }
+    if (etcd === null) return [skein(false)];
+    const ofEtcd = {
+      etcd,
+      dataDir: join(dataDir, 'etcd'),
+      electionMs: timeoutMs ?? electionMs.wide,
+    };
+    if (!plan.withEtcdApi) return [skein(false), new EtcdPeer(ofEtcd)];
+    const withApi = skein(true);
+    return [
+      isTogether ? withApi : skein(false),
+      new EtcdApiPeer(withApi, etcd),
+      new EtcdPeer(ofEtcd),
+    ];
   }
 
   private async start(peers: readonly Peer[]): Promise<Peer[]> {
@@ -195,11 +187,11 @@ export class StoreBench {
   private async oneByOne(
     head: { readonly figure: string; readonly title: string },
     measures: readonly Measure[],
+    timeoutMs: number | undefined,
     measure: (peer: Peer) => Promise<Sample>,
   ): Promise<void> {
-    for (const make of this.makers()) {
-      const [peer] = await this.start([make()]);
-      if (peer === undefined) continue;
+    for (const peer of this.peers(timeoutMs)) {
+      await this.start([peer]);
       const sample = await measure(peer);
       this.keep(head.figure, peer.name, sample);
       this.progress(`${head.title}, ${peer.name}: ${numbersOf(sample, measures)}`);

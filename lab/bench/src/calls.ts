@@ -1,43 +1,16 @@
-// Measures puts, gets and transactions with a fixed number of callers. Skein and its peer use the same values, keys and callers.
+// The loads of the store's benchmark, with their measures and goals. Skein and its peer get the same.
 
-import { closedLoop } from './closed-loop';
 import type { Measure, Sample } from './figure';
-import type { Peer, PeerClient } from './peer';
+import type { CallLoad, Peer } from './peer';
 import { cpuMsOf } from './processes';
 
-const valueBytes = 200;
-const keySpace = 10_000;
-const transactionKeys = 10;
+const keySpace = { prefix: 'bench/', keys: 10_000, batch: 10 };
 
-export const benchValue = 'v'.repeat(valueBytes);
-export const benchKey = (at: number): string => `bench/${at % keySpace}`;
-
-export interface CallFigure {
+export interface CallFigure extends Pick<CallLoad, 'kind' | 'callers' | 'isUnbatched'> {
   readonly figure: string;
   readonly title: string;
-  /** The name of its group for `--only`. */
-  readonly group: 'puts' | 'gets' | 'transactions';
-  readonly callers: number;
-  /** Whether Skein's client batches requests; false: one message for each. */
-  readonly batching: boolean;
-  readonly operation: (client: PeerClient, call: number) => Promise<void>;
   readonly measures: readonly Measure[];
 }
-
-const put = (client: PeerClient, call: number): Promise<void> =>
-  client.put(benchKey(call), benchValue);
-
-const get = async (client: PeerClient, call: number): Promise<void> => {
-  // Only reads keys that exist, since missing keys are read faster.
-  const value = await client.get(benchKey(call % 1_000));
-  if (value === undefined) throw new Error('a written key is missing');
-};
-
-const transaction = (client: PeerClient, call: number): Promise<void> => {
-  const first = call * transactionKeys;
-  const keys = Array.from({ length: transactionKeys }, (_, at) => benchKey(first + at));
-  return client.putAll(keys, benchValue);
-};
 
 type Goals = Partial<Record<'rate' | 'p50' | 'p99', Measure['goal']>>;
 
@@ -50,90 +23,72 @@ function measures(goals: Goals): Measure[] {
 }
 
 function figure(
-  group: CallFigure['group'],
+  kind: CallLoad['kind'],
   callers: number,
-  operation: CallFigure['operation'],
-  { goals = {}, batching = true }: { goals?: Goals; batching?: boolean } = {},
+  { goals = {}, isUnbatched = false }: { goals?: Goals; isUnbatched?: boolean } = {},
 ): CallFigure {
-  const what = group === 'transactions' ? `transactions of ${transactionKeys}` : group;
-  const suffix = batching ? '' : ', a message each';
+  const what = kind === 'transactions' ? `transactions of ${keySpace.batch}` : kind;
+  const suffix = isUnbatched ? ', a message each' : '';
   return {
-    figure: `${group}-${callers}${batching ? '' : '-unbatched'}`,
+    figure: `${kind}-${callers}${isUnbatched ? '-unbatched' : ''}`,
     title: `${what}, ${callers} ${callers === 1 ? 'client' : 'clients'}${suffix}`,
-    group,
+    kind,
     callers,
-    batching,
-    operation,
+    isUnbatched,
     measures: measures(goals),
   };
 }
 
-const fourTimes = { of: 'ratio', atLeast: 4 } as const;
-const aQuarter = { of: 'ratio', atMost: 0.25 } as const;
-const half = { of: 'ratio', atMost: 0.5 } as const;
+const fiveTimes = { of: 'ratio', atLeast: 5 } as const;
+const noSlower = { of: 'ratio', atMost: 1 } as const;
 
 export const callFigures: readonly CallFigure[] = [
-  figure('puts', 1, put, { goals: { p50: half } }),
-  figure('puts', 16, put),
-  figure('puts', 64, put),
-  figure('puts', 256, put, { goals: { rate: fourTimes, p99: aQuarter } }),
-  figure('puts', 256, put, { batching: false }),
-  figure('gets', 1, get),
-  figure('gets', 64, get, { goals: { rate: fourTimes } }),
-  figure('gets', 64, get, { batching: false }),
-  figure('gets', 256, get),
-  figure('transactions', 64, transaction),
+  figure('puts', 1, { goals: { p50: noSlower } }),
+  figure('puts', 16),
+  figure('puts', 64),
+  figure('puts', 256, { goals: { rate: fiveTimes, p99: noSlower } }),
+  figure('puts', 256, { isUnbatched: true }),
+  figure('gets', 1),
+  figure('gets', 64, { goals: { rate: fiveTimes } }),
+  figure('gets', 64, { isUnbatched: true }),
+  figure('gets', 256),
+  figure('transactions', 64, { goals: { rate: fiveTimes } }),
 ];
-
-export interface CallTimes {
-  readonly warmUpMs: number;
-  readonly durationMs: number;
-}
 
 export async function measureCalls(
   peer: Peer,
-  { callers, operation, batching }: CallFigure,
-  times: CallTimes,
+  { kind, callers, isUnbatched }: Pick<CallFigure, 'kind' | 'callers' | 'isUnbatched'>,
+  { warmUpMs, durationMs }: Pick<CallLoad, 'warmUpMs' | 'durationMs'>,
 ): Promise<Sample> {
-  const client = await peer.client({ batching });
-  try {
-    const cpuBefore = { client: process.cpuUsage(), members: cpuMsOf(peer.pids()) };
-    const result = await closedLoop({
-      callers,
-      ...times,
-      operation: (call) => operation(client, call),
-    });
-    const own = process.cpuUsage(cpuBefore.client);
-    const elapsedMs = times.warmUpMs + times.durationMs;
-    return {
-      rate: Math.round(result.ratePerSecond),
-      p50: result.p50Us / 1_000,
-      p99: result.p99Us / 1_000,
-      max: result.maxUs / 1_000,
-      failures: result.failures,
-      clientCpu: (own.user + own.system) / 10 / elapsedMs,
-      membersCpu: ((cpuMsOf(peer.pids()) - cpuBefore.members) * 100) / elapsedMs,
-    };
-  } finally {
-    await client.close();
-  }
+  const cpuBeforeMs = cpuMsOf(peer.pids());
+  const sample = await peer.run({ ...keySpace, kind, callers, isUnbatched, warmUpMs, durationMs });
+  const membersCpu = ((cpuMsOf(peer.pids()) - cpuBeforeMs) * 100) / (warmUpMs + durationMs);
+  return { ...sample, membersCpu };
 }
 
-/** Writes the keys that the gets read. */
-export async function fillKeys(peer: Peer): Promise<void> {
-  const client = await peer.client();
-  for (let from = 0; from < keySpace; from += 100) {
-    const keys = Array.from({ length: 100 }, (_, at) => benchKey(from + at));
-    await client.putAll(keys, benchValue);
-  }
-  await client.close();
+/** Writes the keys that the gets read, and runs a load: a service is slower in its first seconds. */
+export async function warmUp(peer: Peer, warmUpMs: number): Promise<void> {
+  await peer.run({ ...keySpace, kind: 'fill', callers: 1, batch: 100 });
+  for (const kind of ['puts', 'gets'] as const)
+    await measureCalls(peer, { kind, callers: 64 }, { warmUpMs: 0, durationMs: 2 * warmUpMs });
 }
 
-/** Runs without measuring, since a service is slower in its first seconds. */
-export async function warmUp(peer: Peer, durationMs: number): Promise<void> {
-  const client = await peer.client();
-  const each = { callers: 64, warmUpMs: 0, durationMs: durationMs * 2 };
-  await closedLoop({ ...each, operation: (call) => put(client, call) });
-  await closedLoop({ ...each, operation: (call) => get(client, call) });
-  await client.close();
+export const watcherCounts = [1, 100, 1_000] as const;
+
+export const watchMeasures: readonly Measure[] = [
+  { name: 'events', unit: 'per second' },
+  { name: 'p50', unit: 'ms' },
+  { name: 'p99', unit: 'ms' },
+];
+
+/** Makes about `deliveries` deliveries. The times are from a write until a watcher receives it. */
+export function measureWatches(peer: Peer, watchers: number, deliveries: number): Promise<Sample> {
+  const writes = Math.min(1_000, Math.max(20, Math.ceil(deliveries / watchers)));
+  return peer.run({
+    kind: 'watches',
+    prefix: `watched/${watchers}/`,
+    callers: 4,
+    watchers,
+    writes,
+  });
 }

@@ -1,7 +1,8 @@
 // Skein's managers as clients of their etcd API see them.
 
-import { EtcdClient } from './etcd-client';
-import type { Peer, PeerClient } from './peer';
+import { EtcdClient, runEtcdLoad, type EtcdPrograms } from './etcd-clients';
+import type { Sample } from './figure';
+import type { Load, Peer } from './peer';
 import type { SkeinPeer } from './skein-peer';
 
 export class EtcdApiPeer implements Peer {
@@ -10,7 +11,10 @@ export class EtcdApiPeer implements Peer {
   private readonly etcd: EtcdClient;
 
   /** The managers must answer the etcd API. Others can use them at the same time. */
-  constructor(private readonly managers: SkeinPeer) {
+  constructor(
+    private readonly managers: SkeinPeer,
+    private readonly programs: EtcdPrograms,
+  ) {
     this.members = managers.members;
     this.etcd = new EtcdClient(this.members.map((member) => managers.etcdAddress(member)));
   }
@@ -20,7 +24,7 @@ export class EtcdApiPeer implements Peer {
   }
 
   async stop(): Promise<void> {
-    await this.etcd.close();
+    this.etcd.close();
     await this.managers.stop();
   }
 
@@ -41,8 +45,8 @@ export class EtcdApiPeer implements Peer {
   }
 
   /** Uses the leader, as with etcd. */
-  async client(): Promise<PeerClient> {
-    return new EtcdClient([this.managers.etcdAddress(await this.leader())]);
+  async run(load: Load): Promise<Sample> {
+    return runEtcdLoad(this.programs.load, this.managers.etcdAddress(await this.leader()), load);
   }
 
   attempt(timeoutMs: number, read?: boolean): Promise<void> {

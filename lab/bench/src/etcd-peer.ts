@@ -1,14 +1,16 @@
-// Three etcd members with the settings that a user gets by default.
+// Three etcd members with the settings that a user gets by default, and a given election timeout.
 
 import { SkeinError } from '@skein/contracts';
 import { EtcdCluster } from '@skein/harness/etcd';
 import { waitFor } from './bench-run';
-import { EtcdClient } from './etcd-client';
-import type { Peer, PeerClient } from './peer';
+import { EtcdClient, runEtcdLoad, type EtcdPrograms } from './etcd-clients';
+import type { Sample } from './figure';
+import type { Load, Peer } from './peer';
 
 export interface EtcdPeerOptions {
   readonly dataDir: string;
-  readonly etcd: string;
+  readonly etcd: EtcdPrograms;
+  readonly electionMs: number;
 }
 
 export class EtcdPeer implements Peer {
@@ -20,8 +22,8 @@ export class EtcdPeer implements Peer {
   constructor(private readonly options: EtcdPeerOptions) {}
 
   async start(): Promise<void> {
-    const { dataDir: folder, etcd: program } = this.options;
-    this.cluster = await EtcdCluster.start(3, { program, folder, hasDefaults: true });
+    const { dataDir: folder, etcd, electionMs } = this.options;
+    this.cluster = await EtcdCluster.start(3, { program: etcd.server, folder, electionMs });
     this.etcd = new EtcdClient(this.cluster.addresses);
     this.cluster.beforeStop(() => this.etcd.close());
     await this.whole();
@@ -60,9 +62,9 @@ export class EtcdPeer implements Peer {
     return known && Math.max(...indices) - Math.min(...indices) < 100;
   }
 
-  async client(): Promise<PeerClient> {
+  async run(load: Load): Promise<Sample> {
     const at = this.members.indexOf(await this.leader());
-    return new EtcdClient(this.cluster.addresses.slice(at, at + 1));
+    return runEtcdLoad(this.options.etcd.load, this.cluster.addresses[at] ?? '', load);
   }
 
   attempt(timeoutMs: number, read?: boolean): Promise<void> {

@@ -14,9 +14,12 @@ export {
   type DockerReport,
 } from './docker/bench-docker';
 export { benchDiscovery } from './discovery/bench-discovery';
+export type { EtcdPrograms } from './etcd-clients';
 export type { FigureRow } from './figure';
 export { benchFootprint, type FootprintReport } from './footprint/bench-footprint';
 export { hostCountsOf, type HostsReport } from './hosts/bench-hosts';
+export { benchInstalled } from './installed/bench-installed';
+export { installedGroups } from './installed/figures';
 export { benchKills, killTargets, type KillRow, type KillsReport } from './kills/bench-kills';
 export type { LimitRow } from './limit-rows';
 export { benchMembership, type MembershipReport } from './membership/bench-membership';

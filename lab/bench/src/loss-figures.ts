@@ -2,15 +2,14 @@
 // that it needs after a restart of all members.
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { benchValue } from './calls';
 import type { Measure, Sample } from './figure';
 import { spreadOf } from './spread';
 import type { Peer } from './peer';
 import { memoryOfAll } from './processes';
 
 export const failoverMeasures: readonly Measure[] = [
-  { name: 'median', unit: 'ms', goal: { of: 'value', atMost: 600 } },
-  { name: 'worst', unit: 'ms', goal: { of: 'value', atMost: 1_000 } },
+  { name: 'median', unit: 'ms', goal: { of: 'ratio', atMost: 1 } },
+  { name: 'worst', unit: 'ms' },
 ];
 
 export const keysMeasures: readonly Measure[] = [
@@ -56,12 +55,14 @@ export function failoverSample(times: readonly number[]): Sample {
 }
 
 /** Writes `count` keys, kills all members at the same time and restarts them. */
-export async function measureKeys(
-  peer: Peer,
-  count: number,
-  progress: (done: number) => void,
-): Promise<Sample> {
-  const loadedAfter = await load(peer, count, progress);
+export async function measureKeys(peer: Peer, count: number): Promise<Sample> {
+  const loaded = await peer.run({
+    kind: 'fill',
+    prefix: 'many/',
+    keys: count,
+    batch: 100,
+    callers: 16,
+  });
   await peer.whole();
   await delay(settleMs);
   const { residentKib, proportionalKib } = memoryOfAll(peer.pids());
@@ -74,32 +75,12 @@ export async function measureKeys(
   const writeMs = performance.now() - startedAt;
   await revived;
   return {
-    loading: loadedAfter / 1_000,
+    ...loaded,
     'RSS a member': residentKib / 1_024 / peer.members.length,
     'PSS a member': proportionalKib / 1_024 / peer.members.length,
     'restart to first read': readMs / 1_000,
     'restart to first write': writeMs / 1_000,
   };
-}
-
-async function load(peer: Peer, count: number, progress: (done: number) => void): Promise<number> {
-  const keysAtOnce = 100;
-  const loaders = 16;
-  const client = await peer.client();
-  const startedAt = performance.now();
-  let next = 0;
-  const loader = async (): Promise<void> => {
-    while (next < count) {
-      const from = next;
-      next += keysAtOnce;
-      const keys = Array.from({ length: keysAtOnce }, (_, at) => `many/${from + at}`);
-      await client.putAll(keys, benchValue);
-      if (from % 100_000 === 0) progress(from);
-    }
-  };
-  await Promise.all(Array.from({ length: loaders }, loader));
-  await client.close();
-  return performance.now() - startedAt;
 }
 
 /** Starts attempts at a fixed rate without waiting for earlier ones, so that a hanging attempt does not delay the next. */

@@ -6,7 +6,9 @@ import { type Messenger } from '@skein/messaging';
 import { StoreClient } from '@skein/store-client';
 import { waitFor } from './bench-run';
 import { ControlPlane } from './control-plane';
-import type { Peer, PeerClient } from './peer';
+import type { Sample } from './figure';
+import type { Load, Peer } from './peer';
+import { runLoad } from './store-loads';
 import type { WorldSettings } from './world-settings';
 
 export interface SkeinPeerOptions extends WorldSettings {
@@ -14,11 +16,13 @@ export interface SkeinPeerOptions extends WorldSettings {
   readonly name?: 'skein' | 'build';
   /** The managers also answer the etcd API, which takes some memory. */
   readonly etcdApi?: boolean | undefined;
+  readonly electionMs: number;
 }
 
 const natsPorts = { skein: 4222, build: 4223 } as const;
 /** The first manager's. */
 const etcdPort = 2379;
+const tickMs = 25;
 
 export class SkeinPeer implements Peer {
   readonly name: 'skein' | 'build';
@@ -28,7 +32,7 @@ export class SkeinPeer implements Peer {
   private store!: StoreClient;
   private started: Promise<void> | undefined;
 
-  constructor(options: SkeinPeerOptions) {
+  constructor(private readonly options: SkeinPeerOptions) {
     this.name = options.name ?? 'skein';
     const apiPort = options.etcdApi === true ? etcdPort : undefined;
     this.plane = new ControlPlane(options, natsPorts[this.name], apiPort);
@@ -51,7 +55,12 @@ export class SkeinPeer implements Peer {
 
   private async startAll(): Promise<void> {
     const names = ['nats', ...this.members.map(managerProcess)];
-    await this.plane.launchAll((specs) => specs.filter(({ name }) => names.includes(name)));
+    const timing = { SKEIN_ELECTION_TICKS: String(this.options.electionMs / tickMs) };
+    await this.plane.launchAll((specs) =>
+      specs
+        .filter(({ name }) => names.includes(name))
+        .map((spec) => ({ ...spec, env: { ...spec.env, ...timing } })),
+    );
     this.messenger = await this.plane.connectAs('people');
     this.store = StoreClient.connect(this.messenger);
     this.plane.beforeStop(() => this.store.close());
@@ -86,29 +95,16 @@ export class SkeinPeer implements Peer {
     }
   }
 
-  async client({ batching = true }: { batching?: boolean } = {}): Promise<PeerClient> {
+  async run(load: Load): Promise<Sample> {
     const messenger = await this.plane.connectAs('people');
+    const batching = !('isUnbatched' in load && load.isUnbatched);
     const store = StoreClient.connect(messenger, { timeoutMs: 30_000, batching });
-    return {
-      put: async (key, value) => void (await store.put({ key, value })),
-      get: async (key) => (await store.get(key))?.value,
-      putAll: async (keys, value) => {
-        await store.txn({ success: keys.map((key) => ({ type: 'put', key, value })) });
-      },
-      watch: async (prefix, onValues) => {
-        const watch = store.watch({
-          prefix,
-          onEvents: (revisions) =>
-            onValues(revisions.flatMap(({ events }) => events.map(({ kv }) => kv.value))),
-        });
-        await watch.opened;
-        return () => watch.close();
-      },
-      close: async () => {
-        store.close();
-        await messenger.drain();
-      },
-    };
+    try {
+      return await runLoad(store, load);
+    } finally {
+      store.close();
+      await messenger.drain();
+    }
   }
 
   async attempt(timeoutMs: number, read = false): Promise<void> {

@@ -6,7 +6,7 @@ import { SkeinError } from '@skein/errors';
 import { readText } from '@skein/machine';
 import { Output } from '@skein/cli-output';
 import { machineLine, measurements, ratioText, spread, type BenchOptions } from './bench';
-import { provided } from './provided';
+import { etcdAtItsBest } from './provided';
 
 export interface BenchAllOptions extends BenchOptions {
   readonly from?: string;
@@ -34,11 +34,11 @@ async function run(options: BenchAllOptions): Promise<AllReport> {
   const only = measurements(options.only, goalGroups);
   const etcd =
     only.includes('store') || only.includes('failover')
-      ? await provided('etcd', options.run.home).then(
-          (program) => ({ program }),
-          (thrown: unknown) => ({ program: null, reason: SkeinError.from(thrown).message }),
+      ? await etcdAtItsBest(options.run.home).then(
+          (programs) => ({ programs }),
+          (thrown: unknown) => ({ programs: null, reason: SkeinError.from(thrown).message }),
         )
-      : { program: null };
+      : { programs: null };
   return benchAll({ ...options.run, quick: options.quick, only, etcd });
 }
 

@@ -38,6 +38,8 @@ export async function bench(
   switch (what) {
     case 'all':
       return (await import('./bench-all')).benchAllCommand(settings);
+    case 'installed':
+      return (await import('./bench-installed')).benchInstalledCommand(settings);
     case 'footprint':
       return (await import('./bench-footprint')).benchFootprintCommand(settings);
     case 'rest':

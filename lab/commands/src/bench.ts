@@ -13,7 +13,7 @@ import {
 import { SkeinError } from '@skein/errors';
 import { colors, Output, type Cell } from '@skein/cli-output';
 import { chosenNames } from './known-names';
-import { provided } from './provided';
+import { etcdAtItsBest } from './provided';
 
 export interface BenchOptions {
   readonly run: BenchRun;
@@ -47,7 +47,7 @@ export async function benchStore(options: BenchOptions): Promise<void> {
   const report = await runInWorld({
     ...run,
     plan,
-    etcd: vs === undefined ? null : await provided('etcd', run.home),
+    etcd: vs === undefined ? null : await etcdAtItsBest(run.home),
     build: build === undefined ? undefined : resolve(build),
   });
   show(options, report, reportText);

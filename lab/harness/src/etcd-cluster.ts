@@ -42,8 +42,8 @@ export interface EtcdClusterOptions {
   /** Default: the one on PATH. */
   readonly program?: string;
   readonly quotaBytes?: number;
-  /** Runs with etcd's own settings, for comparisons. Otherwise it is tuned for short tests. */
-  readonly hasDefaults?: boolean;
+  /** For comparisons: it has this timeout and etcd's defaults, and is not tuned for short tests. */
+  readonly electionMs?: number;
   /** Default: a temporary one. */
   readonly folder?: string;
 }
@@ -103,16 +103,18 @@ export class EtcdCluster extends ProcessCluster {
   }
 
   #startMember(member: EtcdMember, state: 'new' | 'existing'): Promise<void> {
-    const { program = 'etcd', quotaBytes = 0, hasDefaults = false } = this.options;
+    const { program = 'etcd', quotaBytes = 0, electionMs } = this.options;
     const command = [
       program,
       ...etcdMemberFlags(member, this.#members, this.folder),
       `--initial-cluster-state=${state}`,
       `--quota-backend-bytes=${quotaBytes}`,
       '--logger=zap',
-      ...(hasDefaults ? [] : quickFlags),
+      ...(electionMs
+        ? [`--election-timeout=${electionMs}`, `--heartbeat-interval=${electionMs / 10}`]
+        : quickFlags),
     ];
-    const env: Environment = hasDefaults ? {} : { GOMAXPROCS: '1' };
+    const env: Environment = electionMs ? {} : { GOMAXPROCS: '1' };
     return this.launch({ name: member.name, command, env, saysReady: false });
   }
 }

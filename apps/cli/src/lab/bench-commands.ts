@@ -14,6 +14,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
     .addArgument(
       new Argument('<what>', 'what to measure').choices([
         'all',
+        'installed',
         'footprint',
         'rest',
         'store',
@@ -80,7 +81,8 @@ export function registerBenchCommands(program: SkeinCommand): void {
     .outputOptions()
     .addHelpText(
       'after',
-      '\nGroups:\n  all        store,failover,docker,runtimes,tcp,swarm,footprint' +
+      '\nGroups:\n  all        installed,store,failover,docker,runtimes,tcp,swarm,footprint' +
+        '\n  installed  lookups,tcp,compose,boot' +
         '\n  store      puts,gets,transactions,watches,failover,keys' +
         '\n  addresses  attaches,keyed,batches,detaches,addresses' +
         '\n  dataplane  tcp-1,tcp-big,tcp-8,udp,requests,latency,latency-loaded,encrypted,steps' +

@@ -6,6 +6,7 @@ import { busyboxArchive, joinCommandIn } from '../host-setup';
 import { addressOf, internetAddress } from '../hosts';
 import { modules } from './modules';
 import { guest, manager, patiently, type Check, type Container, type Pair } from './pair';
+import { wireguardSpeed } from './wireguard-speed';
 
 const onManager: Container = { host: manager, name: 'on-manager', network: 'clear' };
 const onGuest: Container = { host: guest, name: 'on-guest', network: 'clear' };
@@ -121,6 +122,11 @@ const encrypted: Check = {
     );
     return "names and full-size packets in both directions, only through the kernel's WireGuard";
   },
+};
+
+const speed: Check = {
+  name: 'wireguard-speed',
+  run: (pair) => wireguardSpeed(pair, secretOnGuest, secretOnManager),
 };
 
 /** A script that prints which backends answer. One of two is left out by chance once in 30,000 times. */
@@ -339,6 +345,7 @@ export const checks = [
   containers,
   clear,
   encrypted,
+  speed,
   service,
   port,
   outbound,

@@ -4,8 +4,11 @@ import { buildInfo, type BuildInfo } from '@skein/machine';
 import { interruptible, machineOf, type BenchRun } from '../bench-run';
 import { benchDataplane } from '../dataplane/bench-dataplane';
 import { benchDocker } from '../docker/bench-docker';
+import type { EtcdPrograms } from '../etcd-clients';
 import type { FigureRow } from '../figure';
 import { benchFootprint, type ProcessFootprint } from '../footprint/bench-footprint';
+import { benchInstalled } from '../installed/bench-installed';
+import { installedGroups } from '../installed/figures';
 import { measureLeaderLoss } from '../kills/leader-loss';
 import type { LimitRow } from '../limit-rows';
 import type { Machine } from '../machine';
@@ -18,8 +21,8 @@ import { goalRows, goals, type GoalGroup, type GoalRow, type GroupResult } from 
 export interface AllOptions extends BenchRun {
   readonly quick: boolean;
   readonly only: readonly GoalGroup[];
-  /** The path of etcd, or why there is none. */
-  readonly etcd: { readonly program: string | null; readonly reason?: string };
+  /** The programs of etcd, or why there are none. */
+  readonly etcd: { readonly programs: EtcdPrograms | null; readonly reason?: string };
 }
 
 export interface AllReport {
@@ -42,7 +45,7 @@ export function benchAll(options: AllOptions): Promise<AllReport> {
   return interruptible<AllReport>(async (signal) => {
     const startedAt = performance.now();
     const elapsed = (): number => Math.round((performance.now() - startedAt) / 1_000);
-    const machine = machineOf(options, etcd.program);
+    const machine = machineOf(options, etcd.programs?.server);
     const rows: GoalRow[] = [];
     const processes: ProcessFootprint[] = [];
     let engine: string | null = null;
@@ -77,9 +80,13 @@ async function measure(
       figures: goals.store.map(([figure]) => figure),
       withEtcdApi: false,
     };
-    return (await runInWorld({ ...common, plan, etcd: etcd.program })).rows;
+    return (await runInWorld({ ...common, plan, etcd: etcd.programs })).rows;
   };
   switch (group) {
+    case 'installed': {
+      const plan = { only: installedGroups, rounds: quick ? 1 : 8, seconds: 1 };
+      return benchInstalled({ ...common, ...plan, signal });
+    }
     case 'store':
       return { rows: await store('puts', 'gets', 'transactions'), reason: etcd.reason };
     case 'failover': {

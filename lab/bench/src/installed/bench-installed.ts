@@ -1,0 +1,60 @@
+// `bench installed`: what users run, beside a host that has only Docker and a user-defined bridge.
+
+import { Hosts, system, versionsOf, withPackage } from '@skein/application';
+import { seededRandom } from '@skein/swim';
+import type { BenchRun } from '../bench-run';
+import { inAnyOrder } from '../dataplane/turns';
+import { rowsOf, type FigureRow, type Sample } from '../figure';
+import { ofPairs } from '../ratio';
+import { figures, type Figure } from './figures';
+import { bootSides, sides } from './sides';
+
+export interface InstalledOptions extends BenchRun {
+  readonly only: readonly Figure['group'][];
+  /** Of lookups and transfers. Compose and the boot get half as many. */
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly signal: AbortSignal;
+}
+
+export interface InstalledReport {
+  readonly what: 'installed';
+  /** No goal is missed. */
+  readonly passed: boolean;
+  readonly versions: string;
+  readonly rows: readonly FigureRow[];
+}
+
+export async function benchInstalled(options: InstalledOptions): Promise<InstalledReport> {
+  const { home, signal, only, progress } = options;
+  const run = { home, signal, step: progress, detail: progress };
+  const hostSystem = await system('bench', 'debian-13', run);
+  const hosts = new Hosts({ home, system: hostSystem, hasSites: false, signal });
+  return withPackage(run, async (debianPackage): Promise<InstalledReport> => {
+    progress('boot the hosts, and install Skein');
+    await bootSides(hosts, debianPackage);
+    const versions = await versionsOf(hosts, 'h2');
+    const rows: FigureRow[] = [];
+    for (const figure of figures.filter(({ group }) => only.includes(group)))
+      rows.push(...(await inTurns(hosts, figure, options)));
+    return { what: 'installed', passed: rows.every(({ met }) => met !== false), versions, rows };
+  }).finally(() => hosts.stop());
+}
+
+async function inTurns(
+  hosts: Hosts,
+  { figure, title, group, measures, measure }: Figure,
+  { rounds, seconds, progress }: InstalledOptions,
+): Promise<FigureRow[]> {
+  const samples = { skein: [] as Sample[], peer: [] as Sample[] };
+  const random = seededRandom(1);
+  const isLong = group === 'compose' || group === 'boot';
+  // A resolver is slower in its first seconds.
+  if (group === 'lookups') for (const side of sides) await measure(hosts, side, seconds);
+  for (let round = 1; round <= (isLong ? Math.ceil(rounds / 2) : rounds); round += 1) {
+    for (const side of inAnyOrder(random, sides))
+      samples[side.name].push(await measure(hosts, side, seconds));
+    progress(`${title}, round ${round}`);
+  }
+  return rowsOf({ figure, title }, measures, samples, ofPairs);
+}

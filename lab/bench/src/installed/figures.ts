@@ -1,0 +1,121 @@
+// What `bench installed` measures on each side. A figure returns one sample.
+
+import { addressOf, type HostId, type Hosts } from '@skein/application';
+import type { Measure, Sample } from '../figure';
+import { inNetworkOf, outside, outsideName, ports, type Side } from './sides';
+
+export const installedGroups = ['lookups', 'tcp', 'compose', 'boot'] as const;
+
+export interface Figure {
+  readonly figure: string;
+  readonly title: string;
+  readonly group: (typeof installedGroups)[number];
+  readonly measures: readonly Measure[];
+  readonly measure: (hosts: Hosts, side: Side, seconds: number) => Promise<Sample>;
+}
+
+const atMost = (atMost: number) => ({ of: 'ratio', atMost }) as const;
+const atLeast = (atLeast: number) => ({ of: 'ratio', atLeast }) as const;
+
+function lookups(figure: string, title: string, name: string, time: number, rate: number): Figure {
+  const dnsperf = async (hosts: Hosts, { host }: Side, options: string, field: RegExp) => {
+    const command = inNetworkOf('client', `dnsperf -s 127.0.0.11 -d /tmp/query ${options}`);
+    const printed = await hosts.on(host, `echo '${name} A' >/tmp/query; ${command}`);
+    if (!/NOERROR \d+ \(100/.test(printed)) throw new Error(`Some lookups failed: ${printed}`);
+    return Number(field.exec(printed)?.[1]);
+  };
+  return {
+    figure,
+    title,
+    group: 'lookups',
+    measures: [
+      { name: 'time', unit: 'µs', goal: atMost(time) },
+      { name: 'rate', unit: 'per second', goal: atLeast(rate) },
+    ],
+    measure: async (hosts, side, seconds) => ({
+      time: 1e6 * (await dnsperf(hosts, side, `-q 1 -l ${seconds}`, /Latency \(s\): +(\S+)/)),
+      rate: await dnsperf(hosts, side, `-q 16 -l ${seconds}`, /per second: +(\S+)/),
+    }),
+  };
+}
+
+type Client = (side: Side, iperf: string) => readonly [HostId, string];
+
+function tcp(figure: string, title: string, goal: number, client: Client): Figure {
+  return {
+    figure,
+    title,
+    group: 'tcp',
+    measures: [{ name: 'throughput', unit: 'Gbit/s', goal: atLeast(goal) }],
+    measure: async (hosts, side, seconds) => {
+      const printed = await hosts.on(...client(side, `iperf3 --json -t ${seconds} -c`));
+      const { end } = JSON.parse(printed) as { end: { sum_received: { bits_per_second: number } } };
+      return { throughput: end.sum_received.bits_per_second / 1e9 };
+    },
+  };
+}
+
+const serverAddress = `"$(docker inspect -f '{{.NetworkSettings.Networks.bench.IPAddress}}' server)"`;
+const toPort =
+  (port: number): Client =>
+  ({ host }, iperf) => [outside, `${iperf} ${addressOf(host)} -p ${port}`];
+
+async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+  const startMs = performance.now();
+  await work();
+  return (performance.now() - startMs) / 1_000;
+}
+
+const compose: Figure = {
+  figure: 'compose',
+  title: 'Compose with ten services',
+  group: 'compose',
+  measures: [
+    { name: 'up', unit: 's', goal: atMost(1.05) },
+    { name: 'down', unit: 's', goal: atMost(0.6) },
+  ],
+  measure: async (hosts, { host, composeNetwork }) => {
+    const service = '{ image: busybox, init: true, command: sleep infinity }';
+    const services = Array.from({ length: 10 }, (_, at) => `s${at}: ${service}`).join(', ');
+    const file = `{ services: { ${services} }, networks: { default: ${composeNetwork} } }`;
+    await hosts.on(host, `mkdir -p /root/ten; echo '${file}' >/root/ten/compose.yaml`);
+    const run = (command: string) => hosts.on(host, `cd /root/ten; docker compose ${command}`);
+    return { up: await secondsOf(() => run('up -d')), down: await secondsOf(() => run('down')) };
+  },
+};
+
+const boot: Figure = {
+  figure: 'boot',
+  title: 'power on to the first answer',
+  group: 'boot',
+  measures: [{ name: 'time', unit: 's' }],
+  measure: async (hosts, side) => {
+    const ask = `timeout 0.2 busybox wget -qO- http://${addressOf(side.host)}:${ports.web}/hostname`;
+    const untilAnswer = `timeout 120 sh -c 'until ${ask}; do sleep 0.05; done' 2>/dev/null`;
+    await hosts.cutPower(...side.hosts);
+    const booting = hosts.bootAgain(...side.hosts);
+    const time = await secondsOf(() => hosts.on(outside, untilAnswer));
+    await booting;
+    // The other side must not share the processors with the rest of this boot.
+    for (const host of side.hosts) await hosts.try(host, 'systemctl is-system-running --wait');
+    return { time };
+  },
+};
+
+/** The boot comes last, since it ends the servers of the other figures. */
+export const figures: readonly Figure[] = [
+  lookups('own-name', "lookup of a container's name", 'server', 1, 1),
+  lookups('outside-name', 'lookup of an outside name', outsideName, 1.2, 0.8),
+  tcp('tcp-host', 'TCP on one host', 1, ({ host }, iperf) => [
+    host,
+    inNetworkOf('client', `${iperf} ${serverAddress}`),
+  ]),
+  tcp('tcp-outside', 'TCP to the outside', 0.85, ({ host }, iperf) => [
+    host,
+    inNetworkOf('client', `${iperf} ${addressOf(outside)}`),
+  ]),
+  tcp('tcp-mapped', 'TCP to a port of -p', 0.85, toPort(ports.mapped)),
+  tcp('tcp-published', 'TCP to a published port', 0.85, toPort(ports.published)),
+  compose,
+  boot,
+];
