@@ -1,7 +1,7 @@
 // Opens sockets in another network namespace. The kernel creates a socket in the namespace of the calling thread, so this thread enters
 // the other namespace, binds the sockets, and returns before any other code runs.
 
-import { createSocket, type Socket } from 'node:dgram';
+import type { Socket } from 'node:dgram';
 import { closeSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { constants } from 'node:os';
@@ -15,6 +15,7 @@ import {
   setReceiveBytes,
   type Libc,
 } from '@skein/netlink';
+import { datagramSocket } from './datagram-socket';
 import type { Via } from './forwarder';
 
 export interface BoundSockets {
@@ -77,10 +78,7 @@ export function bindSocketsWith(libc: Libc, request: BindRequest): BoundSockets 
   if (receiveBytes !== undefined)
     for (const fd of datagrams) setReceiveBytes(libc, fd, receiveBytes);
   return {
-    datagrams: datagrams.map((fd, at) => {
-      const socket = createSocket(addresses[at]?.includes(':') === true ? 'udp6' : 'udp4');
-      return socket.bind({ fd });
-    }),
+    datagrams: datagrams.map((fd, at) => datagramSocket(addresses[at] ?? '').bind({ fd })),
     streams: streams.map((fd) => createServer().listen({ fd })),
   };
 }

@@ -1,11 +1,13 @@
 // What the resolver and the agent read from the files of Docker, since its API does not tell it.
 
 import { existsSync, realpathSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { isActivationSocket, readText } from '@skein/machine';
 import { isNamespace, type Libc } from '@skein/netlink';
 import { peerProcess } from './bind-sockets';
 
 const daemonSettings = '/etc/docker/daemon.json';
+const pidFile = '/run/docker.pid';
 
 /**
  * Returns the path of a container's network namespace, or null if it is not mounted yet. An engine
@@ -18,20 +20,52 @@ export function sandboxMount(
 ): string | null {
   if (!existsSync(key)) return null;
   if (isNamespace(key)) return key;
-  // Its peer would be systemd, and a connection would start a stopped engine.
-  if (dockerSocket === undefined || isActivationSocket(dockerSocket)) return null;
-  const pid = peerProcess(libc, dockerSocket);
+  const pid = enginePid(libc, dockerSocket);
   if (pid === null) return null;
   const path = `/proc/${pid}/root${realpathSync(key)}`;
   return isNamespace(path) ? path : null;
 }
 
-/** Returns the name servers that Docker gives to containers without `--dns`. None: the host's. */
-export function daemonServers(): string[] {
+/** The name servers that Docker gives to containers without `--dns`. None: the host's. */
+export interface DaemonServers {
+  readonly servers: readonly string[];
+  /** False if the engine's command line cannot be read, so that it may name others. */
+  readonly isCertain: boolean;
+}
+
+export function daemonServers(libc: Libc, dockerSocket: string | undefined): DaemonServers {
+  const pid = enginePid(libc, dockerSocket) ?? Number(textOrNothing(pidFile));
+  const command = textOrNothing(`/proc/${pid}/cmdline`).split('\0');
+  const isCertain = basename(command[0] ?? '') === 'dockerd';
+  const root = isCertain ? `/proc/${pid}/root` : '';
+  const servers = serversOf(isCertain ? command : [], (path) => textOrNothing(join(root, path)));
+  return { servers, isCertain };
+}
+
+/** Returns the servers of the engine's options `--dns`, or else those of its settings. */
+export function serversOf(command: readonly string[], read: (path: string) => string): string[] {
+  const words = command.flatMap((word) => word.split('='));
+  const valuesOf = (flag: string): string[] => words.filter((_, at) => words[at - 1] === flag);
+  if (words.includes('--dns')) return valuesOf('--dns').flatMap((list) => list.split(','));
   try {
-    const { dns } = JSON.parse(readText(daemonSettings)) as { dns?: unknown };
+    const [path = daemonSettings] = valuesOf('--config-file');
+    const { dns } = JSON.parse(read(path)) as { dns?: unknown };
     return Array.isArray(dns) ? dns.map(String) : [];
   } catch {
     return [];
+  }
+}
+
+function enginePid(libc: Libc, dockerSocket: string | undefined): number | null {
+  // The peer of such a socket would be systemd, and a connection would start a stopped engine.
+  if (dockerSocket === undefined || isActivationSocket(dockerSocket)) return null;
+  return peerProcess(libc, dockerSocket);
+}
+
+function textOrNothing(path: string): string {
+  try {
+    return readText(path);
+  } catch {
+    return '';
   }
 }

@@ -2,8 +2,8 @@
 // and the time are limited. A query that comes back in a loop is recognized and not forwarded again.
 
 import { randomInt } from 'node:crypto';
-import { createSocket } from 'node:dgram';
-import { connect, isIPv6, Socket } from 'node:net';
+import { connect, Socket } from 'node:net';
+import { datagramSocket } from './datagram-socket';
 
 export interface ForwarderOptions {
   /** In the order in which they are asked. */
@@ -75,13 +75,16 @@ export class Forwarder {
   #askServers(question: Buffer, via: Via, ids: Set<number>): Promise<Buffer | null> {
     const { port, timeoutMs, servers, open, endsStreams } = this.#options;
     const ask = via === 'datagram' ? askByDatagram : askByStream;
-    const [left, ended] = [[...servers()], new AbortController()];
+    const left = [...servers()];
+    const closers: (() => void)[] = [];
+    let isEnded = false;
     let [asking, failure]: [number, Buffer | null] = [0, null];
     let next: NodeJS.Timeout | undefined;
     return new Promise((resolve) => {
       const end = (answer: Buffer | null): void => {
         for (const timer of [limit, next]) clearTimeout(timer);
-        ended.abort();
+        isEnded = true;
+        for (const close of closers) close();
         resolve(answer);
       };
       const askNext = async (): Promise<void> => {
@@ -92,10 +95,10 @@ export class Forwarder {
         ids.add(id);
         next = setTimeout(() => void askNext(), timeoutMs * nextServerPart);
         asking += 1;
-        const place = { server, port, signal: ended.signal, open, endsStreams };
+        const place = { server, port, closers, open, endsStreams };
         const answer = await ask(withId(question, id), place).catch(() => null);
         asking -= 1;
-        if (ended.signal.aborted) return;
+        if (isEnded) return;
         if (answer !== null && !isFailure(answer)) return end(answer);
         failure ??= answer;
         await askNext();
@@ -109,19 +112,19 @@ export class Forwarder {
 interface Place {
   readonly server: string;
   readonly port: number;
-  /** Ends the wait. */
-  readonly signal: AbortSignal;
+  /** Takes a function that ends the wait. An `AbortSignal` would build an exception for each query. */
+  readonly closers: (() => void)[];
   readonly open: ForwarderOptions['open'];
   readonly endsStreams: boolean | undefined;
 }
 
 function askByDatagram(
   question: Buffer,
-  { server, port, signal, open }: Place,
+  { server, port, closers, open }: Place,
 ): Promise<Buffer | null> {
   return new Promise((resolve) => {
     const fd = open?.('datagram', server);
-    const socket = createSocket(isIPv6(server) ? 'udp6' : 'udp4');
+    const socket = datagramSocket(server);
     if (fd !== undefined) socket.bind({ fd });
     const end = (answer: Buffer | null): void => {
       if (isEnded) return;
@@ -130,7 +133,7 @@ function askByDatagram(
       resolve(answer);
     };
     let isEnded = false;
-    signal.addEventListener('abort', () => end(null));
+    closers.push(() => end(null));
     socket.on('error', () => end(null));
     socket.on('connect', () => socket.send(question, (error) => error !== null && end(null)));
     // On a connected socket, the kernel accepts datagrams only from this server, and reports if nothing listens there. `connect` gets no
@@ -144,7 +147,7 @@ function askByDatagram(
 
 function askByStream(
   question: Buffer,
-  { server, port, signal, open, endsStreams }: Place,
+  { server, port, closers, open, endsStreams }: Place,
 ): Promise<Buffer | null> {
   return new Promise((resolve) => {
     const fd = open?.('stream', server);
@@ -154,7 +157,7 @@ function askByStream(
       stream.destroy();
       resolve(answer);
     };
-    signal.addEventListener('abort', () => end(null));
+    closers.push(() => end(null));
     stream.on('error', () => end(null));
     stream.on('close', () => end(null));
     stream.write(withLength(question));

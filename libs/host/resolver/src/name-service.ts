@@ -29,7 +29,7 @@ import type {
   ResolverSettings,
   Sandbox,
 } from './resolver-protocol';
-import { Responder, type Upstream } from './responder';
+import { Responder, type Asked, type Upstream } from './responder';
 import { SandboxResolver, type SandboxUpstreams } from './sandbox-resolver';
 import {
   HostDomains,
@@ -85,6 +85,7 @@ export class NameService implements ResolverQuestions {
   readonly #formerNames = new FormerNames();
   readonly #domains: HostDomains;
   /** The host's own name servers. */
+  readonly #servers: NameserversFile;
   readonly #upstream: Upstream;
   /** For queries through an uplink. They come from systemd-resolved, which would send them here again. */
   readonly #beyondResolved: Upstream;
@@ -96,8 +97,8 @@ export class NameService implements ResolverQuestions {
       folder: lookupsFolderOf(options.settings),
       networks: () => this.#entries.values(),
     });
-    const file = new NameserversFile(options.settings.resolvConf);
-    this.#upstream = new Forwarder({ servers: () => file.servers() });
+    this.#servers = new NameserversFile(options.settings.resolvConf);
+    this.#upstream = new Forwarder({ servers: () => this.#servers.servers() });
     const beyond = new NameserversFile(resolvedServers);
     this.#beyondResolved = new Forwarder({ servers: () => beyond.servers() });
   }
@@ -299,7 +300,7 @@ export class NameService implements ResolverQuestions {
           message,
           via,
           () => view(from),
-          ({ asker = '' }) =>
+          ({ view: { asker = '' } }) =>
             isUplinkAddress(from) ? this.#beyondResolved : this.#upstreamOf(asker),
         ),
     );
@@ -313,11 +314,17 @@ export class NameService implements ResolverQuestions {
     return new PolicyUpstream({ learners, ofHost: this.#upstream, own });
   }
 
-  #upstreamOfDocker(sandbox: Sandbox, upstreams: SandboxUpstreams): Upstream {
+  #upstreamOfDocker(resolver: SandboxResolver, upstreams: SandboxUpstreams, asked: Asked): Upstream {
+    const { sandbox } = resolver;
     const learners = this.#learnersAmong(this.#attachmentsOf(sandbox));
-    if (learners.length === 0) return upstreams.engine;
-    const servers = serversOfDocker(sandbox, upstreams);
-    return new PolicyUpstream({ learners, ofHost: this.#upstream, ...servers });
+    if (learners.length > 0) {
+      const servers = serversOfDocker(sandbox, upstreams);
+      return new PolicyUpstream({ learners, ofHost: this.#upstream, ...servers });
+    }
+    // Without name servers of the host, Docker asks its own defaults.
+    const isOutside = asked.view.forwards && isOutsideName(asked.name);
+    const isDirect = isOutside && resolver.usesHostServers && this.#servers.servers().length > 0;
+    return isDirect ? this.#upstream : upstreams.engine;
   }
 
   #learnersAmong(attachments: readonly Attachment[]): Learner[] {
@@ -361,7 +368,7 @@ export class NameService implements ResolverQuestions {
             message,
             via,
             () => this.#viewOfSandbox(resolver.sandbox),
-            () => this.#upstreamOfDocker(resolver.sandbox, upstreams),
+            (asked) => this.#upstreamOfDocker(resolver, upstreams, asked),
           ),
       });
     this.#sandboxes.set(sandbox.key, resolver);
@@ -386,11 +393,10 @@ export class NameService implements ResolverQuestions {
     message: Buffer,
     via: Via,
     view: () => View,
-    upstreamFor: (view: View) => Upstream,
+    upstreamFor: (asked: Asked) => Upstream,
   ) {
     try {
-      const seen = view();
-      return await this.#responder.respond(message, via, seen, upstreamFor(seen));
+      return await this.#responder.respond(message, via, view(), upstreamFor);
     } catch (thrown) {
       const fault = thrown instanceof Error ? thrown.stack : String(thrown);
       this.#options.warn({ fault }, 'failed to answer a DNS query');
@@ -445,6 +451,11 @@ function viewOf(entries: readonly Entry[]): View {
   const [home = null, ...others] = sorted.map(({ zone }) => zone);
   const forwards = home === null || entries.some(({ network }) => !network.internal);
   return { home, others, forwards };
+}
+
+/** Docker knows short names, and the addresses of its own bridge. */
+function isOutsideName(name: string): boolean {
+  return name.includes('.') && !name.toLowerCase().endsWith('.arpa');
 }
 
 function serversOfDocker({ settings }: Sandbox, { own, engineNames }: SandboxUpstreams) {

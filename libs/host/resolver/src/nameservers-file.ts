@@ -8,6 +8,7 @@ const checkEveryMs = 5_000;
 
 export class NameserversFile {
   #text = '';
+  #servers = { text: '', list: [] as readonly string[] };
   #changedAt = -1;
   #checkedAt = -Infinity;
 
@@ -15,7 +16,10 @@ export class NameserversFile {
 
   /** Without Skein's own resolver. */
   servers(): readonly string[] {
-    return nameserversOf(this.#read(), new Set([resolverAddress]));
+    const text = this.#read();
+    if (text !== this.#servers.text)
+      this.#servers = { text, list: nameserversOf(text, new Set([resolverAddress])) };
+    return this.#servers.list;
   }
 
   searchDomains(): readonly string[] {

@@ -29,6 +29,6 @@ it.each([
   const answers = elsewhere.map((data) => ({ type: 'A' as const, name: 'db', data }));
   const upstream = { ask: async () => packet.encode({ type: 'response', questions, answers }) };
   const query = packet.encode({ type: 'query', questions });
-  const answer = await new Responder().respond(query, 'datagram', view, upstream);
+  const answer = await new Responder().respond(query, 'datagram', view, () => upstream);
   expect(addressesIn(answer as Buffer)).toEqual([expected]);
 });

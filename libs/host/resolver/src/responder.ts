@@ -21,6 +21,11 @@ export interface Upstream {
   ask(question: Buffer, via: Via): Promise<Buffer | null>;
 }
 
+export interface Asked {
+  readonly name: string;
+  readonly view: View;
+}
+
 /** How long the answer for a service without containers waits for another server. Clients repeat a query after 2.5 s or more. */
 const elsewhereMs = 1_000;
 
@@ -28,23 +33,24 @@ export class Responder {
   #turn = 0;
 
   /** Null if the message gets no answer. */
-  async respond(message: Buffer, via: Via, view: View, upstream: Upstream): Promise<Buffer | null> {
+  async respond(message: Buffer, via: Via, view: View, upstreamFor: (asked: Asked) => Upstream): Promise<Buffer | null> {
     const read = readMessage(message, via);
     if (read.kind === 'nothing') return null;
     if (read.kind === 'refusal') return read.reply;
     this.#turn = (this.#turn + 1) % 0x10000;
     const answer = lookUp(read.question, view, this.#turn);
+    const ask = () => upstreamFor({ name: read.question.name, view }).ask(message, via);
     const failure = { code: 'serverFailed', forwards: true } as const;
     if (answer.code === 'forward') {
-      return (await upstream.ask(message, via)) ?? replyTo(read.question, failure);
+      return (await ask()) ?? replyTo(read.question, failure);
     }
     if (answer.code === 'found' && answer.idle === 'vacant' && (view.forwards || view.hasEngine)) {
-      const elsewhere = await foundElsewhere(view, upstream.ask(message, via));
+      const elsewhere = await foundElsewhere(view, ask());
       if (elsewhere !== null) return elsewhere;
     }
     if (answer.code !== 'found' && !view.forwards && view.hasEngine === true) {
       // The container may also be on networks of the engine. If not, engines fail for names that they may not forward.
-      const forwarded = await upstream.ask(message, via);
+      const forwarded = await ask();
       if (forwarded !== null && !isFailure(forwarded)) return forwarded;
     }
     return known(read.question, answer, view.forwards);

@@ -1,13 +1,13 @@
 // The resolver inside one Docker container. Containers ask Docker's resolver at 127.0.0.11, which knows only the containers of its own
 // host. So rules in the container's namespace send those queries to sockets of this process, and it passes on to Docker's resolver what
-// Skein does not know: names of other Docker networks, and outside names.
+// only Docker can answer: names of other Docker networks, and those of the container's own name servers.
 
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { systemTime } from '@skein/machine';
 import { inNamespace, type Libc } from '@skein/netlink';
 import { clientSocket } from './bind-sockets';
 import type { ContainerUpstream } from './container-upstream';
-import { daemonServers, sandboxMount } from './docker-files';
+import { daemonServers, sandboxMount, type DaemonServers } from './docker-files';
 import type { EngineNames } from './engine-names';
 import { Forwarder, type Via } from './forwarder';
 import { NamesWait } from './names-wait';
@@ -57,12 +57,21 @@ export class SandboxResolver {
   fault: string | null = null;
   /** Each undoes a step of opening. */
   #closers: (() => void)[] = [];
+  #daemon: DaemonServers = { servers: [], isCertain: false };
   #looking: NodeJS.Timeout | undefined;
 
   constructor(sandbox: Sandbox, options: SandboxResolverOptions) {
     this.sandbox = sandbox;
     this.#options = options;
     this.#wait = new NamesWait(options.isNamed, systemTime);
+  }
+
+  /** Whether Docker would only pass a name with a dot on to the host's name servers. */
+  get usesHostServers(): boolean {
+    const { settings, endpoints } = this.sandbox;
+    const { servers, isCertain } = this.#daemon;
+    if (settings === undefined || settings.hasOtherNetworks || !isCertain) return false;
+    return settings.dns.length + servers.length === 0 && !endpoints.some((one) => one.isInternal);
   }
 
   update(sandbox: Sandbox, isJoining: boolean): void {
@@ -111,11 +120,11 @@ export class SandboxResolver {
 
   #followServers(): void {
     const { dns = [] } = this.sandbox.settings ?? {};
-    if (this.upstreams) this.upstreams.own.servers = dns.length > 0 ? dns : daemonServers();
+    if (this.upstreams) this.upstreams.own.servers = dns.length > 0 ? dns : this.#daemon.servers;
   }
 
   #open(path: string): void {
-    const { libc, respond, upstreamsIn } = this.#options;
+    const { libc, dockerSocket, respond, upstreamsIn } = this.#options;
     // Stays valid when the engine ends and its containers keep running.
     const namespace = openSync(path, 'r');
     this.#closers.push(() => closeSync(namespace));
@@ -129,6 +138,7 @@ export class SandboxResolver {
     });
     const upstreams = upstreamsIn(netns, engine);
     this.upstreams = upstreams;
+    this.#daemon = daemonServers(libc, dockerSocket);
     this.#followServers();
     const place = { netns, addresses: [engineResolver], port: redirectedPort };
     const resolver = new Resolver(libc, place, async (message, via) => {
