@@ -314,7 +314,11 @@ export class NameService implements ResolverQuestions {
     return new PolicyUpstream({ learners, ofHost: this.#upstream, own });
   }
 
-  #upstreamOfDocker(resolver: SandboxResolver, upstreams: SandboxUpstreams, asked: Asked): Upstream {
+  #upstreamOfDocker(
+    resolver: SandboxResolver,
+    upstreams: SandboxUpstreams,
+    asked: Asked,
+  ): Upstream {
     const { sandbox } = resolver;
     const learners = this.#learnersAmong(this.#attachmentsOf(sandbox));
     if (learners.length > 0) {

@@ -33,7 +33,12 @@ export class Responder {
   #turn = 0;
 
   /** Null if the message gets no answer. */
-  async respond(message: Buffer, via: Via, view: View, upstreamFor: (asked: Asked) => Upstream): Promise<Buffer | null> {
+  async respond(
+    message: Buffer,
+    via: Via,
+    view: View,
+    upstreamFor: (asked: Asked) => Upstream,
+  ): Promise<Buffer | null> {
     const read = readMessage(message, via);
     if (read.kind === 'nothing') return null;
     if (read.kind === 'refusal') return read.reply;
