@@ -1,6 +1,6 @@
-// `bench policy`: traffic between two hosts in a network with many rules and endpoints, compared with a network without a policy and with one
-// that has a single rule. Then the cost of collecting flows, the time until all hosts enforce a change, and a
-// container with many flows.
+// `bench policy`: traffic between two hosts in a network with many rules and endpoints, compared
+// with a network without a policy and with one that has a single rule. Then the cost of collecting
+// flows, the time until all hosts enforce a change, and a container with many flows.
 
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
