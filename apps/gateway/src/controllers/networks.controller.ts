@@ -90,6 +90,12 @@ export function bigSum(parts: readonly (number | string)[]): number | string {
   return sum <= BigInt(Number.MAX_SAFE_INTEGER) ? Number(sum) : String(sum);
 }
 
+const updateQuery = waitQuery.extend({
+  allowAbsent: queryFlag(
+    'Accept routes through names and floating addresses that no endpoint has yet.',
+  ).optional(),
+});
+
 const deleteQuery = z.strictObject({
   force: queryFlag('Also delete its endpoints on hosts that are down.').optional(),
 });
@@ -169,7 +175,7 @@ export class NetworksController {
       '`wait` has passed; `behind` then lists the hosts that have not.',
     role: 'operator',
     params: networkParams,
-    query: waitQuery,
+    query: updateQuery,
     body: networkChangeSchema,
     needsBody: true,
     bodyExample: { mtu: 1_400, labels: { team: 'shop', old: null } },
@@ -191,12 +197,13 @@ export class NetworksController {
     ],
   })
   async updateNetwork(
-    input: InNetwork & Query<typeof waitQuery> & Body<typeof networkChangeSchema>,
+    input: InNetwork & Query<typeof updateQuery> & Body<typeof networkChangeSchema>,
     { ask }: RouteContext,
   ) {
     await demandOfManagers(needsOf(input.body), ask);
     const { waitMs, timeoutMs } = waitOf(input.query);
-    const request = { ...input.params, change: input.body, waitMs, ...input.precondition };
+    const { params, query, body: change, precondition } = input;
+    const request = { ...params, change, waitMs, allowAbsent: query.allowAbsent, ...precondition };
     return ask(updateNetworkContract, request, { timeoutMs });
   }
 

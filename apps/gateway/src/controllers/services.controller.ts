@@ -16,11 +16,12 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { undoneSince } from '../idempotency/resume';
-import type { Body, Params, RouteContext } from '../routes/route';
+import type { Body, Params, Query, RouteContext } from '../routes/route';
 import { Route, Tag } from '../routes/route.decorator';
 import {
   networkParams,
   pageQuery,
+  queryFlag,
   serviceParams,
   type InNetwork,
   type Paged,
@@ -50,6 +51,12 @@ const serviceExample = {
 const serviceBody = declareServiceContract.request
   .omit({ network: true })
   .partial({ labels: true });
+
+const deleteQuery = z.strictObject({
+  keepBackends: queryFlag(
+    'If the service has backends, delete only its declaration, with its options and labels.',
+  ).optional(),
+});
 
 @Controller()
 @Tag('services')
@@ -153,6 +160,7 @@ export class ServicesController {
     summary: 'Deletes a service that has no backends, and releases its addresses.',
     role: 'operator',
     params: serviceParams,
+    query: deleteQuery,
     returns: 'Revision of the deletion.',
     reply: z.object({ revision: revisionSchema }),
     example: { revision: 22 },
@@ -164,7 +172,10 @@ export class ServicesController {
       'unknown_outcome',
     ],
   })
-  withdrawService({ params, precondition }: Params<typeof serviceParams>, { ask }: RouteContext) {
-    return ask(withdrawServiceContract, { ...params, ...precondition });
+  withdrawService(
+    { params, query, precondition }: Params<typeof serviceParams> & Query<typeof deleteQuery>,
+    { ask }: RouteContext,
+  ) {
+    return ask(withdrawServiceContract, { ...params, ...query, ...precondition });
   }
 }

@@ -10,8 +10,16 @@ export {
   type Transaction,
   type Versioned,
 } from './records';
-export { defaultPools, type SubnetPools, type SubnetSpec } from './subnet-plan';
 export {
+  defaultPools,
+  planSubnets,
+  type BlockedPrefix,
+  type SubnetPools,
+  type SubnetSpec,
+  type TakenSubnet,
+} from './subnet-plan';
+export {
+  firstVni,
   planNetwork,
   planNetworkDeletion,
   planSubnetAddition,

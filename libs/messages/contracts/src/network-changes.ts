@@ -56,7 +56,12 @@ export const updateNetworkContract = defineContract({
   verb: 'update-network',
   description:
     'Changes a network. Answers when every live host of it has programmed the change, or after `waitMs` with the hosts that have not.',
-  request: z.strictObject({ ...change, waitMs }),
+  request: z.strictObject({
+    ...change,
+    waitMs,
+    /** A route may lead to a name or a floating address that no endpoint has yet. */
+    allowAbsent: z.boolean().optional(),
+  }),
   reply: networkViewSchema.extend(programmed),
   idempotent: false,
   timeoutMs: 15_000,

@@ -86,7 +86,9 @@ const newOptionsSchema = z.strictObject({
   prefersLocal,
   check: check.unwrap().strict().optional(),
   resetsOnFailure,
-  hasAddress,
+  hasAddress: hasAddress.nullable().meta({
+    description: 'With `services: auto`, the default is true. Null leaves it to the backends.',
+  }),
 });
 
 /** Absent fields stay as they are, and null removes one. */
@@ -154,6 +156,8 @@ export const withdrawServiceContract = defineContract({
     ...one,
     /** Revisions of the declaration. */
     ifRevisions: ifRevisionsSchema,
+    /** A service with backends loses only its declaration, and is then implied by them. */
+    keepBackends: z.boolean().optional(),
   }),
   reply: z.object({ revision: revisionSchema }),
   idempotent: false,

@@ -48,6 +48,8 @@ export interface ClientOptions {
   readonly attempts?: number | undefined;
   /** Default: `fetch`. */
   readonly send?: SendHttp;
+  /** Sent with each request. */
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export interface ListedItems<Items> {
@@ -61,6 +63,11 @@ export class GatewayClient {
 
   constructor(options: ClientOptions) {
     this.#options = options;
+  }
+
+  /** Returns a client whose request fails unless the resource still has this revision. */
+  unlessChanged(revision: number): GatewayClient {
+    return new GatewayClient({ ...this.#options, headers: { 'if-match': `"${revision}"` } });
   }
 
   get<Route extends keyof GetReplies>(
@@ -226,6 +233,7 @@ export class GatewayClient {
         headers: {
           // Otherwise some routes would answer with a stream.
           accept: 'application/json',
+          ...this.#options.headers,
           ...headers,
           ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
           ...(body === undefined

@@ -11,7 +11,7 @@ import {
 } from '@skein/contracts';
 import { formatAddress, parseAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { floatingAddressesOf, routePrefixOf, usedAddressesOf } from '@skein/share';
+import { floatingAddressesOf, routePrefixOf, routeViaOf, usedAddressesOf } from '@skein/share';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds, Programmed } from '../feeds/feeds';
 import type { Enforcement } from '../policy/enforcement';
@@ -40,12 +40,14 @@ export class NetworkUpdates {
   constructor(private readonly options: NetworkUpdatesOptions) {}
 
   async update(
-    { waitMs, ...request }: ParsedRequestOf<typeof updateNetworkContract>,
+    { waitMs, allowAbsent, ...request }: ParsedRequestOf<typeof updateNetworkContract>,
     context: RequestContext,
   ): Promise<Updated> {
     const { view, feeds, enforcement, stages } = this.options;
     const { routes, encrypted } = request.change;
-    if (routes !== undefined) {
+    if (routes !== undefined && allowAbsent) {
+      request.change = { ...request.change, routes: asGiven(routes) };
+    } else if (routes !== undefined) {
       const found = await view.findNetwork(request.network, context.deadline);
       request.change = { ...request.change, routes: await this.#checked(found, routes, context) };
     }
@@ -142,4 +144,10 @@ export class NetworkUpdates {
       throw thrown;
     }
   }
+}
+
+/** Such a route takes effect when an endpoint gets the name or the floating address. */
+function asGiven(routes: Routes): Routes {
+  const entries = Object.entries(routes).map(([text, via]) => [text, via && routeViaOf(text, via)]);
+  return Object.fromEntries(entries) as Routes;
 }

@@ -12,7 +12,9 @@ import { byRuleName, domainsOf, effectOf, newRuleName, parseRule, parseRules } f
 import { policyLimits, type GivenRule, type PolicyRule } from '@skein/share';
 import { domainNumber } from '@skein/dataplane';
 
-type Request = Pick<ParsedRequestOf<typeof changePolicyContract>, 'allow' | 'delete' | 'rules'>;
+type Request = Pick<ParsedRequestOf<typeof changePolicyContract>, 'allow' | 'delete'> & {
+  readonly rules?: readonly GivenRule[] | undefined;
+};
 type Network = Pick<NetworkRecord, 'name' | 'subnets'>;
 
 export interface PlannedRules {

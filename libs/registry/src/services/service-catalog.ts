@@ -18,7 +18,7 @@ import {
   type withdrawServiceContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import { canonicalJson } from '@skein/share';
+import { canonicalJson, type ServiceOptions } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { Outdated, withAttempts } from '../attempts';
@@ -81,7 +81,7 @@ export class ServiceCatalog {
     const network = await this.#options.view.findNetwork(reference, context.deadline);
     const created = { ...this.#cause(context), ...(command === undefined ? {} : { command }) };
     const asked = network.services === 'auto' && { hasAddress: true };
-    const options = { ...asked, ...wanted.options };
+    const options = patched<ServiceOptions>({ ...asked }, wanted.options);
     return this.#write(network, { ...wanted, options, networkId: network.id, created }, context);
   }
 
@@ -126,6 +126,7 @@ export class ServiceCatalog {
     const { name, record, published } = service;
     if (record !== undefined) demandRevision(record.revision, request.ifRevisions);
     const backends = service.describe().backends.map(({ endpoint }) => endpoint.name);
+    if (backends.length > 0 && request.keepBackends) return this.#undeclare(service, context);
     if (backends.length > 0) throw inUse(name, backends);
     const clearPorts = () => ports.clear(network.id, name, context);
     if (record === undefined) return { revision: await clearPorts() };
@@ -144,6 +145,21 @@ export class ServiceCatalog {
     );
     await view.reached(revision, catchUpMs);
     return { revision: published === undefined ? revision : await clearPorts() };
+  }
+
+  /** The service keeps its ports, and its addresses if its backends alone would have got them. */
+  async #undeclare(
+    { networkId, name, record }: KnownService,
+    context: RequestContext,
+  ): Promise<{ revision: number }> {
+    const { view, send } = this.#options;
+    if (record === undefined || record.isImplied) return { revision: view.revision };
+    const cause = this.#cause(context);
+    const implied = { networkId, name, labels: {}, isImplied: true, created: cause } as const;
+    const command = { record: implied, ifRevision: record.revision, cause };
+    const { revision } = await send(networkId, { kind: 'declareService', ...command }, context);
+    await view.reached(revision, catchUpMs);
+    return { revision };
   }
 
   async #write(

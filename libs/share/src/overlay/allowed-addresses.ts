@@ -10,6 +10,7 @@ import {
   containsCidr,
   familyBits,
   formatAddress,
+  parseAddress,
   parsePrefixedAddress,
   type Cidr,
 } from '@skein/ip';
@@ -90,6 +91,16 @@ export function allowedByLabel(
 
 export function routePrefixOf(text: string): string {
   return cidrText(parsePrefix(plainValue(text), 'routes'));
+}
+
+/** Returns the stored form of the name or the floating address through which a route leads. */
+export function routeViaOf(prefix: string, text: string): string {
+  const via = plainValue(text).toLowerCase();
+  const parsed = parseAddress(via);
+  if (parsed.ok && via.includes(':') === prefix.includes(':')) return formatAddress(parsed.value);
+  if (!parsed.ok && /^[\w.-]{1,253}$/.test(via)) return via;
+  const message = `The route to ${prefix} needs the name of an endpoint, or a floating address of its family`;
+  throw new SkeinError('invalid_request', message, { field: 'routes' });
 }
 
 export function demandRoutable(network: Network, text: string): void {
