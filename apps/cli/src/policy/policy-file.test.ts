@@ -76,7 +76,7 @@ describe('a file of rules', () => {
     [`${start}    to: *db\n`, 'line 3: The anchor &db is not defined'],
     [`${start}    to: db\n    ports:\n    - 80\n      - 443\n`, 'line 5: The value continues'],
     [`${start}    to: db\n    ports: [tcp, 5432]\n`, 'line 4: Invalid port'],
-    [`${start}    to: db\n    ports: ! 22\n`, 'line 4: Rules have no tags and no negation'],
+    [`${start}    to: db\n    ports: ! 22\n`, 'line 4: The file has no tags and no negation'],
     [`${start}    to: {labels: {tier: ''}}\n`, 'line 3: A value is missing'],
     [`${start}    <<: {to: db}\n    <<: {to: any}\n`, 'line 4: `<<` is given twice'],
     [`${start}    <<: [{to: db}, ports]\n`, 'line 3: `<<` merges only maps'],
