@@ -1,4 +1,5 @@
-# Installs Skein on the hosts of the group `skein`, and makes them one cluster. Run it again to add hosts; it changes nothing on the others.
+# Installs Skein on the hosts of the group `skein`, makes them one cluster, and applies files/skein.yaml.
+# Run it again to add hosts or to apply changes; it changes nothing else.
 #
 #   ansible-playbook -i inventory.ini skein.yml -e skein_url=DOWNLOAD_URL
 - name: Set up a Skein cluster
@@ -50,3 +51,12 @@
           ansible.builtin.command:
             cmd: skein join -
             stdin: '{{ (token.stdout | from_json).clusterToken }}'
+
+    # Without --yes, this fails instead of ending a protection or deleting something.
+    - name: Apply the configuration
+      when: inventory_hostname == first_host
+      ansible.builtin.command:
+        cmd: skein apply -f - --json
+        stdin: "{{ lookup('ansible.builtin.file', 'skein.yaml') }}"
+      register: applied
+      changed_when: applied.rc == 0 and (applied.stdout | from_json).changed

@@ -6,6 +6,7 @@ import { registerAuthorityCommands } from './authority/commands';
 import { registerClusterCommands } from './cluster/commands';
 import { registerCniCommands } from './cni/commands';
 import { registerCompletionCommands } from './completion/commands';
+import { registerConfigurationCommands } from './configuration/commands';
 import { registerContextCommands } from './context/commands';
 import { registerDemoCommands } from './demo/commands';
 import { registerDiscoveryCommands } from './discovery/commands';
@@ -55,6 +56,7 @@ const groups = [
   registerAuthorityCommands,
   registerTopCommands,
   registerDoctorCommands,
+  registerConfigurationCommands,
   registerDemoCommands,
   registerLocalCommands,
   registerLabCommands,

@@ -16,7 +16,7 @@ async function setPolicy(operator: Operator, policy: string): Promise<void> {
 }
 
 /** Tells whether the database answers nginx. */
-async function reachesDatabase(operator: Operator): Promise<boolean> {
+export async function reachesDatabase(operator: Operator): Promise<boolean> {
   const address = await operator.addressOf('h3', databaseOf(operator), networks.front);
   const ping = `docker exec ${operator.containerOf('nginx')} timeout 5 redis-cli -h ${address} ping`;
   return (await operator.hosts.try('h1', ping)).stdout.trim() === 'PONG';

@@ -8,6 +8,7 @@ import { busy } from './busy-step';
 import { secondsSince } from './checks';
 import { bearableRate, Client, rates, type Requests } from './client';
 import { clusterTest } from './cluster-test-step';
+import { configuration } from './configuration-step';
 import { doctor } from './doctor/step';
 import { domains } from './domains/step';
 import { engine } from './engine-step';
@@ -63,6 +64,7 @@ const steps = [
   changeLayout,
   besideSwarm,
   policy,
+  configuration,
   loadBalancer,
   redeploy,
   downAndUp,

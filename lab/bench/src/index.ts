@@ -6,6 +6,7 @@ export { benchAll, type AllReport } from './all/bench-all';
 export { goalGroups, type GoalRow } from './all/goals';
 export type { BenchRun } from './bench-run';
 export type { BenchReport } from './bench-store';
+export { benchConfiguration } from './configuration/bench-configuration';
 export { benchDataplane, dataplaneGroups, type DataplaneReport } from './dataplane/bench-dataplane';
 export {
   allDockerGroups,

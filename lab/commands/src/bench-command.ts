@@ -66,6 +66,8 @@ export async function bench(
       return (await import('./bench-keys')).benchKeysCommand(settings);
     case 'kills':
       return (await import('./bench-kills')).benchKillsCommand(settings);
+    case 'configuration':
+      return (await import('./bench-configuration')).benchConfigurationCommand(settings);
     default:
       return (await import('./bench-stack')).benchStack(
         what === 'resync' ? what : 'addresses',

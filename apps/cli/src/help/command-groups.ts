@@ -15,6 +15,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
     'help',
   ],
   'Set up and manage a cluster:': ['init', 'join', 'leave', 'host', 'cluster', 'token', 'context'],
+  'Keep the configuration in a file:': ['export', 'diff', 'apply'],
   'Look into a problem:': ['explain', 'flows', 'address', 'events', 'nats'],
   'Try Skein on this machine:': ['demo', 'up', 'down', 'container', 'exec'],
   'Connect runtimes and tools:': ['docker', 'cni', 'discovery', 'attach', 'detach', 'completion'],

@@ -30,6 +30,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         'docker',
         'runtimes',
         'kills',
+        'configuration',
       ]),
     )
     .description('measure the store or a whole cluster, optionally with a peer for comparison')
@@ -94,7 +95,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         '\n  skein bench addresses --quick\n  skein bench addresses --store etcd --only attaches\n  skein bench addresses --only attaches --profile profiles' +
         '\n  skein bench resync\n  skein bench scale --endpoints 1000,10000\n  skein bench membership --vs serf\n  skein bench dataplane --vs swarm' +
         '\n  skein bench docker --vs swarm\n  skein bench docker --vs swarm --engine docker-28\n  skein bench rest --vs swarm\n  skein bench runtimes\n  skein bench services' +
-        '\n  skein bench kills --only registry,ipam',
+        '\n  skein bench kills --only registry,ipam\n  skein bench configuration',
     )
     .action(async (what: string, options: BenchFlags) => {
       const { bench } = await (await loadLab('bench')).bench();

@@ -4,7 +4,7 @@ import { maxSpares, parseSpares, parseVariableNames, type HostOptions } from '@s
 import { InvalidArgumentError } from 'commander';
 import type { SkeinCommand } from '../framework/skein-command';
 
-interface NetworkOption {
+export interface NetworkOption {
   /** The option's name, in the spelling of a flag. */
   readonly flag: string;
   readonly help: string;
@@ -19,14 +19,21 @@ interface NetworkOption {
   };
   /** How it is shown when it is off, and when it is on. Default: no and yes. */
   readonly shown?: readonly [string, string];
+  /** What turning it on does (P13). Of `values`, each protects more than the one before it. */
+  readonly effect?: 'protects' | 'opens';
 }
 
-const networkOptions: Record<keyof HostOptions, NetworkOption> = {
-  encrypted: { flag: 'encrypted', help: 'encrypt traffic between hosts with WireGuard' },
+export const networkOptions: Record<keyof HostOptions, NetworkOption> = {
+  encrypted: {
+    flag: 'encrypted',
+    help: 'encrypt traffic between hosts with WireGuard',
+    effect: 'protects',
+  },
   multicast: {
     flag: 'multicast',
     help: 'forward broadcast and multicast between hosts',
     shown: ['within a host only', 'between hosts'],
+    effect: 'opens',
   },
   onHostLoss: {
     flag: 'on-host-loss',
@@ -38,23 +45,38 @@ const networkOptions: Record<keyof HostOptions, NetworkOption> = {
     help: 'resolve the name of a service to its backends, to a virtual address, or to a virtual address once it has several backends',
     values: ['dns', 'vip', 'auto'],
   },
-  outbound: { flag: 'outbound', help: 'let containers reach the outside through their host' },
-  hostAccess: { flag: 'host-access', help: 'let programs on its hosts reach its containers' },
+  outbound: {
+    flag: 'outbound',
+    help: 'let containers reach the outside through their host',
+    effect: 'opens',
+  },
+  hostAccess: {
+    flag: 'host-access',
+    help: 'let programs on its hosts reach its containers',
+    effect: 'opens',
+  },
   allowsAddressLabels: {
     flag: 'allows-address-labels',
     help: 'let containers ask for further addresses with the label skein.allow-address',
+    effect: 'opens',
   },
   policy: {
     flag: 'policy',
     help: 'accept, count or refuse the connections that no rule allows',
     values: ['allow', 'audit', 'deny'],
+    effect: 'protects',
   },
   confined: {
     flag: 'confined',
     help: "give Docker's containers with -p the address, default route and policy of this network; a change to --policy audit or deny turns it on",
+    effect: 'protects',
   },
   flows: { flag: 'flows', help: 'count who connects to whom' },
-  discovery: { flag: 'discovery', help: 'show its containers to proxies such as Traefik' },
+  discovery: {
+    flag: 'discovery',
+    help: 'show its containers to proxies such as Traefik',
+    effect: 'opens',
+  },
   discoveryEnv: {
     flag: 'discovery-env',
     help: "environment variables that proxies may see, separated by commas; '' for none",
@@ -63,6 +85,7 @@ const networkOptions: Record<keyof HostOptions, NetworkOption> = {
       expected: 'names separated by commas, such as VIRTUAL_HOST',
       parse: parseVariableNames,
     },
+    effect: 'opens',
   },
   spares: {
     flag: 'spares',
@@ -86,7 +109,7 @@ export function mtuOrAuto(text: string): number | 'auto' {
   throw new InvalidArgumentError('Expected a number of bytes, or auto.');
 }
 
-function refuse(expected: string): never {
+export function refuse(expected: string): never {
   throw new InvalidArgumentError(`Expected ${expected}.`);
 }
 

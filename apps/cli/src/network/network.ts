@@ -29,7 +29,7 @@ export interface CreateOptions extends HostOptions {
 }
 
 /** The gateway's limit for `--wait`. It is checked here too, because the gateway gets the value only after the network is created. */
-const maxWaitMs = 30_000;
+export const maxWaitMs = 30_000;
 
 export async function create(session: Session, name: string, options: CreateOptions) {
   const { api, out } = session;
@@ -61,7 +61,7 @@ export async function create(session: Session, name: string, options: CreateOpti
 }
 
 /** Never rejects, since the network exists. */
-async function awaitRuntimes(
+export async function awaitRuntimes(
   { api, out }: Session,
   network: string,
   wait?: number,
@@ -85,7 +85,7 @@ interface UpdateOptions extends HostOptions {
 }
 
 /** How long to wait for all stages of turning encryption on or off. It is long enough for a second attempt of a handshake. */
-const stagesWaitMs = 10_000;
+export const stagesWaitMs = 10_000;
 
 export async function update(session: Session, network: string, options: UpdateOptions) {
   const { wait = options.encrypted === undefined ? undefined : stagesWaitMs, ...given } = options;
@@ -97,18 +97,21 @@ export async function update(session: Session, network: string, options: UpdateO
   const labels = labelChanges({ label, removeLabel });
   const body = { ...rest, mtu: mtu === 'auto' ? null : mtu, labels };
   const made = await change(session, network, body, wait);
-  if (options.encrypted !== undefined && made.encryptionStage !== undefined && wait !== 0) {
-    const hosts = made.behind.length > 0 ? hostsText(made, made.behind) : 'its hosts';
-    const message = `Network ${made.name} is not ${made.encrypted ? 'encrypted' : 'clear'} yet: the stage ${made.encryptionStage} waits for ${hosts}`;
-    const hint = `The cluster keeps trying, and traffic goes on. Repeat the command to wait. ${downHostAdvice}`;
-    throw new SkeinError('deadline_exceeded', message, { facts: { hint, hosts: made.behind } });
-  }
+  if (options.encrypted !== undefined && wait !== 0) demandStagesPassed(made);
   session.out.show(made, () => describe(made, made.behind));
   if (made.behind.length > 0 && wait !== 0) session.out.note(downHostAdvice);
   if ((options.policy ?? options.confined) !== undefined) await warnOfPolicy(session, made);
 }
 
-async function warnOfPolicy({ api, out }: Session, network: NetworkView): Promise<void> {
+export function demandStagesPassed(made: NetworkView & { readonly behind: string[] }): void {
+  if (made.encryptionStage === undefined) return;
+  const hosts = made.behind.length > 0 ? hostsText(made, made.behind) : 'its hosts';
+  const message = `Network ${made.name} is not ${made.encrypted ? 'encrypted' : 'clear'} yet: the stage ${made.encryptionStage} waits for ${hosts}`;
+  const hint = `The cluster keeps trying, and traffic goes on. Repeat the command to wait. ${downHostAdvice}`;
+  throw new SkeinError('deadline_exceeded', message, { facts: { hint, hosts: made.behind } });
+}
+
+export async function warnOfPolicy({ api, out }: Session, network: NetworkView): Promise<void> {
   const { name, policy, confined, outbound, internal } = network;
   if (confined && !outbound && !internal) {
     warn(

@@ -4,13 +4,18 @@ import type { ServiceView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { portsText, reasonText } from '@skein/gateway-client';
-import { formatServiceCheck, parseServiceCheck, shownNameOf } from '@skein/share';
+import {
+  formatServiceCheck,
+  parseServiceCheck,
+  shownNameOf,
+  type ServiceOptions,
+} from '@skein/share';
 import { labelChanges } from '../framework/command-options';
 import { demandConsent, type Session } from '../framework/session';
 import { warningLines } from './service-ports';
 import { labelsText } from '../output/texts';
 
-interface ServiceFlags {
+export interface ServiceFlags {
   readonly affinity?: 'client' | 'none';
   readonly preferLocal?: boolean;
   readonly check?: string;
@@ -99,7 +104,7 @@ export async function withdraw(
 }
 
 /** An option that is null is turned off. */
-function optionsOf({ affinity, preferLocal, check, resetOnFailure, address }: ServiceFlags) {
+export function optionsOf({ affinity, preferLocal, check, resetOnFailure, address }: ServiceFlags) {
   const isUnchecked = check?.trim().toLowerCase() === 'none';
   return {
     affinity: affinity === 'none' ? null : affinity,
@@ -107,6 +112,18 @@ function optionsOf({ affinity, preferLocal, check, resetOnFailure, address }: Se
     resetsOnFailure: resetOnFailure,
     hasAddress: address,
     check: isUnchecked ? null : check === undefined ? undefined : parseServiceCheck(check),
+  };
+}
+
+/** The reverse of `optionsOf`. */
+export function flagsOf(options: ServiceOptions = {}) {
+  const { affinity, prefersLocal, check, resetsOnFailure, hasAddress } = options;
+  return {
+    affinity,
+    preferLocal: prefersLocal,
+    check: check && formatServiceCheck(check),
+    resetOnFailure: resetsOnFailure,
+    address: hasAddress,
   };
 }
 

@@ -38,6 +38,7 @@ export const examplesPart: Part = {
         const play = `cd /root/ansible; LC_ALL=C.UTF-8 ansible-playbook -i inventory.ini skein.yml -e skein_url=${downloadUrl}`;
         await hosts.on('h1', play);
         await hosts.on('h1', 'grep -q ^skein-recovery- /root/ansible/recovery-key');
+        await hosts.on('h1', 'skein diff -f /root/ansible/files/skein.yaml');
         const again = await hosts.on('h1', play);
         demand(
           again.match(/changed=0 /g)?.length === 2,

@@ -1,0 +1,258 @@
+// export, diff and apply with the gateway's controllers, the registry and ipam in one process.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { networkSpecSchema, SkeinError } from '@skein/contracts';
+import fc from 'fast-check';
+import { context } from '../../../../libs/registry/test/world';
+import { ClusterInProcess } from '../../test/cluster-in-process';
+import { configurations, openPaths } from '../../test/random-configuration';
+import { apply, diff } from './apply';
+import { exportFile } from './export';
+
+const folder = mkdtempSync(join(tmpdir(), 'skein-configuration-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+let cluster: ClusterInProcess;
+beforeEach(async () => void (cluster = await ClusterInProcess.open()));
+afterEach(() => cluster.close());
+
+function saved(content: string | object): string {
+  const file = join(folder, 'skein.yaml');
+  writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content));
+  return file;
+}
+
+async function applied(content: string | object, options: object = { yes: true }) {
+  const session = cluster.session();
+  await apply(session, { file: saved(content), ...options });
+  return session.out.text;
+}
+
+async function differences(content: string | object, prune = false) {
+  const session = cluster.session('viewer');
+  await diff(session, { file: saved(content), prune });
+  const code = process.exitCode ?? 0;
+  process.exitCode = undefined;
+  return { code, text: session.out.text };
+}
+
+async function exported(): Promise<string> {
+  const session = cluster.session('viewer');
+  await exportFile(session, {});
+  return session.out.text;
+}
+
+async function startAnew(): Promise<void> {
+  await cluster.close();
+  cluster = await ClusterInProcess.open();
+}
+
+const everything = { yes: true, prune: true };
+const matching = { code: 0, text: 'nothing to change: the cluster matches the file\n' };
+const revision = async () => (await cluster.world.store.range({ key: '/' })).revision;
+
+describe('for pairs of random configurations', () => {
+  const settings = { seed: Number(process.env['SKEIN_SEED'] ?? 1), endOnFailure: true };
+  const numRuns = Number(process.env['SKEIN_RUNS'] ?? 8);
+
+  /** Applies a file, and fails each run at its second write. Returns what was open in between. */
+  async function applyStepByStep(file: string | object): Promise<Set<string>[]> {
+    const states: Set<string>[] = [];
+    for (let isDone = false; !isDone;) {
+      let writes = 0;
+      cluster.beforeWrite = () => {
+        if ((writes += 1) > 1) throw new SkeinError('unavailable', 'Cut off');
+      };
+      isDone = await applied(file, everything).then(
+        () => true,
+        (thrown: SkeinError) => {
+          expect(thrown.message).toMatch(/Cut off$/);
+          expect(thrown.facts['progress']).toMatch(/^1 of \d+ steps are done/);
+          return false;
+        },
+      );
+      states.push(openPaths(cluster.world));
+    }
+    cluster.beforeWrite = () => undefined;
+    return states;
+  }
+
+  it('apply reaches the second, also if it is stopped at each step, and opens nothing else', () =>
+    fc.assert(
+      fc.asyncProperty(configurations, configurations, async (first, second) => {
+        await startAnew();
+        await applied(first, everything);
+        const [before, start] = [openPaths(cluster.world), await exported()];
+        expect(await applied(second, everything)).not.toContain('not needed');
+        const [after, result] = [openPaths(cluster.world), await exported()];
+        expect(await differences(second, true)).toEqual(matching);
+        const written = await revision();
+        expect(await applied(second, everything)).toBe(matching.text);
+        expect(await revision()).toBe(written);
+
+        await startAnew();
+        await applied(start);
+        expect(await exported()).toBe(start);
+        for (const open of await applyStepByStep(second))
+          expect([...open].filter((path) => !before.has(path) && !after.has(path))).toEqual([]);
+        expect(await exported()).toBe(result);
+      }),
+      { ...settings, numRuns },
+    ));
+});
+
+const shop = `networks:
+  shop:
+    subnets: [10.1.0.0/24]
+    policy: deny
+    encrypted: true
+    labels: { hosts: 'trusted:zone' }
+    rules:
+      - { name: sql, from: web, to: db, ports: [5432] }
+    declared-services:
+      web: { check: 'tcp:80', publish: [{ port: 8080, hosts: role=edge }] }
+`;
+
+describe('a protection', () => {
+  beforeEach(async () => void (await applied(shop)));
+
+  it.each([
+    ['policy: deny', 'policy: audit'],
+    ['encrypted: true', 'encrypted: no'],
+    ['encrypted: true', 'outbound: yes'],
+    ["hosts: 'trusted:zone'", ''],
+    [', ports: [5432]', ''],
+    [', hosts: role=edge', ''],
+    [/ {6}web: .*/, '      {}'],
+    [/^[^]*/, 'networks: {}'],
+  ])('does not end unasked if %s becomes "%s"', async (line, replacement) => {
+    const written = await revision();
+    const file = shop.replace(line, replacement);
+    await expect(applied(file, { prune: true })).rejects.toThrow('add --yes');
+    expect(await revision()).toBe(written);
+    expect(await differences(file, true)).toEqual({
+      code: 4,
+      text: expect.stringContaining(' ! '),
+    });
+  });
+
+  it('stays if its line is missing, even with --yes', async () => {
+    expect(await applied('networks:\n  shop:\n')).toBe(matching.text);
+    await expect(applied('# nothing', everything)).rejects.toThrow('is empty');
+    await expect(applied('{}', everything)).rejects.toThrow('has no `networks`');
+  });
+
+  it('is added without a question', async () => {
+    const file = 'networks: { blog: { policy: deny, rules: [{ from: a, to: b }] } }';
+    expect(await applied(file, {})).toContain('✔ 2/2 network blog: set rules');
+  });
+});
+
+describe('apply', () => {
+  it.each([
+    ['networks: {shop: {subnets: 10.2.0.0/24}}', 'has the subnet 10.1.0.0/24, which cannot change'],
+    ['networks: {shop: {subnets: {subnet: 10.1.0.0/24, gateway: 10.1.0.9}}}', 'the gateway'],
+    ['networks: {shop: {internal: true}}', 'has `internal: false`, which cannot change'],
+    ['networks: {b: {subnets: 10.1.0.0/16}}', 'overlaps 10.1.0.0/24 of network shop'],
+    ['networks: {b: {declared-services: {a: {publish: 8080}}}}', 'Port 8080:8080/tcp is taken'],
+    ['networks: {b: {internal: true, outbound: true}}', 'both internal and outbound'],
+    ['networks: {shop: {rules: [{from: a, to: 10.1.0.7}]}}', 'is inside network shop'],
+    ['networks: {shop: {rules: [{from: a, to: b, ports: http}]}}', "Invalid port 'http'"],
+    ['networks: {shop: {routes: {0.0.0.0/0: vpn}}}', 'a default route of their own'],
+    ['networks: {10: {}}', "'10' is a number"],
+    ['hosts: {h9: {labels: {}}}', "Host 'h9' not found"],
+  ])('refuses %s before its first change', async (line, reason) => {
+    await applied(shop);
+    const written = await revision();
+    const failed = applied(`defaults: {flows: true}\n${line}`);
+    await expect(failed).rejects.toThrow(reason);
+    await expect(failed).rejects.toThrow(', line 2: ');
+    expect(await revision()).toBe(written);
+  });
+
+  it.each([
+    ['before an earlier step', 1],
+    ['between its read and its write', 2],
+  ])('does not overwrite a rule that is added %s', async (_when, write) => {
+    await applied(shop);
+    let writes = 0;
+    cluster.beforeWrite = async () => {
+      if ((writes += 1) !== write) return;
+      const allow = { name: 'foreign', from: 'a', to: 'b' };
+      await cluster.world.domain.policies.change({ network: 'shop', allow, waitMs: 0 }, context());
+    };
+    const failed = applied('networks: {shop: {flows: true, rules: []}}');
+    await expect(failed).rejects.toThrow('Somebody has changed the network shop since the plan');
+    expect(await exported()).toContain('name: foreign');
+  });
+
+  it('adds subnets, and gives the pools only what the file does not name', async () => {
+    await applied(`networks:
+      pooled: {ipv4: true, ipv6: true}
+      copy: {subnets: 10.0.0.0/24, allow-overlap: true}
+      own: {vni: 7, subnets: {subnet: 10.0.0.0/24, gateway: 10.0.0.9, reserve: {nas: 10.0.0.5}}}`);
+    await applied('networks: {own: {subnets: [10.0.0.0/24, 10.7.0.0/24]}}');
+    const text = await exported();
+    expect(text).toMatch(/gateway: "10.0.0.9"[^]*- 10.7.0.0\/24[^]*vni: 7[^]*\[10.0.1.0\/24, fd53/);
+    await startAnew();
+    await applied(text);
+    expect(await exported()).toBe(text);
+  });
+});
+
+describe('a network of Compose', () => {
+  const labels = { 'skein.docker-network': 'shop_front' };
+  const spec = networkSpecSchema.parse({ name: 'shop-front', labels });
+  const file = 'networks: {shop_front: {policy: audit, labels: {}, declared-services: {}}}';
+  const composeUp = () => cluster.session().api.post('/v1/networks', spec);
+
+  it('is neither exported nor pruned until an operator changes it, and keeps its label', async () => {
+    await composeUp();
+    expect(await exported()).toContain('networks: {}\nleft out, since only Compose has set them');
+    expect(await differences('networks: {}', true)).toEqual(matching);
+    await applied(file, {});
+    expect(await exported()).toMatch(/shop-front:[^]*policy: audit[^]*labels: \{\}/);
+    expect(cluster.world.view.network('shop-front')?.labels).toEqual(labels);
+  });
+
+  it('can be named before its first up', async () => {
+    await applied(file, {});
+    const { declaredNetworks } = cluster.world.domain;
+    const { network } = await declaredNetworks.declare({ host: 'h1', network: spec }, context());
+    expect(network.policy).toBe('audit');
+  });
+
+  it('keeps its containers and the settings of their labels', async () => {
+    const { id } = await composeUp();
+    const { world } = cluster;
+    const labels = { 'skein.publish': '80', 'skein.service.affinity': 'client' };
+    await world.attach(id, 'h1', { name: 'web-1', service: 'web', labels });
+    await world.domain.portLabels.settle();
+    await applied('networks: {shop-front: {declared-services: {web: {address: on, publish: 81}}}}');
+    expect(await exported()).toMatch(/web:\n +address: true\n +publish: \[81:81\/tcp\]\n$/);
+    await applied(file);
+    expect(await exported()).toContain('declared-services: {}');
+    expect(await applied('networks: {}', everything)).toContain('Not pruned');
+    const web = await world.domain.services.get({ network: id, service: 'web' }, context());
+    expect(web).toMatchObject({ live: 1, publishing: { ports: [{ port: 80, fromLabel: true }] } });
+    expect(web.declared).toBeUndefined();
+  });
+
+  it('has its refused flows listed before its rules change, but not for a viewer', async () => {
+    const { id } = await composeUp();
+    await applied(file);
+    await cluster.world.attach(id, 'h1', { name: 'web-1', service: 'web' });
+    const peers = { from: { kind: 'host', name: 'host' }, to: { kind: 'service', name: 'web' } };
+    const flow = { ...peers, protocol: 'tcp', port: 22, verdict: 'allowed', count: 1 };
+    const flows = [{ ...flow, firstAt: 1, lastAt: 1 }];
+    cluster.world.askAgent = (async () => ({ flows, since: 1, missed: 0 })) as never;
+    const stricter = 'networks: {shop-front: {rules: [{from: host, to: web, ports: 80}]}}';
+    expect((await differences(stricter)).text).toContain(
+      "Only an operator's token lists the flows",
+    );
+    expect(await applied(stricter)).toMatch(/not allowed by its rules:\n.*\nhost +web +22\/tcp/);
+  });
+});

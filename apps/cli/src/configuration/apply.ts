@@ -1,0 +1,171 @@
+// skein diff and skein apply.
+
+import { counted } from '@skein/cli-output';
+import { exitCodes, SkeinError, type FlowList } from '@skein/contracts';
+import { stderr } from '@skein/machine';
+import { ruleText } from '@skein/share';
+import { untilInterrupt } from '../framework/interrupt';
+import { invalidField, invalidOption } from '../framework/invalid-field';
+import { canAsk, demandConsent, type Session } from '../framework/session';
+import { awaitRuntimes, maxWaitMs, stagesWaitMs } from '../network/network';
+import { Steps } from '../output/steps';
+import { listed } from '../output/texts';
+import { coverageNotes, flowTable } from '../policy/flows';
+import { readCluster } from './cluster-state';
+import { readConfiguration } from './file-format';
+import { planCluster } from './plan';
+import { checkPlan } from './plan-checks';
+import { planText, stepJson, titleOf } from './plan-text';
+import { runStep, type Run } from './run-step';
+import { errorIn, isMarked } from './step';
+
+interface DiffOptions {
+  readonly file: string;
+  readonly prune?: boolean;
+}
+
+interface ApplyOptions extends DiffOptions {
+  readonly yes?: boolean;
+  readonly wait?: number;
+}
+
+type Plan = Awaited<ReturnType<typeof makePlan>>;
+
+export async function diff(session: Session, options: DiffOptions) {
+  const plan = await makePlan(session, options);
+  session.out.show(jsonOf(plan), () => textOf(session, plan));
+  if (plan.steps.length > 0) process.exitCode = exitCodes.conflict;
+}
+
+export async function apply(session: Session, options: ApplyOptions) {
+  const { out } = session;
+  const { yes, wait = stagesWaitMs } = options;
+  if (wait > maxWaitMs) throw invalidField('wait', `expected at most ${maxWaitMs}`);
+  const plan = await makePlan(session, options);
+  const { steps, progress } = plan;
+  if (steps.length === 0) return out.show(jsonOf(plan, 0), () => textOf(session, plan));
+  const marked = steps.filter(({ changes }) => changes.some(isMarked)).length;
+  if (!out.json) out.line(textOf(session, plan));
+  else if (marked > 0 && !yes && canAsk()) stderr.line(textOf(session, plan));
+  const question = `${counted(marked, 'step')} would end a protection or delete something. Apply?`;
+  if (marked > 0 && !(await demandConsent(question, yes))) return;
+
+  const run: Run = { ...session, ...plan, wait, warn: (text) => progress.warn(text) };
+  const interrupt = untilInterrupt();
+  let done = 0;
+  try {
+    for (const step of steps) {
+      if (interrupt.aborted) throw new SkeinError('unavailable', 'Interrupted');
+      const title = `${done + 1}/${steps.length} ${titleOf(step)}`;
+      const running = runStep(run, step).catch((thrown: unknown) =>
+        plan.located(errorIn(step, thrown)),
+      );
+      await progress.run(title, running, (isSent) => (isSent ? title : `${title}: not needed`));
+      done += 1;
+    }
+    await checkResult(run, options);
+  } catch (thrown) {
+    if (out.json) out.line(JSON.stringify(jsonOf(plan, done), null, 2));
+    throw stopped(thrown, done, steps.length);
+  }
+  out.show(jsonOf(plan, done), () => 'the cluster matches the file');
+}
+
+async function makePlan(session: Session, { file, prune }: DiffOptions) {
+  const { api, out } = session;
+  const { wanted, located } = readConfiguration(file);
+  if (prune && wanted.networks === undefined)
+    throw invalidOption('prune', 'The file has no `networks`; to delete all, write `networks: {}`');
+  const cluster = await readCluster(api);
+  const excluded = (await api.list('/v1/exclusions', 'exclusions')).map(({ cidr }) => cidr);
+  const progress = new Steps(out);
+  const kept = [...cluster.networks].filter(
+    ([name, network]) =>
+      prune && network.hasContainers && !network.isOnlyOfCompose && !wanted.networks?.has(name),
+  );
+  if (kept.length > 0)
+    progress.warn(`Not pruned, since they have containers: ${listed(kept.map(([name]) => name))}`);
+  try {
+    const steps = planCluster(wanted, cluster, prune);
+    checkPlan(wanted, cluster, steps, excluded);
+    const plan = { wanted, cluster, steps, progress, located };
+    return { ...plan, refused: await refusedFlows(session, plan) };
+  } catch (thrown) {
+    return located(thrown);
+  }
+}
+
+/** Returns, by network, the recent flows that its new rules or its new `deny` would not allow. */
+async function refusedFlows(
+  { api }: Session,
+  {
+    wanted,
+    cluster,
+    steps,
+    progress,
+  }: Pick<Run, 'wanted' | 'cluster' | 'steps'> & { progress: Steps },
+): Promise<Map<string, FlowList>> {
+  const refused = new Map<string, FlowList>();
+  for (const step of steps) {
+    const { name: network, action } = step;
+    const has = cluster.networks.get(network);
+    const isDenying = action.kind === 'change' && action.change.policy === 'deny';
+    const isOfRules = isDenying || action.kind === 'set rules';
+    if (!isOfRules || !has?.hasContainers || refused.has(network)) continue;
+    const body = { rules: wanted.networks?.get(network)?.rules ?? has.rules.map(ruleText) };
+    try {
+      const tried = await api.post('/v1/networks/{network}/policy', body, {
+        network,
+        dryRun: true,
+      });
+      if (tried.refused === undefined) continue;
+      refused.set(network, tried.refused);
+      for (const note of coverageNotes(tried.refused, network)) progress.warn(note);
+    } catch (thrown) {
+      if (SkeinError.from(thrown).code !== 'forbidden') throw errorIn(step, thrown);
+      progress.warn("Only an operator's token lists the flows that the new rules would refuse");
+      break;
+    }
+  }
+  return refused;
+}
+
+/** Invariant (P11): `apply` reports success only after it has seen that the cluster matches. */
+async function checkResult(run: Run, { prune }: DiffOptions): Promise<void> {
+  const { api, wanted, steps, wait, warn } = run;
+  for (const { name } of steps.filter(({ action }) => action.kind === 'create')) {
+    for (const { host, reason } of await awaitRuntimes(run, name, wait))
+      warn(`${host} has not confirmed the network ${name}: ${reason}`);
+  }
+  const [left] = planCluster(wanted, await readCluster(api), prune);
+  if (left === undefined) return;
+  throw new SkeinError('precondition_failed', `The cluster differs again: ${titleOf(left)}`);
+}
+
+function stopped(thrown: unknown, done: number, total: number): SkeinError {
+  const { code, message, field, facts, cause } = SkeinError.from(thrown);
+  const progress = `${done} of ${total} steps are done, and the next \`skein apply\` plans the rest`;
+  return new SkeinError(code, message, { field, facts: { ...facts, progress }, cause });
+}
+
+function textOf({ out }: Session, { steps, refused }: Plan): string {
+  if (steps.length === 0) return 'nothing to change: the cluster matches the file';
+  const tables = [...refused].flatMap(([network, { flows, collected }]) => {
+    if (collected === 'none') return [];
+    if (flows.length === 0)
+      return `the rules of ${network} allow every connection that was seen lately`;
+    return `seen lately in ${network}, and not allowed by its rules:\n${flowTable(out, flows, '')}`;
+  });
+  return [planText(steps), ...tables].join('\n\n');
+}
+
+/** `done` is the number of finished steps. Without it, `changed` tells what would happen. */
+function jsonOf({ steps, refused, progress }: Plan, done?: number) {
+  return {
+    changed: (done ?? steps.length) > 0,
+    done,
+    steps: steps.map(stepJson),
+    refused: Object.fromEntries(refused),
+    warnings: progress.warnings,
+  };
+}

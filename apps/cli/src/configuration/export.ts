@@ -1,0 +1,61 @@
+// skein export: prints what operators have set. It writes every option that can change, since
+// `diff` compares only what a file has.
+
+import type { SubnetRecord } from '@skein/contracts';
+import { firstVni, planSubnets } from '@skein/ipam';
+import { ruleText } from '@skein/share';
+import type { Session } from '../framework/session';
+import { listed } from '../output/texts';
+import { readCluster, type ClusterState, type NetworkState } from './cluster-state';
+import { fileFormat, type Configuration, type NetworkSettings } from './file-format';
+import { yamlText } from './yaml-text';
+
+export async function exportFile({ api, out }: Session, { schema }: { schema?: boolean }) {
+  if (schema) {
+    const head = { $schema: 'http://json-schema.org/draft-07/schema#', title: 'skein.yaml' };
+    return out.line(JSON.stringify({ ...head, ...fileFormat.schema }, null, 2));
+  }
+  const cluster = await readCluster(api);
+  const data = fileFormat.write(configurationOf(cluster)) as object;
+  await out.showData(data, yamlText(data));
+  const leftOut = [...cluster.networks].filter(([, { isOnlyOfCompose }]) => isOnlyOfCompose);
+  if (leftOut.length === 0) return;
+  out.note(`left out, since only Compose has set them: ${listed(leftOut.map(([name]) => name))}`);
+}
+
+function configurationOf(cluster: ClusterState): Configuration {
+  const hosts = [...cluster.hosts].filter(([, { labels }]) => Object.keys(labels).length > 0);
+  const networks = [...cluster.networks].filter(([, { isOnlyOfCompose }]) => !isOnlyOfCompose);
+  return {
+    defaults: cluster.defaults.options,
+    backupSchedule: cluster.backupSchedule,
+    hosts: new Map(hosts),
+    networks: new Map(networks.map(([name, network]) => [name, settingsOf(network)])),
+  };
+}
+
+function settingsOf(network: NetworkState): NetworkSettings {
+  const { record, options, labels, routes, rules, services } = network;
+  const { subnets, allowOverlap, attachable, internal, vni } = record;
+  return {
+    subnets: subnets.map(withoutDefaults),
+    allowOverlap,
+    ...(!attachable && { attachable }),
+    ...(internal && { internal }),
+    // Skein chooses no lower one by itself.
+    ...(vni < firstVni && { vni }),
+    ...options,
+    labels,
+    routes,
+    rules: rules.map(ruleText),
+    declaredServices: services,
+  };
+}
+
+function withoutDefaults({ gateway, reserved, ...subnet }: SubnetRecord) {
+  const nothingUsed = { taken: [], blockedPrefixes: [] };
+  const usual = planSubnets([{ ...subnet, reserved }], nothingUsed, { network: '', field: String });
+  const isUsual = usual.ok && usual.reply[0]?.gateway === gateway;
+  const hasReserved = Object.keys(reserved).length > 0;
+  return { ...subnet, ...(!isUsual && { gateway }), ...(hasReserved && { reserved }) };
+}

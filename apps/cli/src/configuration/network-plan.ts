@@ -1,0 +1,177 @@
+// Plans the steps for one network. Pure.
+
+import { hostsLabel, type NetworkChange } from '@skein/contracts';
+import {
+  hasPolicy,
+  optionsOff,
+  parseRules,
+  ruleDifference,
+  ruleLine,
+  ruleText,
+} from '@skein/share';
+import type { PolicyRule } from '@skein/share';
+import type { NetworkContent, NetworkState } from './cluster-state';
+import type { NetworkSettings } from './file-format';
+import { planServices } from './service-plan';
+import { differences, optionChanges, patchOf, stepFor } from './step';
+import type { Change, Draft, Phase } from './step';
+
+/** The changes of a network's record are made in these requests. */
+type Group = 'closing' | 'encryption' | 'policy' | 'hosts' | 'opening' | 'last';
+
+/** The network has its policy and all its options from the start. */
+export function planCreation(name: string, wanted: NetworkSettings): Draft[] {
+  const { routes: _routes, rules: _rules, declaredServices: _services, ...atOnce } = wanted;
+  const { subnets = [], labels = {}, ...flags } = atOnce;
+  const { ipv4, ipv6, mtu, ...rest } = flags;
+  const families = (['ipv4', 'ipv6'] as const).filter((family) => ({ ipv4, ipv6 })[family]);
+  const spec = {
+    ...rest,
+    name,
+    labels,
+    ...(subnets.length > 0 && { subnets }),
+    ...(families.length > 0 && { families }),
+    ...(mtu !== 'auto' && { mtu }),
+  };
+  const changes: Change[] = [
+    { kind: 'network', name, to: '' },
+    ...subnets.map(({ cidr }) => ({ kind: 'subnet', name: cidr, to: '' }) as const),
+    ...differences('option', {}, flags),
+    ...differences('label', {}, labels),
+  ];
+  const created: NetworkContent = {
+    options: { ...optionsOff, mtu: 'auto', ...optionsIn(wanted) },
+    pending: [],
+    subnets,
+    labels,
+    routes: {},
+    rules: [],
+    services: new Map(),
+    declarations: new Map(),
+  };
+  // The rules of a new network end no protection.
+  const unmarked = (change: Change) =>
+    change.kind === 'rule' ? { ...change, opens: false } : change;
+  const others = planNetwork(created, wanted, () => false).map((step) => ({
+    ...step,
+    changes: step.changes.map(unmarked),
+  }));
+  const phase = subnets.length === 0 ? 'subnets from pools' : subnetPhase(wanted);
+  return [{ phase, changes, action: { kind: 'create', spec } }, ...others];
+}
+
+export function planDeletion(has: NetworkState): Draft[] {
+  if (has.hasContainers || has.isOnlyOfCompose) return [];
+  const changes: Change[] = [
+    { kind: 'network', name: has.record.name, from: '' },
+    ...ruleChanges(has, []),
+    ...planServices(has, new Map(), true).flatMap((step) => step.changes),
+  ];
+  return stepFor('close', changes, { kind: 'delete', revision: has.revision });
+}
+
+/** `admitsNewHosts` tells whether the label `hosts` must change before hosts get their labels. */
+export function planNetwork(
+  has: NetworkContent & Partial<Pick<NetworkState, 'record'>>,
+  wanted: NetworkSettings,
+  admitsNewHosts: () => boolean,
+): Draft[] {
+  const changes = recordChanges(has, wanted);
+  const isDecrypting = changes.some(({ name, opens }) => name === 'encrypted' && opens);
+  const inGroup = (group: Group) => changes.filter((each) => groupOf(each, isDecrypting) === group);
+  const update = (phase: Phase, group: Group, more: NetworkChange = {}) =>
+    stepFor(phase, inGroup(group), {
+      kind: 'change',
+      change: { ...bodyOf(inGroup(group)), ...more },
+    });
+
+  const rules = wanted.rules ? parseRules(wanted.rules, has.rules) : has.rules;
+  const setRules = stepFor('policy', ruleChanges(has, rules), {
+    kind: 'set rules',
+    rules: rules.map(ruleText),
+  });
+  // A new policy would turn `confined` on unless the request names it.
+  const confined = has.options.confined || wanted.confined !== false;
+  const setPolicy = update('policy', 'policy', hasPolicy(wanted) ? { confined } : {});
+  // Rules change while the policy is the more open one, so that no connection is cut needlessly.
+  const isDenying = has.options.policy === 'deny';
+  const policySteps = isDenying ? [...setPolicy, ...setRules] : [...setRules, ...setPolicy];
+
+  const known = new Set(has.subnets.map(({ cidr }) => cidr));
+  const addSubnets = (wanted.subnets ?? []).flatMap((subnet) => {
+    const added = known.has(subnet.cidr)
+      ? []
+      : [{ kind: 'subnet', name: subnet.cidr, to: '' } as const];
+    return stepFor(subnetPhase(has.record ?? wanted), added, { kind: 'add subnet', subnet });
+  });
+  const { declaredServices = has.services } = wanted;
+  const isHostsEarly = inGroup('hosts').length > 0 && admitsNewHosts();
+  return [
+    ...update('close', 'closing'),
+    ...update(isDecrypting ? 'decrypt' : 'close', 'encryption'),
+    ...addSubnets,
+    ...policySteps,
+    ...update(isHostsEarly ? 'policy' : 'open', 'hosts'),
+    ...update('open', 'opening'),
+    ...planServices(has, declaredServices, isDenying && policySteps.length > 0),
+    ...update('decrypt', 'last'),
+  ];
+}
+
+function subnetPhase({ allowOverlap }: Pick<NetworkSettings, 'allowOverlap'>): Phase {
+  return allowOverlap ? 'overlapping subnets' : 'subnets';
+}
+
+function optionsIn(wanted: NetworkSettings): Partial<NetworkContent['options']> {
+  const given = Object.entries(wanted).filter(([name]) => name in optionsOff || name === 'mtu');
+  return Object.fromEntries(given);
+}
+
+function recordChanges(has: NetworkContent, wanted: NetworkSettings): Change[] {
+  const { labels = has.labels, routes = has.routes } = wanted;
+  // As with `skein network update`, a new policy turns `confined` on.
+  const isPolicyNew = hasPolicy(wanted) && wanted.policy !== has.options.policy;
+  const options = { ...(isPolicyNew && { confined: true }), ...optionsIn(wanted) };
+  const pending = Object.fromEntries(has.pending.map((name) => [name, 'pending']));
+  return [
+    ...optionChanges({ ...has.options, ...pending }, options),
+    ...differences('label', has.labels, labels).map((change) => ({
+      ...change,
+      opens: change.name === hostsLabel && change.from !== undefined,
+    })),
+    ...differences('route', has.routes, routes),
+  ];
+}
+
+function groupOf({ kind, name, to, opens }: Change, isDecrypting: boolean): Group {
+  if (kind === 'label') return name === hostsLabel ? 'hosts' : 'closing';
+  if (kind === 'route') return to === undefined ? 'closing' : 'opening';
+  if (name === 'policy') return 'policy';
+  if (name === 'encrypted') return 'encryption';
+  // The new MTU may be too large for the tunnel.
+  if (name === 'mtu' && isDecrypting) return 'last';
+  return opens ? 'opening' : 'closing';
+}
+
+function bodyOf(changes: readonly Change[]): NetworkChange {
+  const has = (kind: Change['kind']) => changes.some((change) => change.kind === kind);
+  const options = patchOf('option', changes);
+  return {
+    ...options,
+    ...(options['mtu'] === 'auto' && { mtu: null }),
+    ...(has('label') && { labels: patchOf('label', changes) }),
+    ...(has('route') && { routes: patchOf('route', changes) }),
+  };
+}
+
+function ruleChanges(has: NetworkContent, rules: readonly PolicyRule[]): Change[] {
+  const { added, removed } = ruleDifference(has.rules, rules);
+  const textsOf = (some: readonly PolicyRule[]) =>
+    Object.fromEntries(
+      some.map((rule) => [rule.name, ruleLine(ruleText(rule)).slice(`${rule.name}: `.length)]),
+    );
+  return differences('rule', textsOf(removed), textsOf(added)).map((change) => ({
+    ...change,
+    opens: has.options.policy === 'deny' && change.to !== undefined,
+  }));
+}

@@ -1,0 +1,101 @@
+// Plans the steps that make a cluster match a file. Pure. A key that the file leaves out stays as it
+// is, and a list or map that it has is complete. Invariant: after a subject's first step, its plan
+// is the rest of its steps. That lets `apply` notice foreign changes, and continue after a stop.
+
+import { parseDuration } from '@skein/cli-output';
+import { isTrusted, SkeinError } from '@skein/contracts';
+import type { ClusterState, NetworkState, Subject } from './cluster-state';
+import type { Configuration, Labels } from './file-format';
+import { planCreation, planDeletion, planNetwork } from './network-plan';
+import { differences, errorIn, optionChanges, patchOf, phases, stepFor } from './step';
+import type { Draft, Step } from './step';
+
+export function planCluster(wanted: Configuration, cluster: ClusterState, prune = false): Step[] {
+  const networks = new Set([
+    ...(wanted.networks?.keys() ?? []),
+    ...(prune ? cluster.networks.keys() : []),
+  ]);
+  const subjects: Subject[] = [
+    { section: 'defaults', name: '' },
+    { section: 'backupSchedule', name: '' },
+    ...[...(wanted.hosts?.keys() ?? [])].map((name) => ({ section: 'hosts', name }) as const),
+    ...[...networks].map((name) => ({ section: 'networks', name }) as const),
+  ];
+  return inOrder(subjects.flatMap((subject) => planSubject(wanted, cluster, subject)));
+}
+
+export function planSubject(
+  wanted: Configuration,
+  cluster: ClusterState,
+  subject: Subject,
+): Step[] {
+  const { section, name } = subject;
+  try {
+    return inOrder(draftsOf(wanted, cluster, subject).map((each) => ({ ...each, section, name })));
+  } catch (thrown) {
+    throw errorIn(subject, thrown);
+  }
+}
+
+function inOrder(steps: Step[]): Step[] {
+  return steps.sort((a, b) => phases.indexOf(a.phase) - phases.indexOf(b.phase));
+}
+
+function draftsOf(wanted: Configuration, cluster: ClusterState, subject: Subject): Draft[] {
+  const { section, name } = subject;
+  switch (section) {
+    case 'defaults': {
+      const changes = optionChanges(cluster.defaults.options, wanted.defaults ?? {});
+      const change = patchOf('option', changes);
+      return stepFor('cluster', changes, { kind: 'change defaults', change });
+    }
+    case 'backupSchedule':
+      return planSchedule(cluster.backupSchedule, wanted.backupSchedule);
+    case 'hosts': {
+      const host = cluster.hosts.get(name);
+      if (host === undefined) throw new SkeinError('host_not_found', `Host '${name}' not found`);
+      return planHost(host.labels, wanted.hosts?.get(name)?.labels);
+    }
+    case 'networks': {
+      const settings = wanted.networks?.get(name);
+      const network = cluster.networks.get(name);
+      if (settings === undefined) return network ? planDeletion(network) : [];
+      if (network === undefined) return planCreation(name, settings);
+      return planNetwork(network, settings, () => admitsNewHosts(network, wanted, cluster));
+    }
+  }
+}
+
+function planSchedule(has: ClusterState['backupSchedule'], given = {}): Draft[] {
+  const { every, keep } = { ...has, ...given };
+  // With a lower number, the managers delete backups or write none.
+  const changes = differences('option', has, { every, keep }).map((change) => ({
+    ...change,
+    opens: change.name === 'keep' && keep < has.keep,
+  }));
+  const change = { everyMs: parseDuration(every, 'every'), keep };
+  return stepFor('cluster', changes, { kind: 'change schedule', change });
+}
+
+/** The old value of a label goes before anything opens, and the new one comes after the policies. */
+function planHost(has: Labels, wanted = has): Draft[] {
+  const changes = differences('label', has, wanted);
+  const removed = changes.flatMap(({ to: _, ...change }) =>
+    change.from === undefined ? [] : change,
+  );
+  const added = changes.flatMap(({ from: _, ...change }) =>
+    change.to === undefined ? [] : { ...change, opens: true },
+  );
+  return [
+    ...stepFor('close', removed, { kind: 'change labels', labels: patchOf('label', removed) }),
+    ...stepFor('trust hosts', added, { kind: 'change labels', labels: patchOf('label', added) }),
+  ];
+}
+
+/** Whether the file's labels would let a host into the network under its present label `hosts`. */
+function admitsNewHosts(network: NetworkState, wanted: Configuration, cluster: ClusterState) {
+  const admits = (trustedLabels?: Labels) => isTrusted(network, { labels: {}, trustedLabels });
+  return [...(wanted.hosts ?? [])].some(
+    ([name, { labels }]) => admits(labels) && !admits(cluster.hosts.get(name)?.labels),
+  );
+}

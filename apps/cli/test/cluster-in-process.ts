@@ -1,0 +1,150 @@
+// A cluster in one process, for commands: the gateway's controllers and schemas, the registry's
+// domain and ipam, on a store in memory. Only HTTP, NATS and the agents are replaced.
+
+import { randomBytes } from 'node:crypto';
+import { NetworkCatalog } from '@skein/address-service';
+import { Output } from '@skein/cli-output';
+import { errorCodes, roles, SkeinError, type Contract, type Role } from '@skein/contracts';
+import { GatewayClient, type HttpReply, type HttpRequest } from '@skein/gateway-client';
+import { defaultPools } from '@skein/ipam';
+import { systemTime } from '@skein/machine';
+import { parseBody } from '@skein/messaging';
+import { apiControllers } from '../../gateway/src/controllers/index';
+import { preconditionOf, refuseUnsupportedPrecondition } from '../../gateway/src/routes/etags';
+import { routesOf } from '../../gateway/src/routes/route.decorator';
+import { context, World } from '../../../libs/registry/test/world';
+import type { Session } from '../src/framework/session';
+
+const features = [
+  ...['services', 'auto-services', 'routing', 'ports', 'policy', 'outbound', 'host-access'],
+  ...['encryption', 'fencing', 'ipv6', 'multicast', 'flows', 'domains'],
+];
+const routes = apiControllers.flatMap((controller) =>
+  routesOf(controller).map((route) => {
+    const pattern = new RegExp(`^${route.path.replace(/\{(\w+)\}/g, '(?<$1>[^/:]+)')}$`);
+    return { ...route, controller, pattern };
+  }),
+);
+
+/** Keeps what a command prints. */
+class KeptOutput extends Output {
+  text = '';
+
+  override line(text: string): void {
+    this.text += `${text}\n`;
+  }
+
+  override note(text: string): void {
+    this.line(text);
+  }
+
+  override async showData(_value: unknown, text: string): Promise<void> {
+    this.line(text);
+  }
+}
+
+export class ClusterInProcess {
+  /** Called before each request that may change something. */
+  beforeWrite: () => Promise<void> | void = () => undefined;
+  readonly #catalog: NetworkCatalog;
+
+  private constructor(readonly world: World) {
+    const newId = () => randomBytes(9).toString('hex');
+    this.#catalog = new NetworkCatalog(world.store, defaultPools, systemTime, newId);
+  }
+
+  static async open(): Promise<ClusterInProcess> {
+    const world = await World.open();
+    for (const id of ['h1', 'h2']) await world.host(id, { features });
+    return new ClusterInProcess(world);
+  }
+
+  async close(): Promise<void> {
+    this.world.domain.stages.stop();
+    await this.world.close();
+  }
+
+  session(role: Role = 'admin', json = false): Session & { out: KeptOutput } {
+    const send = (url: string, request: HttpRequest) => this.#answer(new URL(url), request, role);
+    const api = new GatewayClient({
+      url: 'http://test',
+      token: '',
+      name: 'test',
+      attempts: 1,
+      send,
+    });
+    return { api: api as Session['api'], out: new KeptOutput(json) };
+  }
+
+  async #answer(url: URL, request: HttpRequest, role: Role): Promise<HttpReply> {
+    const reply = (status: number, body: unknown) =>
+      ({ status, header: () => undefined, text: async () => JSON.stringify(body) }) as never;
+    try {
+      return reply(200, await this.#route(url, request, role));
+    } catch (thrown) {
+      const { code, message: detail, field, facts } = SkeinError.from(thrown);
+      return reply(errorCodes[code].status, { ...facts, code, detail, field });
+    }
+  }
+
+  async #route({ pathname, searchParams }: URL, request: HttpRequest, role: Role) {
+    const { method, headers, body } = request;
+    const route = routes.find((each) => each.method === method && each.pattern.test(pathname))!;
+    if (roles.indexOf(role) < roles.indexOf(route.role as Role))
+      throw new SkeinError('forbidden', `${method} ${pathname} needs the role ${route.role}`);
+    if (method !== 'GET' && !searchParams.has('dryRun')) await this.beforeWrite();
+    refuseUnsupportedPrecondition(route, request as never);
+    const input = {
+      params: parseBody(route.params, { ...route.pattern.exec(pathname)?.groups }, 'The path'),
+      query: parseBody(route.query, Object.fromEntries(searchParams), 'The query'),
+      body: route.body && parseBody(route.body, JSON.parse(String(body)), 'The body'),
+      precondition: preconditionOf(headers['if-match']),
+    };
+    // These routes need one provider: the store, or a messenger for the agents' confirmations.
+    const agents = { request: async () => ({}) };
+    const provider = pathname.endsWith('/runtimes') ? agents : this.world.store;
+    const controller = Reflect.construct(route.controller, [provider]);
+    const ask = (contract: Contract, sent: unknown) =>
+      this.#serve(contract.verb, parseBody(contract.request, sent, contract.verb) as never);
+    const newId = () => randomBytes(8).toString('hex');
+    return controller[route.operation](input, { ask, newId, caller: { role } });
+  }
+
+  async #serve(verb: string, request: never): Promise<unknown> {
+    const { domain, view, store } = this.world;
+    const { queries, services, ports } = domain;
+    const catalog = this.#catalog;
+    const asked = context(60_000);
+    const handlers: Record<string, () => unknown> = {
+      range: () => store.range(request),
+      'cluster-status': () => ({ members: [] }),
+      'list-hosts': () => queries.hosts(request),
+      'get-host': async () => queries.host(await view.findHost(request['host'], asked.deadline)),
+      'update-host': async () => queries.host(await domain.registry.update(request, asked)),
+      'list-networks': () => queries.networks(request),
+      'get-network': async () => {
+        await view.demandReached(request['atLeast'] ?? 0, asked.deadline);
+        return queries.network(await view.findNetwork(request['network'], asked.deadline));
+      },
+      'update-network': async () => {
+        const { network, ...programmed } = await domain.networkUpdates.update(request, asked);
+        return { ...queries.network(network), ...programmed };
+      },
+      'create-network': () => catalog.create(request, asked),
+      'delete-network': () => catalog.delete(request, asked),
+      'add-subnet': () => catalog.addSubnet(request, asked),
+      'network-defaults': () => catalog.defaults(request, asked),
+      'list-exclusions': () => catalog.listExclusions(asked),
+      'change-policy': () => domain.policies.change(request, asked),
+      'get-service': () => services.get(request, asked),
+      'declare-service': () => services.declare(request, asked),
+      'update-service': () => services.update(request, asked),
+      'withdraw-service': () => services.withdraw(request, asked),
+      'publish-ports': () => ports.publish(request, asked),
+      'unpublish-ports': () => ports.unpublish(request, asked),
+    };
+    const handler = handlers[verb];
+    if (handler === undefined) throw new SkeinError('unavailable', `Nothing serves ${verb}`);
+    return handler();
+  }
+}

@@ -1,0 +1,55 @@
+// skein export, diff and apply on a whole cluster. apps/cli/src/configuration has the other cases.
+
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Stack, startCommand } from '@skein/harness';
+import { lackingNamespaces } from '../kernel/support/run-scenario';
+import { skipFileIf } from '../support/where-possible';
+
+skipFileIf(await lackingNamespaces());
+
+let stack: Stack;
+let file: string;
+
+beforeAll(async () => {
+  stack = await Stack.shared();
+  file = join(stack.dataDir, 'skein.yaml');
+});
+
+afterAll(() => stack?.stop());
+
+it('applies a file once, and lets a viewer export and compare it', async () => {
+  const service = '{ web: { check: "tcp:80", publish: "61234:80" } }';
+  const rest = `routes: { 192.168.7.0/24: vpn }, declared-services: ${service}`;
+  writeFileSync(file, `networks: { shop: { policy: deny, rules: [{ from: a, to: b }], ${rest} } }`);
+  const { body } = await stack.call('POST', '/v1/tokens', { name: 'reviewer', role: 'viewer' });
+  const asViewer = (...args: string[]) => stack.commands.run(args, { SKEIN_TOKEN: body.token });
+  const apply = (...args: string[]) => stack.commands.run(['apply', '-f', file, '--json', ...args]);
+
+  expect((await asViewer('diff', '-f', file)).code).toBe(4);
+  expect((await asViewer('apply', '-f', file, '--yes')).code).toBe(6);
+  expect(await apply()).toMatchObject({ code: 2, stderr: expect.stringContaining('add --yes') });
+  expect(JSON.parse((await apply('--yes')).stdout)).toMatchObject({ changed: true, done: 5 });
+  expect(JSON.parse((await apply()).stdout)).toMatchObject({ changed: false, steps: [] });
+
+  const { stdout: exported } = await asViewer('export');
+  expect(exported).toContain('publish: [61234:80/tcp]');
+  writeFileSync(file, exported);
+  expect((await asViewer('diff', '-f', file, '--prune')).code).toBe(0);
+  await stack.skein('network update shop --policy allow');
+  expect((await asViewer('diff', '-f', file)).stdout).toContain('~ policy: allow → deny');
+  await stack.call('DELETE', `/v1/tokens/${body.id}`);
+});
+
+it('says after Ctrl-C how far it has come, and the next apply finishes', async () => {
+  const networks = Array.from({ length: 20 }, (_, at) => `n${at}: {}`);
+  writeFileSync(file, `networks: { ${networks.join(', ')} }`);
+  const command = startCommand(['apply', '-f', file], stack.dataDir, stack.environment);
+  await new Promise((resolve) => command.child.stderr.once('data', resolve));
+  const { code, stderr } = await command.interrupt();
+  const done = Number(/(\d+) of 20 steps are done/.exec(stderr)?.[1]);
+  expect([code, stderr.match(/✔/g)?.length]).toEqual([5, done]);
+  const { stdout } = await stack.commands.run(['apply', '-f', file, '--json']);
+  expect(JSON.parse(stdout)).toMatchObject({ changed: true, done: 20 - done });
+});
