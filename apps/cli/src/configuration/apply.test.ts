@@ -27,13 +27,13 @@ function saved(content: string | object): string {
 
 async function applied(content: string | object, options: object = { yes: true }) {
   const session = cluster.session();
-  await apply(session, { file: saved(content), ...options });
+  await apply(session, { file: [saved(content)], ...options });
   return session.out.text;
 }
 
 async function differences(content: string | object, prune = false) {
   const session = cluster.session('viewer');
-  await diff(session, { file: saved(content), prune });
+  await diff(session, { file: [saved(content)], prune });
   const code = process.exitCode ?? 0;
   process.exitCode = undefined;
   return { code, text: session.out.text };

@@ -20,7 +20,7 @@ import { runStep, type Run } from './run-step';
 import { errorIn, isMarked } from './step';
 
 interface DiffOptions {
-  readonly file: string;
+  readonly file: readonly string[];
   readonly prune?: boolean;
 }
 
@@ -73,7 +73,9 @@ export async function apply(session: Session, options: ApplyOptions) {
 
 async function makePlan(session: Session, { file, prune }: DiffOptions) {
   const { api, out } = session;
-  const { wanted, located } = readConfiguration(file);
+  const [path = '', second] = file;
+  if (second !== undefined) throw invalidOption('file', '--file is given twice: use one file');
+  const { wanted, located } = readConfiguration(path);
   if (prune && wanted.networks === undefined)
     throw invalidOption('prune', 'The file has no `networks`; to delete all, write `networks: {}`');
   const cluster = await readCluster(api);

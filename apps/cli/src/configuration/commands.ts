@@ -1,17 +1,11 @@
 // Commands that keep a cluster's configuration in a file.
 
-import { InvalidArgumentError } from 'commander';
-import { milliseconds } from '../framework/command-options';
+import { milliseconds, repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
-
-function onlyOne(path: string, earlier: string | undefined): string {
-  if (earlier === undefined) return path;
-  throw new InvalidArgumentError('Give only one file.');
-}
 
 function withFile(command: SkeinCommand): SkeinCommand {
   return command
-    .requiredOption('-f, --file <path>', 'YAML or JSON; - is standard input', onlyOne)
+    .requiredOption('-f, --file <path>', 'YAML or JSON; - is standard input', repeat)
     .option(
       '--prune',
       'also delete networks that the file does not name, if they have no containers',
