@@ -2,7 +2,7 @@
 
 import { afterAll, describe, expect, it } from '@jest/globals';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -33,6 +33,20 @@ describe('the installed package', () => {
     expect(run.status).not.toBe(0);
     expect(run.stderr).toContain(`skein ${args[0]} is not part of the installed package`);
   });
+
+  it.each([['cli.js', 'network', 'list'], ['cli.js', '--help'], ['history-worker.js']])(
+    '%s %s loads no schemas, which cost time and memory',
+    (program, ...args) => {
+      const listing = join(folder, 'loaded.cjs');
+      writeFileSync(listing, "process.on('exit', () => console.log(Object.keys(require.cache)));");
+      const argv = ['--require', listing, join(installed, 'dist', program), ...args];
+      const env = { SKEIN_URL: 'http://127.0.0.1:1', SKEIN_TOKEN: 'unused' };
+      const { stdout } = spawnSync(process.execPath, argv, { env, encoding: 'utf8' });
+      const files = stdout.match(/\/[^']+\/chunks\/[^']+/g) ?? [];
+      expect(files.length).toBeGreaterThan(2);
+      expect(files.filter((file) => readFileSync(file, 'utf8').includes('$ZodError'))).toEqual([]);
+    },
+  );
 
   it('loads no package that only a clone has', () => {
     const dist = join(installed, 'dist');

@@ -4,9 +4,7 @@
 
 import * as z from 'zod';
 import { variableNamesSchema } from './discovery/listing';
-
-/** Each host of a network gets all its spares in its share, so a stock must stay small. */
-export const maxSpares = 64;
+import { maxSpares } from './spare-count';
 
 export const hostOptionsSchema = z.object({
   /** Broadcast and multicast reach endpoints on other hosts, not only those on the same host. */
@@ -110,10 +108,4 @@ export function autoServiceFields({
   services,
 }: Pick<HostOptions, 'services'>): { services: 'vip'; hasAutoServices: true } | undefined {
   return services === 'auto' ? { services: 'vip', hasAutoServices: true } : undefined;
-}
-
-/** Undefined unless the text is a valid number of spares. */
-export function parseSpares(text: string): number | undefined {
-  const count = /^\d+$/.test(text.trim()) ? Number(text) : Infinity;
-  return count <= maxSpares ? count : undefined;
 }

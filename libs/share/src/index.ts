@@ -22,6 +22,7 @@ export * from './declared-options';
 export * from './facts';
 export * from './held-addresses';
 export * from './network-hosts';
+export * from './spare-count';
 export * from './stamp';
 export * from './policy/domains';
 export * from './policy/flows';
@@ -29,9 +30,7 @@ export type { ServiceState } from './services/service-state';
 export { labelOf, withGivenNames, withLabels } from './overlay/given-names';
 export {
   hostOptionsSchema,
-  maxSpares,
   optionsOff,
-  parseSpares,
   updateFlagOf,
   sharedOptionsOf,
   sharedOptionsShape,

@@ -1,7 +1,6 @@
 // The hosts of a network. A host belongs to a network for as long as it can send frames there
 // without asking a manager. Refusals, lists, shares, the MTU and waits all start from this one set.
 
-import * as z from 'zod';
 import type { EndpointFact } from './facts';
 import { isOfRuntime } from './overlay/runtime-endpoints';
 
@@ -15,17 +14,16 @@ import { isOfRuntime } from './overlay/runtime-endpoints';
  * - `ports`: it accepts a published port.
  * - `detached`: it has not confirmed that it has unplugged its last endpoints.
  */
-export const hostReasonSchema = z.enum([
+export const hostReasons = [
   'containers',
   'endpoints',
   'stopped',
   'spares',
   'ports',
   'detached',
-]);
-export type HostReason = z.output<typeof hostReasonSchema>;
+] as const;
+export type HostReason = (typeof hostReasons)[number];
 
-const allReasons = hostReasonSchema.options;
 /** Such a host gets all endpoints of the network in its share. */
 export const withAddresses: readonly HostReason[] = [
   'containers',
@@ -73,17 +71,17 @@ export class NetworkHosts {
     return this.#counts.get(hostId)?.[reason] ?? 0;
   }
 
-  has(hostId: string, reasons: readonly HostReason[] = allReasons): boolean {
+  has(hostId: string, reasons: readonly HostReason[] = hostReasons): boolean {
     const counts = this.#counts.get(hostId);
     return counts !== undefined && reasons.some((reason) => (counts[reason] ?? 0) > 0);
   }
 
-  ids(reasons: readonly HostReason[] = allReasons): string[] {
+  ids(reasons: readonly HostReason[] = hostReasons): string[] {
     return [...this.#counts.keys()].filter((hostId) => this.has(hostId, reasons));
   }
 
   /** Returns the first of the reasons that the host has. */
-  reasonOf(hostId: string, reasons: readonly HostReason[] = allReasons): HostReason | undefined {
+  reasonOf(hostId: string, reasons: readonly HostReason[] = hostReasons): HostReason | undefined {
     return reasons.find((reason) => this.count(hostId, reason) > 0);
   }
 }

@@ -2,7 +2,7 @@
 
 import type { HistoryEvent } from '@skein/contracts';
 import type { Closed, HoldingKey, Moment, Opened } from './address-ledger';
-import type { RunRow } from './runs';
+import type { RunRow } from './run-rows';
 
 export interface HistoryBatch {
   /** Last revision that the batch covers. */

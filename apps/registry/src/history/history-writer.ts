@@ -17,7 +17,7 @@ import { AddressLedger } from './address-ledger';
 import { factsOf, type Fact } from './facts';
 import { gapEvent, type HistoryBatch, type Named } from './history-batch';
 import type { HistoryStore } from './history-store';
-import { runsOf } from './runs';
+import { runsOf } from './run-rows';
 
 export interface HistoryWriterOptions {
   readonly store: HistoryStore;

@@ -1,36 +1,8 @@
 // The runs that hosts have reported late, and how they correct the holdings of an address. They
 // have a table of their own, so it does not matter whether a run or its endpoint arrives first.
 
-import {
-  keys,
-  runsRecordSchema,
-  type Holding,
-  type RevisionEvents,
-  type Run,
-} from '@skein/contracts';
-import { address, formatAddress, sortableAddress, withoutPrefix } from '@skein/ip';
+import type { Holding } from '@skein/contracts';
 import type { Run as StoredRun } from './generated/client';
-
-export type RunRow = Omit<StoredRun, 'network' | 'since' | 'until'> & Pick<Run, 'since' | 'until'>;
-
-/** Returns one row for each address of each run that this revision reports. */
-export function runsOf({ revision, events }: RevisionEvents): RunRow[] {
-  const event = events.find(({ kv }) => kv.key === keys.lastRuns);
-  if (event === undefined) return [];
-  try {
-    const { runs, ...report } = runsRecordSchema.parse(JSON.parse(event.kv.value));
-    return runs.flatMap(({ addresses, name: endpointName = null, ...run }) =>
-      addresses.map((text) => {
-        const parsed = address(withoutPrefix(text));
-        const place = { address: formatAddress(parsed), sortable: sortableAddress(parsed) };
-        return { ...report, ...run, ...place, endpointName, revision };
-      }),
-    );
-  } catch {
-    // The key was deleted, or its value is invalid.
-    return [];
-  }
-}
 
 /** `holdings` and the result are ordered latest first. A run changes no holding of another host. */
 export function withRuns(holdings: readonly Holding[], runs: readonly StoredRun[]): Holding[] {

@@ -15,7 +15,7 @@ import {
 } from '@skein/contracts';
 import type { Plan } from '@skein/ipam';
 import {
-  hostReasonSchema,
+  hostReasons,
   hostReasonTexts,
   lackedForPorts,
   leastIpv6Mtu,
@@ -95,7 +95,7 @@ function obstaclesTo(
   found: NetworkHosts,
 ): Obstacle[] {
   return hosts.filter(demand.failsOn).flatMap((host) => {
-    const reasons = demand.reasonsOf?.(host) ?? hostReasonSchema.options;
+    const reasons = demand.reasonsOf?.(host) ?? hostReasons;
     const others = reasons.filter((reason) => reason !== 'spares');
     const reason = found.reasonOf(host.id, others) ?? found.reasonOf(host.id, reasons);
     if (reason === undefined) return [];

@@ -1,7 +1,7 @@
 // Requests to `registry` about hosts: registration, heartbeats, status, draining and removal.
 
 import * as z from 'zod';
-import { hostReasonSchema } from '@skein/share';
+import { hostReasons } from '@skein/share';
 import { defineContract, type ReplyOf } from './contract';
 import { agentFaultSchema, hostFaultSchema, maxListedFaults } from './faults';
 import {
@@ -231,7 +231,7 @@ export const hostHoldingsSchema = z.object({
       onHostLoss: z.enum(['keep', 'fence']),
       endpoints: z.int(),
       /** Why it is a host of the network, if it has no endpoints there. */
-      reason: hostReasonSchema.optional(),
+      reason: z.enum(hostReasons).optional(),
     }),
   ),
   /** At most `maxListedHoldings`. `counts` includes all. */
@@ -364,7 +364,7 @@ export const hostNetworksContract = defineContract({
         vni: z.int(),
         endpoints: z.int(),
         /** Why it is a host of the network, if it has no endpoints there. */
-        reason: hostReasonSchema.optional(),
+        reason: z.enum(hostReasons).optional(),
       }),
     ),
   }),

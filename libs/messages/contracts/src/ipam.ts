@@ -1,7 +1,7 @@
 // Requests to `ipam`: create and delete networks and subnets; allocate, release and audit addresses.
 
 import * as z from 'zod';
-import { heldSchema, sharedOptionsShape } from '@skein/share';
+import { sharedOptionsShape, type Held } from '@skein/share';
 import { defineContract } from './contract';
 import {
   addressSchema,
@@ -194,7 +194,14 @@ export const usageContract = defineContract({
             /** How many of these are free, or are spares of hosts that are up. */
             available: z.union([z.number(), z.string()]),
             /** Of the whole subnet. */
-            held: heldSchema,
+            held: z.object({
+              containers: z.int(),
+              services: z.int(),
+              spares: z.int(),
+              jobs: z.int(),
+              stopped: z.int(),
+              onDownHosts: z.int().optional(),
+            }) satisfies z.ZodType<Held>,
           })
           .optional(),
       }),

@@ -1,7 +1,7 @@
 // Requests to `registry`: networks, endpoints and the event history.
 
 import * as z from 'zod';
-import { hostReasonSchema } from '@skein/share';
+import { hostReasons } from '@skein/share';
 import { defineContract } from './contract';
 import { eachOf } from './each-contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';
@@ -32,7 +32,7 @@ export const networkViewSchema = networkRecordSchema.extend({
   /** Ids of its hosts: those with endpoints, and those of `hostsWithoutEndpoints`. */
   hosts: z.array(idSchema),
   /** By id: why each of the other hosts belongs to the network. */
-  hostsWithoutEndpoints: z.record(z.string(), hostReasonSchema).optional(),
+  hostsWithoutEndpoints: z.record(z.string(), z.enum(hostReasons)).optional(),
   /** The MTU of its interfaces: `mtu`, or the largest that all its hosts support. Absent: it has neither `mtu` nor hosts. */
   effectiveMtu: z.int().optional(),
   /** The address behind each of its `routes` whose endpoint is attached. */
