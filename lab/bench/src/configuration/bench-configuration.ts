@@ -79,12 +79,12 @@ function configurationOf(count: number): object {
 
 /** Throws unless the command ends with 0. */
 async function measure(stack: Stack, args: readonly string[], signal: AbortSignal) {
-  const { dataDir, environment: env, options } = stack;
-  const argv = ['--require', join(dataDir, 'peak.cjs'), join(options.home, 'dist/cli.js'), ...args];
+  const { dataDir, environment, options } = stack;
+  const env = { ...environment, NODE_OPTIONS: `--require "${join(dataDir, 'peak.cjs')}"` };
   const startedAt = performance.now();
   const cpuBefore = cpuMs(process.pid).ended;
   const settings = { env, signal, maxBuffer: Infinity };
-  const output = await promisify(execFile)(process.execPath, argv, settings);
+  const output = await promisify(execFile)(join(options.home, 'skein'), args, settings);
   const sample: Sample = {
     time: (performance.now() - startedAt) / 1_000,
     CPU: (cpuMs(process.pid).ended - cpuBefore) / 1_000,
