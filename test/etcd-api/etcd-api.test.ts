@@ -42,7 +42,7 @@ beforeAll(async () => {
     const auth = at === withTokens ? 'tokens' : 'off';
     return { SKEIN_ETCD_PORT: addresses[at]?.split(':')[1] ?? '', SKEIN_ETCD_AUTH: auth };
   };
-  etcd = await EtcdCluster.start(1, { program: process.env['SKEIN_ETCD'], hasDefaults: true });
+  etcd = await EtcdCluster.start(1, { program: process.env['SKEIN_ETCD'], electionMs: 1_000 });
   cluster = await ConsensusCluster.start({ env });
   await cluster.leader();
 });

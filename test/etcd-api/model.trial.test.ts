@@ -15,7 +15,7 @@ describeWherePossible(lacksEtcd, 'the model of etcd', () => {
     'answers random requests like etcd',
     async () => {
       const [etcd, model] = await Promise.all([
-        EtcdCluster.start(1, { hasDefaults: true }),
+        EtcdCluster.start(1, { electionMs: 1_000 }),
         serveModel(),
       ]);
       try {

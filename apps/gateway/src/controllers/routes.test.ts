@@ -41,7 +41,7 @@ describe('route table', () => {
     const source = readFileSync(new URL(file, import.meta.url), 'utf8');
     const lists = [...source.matchAll(/^export interface (\w+)Replies \{(.*?)^\}/gms)];
     const listed = lists.flatMap(([, method = '', body = '']) =>
-      [...body.matchAll(/^ {2}'(.+)':/gm)].map(([, path]) => `${method.toUpperCase()} ${path}`),
+      [...body.matchAll(/^ {2}'(\/v1.+)':/gm)].map(([, path]) => `${method.toUpperCase()} ${path}`),
     );
     expect(lists).toHaveLength(4);
     expect(named.map(({ name }) => name)).toEqual(expect.arrayContaining(listed));

@@ -1,5 +1,5 @@
 // A host's agent is an actor: its parts post events to one mailbox, and `#handle` says what each
-// event causes. No handler waits. Work on the kernel goes to `Steps`, which does it in order.
+// event causes. No handler waits. Work on the kernel goes to `AgentSteps`, which does it in order.
 //
 // The service and the simulation both run this class, and differ only in the ports. The agent needs
 // no manager to start, and none to go on (P12).
@@ -20,7 +20,7 @@ import { StatementExchange } from './peers/statement-exchange';
 import type { AgentPorts, Listener } from './ports';
 import { SavedStart } from './saved/saved-start';
 import { stoppedItem } from './share/own-endpoint';
-import { Steps } from './steps';
+import { AgentSteps } from './steps';
 
 export class Agent {
   readonly reconciler: Reconciler;
@@ -34,7 +34,7 @@ export class Agent {
   readonly #runs: LateRuns;
   readonly #savedStart: SavedStart;
   readonly #exchange: StatementExchange;
-  readonly #steps: Steps;
+  readonly #steps: AgentSteps;
 
   /** Each part gets only parts that are built before it. Nothing runs before `start` is called. */
   constructor(
@@ -68,7 +68,7 @@ export class Agent {
     const parts = { ...base, reports, status, heartbeats, savedStart, exchange };
     const endpoints = (this.endpoints = new HostEndpoints(parts));
 
-    this.#steps = new Steps({ ...parts, reconciler, drift, pushes, endpoints });
+    this.#steps = new AgentSteps({ ...parts, reconciler, drift, pushes, endpoints });
     state.mailbox.open((event) => this.#handle(event));
   }
 

@@ -9,6 +9,7 @@ export { Agent } from './agent';
 export { loadHostState, type HostState } from './host-state';
 export { Mailbox, type AgentEvent, type Poster } from './mailbox';
 export type * from './ports';
+export type * from './kernel/kernel-ports';
 export { newContainerRefused, noLimit } from './containers/cluster-access';
 export type { ClusterAccess, ClusterSide, TimeLimit } from './containers/cluster-access';
 export { heldOnHost } from './containers/held-on-host';

@@ -26,7 +26,7 @@ export interface StepsOptions extends HostState {
   readonly endpoints: HostEndpoints;
 }
 
-export class Steps {
+export class AgentSteps {
   #waiting: (PushEvent | ProgramEvent)[] = [];
   #look: Look | undefined;
   #isCheckDue = false;

@@ -9,7 +9,7 @@ import { changeByHand, Random, SimulatedKernel } from '@skein/simulation';
 import { vethName, type OverlayEndpoint, type OverlayShare } from '@skein/dataplane';
 import { a, b, endpoint, hosts, settings, share, web } from '../../../dataplane/test';
 import { namespacesPerCheck } from './drift-schedule';
-import type { Names } from '../ports';
+import type { Names } from './kernel-ports';
 import { Reconciler } from './reconciler';
 import type { Repair } from './repairs';
 import type { EndpointChange } from '../share/share-intake';

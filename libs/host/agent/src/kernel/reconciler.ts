@@ -38,7 +38,13 @@ import { ForbiddenConnections } from './forbidden-connections';
 import { LeaseGuard } from './lease-guard';
 import { withoutHosts } from './lost-backends';
 import { mappedPortsOf, withoutMappedPorts } from './mapped-ports';
-import type { AgentPorts, BridgeGuardSource, ChangeWatch, Names, UnderlayFacts } from '../ports';
+import type {
+  BridgeGuardSource,
+  ChangeWatch,
+  Names,
+  OpenBridges,
+  UnderlayFacts,
+} from './kernel-ports';
 import { repairsOf, type Repair } from './repairs';
 import type { ShareChanges } from '../share/share-intake';
 
@@ -56,7 +62,7 @@ export interface Dropped {
 export interface ReconcilerOptions {
   readonly settings: OverlaySettings;
   readonly underlay?: Partial<UnderlayFacts>;
-  readonly openBridges?: AgentPorts['openBridges'];
+  readonly openBridges?: OpenBridges;
   readonly kernel: Kernel;
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;

@@ -21,7 +21,8 @@ import {
   type Part,
 } from './exchange-frame';
 import type { HeardUses } from '../share/heard-uses';
-import { entriesFor, statementSchema, type Objection, type Receiver } from '../share/statement';
+import { statementSchema, type Objection } from '../share/statement';
+import { entriesFor, type Receiver } from './entries';
 
 /** Datagrams to the agents of other hosts, by the addresses of their probes. */
 export interface PeerLink {

@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { fromSaved, savedUseSchema, toSaved } from '../older/saved-uses';
 import { keyOf } from '../share/current-share';
 import type { OwnEndpoint } from '../share/own-endpoint';
-import { heardKey, heardSchema, type Heard } from '../share/heard-uses';
+import { heardKey, heardSchema, type Heard } from '../share/statement';
 
 export interface State {
   readonly share: Share;

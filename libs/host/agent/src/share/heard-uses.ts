@@ -1,26 +1,14 @@
 // The uses that other hosts have told this one, and that are newer than the committed share. Each
 // stays until the share has that version or the grant has ended, however long its sender is silent.
 
-import { stampOf, stampSchema } from '@skein/share';
+import { stampOf } from '@skein/share';
 import { judgeEntry, outranks } from '@skein/uses';
-import * as z from 'zod';
 import type { Poster } from '../mailbox';
-import { addressKey, isFenced, type UseSource } from './current-share';
+import { isFenced, type UseSource } from './current-share';
 import type { NewerUse } from './newer-uses';
 import type { ShareIntake } from './share-intake';
 import { KnownNetwork } from './known-network';
-import { entrySchema, type Objection, type Statement } from './statement';
-
-export const heardSchema = entrySchema.extend({
-  stamp: stampSchema,
-  host: z.string(),
-  networkId: z.string(),
-  isPartial: z.boolean(),
-});
-export type Heard = z.output<typeof heardSchema>;
-
-export const heardKey = ({ networkId, address }: Pick<Heard, 'networkId' | 'address'>): string =>
-  addressKey(networkId, [address]);
+import { heardKey, type Heard, type Objection, type Statement } from './statement';
 
 export interface HeardUsesOptions {
   readonly committed: ShareIntake;

@@ -1,0 +1,69 @@
+// What this host's statement tells one other host. Pure.
+
+import { withoutPrefix } from '@skein/ip';
+import { stampUnder } from '@skein/uses';
+import { keyOf } from '../share/current-share';
+import { newerUseOf } from '../share/own-items';
+import type { OwnUses } from '../share/own-uses';
+import type { ShareIntake } from '../share/share-intake';
+import { forOthers, type Entry } from '../share/statement';
+
+export interface Receiver {
+  readonly networkId: string;
+  /** It has no endpoints in the network, and only publishes ports. */
+  readonly isEntry: boolean;
+  /** By address: the grants that it has named in objections. One of the two shares may be old. */
+  readonly grants: ReadonlyMap<string, string>;
+}
+
+/** Returns this host's entries. An ended use is told only to a host that has objected. */
+export function entriesFor(receiver: Receiver, own: OwnUses, committed: ShareIntake): Entry[] {
+  const { networkId, isEntry, grants } = receiver;
+  const entries = own.records.flatMap((use): Entry[] => {
+    const key = keyOf(use);
+    const address = withoutPrefix(use.addresses[0] ?? '');
+    const stored = own.stored(key);
+    if (use.networkId !== networkId || (stored === undefined && !grants.has(address))) return [];
+    if (own.at(key)?.accepted !== undefined && !own.aheadKeys.has(key)) return [{ address }];
+    const stamp = stampUnder(grants.get(address), use.stamp);
+    const { endpoint, services, checks, labels } =
+      (stored && newerUseOf(use, stored, committed)) ?? {};
+    return [
+      { address, stamp, endpoint: endpoint && forOthers(endpoint), services, checks, labels },
+    ];
+  });
+  return isEntry ? publishedEntries(entries, receiver, committed) : entries;
+}
+
+/** Invariant (P5): a host that only publishes ports is told only of their backends. */
+function publishedEntries(
+  entries: readonly Entry[],
+  { networkId, grants }: Receiver,
+  { share }: ShareIntake,
+): Entry[] {
+  const published = (share.services ?? []).filter(
+    (service) => service.networkId === networkId && service.backendHosts !== undefined,
+  );
+  const names = new Set(published.map(({ name }) => name));
+  const backends = published.flatMap((service) => service.backends);
+  const known = new Set([...grants.keys(), ...backends.map(({ addresses }) => addresses[0])]);
+  return entries.flatMap(
+    ({ address, stamp, endpoint, services: all = [], checks, labels }): Entry[] => {
+      const services = all.filter((name) => names.has(name));
+      if (endpoint === undefined || services.length === 0)
+        return known.has(address) ? [{ address, stamp }] : [];
+      const { id, host, mac, addresses, selectors, unready } = endpoint;
+      const backend = { id, networkId, host, mac, addresses, selectors, unready };
+      return [
+        {
+          address,
+          stamp,
+          services,
+          checks,
+          labels,
+          endpoint: { ...backend, name: 'backend', aliases: [] },
+        },
+      ];
+    },
+  );
+}
