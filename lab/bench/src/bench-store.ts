@@ -135,8 +135,10 @@ export class StoreBench {
   private peers(timeoutMs?: number, isTogether = false): Peer[] {
     const { home, dataDir, natsServer, profileDir, etcd, build, plan } = this.settings;
     const common = { natsServer, electionMs: timeoutMs ?? electionMs.usual };
-    const skein = (etcdApi: boolean): SkeinPeer =>
-      new SkeinPeer({ ...common, home, profileDir, etcdApi, dataDir: join(dataDir, 'skein') });
+    const skein = (etcdApi: boolean): SkeinPeer => {
+      const folder = join(dataDir, etcdApi ? 'skein-etcd-api' : 'skein');
+      return new SkeinPeer({ ...common, home, profileDir, etcdApi, dataDir: folder });
+    };
     if (build !== undefined) {
       const other = { name: 'build', home: build, dataDir: join(dataDir, 'build') } as const;
       return [skein(false), new SkeinPeer({ ...common, ...other })];
