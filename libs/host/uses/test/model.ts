@@ -134,11 +134,10 @@ export class World {
     this.tell(host, address, sent.use);
   }
 
-  /** The container that is named after `former` starts, if the host has addresses for it. */
+  /** The container that is named after `former` starts. Without a choice, it tries its old one. */
   start(host: Index, former: Index): void {
     const choice = choose(this.hosts[host].states, { containers: [containerOf(former)] }, 'lost');
-    if (!('use' in choice)) return;
-    const address = choice.use.at;
+    const address = 'use' in choice ? choice.use.at : former;
     const id = `${host}.${this.hosts[host].runCount}`;
     this.input(host, address, { kind: 'start', facts: { id } });
     if (this.hosts[host].states[address]?.use.id !== id) return;
