@@ -95,7 +95,7 @@ export class RegistryReplica {
       replicaId,
       ttlMs,
       reached: (...given) => view.reached(...given),
-      startService: (fence, isActive) => this.startService(fence, isActive),
+      startService: (...given) => this.startService(...given),
     });
   }
 
@@ -106,6 +106,7 @@ export class RegistryReplica {
   private async startService(
     fence: () => Compare,
     isActive: () => boolean,
+    onReplaced: (reason: string) => void,
   ): Promise<{ close(): Promise<void> }> {
     const { options, view } = this;
     const { store, messenger, pushes, time, random, holdDownMs } = options;
@@ -127,6 +128,7 @@ export class RegistryReplica {
         time,
         ids,
         isActive,
+        onReplaced,
       },
       altered.fence,
     );

@@ -60,6 +60,12 @@ export class OutageCheckers {
       informed,
       (sandbox) => runs.get(sandbox)?.() !== undefined,
       () => false,
+      // With a fixed MAC, the entries of a container's last run lead to its new run by chance. They
+      // go when the store learns that the last run has ended. `PeersFollow` checks that gap.
+      (from, to) => {
+        const idOn = (host: string) => informed.get(host)?.names.at(to.addresses[0])?.id;
+        return ![undefined, idOn(to.host)].includes(idOn(from.host));
+      },
     );
     this.policies = new Policies(
       violations,

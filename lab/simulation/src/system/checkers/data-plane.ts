@@ -16,6 +16,8 @@ export class DataPlane {
     private readonly isWanted: (sandbox: string) => boolean,
     /** Whether the network silences its containers when their agent stops. */
     private readonly isFenced: (netns: string) => boolean,
+    /** Whether the sender's host still takes the receiver for an earlier container. */
+    private readonly isMistaken: (from: Plugged, to: Plugged) => boolean = () => false,
   ) {}
 
   /** The kernel was changed by hand or the machine is off: its pairs are ignored until they are connected again. */
@@ -35,8 +37,9 @@ export class DataPlane {
         this.pairsSeen += 1;
         const lost = lostBetween(this.hosts, from, to);
         const pair = pairOf(from, to);
-        if (lost === null) talking.add(pair);
-        else if (this.talking.has(pair)) this.violations.report('P4', `${pair}: ${lost}`);
+        const wasTalking = this.talking.has(pair);
+        if (lost === null && (wasTalking || !this.isMistaken(from, to))) talking.add(pair);
+        else if (lost !== null && wasTalking) this.violations.report('P4', `${pair}: ${lost}`);
       }
     }
     // A container that lost its interface is not in `live`.

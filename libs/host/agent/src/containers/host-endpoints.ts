@@ -274,9 +274,11 @@ export class HostEndpoints {
     const known = own.running(id);
     if (known !== undefined) return known;
     const refusal = reports.answerFor(id)?.refusal;
-    throw (
-      refusal ?? new SkeinError('unavailable', 'The store has taken the addresses from this host')
-    );
+    if (refusal !== undefined) throw refusal;
+    // The runtime's release for a start that the drain has refused can hit the next start.
+    throw this.cluster.isDrained
+      ? new SkeinError('host_draining', 'This host is drained and accepts no new endpoints')
+      : new SkeinError('unavailable', 'The store has taken the addresses from this host');
   }
 
   /**
