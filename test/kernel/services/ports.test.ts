@@ -52,7 +52,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
         loopback: fromUplink,
         loopback6: 'ECONNREFUSED',
         boundLoopback: fromUplink,
-        ownContainer: fromUplink,
+        ownContainer: 'b 192.0.2.1 80',
         otherContainer: 'b 192.0.2.2 80',
       });
     });
