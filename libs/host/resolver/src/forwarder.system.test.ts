@@ -147,27 +147,41 @@ describe('forwarder', () => {
       setImmediate(() => reply(answerTo(message)));
     });
     const own = forwarder(port);
-    // With one id, since one that equals the forwarder's own is taken for a loop.
     const ids = Array.from({ length: 1_000 }, () => 7);
     const answers = await Promise.all(ids.map((id) => own.ask(question(id), 'datagram')));
     expect(answers.map(dataOf)).toEqual(ids.map((id) => [id, '192.0.2.1']));
     expect(asked).toBe(1);
   });
 
-  it('does not forward a query again that comes back in a loop', async () => {
+  it("answers a client that has chosen the id of the forwarder's own query", async () => {
+    let other: Promise<unknown[]> | undefined;
+    const own: Forwarder = forwarder(
+      await datagramServer((message, reply) => {
+        other ??= own.ask(message, 'datagram').then(dataOf);
+        reply(answerTo(message));
+      }),
+    );
+    expect(dataOf(await own.ask(question(), 'datagram'))).toEqual([7, '192.0.2.1']);
+    expect(await other).toEqual([expect.any(Number), '192.0.2.1']);
+  });
+
+  it.each([
+    ['with its id', 0, 2],
+    ['with another id', 1, 1],
+  ])('ends a query that comes back in a loop %s', async (_how, change, times) => {
     let asked = 0;
     const own: Forwarder = forwarder(
       await datagramServer((message, reply) => {
         asked += 1;
         const as = Buffer.from(message);
-        if (asked % 2 === 0) as.writeUInt16BE(message.readUInt16BE(0) ^ 1, 0);
+        as.writeUInt16BE(message.readUInt16BE(0) ^ change, 0);
         void own.ask(as, 'datagram').then((answer) => answer !== null && reply(answer));
       }),
-      ['127.0.0.1', '127.0.0.1'],
-      100,
+      ['127.0.0.1'],
+      500,
     );
     expect(await own.ask(question(), 'datagram')).toBeNull();
-    expect(asked).toBe(2);
+    expect(asked).toBe(times);
   });
 
   it('limits the number of pending queries', async () => {

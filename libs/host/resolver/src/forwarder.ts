@@ -1,5 +1,5 @@
 // Forwards DNS queries to the host's own name servers, or to Docker's resolver in a container. The number of pending queries, the number of servers
-// and the time are limited. A query that comes back in a loop is recognized and not forwarded again.
+// and the time are limited. A query that keeps coming back in a loop is refused.
 
 import { randomInt } from 'node:crypto';
 import { connect, Socket } from 'node:net';
@@ -55,7 +55,12 @@ export class Forwarder {
   /** Returns the answer with the query's own id. Null if there is none in time, or if a limit or a loop prevents it. Never rejects. */
   async ask(question: Buffer, via: Via): Promise<Buffer | null> {
     const id = question.readUInt16BE(0);
-    const key = `${via} ${question.toString('latin1', 2)}`;
+    const first = `${via} ${question.toString('latin1', 2)}`;
+    const second = `again ${first}`;
+    const isOwn = (key: string): boolean => this.#pending.get(key)?.ids.has(id) === true;
+    // A client can choose the id of our own query by chance. Only in a loop does that happen twice.
+    if (isOwn(second)) return null;
+    const key = isOwn(first) ? second : first;
     let known = this.#pending.get(key);
     if (known === undefined) {
       if (this.#pending.size >= this.#options.maxPending) return null;
@@ -63,9 +68,6 @@ export class Forwarder {
       const answer = this.#askServers(question, via, ids).finally(() => this.#pending.delete(key));
       known = { answer, ids };
       this.#pending.set(key, known);
-    } else if (known.ids.has(id)) {
-      // Our own query has come back in a loop.
-      return null;
     }
     const answer = await known.answer;
     return answer === null ? null : withId(answer, id);
