@@ -1,7 +1,8 @@
 // skein export, diff and apply on a whole cluster. apps/cli/src/configuration has the other cases.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Stack, startCommand } from '@skein/harness';
 import { lackingNamespaces } from '../kernel/support/run-scenario';
@@ -10,14 +11,19 @@ import { skipFileIf } from '../support/where-possible';
 skipFileIf(await lackingNamespaces());
 
 let stack: Stack;
+let folder: string;
 let file: string;
 
 beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'skein-configuration-'));
+  file = join(folder, 'skein.yaml');
   stack = await Stack.shared();
-  file = join(stack.dataDir, 'skein.yaml');
 });
 
-afterAll(() => stack?.stop());
+afterAll(async () => {
+  rmSync(folder, { recursive: true });
+  await stack?.stop();
+});
 
 it('applies a file once, and lets a viewer export and compare it', async () => {
   const service = '{ web: { check: "tcp:80", publish: "61234:80" } }';

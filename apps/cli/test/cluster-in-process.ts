@@ -2,12 +2,13 @@
 // domain and ipam, on a store in memory. Only HTTP, NATS and the agents are replaced.
 
 import { randomBytes } from 'node:crypto';
+import { stripVTControlCharacters } from 'node:util';
 import { NetworkCatalog } from '@skein/address-service';
 import { Output } from '@skein/cli-output';
 import { errorCodes, roles, SkeinError, type Contract, type Role } from '@skein/contracts';
 import { GatewayClient, type HttpReply, type HttpRequest } from '@skein/gateway-client';
 import { defaultPools } from '@skein/ipam';
-import { systemTime } from '@skein/machine';
+import { forTerminal, systemTime } from '@skein/machine';
 import { parseBody } from '@skein/messaging';
 import { apiControllers } from '../../gateway/src/controllers/index';
 import { preconditionOf, refuseUnsupportedPrecondition } from '../../gateway/src/routes/etags';
@@ -26,12 +27,12 @@ const routes = apiControllers.flatMap((controller) =>
   }),
 );
 
-/** Keeps what a command prints. */
+/** Keeps what a command prints, without colors. */
 class KeptOutput extends Output {
   text = '';
 
   override line(text: string): void {
-    this.text += `${text}\n`;
+    this.text += `${stripVTControlCharacters(forTerminal(text))}\n`;
   }
 
   override note(text: string): void {

@@ -154,7 +154,7 @@ describe('forwarder', () => {
   });
 
   it("answers a client that has chosen the id of the forwarder's own query", async () => {
-    let other: Promise<unknown[]> | undefined;
+    let other: Promise<unknown> | undefined;
     const own: Forwarder = forwarder(
       await datagramServer((message, reply) => {
         other ??= own.ask(message, 'datagram').then(dataOf);
