@@ -13,7 +13,7 @@ export interface ApplicationOptions {
   /** With the bridge, these are all one engine. */
   readonly engines: Readonly<Record<HostId, DockerClient>>;
   /** The project's network, as the Compose file defines it. */
-  readonly network: object;
+  readonly network: { readonly driver: string };
   readonly compose: string;
   readonly folder: string;
 }
@@ -34,6 +34,8 @@ export class Application {
   /** A network that Compose does not know. */
   readonly otherNetwork: string;
   readonly #options: ApplicationOptions;
+  /** The id that Docker has returned for a network that was created with only a driver. */
+  #createdId = '';
 
   constructor(options: ApplicationOptions) {
     this.#options = options;
@@ -51,7 +53,8 @@ export class Application {
   }
 
   async start(): Promise<void> {
-    const { name, engines } = this.#options;
+    const { name, engines, network } = this.#options;
+    this.#createdId = await engines.h1.run('network', 'create', '-d', network.driver, `${name}-id`);
     this.define();
     await Promise.all(
       this.engines.map((engine) => {
@@ -95,12 +98,16 @@ export class Application {
     ]);
   }
 
+  async hasCreatedId(): Promise<boolean> {
+    return (await this.docker('h1', 'network', 'ls', '-q', '--no-trunc')).includes(this.#createdId);
+  }
+
   async remove(): Promise<void> {
     const remove = async (engine: DockerClient): Promise<void> => {
       const ids = await engine.run('ps', '-aq', '--filter', `network=${this.network}`);
       // One at a time: an engine can miscount the endpoints that it removes at once (moby#42119).
       for (const id of ids.split('\n').filter(Boolean)) await engine.run('rm', '-f', id);
-      await engine.try('network', 'rm', this.network);
+      await engine.try('network', 'rm', this.network, `${this.name}-id`);
     };
     await Promise.all(this.engines.map(remove));
   }

@@ -5,6 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { imageName } from '@skein/docker-engines';
 import type { DockerStack } from '@skein/harness';
 import { eventually, lastingProblems } from '@skein/waiting';
 import { usualPlaces } from '../../../apps/cli/src/doctor/agent-checks';
@@ -15,7 +16,7 @@ import { describeWherePossible } from '../../support/where-possible';
 import { documented } from '../compose-projects';
 import { startOutsideServer } from '../lookup/lookup-programs';
 import { Application } from './application';
-import { observe, type Observations } from './observe';
+import { hostServer, observe, type Observations } from './observe';
 
 /** By the first column of the table in the docs. Each matches lines of the form `QUESTION: ON THE BRIDGE | IN SKEIN`. */
 const differences: Readonly<Record<string, RegExp>> = {
@@ -26,6 +27,9 @@ const differences: Readonly<Record<string, RegExp>> = {
   'a service address without running containers': /^\S+ asks ward[^:]*: nothing \| refused$/,
   'a container that has the same name as a service':
     /^app-(web|kafka)-1 asks client[^:]*: app-client-1 client \| client$/,
+  'the address of the gateway': /^the host's server answers at the gateway: yes \| no$/,
+  'the id of a network that was created without `--ipam-driver skein`':
+    /^a network with only a driver keeps its id: yes \| no$/,
   'more than 16 aliases':
     /^app-(web|client)-1 asks (alias1[6-9]|id of app-many)[^:]*: app-many \| nothing$/,
   'a name that looks like an address, such as `10`':
@@ -73,16 +77,18 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
         ...common,
         name: 'plain',
         engines: { h1: h3, h2: h3, h3 },
-        network: {},
+        network: { driver: 'bridge' },
       });
       inSkein = new Application({ ...common, name: 'spread', engines, network });
       await startOutsideServer(stack(), folder);
+      await h3.run('run', '-d', '--name=on-host', '--network=host', imageName, ...hostServer);
       await h3.run('network', 'create', onBridge.otherNetwork);
       await stack().network(inSkein.otherNetwork, '10.77.0.0/24');
     });
 
     afterAll(async () => {
       rmSync(folder, { recursive: true, force: true });
+      await stack().engines.h3.try('rm', '-f', 'on-host');
       await Promise.all([onBridge.remove(), inSkein.remove()]);
     });
 

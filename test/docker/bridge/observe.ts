@@ -45,6 +45,9 @@ const namesByRole: Readonly<Record<string, readonly string[]>> = {
 };
 /** Misses one of three backends once in 5,000 times, and the comparison is then repeated. */
 const connections = 24;
+const hostPort = '8099';
+/** This command must run in the host's network, on the host of `app-client-1`. */
+export const hostServer = ['httpd', '-f', '-p', hostPort, '-h', '/etc'];
 
 export async function observe(app: Application): Promise<Observations> {
   const containers = await containersOf(app);
@@ -66,7 +69,17 @@ export async function observe(app: Application): Promise<Observations> {
         .join(' '),
     ],
     ['network inspect lists', Number(listed) === containers.length ? 'all' : 'some'],
+    ["the host's server answers at the gateway", await askGateway(app, containers)],
+    ['a network with only a driver keeps its id', (await app.hasCreatedId()) ? 'yes' : 'no'],
   ]);
+}
+
+async function askGateway(app: Application, containers: readonly Container[]): Promise<string> {
+  const client = containers.find(({ role }) => role === 'app-client-1') as Container;
+  const gateway = client.NetworkSettings.Networks[app.network]?.Gateway ?? '';
+  const fetch = `timeout 5 wget -qO- "http://$each:${hostPort}/hostname"`;
+  const [page] = await forEach(client, fetch, [gateway]);
+  return page ? 'yes' : 'no';
 }
 
 /** Those that run. */
