@@ -61,6 +61,9 @@ const youngMib: Readonly<Record<string, number>> = {
   registry: 16,
 };
 
+/** As in the units of an installed host, glibc gives freed memory back to the kernel. */
+const mallocEnv = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' };
+
 /** All services share one heap. */
 const singleFlags = ['--max-semi-space-size=4'];
 
@@ -181,6 +184,7 @@ function singleSpecs(
     name: singleProcess,
     command: [process.execPath, ...nodeFlags, ...singleFlags, join(home, 'dist', 'single.js')],
     env: {
+      ...mallocEnv,
       SKEIN_PARTS: JSON.stringify(Object.fromEntries(environments)),
       SKEIN_EXIT_WITH_PARENT: '1',
       // Settings that OpenTelemetry's own packages read.
@@ -212,7 +216,7 @@ function specs(options: ProcessListOptions): readonly ProcessSpec[] {
   ): ProcessSpec => ({
     name,
     command: bundle(app, name),
-    env: { ...as(user), ...tracingEnv(layout, app), ...env },
+    env: { ...mallocEnv, ...as(user), ...tracingEnv(layout, app), ...env },
     saysReady: true,
   });
   const store = storeEnv(layout);
