@@ -94,7 +94,7 @@ export class PortLabels {
     const { view, records, time, logger } = this.#options;
     // The store may lack running containers.
     if (view.isRestored) return;
-    const asking = this.asking();
+    let asking = this.asking();
     const faults = new Map<string, string[]>();
     // Published services first: one may give up a port that another asks for.
     const ids = new Set([
@@ -107,7 +107,9 @@ export class PortLabels {
         if (this.#plan(id, asking, refused).length > 0) {
           const deadline = Deadline.after(writeTimeoutMs, () => time.monotonicMs());
           const context = { requestId: 'publish-label', subject: publishLabel, deadline };
-          await records.change(() => this.#plan(id, asking, []), context);
+          // A container may start during a write. With the old list, its ports would be closed.
+          await records.change(() => this.#plan(id, this.asking(), []), context);
+          asking = this.asking();
         }
         if (refused.length > 0) faults.set(id, refused);
         for (const fault of refused.filter((each) => !this.faultsOf(id).includes(each))) {

@@ -1,6 +1,6 @@
 // Published ports, by request and by label, with a store in memory and simulated agents.
 
-import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { keys, networkSpecSchema, noNetwork } from '@skein/contracts';
 import { formatPort } from '@skein/share';
 import { settled } from '../../test/records';
@@ -270,6 +270,18 @@ describe('the label skein.publish', () => {
   it('has no effect on a one-off container of Compose', async () => {
     const labels = { 'skein.publish': '80', 'com.docker.compose.oneoff': 'True' };
     expect(await run('job', undefined, 'web', { service: 'app', labels })).toEqual([]);
+  });
+
+  it('keeps the port of a container that returns while another port is written', async () => {
+    await run('site', '81', 'web', { service: 'site' });
+    await run('v1', '80');
+    for (const name of ['site', 'v1']) await detach('web', name);
+    jest.spyOn(world.store, 'txn').mockImplementationOnce(async (...request) => {
+      const labels = { 'skein.publish': '80' };
+      await world.attach('web', 'h1', { name: 'v2', service: 'app', labels });
+      return world.store.txn(...request);
+    });
+    expect(await settle()).toEqual(['n1/app 80:80/tcp', 'n1/site 81:81/tcp']);
   });
 
   it('keeps its ports for a day after the last backend', async () => {
