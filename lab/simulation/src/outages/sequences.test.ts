@@ -1,7 +1,7 @@
 // Ordinary sequences on a cluster with one manager, in which containers once lost their network.
 
 import { beforeEach, expect, it } from '@jest/globals';
-import { drainHostContract } from '@skein/contracts';
+import { drainHostContract, updateNetworkContract } from '@skein/contracts';
 import { lostBetween, pluggedOn } from '../system/reach';
 import { natsName } from '../system/simulated-nats';
 import type { Container } from './docker/container';
@@ -159,6 +159,29 @@ it('keeps the address of a restarting container from a stopped one that the host
   await cluster.wait(12_000);
   await cluster.finish(Promise.all([engine.start(forgotten), engine.start(db)]));
   expect([db.run !== undefined, forgotten.run]).toEqual([true, undefined]);
+});
+
+it('reaches a container whose attach was committed just before its agent and the manager failed', async () => {
+  cluster = await Scenario.start([29, 29]);
+  worker = cluster.host('h2');
+  for (const host of cluster.hosts.values()) await cluster.run(host, { name: `on-${host.id}` });
+  const { nats, simulation } = cluster;
+  const { engine } = worker;
+  // A recreated container asks a manager for its former address. Without one, it takes a spare.
+  await cluster.finish(engine.remove(await cluster.run(worker, { name: 'web' })));
+  await cluster.wait();
+  await cluster.ask(updateNetworkContract, { network: 'n1', change: { spares: 2 } });
+  await cluster.wait();
+  nats.network.cut(natsName, 'h2');
+  const starting = engine.start(engine.create({ name: 'web', networkId: 'n1', service: 'api' }));
+  simulation.ran();
+  await cluster.wait(300);
+  worker.killAgent();
+  cluster.turnManagersOff();
+  nats.network.heal(natsName, 'h2');
+  worker.startAgent();
+  await cluster.finish(starting);
+  await expectReachableUntilManagerIsBack();
 });
 
 it('starts a container soon if the manager fails while it waits for another host', async () => {

@@ -13,7 +13,7 @@ export type * from './kernel/kernel-ports';
 export { newContainerRefused, noLimit } from './containers/cluster-access';
 export type { ClusterAccess, ClusterSide, TimeLimit } from './containers/cluster-access';
 export { heldOnHost } from './containers/held-on-host';
-export { HostEndpoints } from './containers/host-endpoints';
+export { HostEndpoints, UsedIdError } from './containers/host-endpoints';
 export type { AttachRequest, CommittedEndpoint } from './containers/registry-attaches';
 export { FlowCollector } from './flows/flow-collector';
 export * from './kernel/host-features';

@@ -68,6 +68,9 @@ const storeWaitMs = 1_500;
 /** How long it then waits for a silent host, which may be the manager that has just failed. */
 const peersWaitMs = 300;
 
+/** The store may have given other addresses to this id, so the attach needs a new one. */
+export class UsedIdError extends Error {}
+
 export class HostEndpoints {
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
@@ -138,8 +141,15 @@ export class HostEndpoints {
     return networks.find(({ id, name }) => id === reference || name === reference.toLowerCase());
   }
 
-  /** The first step of an attach. Resolves when the endpoint has its addresses. */
-  async attach(request: AttachRequest, limit: TimeLimit): Promise<CommittedEndpoint> {
+  /**
+   * The first step of an attach. Resolves when the endpoint has its addresses. `isRepeated` says
+   * that an earlier run of the agent has begun this attach.
+   */
+  async attach(
+    request: AttachRequest,
+    limit: TimeLimit,
+    isRepeated = false,
+  ): Promise<CommittedEndpoint> {
     const { own, reports, waiters } = this.options;
     const { endpointId: id, engine, isGuess, mac } = request;
     await this.cluster.demandConnected();
@@ -161,6 +171,10 @@ export class HostEndpoints {
       return this.attaches.attach(request, choice.preferred, limit, abandon);
     }
     if (!('use' in choice)) throw newContainerRefused();
+    if (isRepeated) {
+      void this.tryDetach(id, request.network);
+      throw new UsedIdError();
+    }
     const kept = choice.kind === 'kept' ? choice.use : undefined;
     const { name, aliases, labels, container, sandbox } = request;
     const facts = {

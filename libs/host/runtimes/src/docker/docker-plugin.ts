@@ -3,6 +3,7 @@
 
 import {
   newContainerRefused,
+  UsedIdError,
   type AttachRequest,
   type ClusterSide,
   type HostEndpoints,
@@ -389,6 +390,8 @@ export class DockerPlugin implements RuntimePlugin {
     } catch (thrown) {
       this.#askers.delete(order.id);
       this.#plugin.failed(order);
+      // The call is handled again, and then gets a new id.
+      if (thrown instanceof UsedIdError) return { kind: 'wait', id: order.id };
       throw thrown;
     } finally {
       this.#attaching.delete(order.id);
@@ -397,7 +400,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** The engine continues while the hosts program the endpoint, and waits for them when it joins the endpoint to the sandbox (P6). */
   async #tryAttach(
-    { id, network, mac, name, addresses, ranges, instead }: AttachOrder,
+    { id, network, mac, name, addresses, ranges, instead, isRepeated }: AttachOrder,
     deadline: TimeLimit,
   ): Promise<Attached> {
     const { endpoints } = this.#options;
@@ -419,6 +422,7 @@ export class DockerPlugin implements RuntimePlugin {
     return endpoints.attach(
       { ...engineFields, endpointId: id, network, ...asker, ...more },
       deadline,
+      isRepeated,
     );
   }
 

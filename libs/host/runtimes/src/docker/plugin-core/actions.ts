@@ -21,6 +21,8 @@ export interface AttachOrder {
     | { readonly reply: 'endpoint'; readonly engineId: string; readonly hasMac: boolean };
   /** The endpoint that this one replaces. It is detached first. */
   readonly instead?: string;
+  /** An earlier run of the agent has begun this attach. */
+  readonly isRepeated?: true;
 }
 
 /** A network that was declared in the engine and does not exist yet. */

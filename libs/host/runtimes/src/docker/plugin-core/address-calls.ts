@@ -213,7 +213,10 @@ export function attach(known: CallContext, request: AttachRequest, begun?: Hold)
   };
   if (instead !== undefined) pluginState.holds.delete(instead);
   pluginState.put(empty);
-  return { kind: 'attach', order: { id, ...request, ...replaced } };
+  return {
+    kind: 'attach',
+    order: { id, ...request, ...replaced, ...(begun && { isRepeated: true }) },
+  };
 }
 
 /** The address in the pool's subnet, else one of its family: if a subnet is full, the registry uses the next one. */
