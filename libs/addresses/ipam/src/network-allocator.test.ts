@@ -77,7 +77,7 @@ describe('a network’s allocator', () => {
     ]);
   });
 
-  it('reads the compared keys after each of two failed commits, then the whole network, then reports an error', () => {
+  it('reads the compared keys after a failed commit, then also the whole network, then reports an error', () => {
     const { ready, step, load, reread } = setUp();
     ready(1);
     const first = step({ type: 'rejected' });
@@ -85,14 +85,35 @@ describe('a network’s allocator', () => {
       { type: 'reread', keys: ['/actor', '/network/web', '/address/web/4-0a000002'] },
     ]);
     expect(kinds(reread(first))).toEqual(['commit']);
-    expect(kinds(step({ type: 'rejected' }))).toEqual(['load']);
+    expect(kinds(reread(step({ type: 'rejected' })))).toEqual(['load']);
     load();
-    expect(kinds(step({ type: 'rejected' }))).toEqual(['load']);
+    expect(kinds(reread(step({ type: 'rejected' })))).toEqual(['load']);
     load();
-    expect(step({ type: 'rejected' })).toMatchObject([
+    expect(reread(step({ type: 'rejected' }))).toMatchObject([
       { type: 'answer', outcome: { ok: false, refusal: { code: 'fenced' } } },
-      { type: 'reread' },
     ]);
+  });
+
+  it('does not fail a request because the conditions of other requests are outdated', () => {
+    const { store, submit, step, load, commit, reread } = setUp();
+    const submitOutdated = (id: number): void => {
+      store.put(`/host/h${id}`, {});
+      const conditions = [{ key: `/host/h${id}`, revision: 0 }];
+      const requests = [{ endpointId: `e${id}`, host: `h${id}` }];
+      const command = { kind: 'allocate', requests, conditions, cause } as const;
+      step({ type: 'submit', commands: [{ id, command, deadlineMs: 100 }] });
+    };
+    submit(1);
+    submitOutdated(2);
+    step({ type: 'activated', fence, fencing: 1 });
+    let effects = load();
+    for (let id = 2; id <= 10; id++) {
+      if (id < 10) submitOutdated(id + 1);
+      const [answer, ...next] = reread(commit(effects));
+      expect(answer).toMatchObject({ id, outcome: { refusal: { code: 'precondition_failed' } } });
+      effects = next;
+    }
+    expect(commit(effects)).toMatchObject([{ id: 1, outcome: { ok: true } }]);
   });
 
   it('uses changes by others in the keys that it compared', () => {

@@ -109,7 +109,7 @@ export interface AllocatorOptions {
 
 /** How many times a command is tried before a failed comparison becomes an error. */
 const maxAttempts = 4;
-/** After this many failed commits, the whole network is read instead of the compared keys only. */
+/** After this many failed commits, the whole network is read after the compared keys. */
 const attemptsBeforeLoad = 2;
 const defaultMaxWaiting = 8_192;
 /** To record an endpoint as detached, a turn compares its detachment and the endpoint. */
@@ -260,18 +260,12 @@ export class NetworkAllocator {
   private rejected(): void {
     this.enter('committing', 'ready');
     this.unattached.restore();
-    const again: Waiting[] = [];
-    for (const { waiting } of this.decided.splice(0)) {
-      const attempts = waiting.attempts + 1;
-      if (attempts < maxAttempts) again.push({ ...waiting, attempts });
-      else this.answer(waiting.id, refuse('fenced', 'too many concurrent changes: try again'), 0);
-    }
-    this.waiting.unshift(...again);
+    const again = this.decided.splice(0).map(({ waiting }) => waiting);
+    this.waiting.unshift(...again.map((one) => ({ ...one, attempts: one.attempts + 1 })));
     this.compared = this.turn?.compared() ?? [];
     this.view?.rollBack(0);
     this.isFresh = false;
     if (this.isLost) this.forget();
-    else if (again.some(({ attempts }) => attempts >= attemptsBeforeLoad)) this.reload();
     else this.rereadCompared();
   }
 
@@ -305,7 +299,11 @@ export class NetworkAllocator {
     if (this.isLost || view === null || fence === null) return this.forget();
     const byKey = new Map(found.map((kv) => [kv.key, kv]));
     if ((byKey.get(fence.key)?.createRevision ?? 0) !== fence.value) return this.forget();
-    this.refuseOutdated(byKey);
+    // An outdated condition explains the rejection, which then does not count against the others.
+    if (this.refuseOutdated(byKey))
+      this.waiting = this.waiting.map((one) => ({ ...one, attempts: 0 }));
+    this.refuseOftenRejected();
+    if (this.waiting.some(({ attempts }) => attempts >= attemptsBeforeLoad)) return this.reload();
     const network = byKey.get(options.keys.network(options.networkId));
     if (network?.modRevision !== view.networkRevision) return this.reload();
     for (const { kind, id, key } of this.compared) {
@@ -316,8 +314,18 @@ export class NetworkAllocator {
     }
   }
 
-  /** Refuses commands whose conditions no longer hold, since only their caller can decide again. */
-  private refuseOutdated(found: ReadonlyMap<string, KeyValue>): void {
+  private refuseOftenRejected(): void {
+    for (const { id } of this.waiting.filter(({ attempts }) => attempts >= maxAttempts))
+      this.answer(id, refuse('fenced', 'too many concurrent changes: try again'), 0);
+    this.waiting = this.waiting.filter(({ attempts }) => attempts < maxAttempts);
+  }
+
+  /**
+   * Refuses commands whose conditions no longer hold, since only their caller can decide again.
+   * Returns whether there was one.
+   */
+  private refuseOutdated(found: ReadonlyMap<string, KeyValue>): boolean {
+    const countBefore = this.waiting.length;
     const isMet = ({ key, revision }: Condition): boolean =>
       (found.get(key)?.modRevision ?? 0) === revision;
     const read = new Set(this.compared.map(({ key }) => key));
@@ -328,6 +336,7 @@ export class NetworkAllocator {
       this.answer(id, refuse('precondition_failed', message, { facts: { key: failed.key } }), 0);
       return false;
     });
+    return this.waiting.length < countBefore;
   }
 
   private failed(failure: unknown): void {
