@@ -133,6 +133,20 @@ it('answers a call that was made before the agent had started', async () => {
   }
   open();
   expect((await asked).status).toBe(0);
+  expect(calls).toMatchObject([{ isRepeated: false }]);
+});
+
+it('tells that an earlier run of the agent has begun a call', async () => {
+  answer = () => new Promise(() => undefined);
+  open();
+  const asked = run('ADD');
+  while (calls.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+  folder?.stop();
+  answer = async () => ({ exitCode: 0 });
+  open();
+  expect((await asked).status).toBe(0);
+  expect(calls).toMatchObject([{ isRepeated: false }, { isRepeated: true }]);
+  expect(readdirSync(path)).toEqual([]);
 });
 
 it('reports that nobody has read the answer', async () => {

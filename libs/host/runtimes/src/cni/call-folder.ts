@@ -6,6 +6,7 @@ import {
   closeSync,
   constants,
   existsSync,
+  linkSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -32,6 +33,8 @@ export interface FolderCall {
   /** Unique to this call. */
   readonly id: string;
   readonly text: string;
+  /** An earlier run of the agent has begun to answer this call. */
+  readonly isRepeated: boolean;
   /** False if the script has ended without an answer, because its caller gave up or the host was rebooted. */
   readonly isAwaited: () => boolean;
   /** False if the script has ended, with or without an answer. */
@@ -123,11 +126,16 @@ export class CallFolder {
     const call = join(path, file);
     const answerPipe = join(path, `${id}.answer`);
     const alivePipe = join(path, `${id}.alive`);
+    const begunMark = join(path, `${id}.begun`);
     const isRunning = (): boolean => isRead(alivePipe);
     const isAwaited = (): boolean => isRunning() || !existsSync(call);
     try {
       const text = readOwnFile(call);
-      const { exitCode, body, onUnread } = await answerCall({ id, text, isAwaited, isRunning });
+      const isRepeated = existsSync(begunMark);
+      if (!isRepeated) linkSync(call, begunMark);
+      const asked = { id, text, isRepeated, isAwaited, isRunning };
+      const { exitCode, body, onUnread } = await answerCall(asked);
+      rmSync(begunMark, { force: true });
       const line = `${exitCode} ${body === undefined ? '' : JSON.stringify(body)}\n`;
       await writeLine(answerPipe, line, time);
       while (existsSync(call) && isRunning()) await elapsed(time, readPauseMs);

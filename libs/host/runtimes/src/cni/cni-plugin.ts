@@ -217,7 +217,7 @@ export class CniPlugin implements RuntimePlugin {
 
   async #attach<Spec extends InterfaceSpec>(
     spec: Spec,
-    { id, isAwaited }: FolderCall,
+    { id, isAwaited, isRepeated }: FolderCall,
     describe: (spec: Spec, attached: Parameters<typeof resultOf>[1]) => object,
     declaration?: Declaration,
   ): Promise<Answered> {
@@ -233,6 +233,7 @@ export class CniPlugin implements RuntimePlugin {
         await this.#networks.declare(declaration, {
           remainingMs: () => (isAwaited() ? lookupMs : 0),
         });
+      if (isRepeated && isAwaited()) await this.#interfaces.demandRepeatable(spec);
       const attached = await this.#interfaces.attach(spec, id, isAwaited);
       if (attached === undefined) {
         startLater();

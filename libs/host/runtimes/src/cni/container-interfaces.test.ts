@@ -33,6 +33,7 @@ let described: Request[];
 let behind: string[];
 let beforeAttach: (request: Request) => Promise<void>;
 let interfaces: ContainerInterfaces;
+let host: ReturnType<typeof withGivenRegistry>;
 
 beforeEach(() => {
   endpoints = [];
@@ -58,9 +59,9 @@ beforeEach(() => {
   };
   const options = { hostId: 'h1', time: systemTime, logger: silentLogger };
   const share = (): object => ({ endpoints, networks: [] });
-  const { endpoints: hostEndpoints } = withGivenRegistry({ ...options, request, share });
-  hostEndpoints.cluster.connect();
-  interfaces = new ContainerInterfaces({ ...options, endpoints: hostEndpoints });
+  host = withGivenRegistry({ ...options, request, share });
+  host.endpoints.cluster.connect();
+  interfaces = new ContainerInterfaces({ ...options, endpoints: host.endpoints });
 });
 
 const wanted = () => true;
@@ -89,6 +90,23 @@ it('detaches what an earlier run of the agent attached for a caller that has end
   await interfaces.attach(spec, '1', wanted);
   expect(await interfaces.attach(spec, '1', () => false)).toBeUndefined();
   expect(endpoints).toEqual([]);
+});
+
+describe('an attach that an earlier run of the agent has begun', () => {
+  it('goes on while a manager answers', async () => {
+    await expect(interfaces.demandRepeatable(spec)).resolves.toBeUndefined();
+  });
+
+  it('goes on without a manager if the host knows its endpoint', async () => {
+    await interfaces.attach(spec, '1', wanted);
+    host.link.update(false);
+    await expect(interfaces.demandRepeatable(spec)).resolves.toBeUndefined();
+  });
+
+  it('is refused if only a manager knows its outcome', async () => {
+    host.link.update(false);
+    await expect(interfaces.demandRepeatable(spec)).rejects.toMatchObject({ code: 'unavailable' });
+  });
 });
 
 it('shares its names if one is taken, under another id, and leaves out those that cannot be resolved', async () => {

@@ -104,6 +104,19 @@ export class ContainerInterfaces {
   }
 
   /**
+   * Refuses an attach that an earlier run of the agent has begun, if only a manager knows its
+   * outcome. The store may have another address for its id, so other hosts would refuse a spare.
+   */
+  async demandRepeatable(spec: InterfaceSpec): Promise<void> {
+    const { endpoints } = this.#options;
+    if ((await this.endpointsOf(spec)).length > 0 || endpoints.cluster.hasManager) return;
+    const networkId = endpoints.network(spec.network)?.id ?? '';
+    if (endpoints.hasRun(networkId, [this.containerOf(spec)])) return;
+    const message = 'The agent has restarted during the start of this container: start it again';
+    throw new SkeinError('unavailable', message);
+  }
+
+  /**
    * Detaches the interface, or only what the call `callId` has attached. Also succeeds if nothing is attached any more, and needs no
    * manager.
    */
