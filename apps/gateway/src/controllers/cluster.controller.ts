@@ -72,7 +72,6 @@ const changeErrors = [
   'configuration_changed',
   'term_not_opened',
   'invalid_configuration',
-  'unknown_outcome',
 ] as const;
 
 /** A learner becomes a voter, or the other way round. */

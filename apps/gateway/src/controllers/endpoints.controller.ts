@@ -261,7 +261,6 @@ export class EndpointsController {
       'address_reserved',
       'limit_reached',
       'precondition_failed',
-      'unknown_outcome',
     ],
   })
   updateEndpoint(
@@ -288,7 +287,7 @@ export class EndpointsController {
       hostFaults: hostFaultsSchema,
     }),
     example: { revision: 21, behind: [] },
-    errors: ['network_not_found', 'endpoint_not_found', 'precondition_failed', 'unknown_outcome'],
+    errors: ['network_not_found', 'endpoint_not_found', 'precondition_failed'],
   })
   deleteEndpoint(
     { params, query, precondition }: Params<typeof endpointParams> & Query<typeof waitQuery>,

@@ -85,7 +85,7 @@ function drainOptions(isDraining: boolean) {
       host: isDraining ? { ...hostExample, isDraining } : hostExample,
       remaining: { ...holdingsExample, state: 'up' },
     },
-    errors: ['host_not_found', 'unknown_outcome'],
+    errors: ['host_not_found'],
     resume: resumeMark('isDraining', isDraining),
   } as const;
 }
@@ -98,7 +98,7 @@ function relayOptions(isRelay: boolean) {
     returns: 'The host.',
     reply: hostSchema,
     example: isRelay ? { ...hostExample, isRelay } : hostExample,
-    errors: ['host_not_found', 'feature_missing', 'unknown_outcome'],
+    errors: ['host_not_found', 'feature_missing'],
     resume: resumeMark('isRelay', isRelay),
   } as const;
 }
@@ -167,7 +167,7 @@ export class HostsController {
     reply: hostSchema,
     example: { ...hostExample, trustedLabels: { zone: 'a' } },
     hasEtag: true,
-    errors: ['host_not_found', 'limit_reached', 'precondition_failed', 'unknown_outcome'],
+    errors: ['host_not_found', 'limit_reached', 'precondition_failed'],
   })
   updateHost(
     { params, body, precondition }: OfHost & Body<typeof hostChangeSchema>,
@@ -192,7 +192,6 @@ export class HostsController {
       'invalid_configuration',
       'unavailable',
       'precondition_failed',
-      'unknown_outcome',
     ],
   })
   async removeHost(
@@ -217,7 +216,7 @@ export class HostsController {
     returns: 'Revision from which the host can register again.',
     reply: readmitHostContract.reply,
     example: { revision: 45 },
-    errors: ['host_not_found', 'unknown_outcome'],
+    errors: ['host_not_found'],
     resume: (earlier, { params: { host } }) =>
       earlier.unlessWritten<RemovedHostRecord>(
         { key: keys.removedHost(host) },

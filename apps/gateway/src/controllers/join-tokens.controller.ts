@@ -61,7 +61,7 @@ export class JoinTokensController {
       revision: 44,
     },
     location: ({ id }) => `/v1/join-tokens/${id}`,
-    errors: ['joining_disabled', 'unknown_outcome'],
+    errors: ['joining_disabled'],
     isUnkeyed: true,
   })
   async createJoinToken({ body }: Body<typeof tokenBody>, { ask }: RouteContext) {

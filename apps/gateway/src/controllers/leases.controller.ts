@@ -105,7 +105,7 @@ export class LeasesController {
     returns: 'Number of deleted keys.',
     reply: revokeLeaseContract.reply,
     example: { revision: 1040, deleted: 2 },
-    errors: ['no_leader', 'lease_not_found', 'unknown_outcome'],
+    errors: ['no_leader', 'lease_not_found'],
   })
   revokeLease({ params }: OfLease, { ask }: RouteContext) {
     return ask(revokeLeaseContract, params);

@@ -192,7 +192,6 @@ export class NetworksController {
       'limit_reached',
       'pool_exhausted',
       'precondition_failed',
-      'unknown_outcome',
       'version_unsupported',
     ],
   })
@@ -215,7 +214,7 @@ export class NetworksController {
     returns: 'Revision of the deletion.',
     reply: z.object({ revision: revisionSchema, releasedEndpoints: z.int() }),
     example: { revision: 42, releasedEndpoints: 0 },
-    errors: ['network_not_found', 'network_in_use', 'precondition_failed', 'unknown_outcome'],
+    errors: ['network_not_found', 'network_in_use', 'precondition_failed'],
   })
   deleteNetwork(
     { params, query, precondition }: InNetwork & Query<typeof deleteQuery>,

@@ -35,7 +35,7 @@ const changing = {
   example: { ...head, added: [rule], removed: [], ruleCount: 1, behind: [] },
   hasEtag: true,
 } as const;
-const errors = ['network_not_found', 'precondition_failed', 'unknown_outcome'] as const;
+const errors = ['network_not_found', 'precondition_failed'] as const;
 
 @Controller()
 @Tag('policies')

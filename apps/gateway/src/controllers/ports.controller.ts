@@ -55,7 +55,6 @@ export class PortsController {
       'port_taken',
       'feature_missing',
       'limit_reached',
-      'unknown_outcome',
       'version_unsupported',
     ],
     resume: (earlier) => earlier.run(),
@@ -77,7 +76,7 @@ export class PortsController {
     returns: 'The remaining ports, and the hosts that have not closed the others yet.',
     reply,
     example,
-    errors: ['network_not_found', 'service_not_found', 'port_not_found', 'unknown_outcome'],
+    errors: ['network_not_found', 'service_not_found', 'port_not_found'],
   })
   unpublishPorts({ params, query }: OfService & Query<typeof portsQuery>, { ask }: RouteContext) {
     const { waitMs, timeoutMs } = waitOf(query);

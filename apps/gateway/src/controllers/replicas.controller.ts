@@ -117,7 +117,7 @@ export class ReplicasController {
       confirmed: false,
       token: '7-6-1042-1',
     },
-    errors: ['member_not_found', 'quorum_present', 'preview_outdated', 'locked', 'unknown_outcome'],
+    errors: ['member_not_found', 'quorum_present', 'preview_outdated', 'locked'],
     isUnkeyed: true,
   })
   recoverReplica(
@@ -155,7 +155,7 @@ export class ReplicasController {
     returns: 'The key that was rotated.',
     reply: rotateKeyContract.reply,
     example: { replicaId: 'm2', kind: 'data' },
-    errors: ['member_not_found', 'locked', 'not_encrypted', 'unknown_outcome'],
+    errors: ['member_not_found', 'locked', 'not_encrypted'],
     isUnkeyed: true,
   })
   rotateReplicaKey(

@@ -167,6 +167,12 @@ describe('route table', () => {
     expect(route.role === 'viewer').toBe(isRead);
   });
 
+  it('documents for each write that its outcome may be unknown', () => {
+    const writes = named.filter(({ route }) => route.method !== 'GET');
+    const lacking = writes.filter(({ route }) => !errorsOf(route).includes('unknown_outcome'));
+    expect(lacking.map(({ name }) => name)).toEqual([]);
+  });
+
   it.each(named)('$name has examples that fit its schemas', ({ route }) => {
     // The document shows bytes as text.
     const example =

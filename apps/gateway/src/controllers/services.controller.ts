@@ -141,13 +141,7 @@ export class ServicesController {
     reply: serviceSchema,
     example: serviceExample,
     hasEtag: true,
-    errors: [
-      'network_not_found',
-      'service_not_found',
-      'limit_reached',
-      'precondition_failed',
-      'unknown_outcome',
-    ],
+    errors: ['network_not_found', 'service_not_found', 'limit_reached', 'precondition_failed'],
   })
   updateService(
     { params, body, precondition }: Params<typeof serviceParams> & Body<typeof serviceChangeSchema>,
@@ -164,13 +158,7 @@ export class ServicesController {
     returns: 'Revision of the deletion.',
     reply: z.object({ revision: revisionSchema }),
     example: { revision: 22 },
-    errors: [
-      'network_not_found',
-      'service_not_found',
-      'service_in_use',
-      'precondition_failed',
-      'unknown_outcome',
-    ],
+    errors: ['network_not_found', 'service_not_found', 'service_in_use', 'precondition_failed'],
   })
   withdrawService(
     { params, query, precondition }: Params<typeof serviceParams> & Query<typeof deleteQuery>,

@@ -51,7 +51,7 @@ export class TokensController {
       revision: 44,
     },
     location: ({ id }) => `/v1/tokens/${id}`,
-    errors: ['tokens_exhausted', 'no_leader', 'no_space', 'unknown_outcome'],
+    errors: ['tokens_exhausted', 'no_leader', 'no_space'],
     isUnkeyed: true,
   })
   createToken({ body }: Body<typeof accessRequestSchema>, { caller, requestId }: RouteContext) {
@@ -95,7 +95,7 @@ export class TokensController {
     returns: 'Revision of the change.',
     reply: z.object({ revision: revisionSchema }),
     example: { revision: 45 },
-    errors: ['token_not_found', 'no_leader', 'unknown_outcome'],
+    errors: ['token_not_found', 'no_leader'],
   })
   revokeToken({ params }: Params<typeof tokenParams>) {
     return this.tokens.revoke(params.token);

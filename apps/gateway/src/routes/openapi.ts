@@ -19,17 +19,15 @@ const alwaysPossible: readonly ErrorCode[] = [
   'deadline_exceeded',
   'internal',
 ];
-const withBody: readonly ErrorCode[] = [
+/** Even a route without a body parses what it gets, and then refuses it. */
+const onWrite: readonly ErrorCode[] = [
   'malformed_json',
   'payload_too_large',
   'unsupported_media_type',
-];
-const onEtag: readonly ErrorCode[] = ['precondition_failed'];
-const onPost: readonly ErrorCode[] = [
-  'idempotency_key_reused',
-  'request_superseded',
   'unknown_outcome',
 ];
+const onEtag: readonly ErrorCode[] = ['precondition_failed'];
+const onPost: readonly ErrorCode[] = ['idempotency_key_reused', 'request_superseded'];
 
 export async function openApiDocument(
   routes: readonly TaggedRoute[],
@@ -129,8 +127,7 @@ export function errorsOf(route: TaggedRoute): ErrorCode[] {
       ...(route.method === 'GET' && route.hasEtag === true ? onEtag : []),
       ...route.errors,
       ...alwaysPossible,
-      // Even a route without a body parses what it gets, and then refuses it.
-      ...(route.method === 'GET' ? [] : withBody),
+      ...(route.method === 'GET' ? [] : onWrite),
       ...(takesKey(route) ? onPost : []),
     ]),
   ];
