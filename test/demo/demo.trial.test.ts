@@ -3,12 +3,15 @@
 import { describe, expect, it } from '@jest/globals';
 import { setTimeout as delay } from 'node:timers/promises';
 import { lacksEtcd } from '@skein/harness/etcd';
+import { readmeBlock, wordsOf } from '../docs/code-blocks';
 import { skein, SkeinCommand } from '../support/skein-command';
 import { nothingIsLeft, runDemos } from './demo-run';
 
+const [inReadme] = readmeBlock('./skein demo');
+
 describe('the demo', () => {
-  it('runs beside another one on etcd', () =>
-    runDemos([], lacksEtcd === null ? ['--store', 'etcd'] : []));
+  it('runs as in the README, beside another one on etcd', () =>
+    runDemos(wordsOf(inReadme.text).slice(2), lacksEtcd === null ? ['--store', 'etcd'] : []));
 
   it.each([
     ['while it starts', () => delay(900)],

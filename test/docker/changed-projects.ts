@@ -40,6 +40,29 @@ function machinesOf({ stack, engines }: DockerStack, folder: string, path: strin
   };
 }
 
+const resetDefaults = 'cluster defaults --services dns --no-outbound';
+
+async function prepareMachines(docker: DockerStack, path: string): Promise<Machines> {
+  const folder = mkdtempSync(join(docker.stack.cluster.record.dataDir, 'changes-'));
+  const machines = machinesOf(docker, folder, path);
+  await startOutsideServer(docker, folder);
+  await machines.skein('cluster defaults --services vip --outbound');
+  return machines;
+}
+
+export function describeSeededChanges(stack: () => DockerStack, path: string): void {
+  describeWherePossible(lackingCurrentCompose, 'projects that change at random', () => {
+    afterAll(() => stack().stack.skein(resetDefaults));
+
+    it('after each step of a seeded sequence, names and ports lead to the same containers as on a bridge', async () => {
+      const machines = await prepareMachines(stack(), path);
+      const report = await runSequence({ machines, runtime: 'docker', seed: 1, steps: 5 });
+      expect(report).toEqual({ ...report, problems: [] });
+      expect(report.answers).toBeGreaterThan(100);
+    });
+  });
+}
+
 export function describeChangedProjects(stack: () => DockerStack, path: string): void {
   describeWherePossible(lackingCurrentCompose, 'projects that change', () => {
     let machines: Machines;
@@ -57,19 +80,10 @@ export function describeChangedProjects(stack: () => DockerStack, path: string):
       eventually(async () => expect(await machines.skein('network list')).not.toContain('mill-'));
 
     beforeAll(async () => {
-      const folder = mkdtempSync(join(stack().stack.cluster.record.dataDir, 'changes-'));
-      machines = machinesOf(stack(), folder, path);
-      await startOutsideServer(stack(), folder);
-      await machines.skein('cluster defaults --services vip --outbound');
+      machines = await prepareMachines(stack(), path);
     });
 
-    afterAll(() => machines.skein('cluster defaults --services dns --no-outbound'));
-
-    it('after each step of a seeded sequence, names and ports lead to the same containers as on a bridge', async () => {
-      const report = await runSequence({ machines, runtime: 'docker', seed: 1, steps: 5 });
-      expect(report).toEqual({ ...report, problems: [] });
-      expect(report.answers).toBeGreaterThan(100);
-    });
+    afterAll(() => machines.skein(resetDefaults));
 
     it('a service is reached after it has moved to another network, of Skein or of Docker', async () => {
       const networks = { default: documented, private: documented, local: {} };

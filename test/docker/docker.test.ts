@@ -14,9 +14,7 @@ import { eventually, lastingProblems } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 import { describeBridgeComparison } from './bridge/comparison';
-import { describeChangedProjects } from './changed-projects';
-import { describeComposeProjects } from './compose-projects';
-import { testDiscovery } from './discovery';
+import { describeSeededChanges } from './changed-projects';
 import { whyKept } from './kept-network';
 import { leaveOutGatewayBridge, limitWayOut, openInternet } from './outside';
 import { keepAddressesOfDocker } from './restarts';
@@ -252,14 +250,9 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
     await docker.stack.call('DELETE', '/v1/networks/web/endpoints/plain');
   });
 
-  describeComposeProjects(() => docker);
-
-  describeChangedProjects(() => docker, path);
-
+  describeSeededChanges(() => docker, path);
   describeBridgeComparison(() => docker);
   describeClusterMembers(() => docker);
-
-  testDiscovery(() => docker, path);
 
   it('an internal network has no default route, and a network that is not attachable refuses containers', async () => {
     await docker.network('vault', '10.81.0.0/24', { internal: true });

@@ -15,10 +15,13 @@ const longest = [
   'firewalls/who-reaches-what',
   'docker/docker',
   'deploy/debian-package',
+  'docker/without-managers',
   'stack/recovery',
   'leases/leases',
   'kernel/drift/drift',
   'kernel/isolation/closed',
+  'compatibility/compatibility',
+  'stack/vpn',
 ].map((name) => `/${name}.test.ts`);
 
 const placeOf = ({ path }) => {

@@ -96,7 +96,8 @@ export const trials: readonly Trial[] = [
   },
   {
     name: 'docker-28',
-    command: 'test test/docker/docker.test test/docker/survival test/docker/bridge',
+    command:
+      'test test/docker/docker.test test/docker/projects test/docker/survival test/docker/bridge',
     env: { SKEIN_DOCKER_RELEASE: 'docker-28' },
     downloads: ['docker-28', 'current-compose'],
     lacking: async () => lackingForEngines(process.env['PATH'])?.split('\n') ?? [],

@@ -1,4 +1,5 @@
-// Attempts whose hosts cannot all trace. test/stack/explain-connect.test.ts has the real traces.
+// Attempts whose hosts cannot all trace. The real traces are in
+// test/stack/explain-connect.trial.test.ts.
 
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { hostProtocolVersion, SkeinError, type TracedPlace } from '@skein/contracts';
