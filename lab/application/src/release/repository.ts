@@ -85,14 +85,14 @@ export async function pingAcross(
   hosts: Hosts,
   all: readonly [HostId, ...HostId[]],
 ): Promise<string> {
-  await hosts.on('h1', 'skein network create web --subnet 10.1.0.0/24');
+  await hosts.on('h1', 'skein network create pings --subnet 10.1.0.0/24');
   const addresses: string[] = [];
   for (const [at, host] of all.entries()) {
     const [name, address] = [`box${at}`, `10.1.0.${at + 10}`];
     await hosts.on(host, `ip netns add ${name}`);
     await hosts.on(
       'h1',
-      `skein attach web --host ${host} --netns /run/netns/${name} --address ${address} --wait 30000`,
+      `skein attach pings --host ${host} --netns /run/netns/${name} --address ${address} --wait 30000`,
     );
     addresses.push(address);
   }
