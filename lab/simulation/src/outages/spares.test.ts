@@ -90,6 +90,27 @@ describe.each([26, 29] as const)('on Docker %i without a manager', (release) => 
   });
 });
 
+describe('on Docker 26 without a manager, a database starts together with new containers', () => {
+  it.each([
+    { spares: 1, count: 2, place: 1 },
+    { spares: 1, count: 2, place: 2 },
+    { spares: 2, count: 2, place: 2 },
+    { spares: 4, count: 6, place: 6 },
+  ])('after $place of $count, with $spares spares', async ({ spares, count, place }) => {
+    await begin(26, 'n1', spares);
+    const { engine } = worker;
+    await cluster.finish(engine.stop(db));
+    await loseManager();
+    const others = Array.from({ length: count }, (_, at) =>
+      engine.create({ name: `new${at}`, networkId: 'n1', service: 'api' }),
+    );
+    const all = others.toSpliced(place, 0, db);
+    await cluster.finish(Promise.all(all.map((container) => engine.start(container))));
+    expect(lossTo(db)).toBeNull();
+    expect(others.filter(({ run }) => run !== undefined)).toHaveLength(spares);
+  });
+});
+
 it('a start takes a spare with a manager too, and the stock is refilled', async () => {
   await begin(26);
   const stock = keptBy('h2', 'spare').map(({ addresses }) => addresses[0]);

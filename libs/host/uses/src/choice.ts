@@ -98,7 +98,7 @@ export function chooseKept<Use extends ContainerUse>(
  * Returns the spare that has been idle for longest, since clients may remember the others. Without
  * a manager, the addresses of an exited job come next.
  */
-export function chooseSpare<Use extends ContainerUse>(
+function chooseSpare<Use extends ContainerUse>(
   starting: Starting,
   situation: Situation<Use>,
 ): Use | undefined {

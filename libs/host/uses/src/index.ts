@@ -18,7 +18,7 @@ export {
   type Input,
   type Use,
 } from './address-state';
-export { chooseAddresses, chooseSpare, hasRun, idleUses } from './choice';
+export { chooseAddresses, hasRun, idleUses } from './choice';
 export type { Choice, Situation, Starting } from './choice';
 export { isGivenUp, isGuessed, isOfOne, keptAs } from './container-use';
 export type { Container, ContainerUse } from './container-use';

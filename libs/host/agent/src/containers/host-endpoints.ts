@@ -16,7 +16,7 @@ import {
 import type { Logger, Messenger } from '@skein/messaging';
 import { elapsed, type Waiters } from '@skein/basics';
 import { canonicalJson } from '@skein/share';
-import { chooseAddresses, chooseSpare, hasRun, isGivenUp, isGuessed } from '@skein/uses';
+import { chooseAddresses, hasRun, idleUses, isGivenUp, isGuessed } from '@skein/uses';
 import { isOfOne, isRunning, keptAs, type Container, type Starting } from '@skein/uses';
 import * as z from 'zod';
 import type { HostStatus } from '../managers/host-status';
@@ -103,14 +103,21 @@ export class HostEndpoints {
     return hasRun(this.options.own.records, networkId, containers);
   }
 
-  /**
-   * Whether a guess may have given the endpoint the only addresses that another container can get.
-   */
+  /** Whether a guess may have given the endpoint the addresses of another container. */
   mayDisplace(endpointId: string): boolean {
     const use = this.options.own.running(endpointId);
-    if (use?.isGuessed !== true || use.container === undefined) return false;
-    const { networkId } = use;
-    return chooseSpare({ networkId }, this.#idle.situationIn(networkId)) === undefined;
+    return use?.isGuessed === true && use.container !== undefined;
+  }
+
+  /** Whether a displaced container gets a spare, even if all of `waiting` ask before it. */
+  hasSpareAfter(networkId: string, waiting: readonly Container[]): boolean {
+    const situation = this.#idle.situationIn(networkId);
+    const idle = [
+      ...idleUses(situation, networkId, 'spare'),
+      ...idleUses(situation, networkId, 'job'),
+    ];
+    const unknown = waiting.filter((container) => !this.hasRun(networkId, [container]));
+    return !situation.isDrained && idle.length > unknown.length;
   }
 
   /** The containers that have had addresses in the network and have none now, the last to stop first. */

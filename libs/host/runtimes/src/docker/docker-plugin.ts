@@ -297,11 +297,16 @@ export class DockerPlugin implements RuntimePlugin {
     // Without candidates, the engine is booting, and would not answer.
     if (!endpoints.mayDisplace(id) || containers === undefined || endpoints.cluster.hasManager)
       return;
-    const name = await this.#cluster?.engine?.joiningName(joining).catch(() => undefined);
+    const engine = this.#cluster?.engine;
+    const names = await engine?.containerNamesOn(joining.NetworkID).catch(() => undefined);
+    const name = names?.get(joining.EndpointID);
     if (name === undefined) return;
     // A candidate has its id too, by which the host knows a renamed container.
     const container = containers.find((candidate) => candidate.name === name) ?? { name };
-    if (!endpoints.hasRun(network, [container])) throw newContainerRefused();
+    if (endpoints.hasRun(network, [container])) return;
+    const served = new Set(names?.values());
+    const waiting = containers.filter((candidate) => !served.has(candidate.name));
+    if (!endpoints.hasSpareAfter(network, waiting)) throw newContainerRefused();
   }
 
   async #introduce(joining: JoiningEndpoint, deadline: TimeLimit): Promise<void> {

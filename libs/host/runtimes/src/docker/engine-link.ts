@@ -197,8 +197,9 @@ export class EngineLink {
     }
   }
 
-  async joiningName({ NetworkID, EndpointID }: JoiningEndpoint): Promise<string | undefined> {
-    return (await this.#promptApi.containerNamesOn(NetworkID)).get(EndpointID);
+  /** The names of the containers that have an endpoint in the network, by the endpoint's id. */
+  containerNamesOn(networkId: string): Promise<ReadonlyMap<string, string>> {
+    return this.#promptApi.containerNamesOn(networkId);
   }
 
   /** An engine that stops sends no events for the signals to its containers. Returns false if they will go on running. */
