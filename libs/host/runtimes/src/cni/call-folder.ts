@@ -132,6 +132,7 @@ export class CallFolder {
     try {
       const text = readOwnFile(call);
       const isRepeated = existsSync(begunMark);
+      // eslint-disable-next-line skein/one-file-writer -- only a name, with no content to lose
       if (!isRepeated) linkSync(call, begunMark);
       const asked = { id, text, isRepeated, isAwaited, isRunning };
       const { exitCode, body, onUnread } = await answerCall(asked);
