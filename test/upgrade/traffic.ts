@@ -165,29 +165,36 @@ export class Traffic {
   }
 
   async #lost(): Promise<string[]> {
-    const { kvs } = await this.#must('GET', '/v1/kv?prefix=upgrade/&limit=10000');
+    const kvs = await this.#list('/v1/kv?prefix=upgrade/&limit=1000', 'kvs');
     const values = new Map<string, string>(kvs.map(({ key, value }: Json) => [key, value]));
     const lost = [...this.#keys].flatMap(([key, value]) =>
       values.get(key) === value ? [] : [`${key} is ${values.get(key)}, not ${value}`],
     );
     const names = new Map<string, string>();
     const holders = new Map<string, string>();
-    for (let cursor = ''; ;) {
-      const page = await this.#must('GET', `/v1/networks/${busy}/endpoints?limit=1000${cursor}`);
-      for (const { name, id, addresses } of page.endpoints) {
-        names.set(name, id);
-        const other = holders.get(addresses[0]);
-        if (other !== undefined) lost.push(`${addresses[0]} is held by ${name} and ${other}`);
-        holders.set(addresses[0], name);
-      }
-      if (page.cursor === undefined) break;
-      cursor = `&cursor=${page.cursor}`;
+    const endpoints = await this.#list(`/v1/networks/${busy}/endpoints?limit=1000`, 'endpoints');
+    for (const { name, id, addresses } of endpoints) {
+      names.set(name, id);
+      const other = holders.get(addresses[0]);
+      if (other !== undefined) lost.push(`${addresses[0]} is held by ${name} and ${other}`);
+      holders.set(addresses[0], name);
     }
     for (const [name, isAttached] of this.#endpoints) {
       if (names.has(name) !== isAttached)
         lost.push(`${name} is ${isAttached ? 'missing' : 'present'}`);
     }
     return lost;
+  }
+
+  /** Returns the items of all pages. The path must have a query. */
+  async #list(path: string, field: string): Promise<Json[]> {
+    let page = await this.#must('GET', path);
+    const items: Json[] = [...page[field]];
+    while (page.cursor !== undefined) {
+      page = await this.#must('GET', `${path}&cursor=${encodeURIComponent(page.cursor)}`);
+      items.push(...page[field]);
+    }
+    return items;
   }
 
   async #must(method: string, path: string, body?: object): Promise<Json> {
