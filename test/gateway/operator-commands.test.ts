@@ -281,6 +281,8 @@ describe('skein kv', () => {
     const sorted = await json('kv get s/ --prefix --sort value --order descending --limit 2');
     expect(sorted.kvs.map((kv: { key: string }) => kv.key)).toEqual(['s/a', 's/c']);
     expect((await skein('kv get s/ --prefix --keys-only')).stdout).toBe('s/a\ns/b\ns/c\n');
+    const part = await skein('kv get s/ --prefix --keys-only --limit 2');
+    expect(part).toMatchObject({ stdout: 's/a\ns/b\n', stderr: '… 2 of 3 keys\n' });
     expect((await skein('kv get s/a --range-end s/c --count-only')).stdout).toBe('2\n');
     expect((await skein('kv get s/b --replica m2 --consistency stale')).stdout).toBe('1\n');
     expect((await skein('kv get s/b --consistency soon')).code).toBe(2);
@@ -322,6 +324,13 @@ describe('skein kv', () => {
     expect(JSON.parse(nested.stdout).results[0]).toMatchObject({ type: 'txn', succeeded: true });
     expect((await commands.run(['kv', 'txn', '--if', 'version(t) = x'])).code).toBe(2);
     expect((await commands.run(['kv', 'txn', '--then', 'burn t'])).code).toBe(2);
+  });
+
+  it('says when the keys that a transaction reads do not fit into its answer', async () => {
+    for (const key of ['large/a', 'large/b']) await skein(`kv put ${key} ${'x'.repeat(400_000)}`);
+    const words = ['--then', 'get large/ --prefix', '--then', 'get large/b'];
+    const { stdout } = await commands.run(['kv', 'txn', ...words]);
+    expect(stdout.split('\n').slice(2)).toEqual(['… 1 of 2 keys', '… 0 of 1 keys', '']);
   });
 
   it('shows every revision of a key, and reports compacted ones', async () => {

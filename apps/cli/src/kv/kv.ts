@@ -46,8 +46,11 @@ export async function get({ api, out }: Session, key: string, options: GetOption
   const isOne = prefix !== true && options.rangeEnd === undefined;
   if (found.kvs.length === 0 && options.countOnly !== true) process.exitCode = 3;
   if (options.countOnly === true) return out.show(found, () => String(found.count));
-  if (options.keysOnly === true)
-    return out.showData(found, found.kvs.map((kv) => kv.key).join('\n'));
+  if (options.keysOnly === true) {
+    out.showData(found, found.kvs.map((kv) => kv.key).join('\n'));
+    if (found.more) out.note(partText(found));
+    return;
+  }
   if (isOne)
     return out.showData(
       found,
@@ -60,8 +63,12 @@ export async function get({ api, out }: Session, key: string, options: GetOption
       rows,
       'no keys found',
     );
-    return found.more ? `${shown}\n… ${found.kvs.length} of ${found.count} keys` : shown;
+    return found.more ? `${shown}\n${partText(found)}` : shown;
   });
+}
+
+function partText({ kvs, count }: { kvs: readonly KeyValue[]; count: number }): string {
+  return `… ${kvs.length} of ${count} keys`;
 }
 
 export interface PutOptions {
@@ -196,8 +203,9 @@ function replyText(reply: ReplyOf<typeof transactionContract>): string {
     if (result.type === 'put') return ['put'];
     if (result.type === 'delete') return [`deleted ${result.deleted}`];
     if (result.type !== 'range') return [JSON.stringify(result)];
-    if (result.kvs.length === 0) return ['key not found'];
-    return result.kvs.map((kv) => `${kv.key} = ${kv.value} (revision ${kv.modRevision})`);
+    if (result.count === 0) return ['key not found'];
+    const shown = result.kvs.map((kv) => `${kv.key} = ${kv.value} (revision ${kv.modRevision})`);
+    return result.more ? [...shown, partText(result)] : shown;
   });
   return [head, ...lines].join('\n');
 }

@@ -142,8 +142,9 @@ export class KvController {
     role: 'viewer',
     query: rangeQuery,
     returns:
-      'The keys. `more` is true if `limit` was reached; `cursor` then continues a list sorted by key. To read all pages at the same ' +
-      'revision, send the `revision` of the first page.',
+      'The keys. `more` is true if the answer has reached `limit` or about 700 KiB; `cursor` ' +
+      'then continues a list sorted by key. To read all pages at the same revision, send the ' +
+      '`revision` of the first page.',
     reply: rangeReplySchema.extend({ cursor: z.string().optional() }),
     example: { revision: 21, kvs: [kvExample], count: 1, more: false },
     errors: [
