@@ -47,7 +47,7 @@ export async function get({ api, out }: Session, key: string, options: GetOption
   if (found.kvs.length === 0 && options.countOnly !== true) process.exitCode = 3;
   if (options.countOnly === true) return out.show(found, () => String(found.count));
   if (options.keysOnly === true) {
-    out.showData(found, found.kvs.map((kv) => kv.key).join('\n'));
+    await out.showData(found, found.kvs.map((kv) => kv.key).join('\n'));
     if (found.more) out.note(partText(found));
     return;
   }
