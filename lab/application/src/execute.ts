@@ -28,12 +28,10 @@ export function execute(
       if (signal.aborted) return reject(signal.reason);
       const code = error === null ? 0 : typeof error.code === 'number' ? error.code : 1;
       const command = args.at(-1) ?? program;
-      resolve({
-        command,
-        code,
-        stdout: stdout.trim(),
-        stderr: stderr.trim() || (error?.message ?? ''),
-      });
+      const errors = [stderr.trim() || (error?.message ?? '')];
+      if (error?.killed === true)
+        errors.push(`The trial killed this command after ${timeout / 1_000} s.`);
+      resolve({ command, code, stdout: stdout.trim(), stderr: errors.join('\n') });
     }).stdin?.end();
   });
 }
