@@ -4,6 +4,8 @@
 set -euo pipefail
 kind=$1 suite=$2
 cache=${XDG_CACHE_HOME:-~/.cache}/skein/systems
+# A command with this prefix is killed when its parent ends.
+tied=(setpriv --pdeathsig KILL)
 
 case $kind in
 host)
@@ -15,15 +17,15 @@ host)
   esac
   ;;
 # A host with the distribution's own kernel, for QEMU.
-guest) base=$("$0" host "$suite") packages='udev kmod initramfs-tools linux-image-amd64 wireguard-tools' ;;
+guest) base_kind=host packages='udev kmod initramfs-tools linux-image-amd64 wireguard-tools' ;;
 # The same for arm64, without an engine. The package for arm64 uses Debian's Node.
 arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping busybox-static nodejs udev kmod initramfs-tools linux-image-cloud-arm64' ;;
 # A host for the examples of cloud-init and Ansible.
-cloud) base=$("$0" host "$suite") packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
+cloud) base_kind=host packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
 # A host with the firewalls that people install.
-firewalls) base=$("$0" host "$suite") packages='ufw firewalld' ;;
+firewalls) base_kind=host packages='ufw firewalld' ;;
 # A host with the clients and servers of `bench installed`.
-bench) base=$("$0" host "$suite") packages='dnsperf dnsmasq-base iperf3' ;;
+bench) base_kind=host packages='dnsperf dnsmasq-base iperf3' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
 # The packages of examples/postgres/Dockerfile, the other clustered systems, and their clients.
@@ -36,6 +38,7 @@ minimal) packages='git ca-certificates' ;;
 # A laptop with clients of databases. It also has the servers of PostgreSQL and SSH, for the other end.
 laptop) packages='openssh-client openssh-server redis-tools postgresql libatomic1' ;;
 esac
+if [ -n "${base_kind:-}" ]; then base=$(exec "${tied[@]}" "$0" "$base_kind" "$suite"); fi
 root=$cache/$kind-$suite-$(echo "${base:+${base##*/} }$packages" | sha256sum | cut -c -8)
 
 make_system() {
@@ -73,11 +76,13 @@ make_system() {
 }
 
 # In namespaces, so that no mount or process stays if this is interrupted.
-isolated=(setpriv --pdeathsig KILL unshare --mount --pid --fork --kill-child)
+isolated=("${tied[@]}" unshare --mount --pid --fork --kill-child)
 
 # From Linux 6.7 on, a user namespace has its own binfmt_misc. This one has the same users as the machine.
 with_own_binfmt() {
-  "${isolated[@]}" --user --mount-proc bash -c 'until grep -q . /proc/self/uid_map; do sleep 0.05; done; exec "$@"' sh "$@" &
+  local when_mapped='until grep -q . /proc/self/uid_map; do sleep 0.05; done; exec "$@"'
+  # The command gains capabilities at that `exec`, so the kernel forgets its tie to `unshare`.
+  "${isolated[@]}" --user --mount-proc bash -c "$when_mapped" sh "${tied[@]}" "$@" &
   while [ "/proc/$!/ns/user" -ef /proc/self/ns/user ]; do sleep 0.05; done
   for map in gid_map uid_map; do echo '0 0 65536' >"/proc/$!/$map"; done
   wait $!
