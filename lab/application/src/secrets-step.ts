@@ -90,7 +90,11 @@ export const replaceSecrets: Step = {
     await demandWorks(operator);
 
     await hosts.on('h4', 'systemctl stop skein.target');
-    await operator.untilDoctorSays('host h4');
+    // The command goes by the state of the host, which changes later than `doctor` begins to fail.
+    await soon(async () => {
+      const states = await operator.hostStates('h2');
+      demand(states.includes('h4 down'), `h4 is not down: ${states}`);
+    });
     const { stderr } = await hosts.try('h2', 'skein cluster rotate-secrets --all');
     demand(stderr.includes('--without h4'), `no refusal while h4 is down: ${stderr}`);
     const second = await rotate('--all --without h4');
