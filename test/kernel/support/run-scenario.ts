@@ -95,6 +95,10 @@ export async function runScenario<Observed>(
       },
     );
     return JSON.parse(stdout) as Observed;
+  } catch (thrown) {
+    if ((thrown as { killed?: boolean }).killed !== true) throw thrown;
+    const message = `The test killed ${scenario} after ${scenarioTimeoutMs / 1_000} s.`;
+    throw new Error(message, { cause: thrown });
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
