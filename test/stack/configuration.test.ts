@@ -5,47 +5,60 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Stack, startCommand } from '@skein/harness';
-import { lackingNamespaces } from '../kernel/support/run-scenario';
-import { skipFileIf } from '../support/where-possible';
+import { lackingHeaderWrites, lackingNamespaces } from '../kernel/support/run-scenario';
+import { itWherePossible, skipFileIf } from '../support/where-possible';
 
 skipFileIf(await lackingNamespaces());
+const itWithPorts = itWherePossible(await lackingHeaderWrites());
 
 let stack: Stack;
 let folder: string;
 let file: string;
+let viewer: { id: string; token: string } | undefined;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-configuration-'));
   file = join(folder, 'skein.yaml');
   stack = await Stack.shared();
+  viewer = (await stack.call('POST', '/v1/tokens', { name: 'reviewer', role: 'viewer' })).body;
 });
 
 afterAll(async () => {
   rmSync(folder, { recursive: true });
+  if (viewer !== undefined) await stack.call('DELETE', `/v1/tokens/${viewer.id}`);
   await stack?.stop();
 });
 
+const apply = (...args: string[]) => stack.commands.run(['apply', '-f', file, '--json', ...args]);
+const asViewer = (...args: string[]) => stack.commands.run(args, { SKEIN_TOKEN: viewer!.token });
+
 it('applies a file once, and lets a viewer export and compare it', async () => {
-  const service = '{ web: { check: "tcp:80", publish: "61234:80" } }';
-  const rest = `routes: { 192.168.7.0/24: vpn }, declared-services: ${service}`;
+  const rest = 'routes: { 192.168.7.0/24: vpn }, declared-services: { web: { check: "tcp:80" } }';
   writeFileSync(file, `networks: { shop: { policy: deny, rules: [{ from: a, to: b }], ${rest} } }`);
-  const { body } = await stack.call('POST', '/v1/tokens', { name: 'reviewer', role: 'viewer' });
-  const asViewer = (...args: string[]) => stack.commands.run(args, { SKEIN_TOKEN: body.token });
-  const apply = (...args: string[]) => stack.commands.run(['apply', '-f', file, '--json', ...args]);
 
   expect((await asViewer('diff', '-f', file)).code).toBe(4);
   expect((await asViewer('apply', '-f', file, '--yes')).code).toBe(6);
+  expect(JSON.parse((await apply()).stdout)).toMatchObject({ changed: true, done: 4 });
+  expect(JSON.parse((await apply()).stdout)).toMatchObject({ changed: false, steps: [] });
+
+  writeFileSync(file, (await asViewer('export')).stdout);
+  expect((await asViewer('diff', '-f', file, '--prune')).code).toBe(0);
+  await stack.skein('network update shop --policy allow');
+  expect((await asViewer('diff', '-f', file)).stdout).toContain('~ policy: allow → deny');
+});
+
+itWithPorts('publishes a port only with --yes, and lets a viewer export it', async () => {
+  const services = '{ web: { check: "tcp:80", publish: "61234:80" } }';
+  writeFileSync(file, `networks: { edge: { policy: deny, declared-services: ${services} } }`);
+
   expect(await apply()).toMatchObject({ code: 2, stderr: expect.stringContaining('add --yes') });
-  expect(JSON.parse((await apply('--yes')).stdout)).toMatchObject({ changed: true, done: 5 });
+  expect(JSON.parse((await apply('--yes')).stdout)).toMatchObject({ changed: true, done: 3 });
   expect(JSON.parse((await apply()).stdout)).toMatchObject({ changed: false, steps: [] });
 
   const { stdout: exported } = await asViewer('export');
   expect(exported).toContain('publish: [61234:80/tcp]');
   writeFileSync(file, exported);
   expect((await asViewer('diff', '-f', file, '--prune')).code).toBe(0);
-  await stack.skein('network update shop --policy allow');
-  expect((await asViewer('diff', '-f', file)).stdout).toContain('~ policy: allow → deny');
-  await stack.call('DELETE', `/v1/tokens/${body.id}`);
 });
 
 it('says after Ctrl-C how far it has come, and the next apply finishes', async () => {
@@ -56,6 +69,5 @@ it('says after Ctrl-C how far it has come, and the next apply finishes', async (
   const { code, stderr } = await command.interrupt();
   const done = Number(/(\d+) of 20 steps are done/.exec(stderr)?.[1]);
   expect([code, stderr.match(/✔/g)?.length]).toEqual([5, done]);
-  const { stdout } = await stack.commands.run(['apply', '-f', file, '--json']);
-  expect(JSON.parse(stdout)).toMatchObject({ changed: true, done: 20 - done });
+  expect(JSON.parse((await apply()).stdout)).toMatchObject({ changed: true, done: 20 - done });
 });
