@@ -1,14 +1,7 @@
 // Plans the steps for one network. Pure.
 
 import { hostsLabel, type NetworkChange } from '@skein/contracts';
-import {
-  hasPolicy,
-  optionsOff,
-  parseRules,
-  ruleDifference,
-  ruleLine,
-  ruleText,
-} from '@skein/share';
+import { hasPolicy, optionsOff, parseRules, ruleLine, ruleText } from '@skein/share';
 import type { PolicyRule } from '@skein/share';
 import type { NetworkContent, NetworkState } from './cluster-state';
 import type { NetworkSettings } from './file-format';
@@ -165,12 +158,11 @@ function bodyOf(changes: readonly Change[]): NetworkChange {
 }
 
 function ruleChanges(has: NetworkContent, rules: readonly PolicyRule[]): Change[] {
-  const { added, removed } = ruleDifference(has.rules, rules);
   const textsOf = (some: readonly PolicyRule[]) =>
     Object.fromEntries(
       some.map((rule) => [rule.name, ruleLine(ruleText(rule)).slice(`${rule.name}: `.length)]),
     );
-  return differences('rule', textsOf(removed), textsOf(added)).map((change) => ({
+  return differences('rule', textsOf(has.rules), textsOf(rules)).map((change) => ({
     ...change,
     opens: has.options.policy === 'deny' && change.to !== undefined,
   }));
