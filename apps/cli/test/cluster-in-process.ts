@@ -16,7 +16,8 @@ import { routesOf } from '../../gateway/src/routes/route.decorator';
 import { context, World } from '../../../libs/registry/test/world';
 import type { Session } from '../src/framework/session';
 
-const features = [
+export const hostIds = ['h1', 'h2'];
+export const features = [
   ...['services', 'auto-services', 'routing', 'ports', 'policy', 'outbound', 'host-access'],
   ...['encryption', 'fencing', 'ipv6', 'multicast', 'flows', 'domains'],
 ];
@@ -56,7 +57,7 @@ export class ClusterInProcess {
 
   static async open(): Promise<ClusterInProcess> {
     const world = await World.open();
-    for (const id of ['h1', 'h2']) await world.host(id, { features });
+    for (const id of hostIds) await world.host(id, { features });
     return new ClusterInProcess(world);
   }
 

@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeEach, describe, expect, it } from '@jest/glo
 import { networkSpecSchema, SkeinError } from '@skein/contracts';
 import fc from 'fast-check';
 import { context } from '../../../../libs/registry/test/world';
-import { ClusterInProcess } from '../../test/cluster-in-process';
+import { ClusterInProcess, features, hostIds } from '../../test/cluster-in-process';
 import { configurations, openPaths } from '../../test/random-configuration';
 import { apply, diff } from './apply';
 import { exportFile } from './export';
@@ -187,6 +187,20 @@ describe('apply', () => {
     const failed = applied('networks: {shop: {flows: true, rules: []}}');
     await expect(failed).rejects.toThrow('Somebody has changed the network shop since the plan');
     expect(await exported()).toContain('name: foreign');
+  });
+
+  it('stops at a step for which the hosts lack a feature, and finishes once they have it', async () => {
+    const withoutPorts = features.filter((feature) => feature !== 'ports');
+    for (const id of hostIds) await cluster.world.host(id, { features: withoutPorts });
+    const file = 'networks:\n  shop:\n    declared-services:\n      web: {publish: 8080}';
+    await expect(applied(file)).rejects.toMatchObject({
+      code: 'feature_missing',
+      message: expect.stringMatching(/, line 2: Hosts h1, h2 lack the feature ports/),
+      facts: { progress: expect.stringMatching(/^2 of 3 steps are done/) },
+    });
+    for (const id of hostIds) await cluster.world.host(id, { features });
+    expect(await applied(file)).toContain('✔ 1/1 network shop: publish');
+    expect(await differences(file)).toEqual(matching);
   });
 
   it('adds subnets, and gives the pools only what the file does not name', async () => {
