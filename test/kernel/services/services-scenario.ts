@@ -104,6 +104,24 @@ async function losing(backend: 'a' | 'b', change: () => Promise<void>) {
   return { ...waiting, half, ...flows };
 }
 
+/** Clients use their ports again, and move to a backend that still has its sockets for those. */
+async function samePorts() {
+  const fixed = {
+    tcp4: { ...ways.tcp4, fromPort: 4_004 },
+    tcp6: { ...ways.tcp6, fromPort: 4_006 },
+  };
+  const move = async (from: 'b' | 'c', to: 'b' | 'c') => {
+    await program(vip, service({ [from]: 'serving' }));
+    await forEach(fixed, (target, id) =>
+      one.run('open', id, target).then(() => one.run('say', id)),
+    );
+    await program(vip, service({ [to]: 'serving' }));
+    return forEach(fixed, (_, id) => one.run('next', id));
+  };
+  await move('c', 'b');
+  return move('b', 'c');
+}
+
 async function options() {
   const affinity = { options: { affinity: 'client' } } as const;
   await program(vip, service(all, affinity));
@@ -126,7 +144,7 @@ async function strayFlow() {
   return { before, repairs, after: await one.run('say', 'stray'), left };
 }
 
-/** The timeout of an idle connection, and what happens when the kernel has forgotten it. */
+/** The timeout of an idle connection, and whether it outlives a restart of the agents. */
 async function idling() {
   await program(vip, service({ b: 'serving' }));
   await open();
@@ -160,6 +178,7 @@ const steps = {
       return program(vip, onlyC);
     }),
   deleted: () => losing('b', () => program(vip)),
+  samePorts,
   options,
   strayFlow,
   idling,

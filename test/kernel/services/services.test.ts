@@ -86,6 +86,10 @@ for (const { title, environment, lacking } of await toolReleases()) {
       },
     );
 
+    it('reset a waiting client also if the next backend still has a socket for its port', () => {
+      expect(observed.samePorts).toEqual({ tcp4: 'ECONNRESET', tcp6: 'ECONNRESET' });
+    });
+
     it('end all connections of a deleted service', () => {
       const refused = { ...everyWay('ECONNREFUSED'), connecting: 'ECONNREFUSED' };
       expect(observed.deleted).toEqual({ ...refused, ...resets });

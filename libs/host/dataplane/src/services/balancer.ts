@@ -19,6 +19,8 @@ const purpose = 'balancer';
 const table = 'inet skein-services';
 const bridgeTable = 'bridge skein-services';
 const families = ['ipv4', 'ipv6'] as const;
+/** The headers of IPv6, and of TCP with all options. Less data than a full segment has the flag PSH. */
+const bareAckBytes = 100;
 
 export const balancer: Feature = (part, { self }) => {
   if (part.type !== 'network' && part.type !== 'local' && part.type !== 'service') return [];
@@ -75,7 +77,12 @@ function firewall(netns: string): KernelObject[] {
     // The host would route the tunnel's packet by the number of the slot.
     'ct status dnat meta mark set 0',
   ];
-  const toServices = each((ip, family) => `${ip} daddr vmap @sk-services-${family}`);
+  const toServices = [
+    // A client whose connection was ended sends such a bare acknowledgement, and needs a reset. The
+    // next backend would not send one if it still had a socket for the client's port.
+    `tcp flags == ack meta length <= ${bareAckBytes} return`,
+    ...each((ip, family) => `${ip} daddr vmap @sk-services-${family}`),
+  ];
   // A backend would drop a packet from its own address.
   const toSelf = each(
     (ip, family) =>
