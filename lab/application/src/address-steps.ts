@@ -1,6 +1,6 @@
 // Steps that give hosts new addresses, and that bring a cluster back from one file. Each ends with the addresses that it has found.
 
-import { demand, demandEqual, soon, within } from './checks';
+import { demand, demandEqual, soon, timed } from './checks';
 import { rates } from './client';
 import { joinCommandIn } from './host-setup';
 import { addressOf, internetAddress, type HostId } from './hosts';
@@ -8,10 +8,6 @@ import { returnNginx } from './member-steps';
 import { untilServing } from './service-steps';
 import { networks, type Operator, type Step, type Variant } from './step';
 
-/** The promise for a host that follows by itself. */
-const followSeconds = 60;
-/** For commands on several hosts, one after the other. */
-const commandSeconds = 90;
 /** Half of the connections go to the nginx of a lost host, for the five seconds in which the others must notice it. */
 const maxFailed = (5 * rates.usual) / 2;
 const workers = ['h2', 'h3'] as const;
@@ -71,7 +67,7 @@ export const workerAddress: Step = {
     const [first, other] = [addressOf('h2'), otherAddressOf('h2')];
     const before = await identities(operator);
     await setAddress(operator, 'h2', other);
-    const followed = await within(followSeconds, 'it had followed by itself', async () => {
+    const followed = await timed('it had followed by itself', async () => {
       await untilKnownAt(operator, 'h2', other);
       await client.untilServed(1);
     });
@@ -100,27 +96,19 @@ export const managerAddress: Step = {
     await setAddress(operator, 'h1', other);
     await demandAdvice(operator, 'h1', `skein init --address ${other}`);
     await demandAdvice(operator, 'h2', 'skein host token create');
-    const moved = await within(
-      commandSeconds,
-      'with a command on each host, it served',
-      async () => {
-        await moveOnlyManager(operator, other);
-        await client.untilServed(1);
-      },
-    );
+    const moved = await timed('with a command on each host, it served', async () => {
+      await moveOnlyManager(operator, other);
+      await client.untilServed(1);
+    });
     await setName(other);
     await operator.skein(`init --dns-name ${managerName}`);
     await soon(() => hosts.onAll(`skein status | grep -F 'h1 (${managerName})'`));
     await setAddress(operator, 'h1', first);
     await setName(first);
-    const followed = await within(
-      commandSeconds,
-      'with a name and no command, it served',
-      async () => {
-        await untilKnownAt(operator, 'h1', first);
-        await client.untilServed(1);
-      },
-    );
+    const followed = await timed('with a name and no command, it served', async () => {
+      await untilKnownAt(operator, 'h1', first);
+      await client.untilServed(1);
+    });
     await operator.untilHealthy();
     // Later steps add machines that do not know the name.
     await operator.skein('init --no-dns-name');
@@ -154,17 +142,10 @@ export const lostManagers: Step = {
     await setAddress(operator, 'h1', otherAddressOf('h1'));
     await hosts.outside('cd "$world"; mv backup h1/root/root; cp recovery-key h1/root/root');
     const restore = 'init --restore /root/backup --recovery-key-file /root/recovery-key';
-    const restored = await within(
-      commandSeconds,
-      'a new container reached an old one',
-      async () => {
-        await tellWorkers(operator, await operator.skein(restore));
-        await hosts.on(
-          'h3',
-          `docker run --rm --network ${networks.back} shop ping -c 1 -W 2 newer`,
-        );
-      },
-    );
+    const restored = await timed('a new container reached an old one', async () => {
+      await tellWorkers(operator, await operator.skein(restore));
+      await hosts.on('h3', `docker run --rm --network ${networks.back} shop ping -c 1 -W 2 newer`);
+    });
     demandEqual('keys and containers', await identities(operator), before);
     demandEqual('the units of the manager', String(await operator.serviceUnits('h1')), units);
     const failed = Object.values((await client.since(from)).failed).reduce((a, b) => a + b, 0);
@@ -195,7 +176,7 @@ export const oneManagerAddress: Step = {
     ] as const) {
       await setAddress(operator, 'h2', address);
       const work = () => operator.skein(`${command} --address ${address}`, 'h2');
-      seen.push(await within(commandSeconds, `\`${command} --address\` ended`, work));
+      seen.push(await timed(`\`${command} --address\` ended`, work));
       await operator.hosts.on('h3', `grep -F nats-route://${address}: /etc/skein/nats.conf`);
       await soon(() => operator.skein("cluster status | grep '3 of 3 voters alive'"));
     }

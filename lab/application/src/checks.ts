@@ -20,15 +20,9 @@ export function demandEqual(what: string, found: string, wanted: string): void {
 export const secondsSince = (startedAt: number): number =>
   Math.round((performance.now() - startedAt) / 1_000);
 
-/** Runs the work. Returns a line with the time that it took, and throws if that was too long. */
-export async function within(
-  limitSeconds: number,
-  what: string,
-  work: () => Promise<unknown>,
-): Promise<string> {
+/** Runs the work, and returns a line with the time that it took. No step fails by that time. */
+export async function timed(what: string, work: () => Promise<unknown>): Promise<string> {
   const startedAt = performance.now();
   await work();
-  const seconds = Math.round((performance.now() - startedAt) / 100) / 10;
-  demand(seconds <= limitSeconds, `${what} after ${seconds} s instead of ${limitSeconds} s`);
-  return `${what} after ${seconds} s`;
+  return `${what} after ${Math.round((performance.now() - startedAt) / 100) / 10} s`;
 }

@@ -4,7 +4,7 @@
 import { SkeinError } from '@skein/contracts';
 import { demand, demandEqual, secondsSince, soon } from './checks';
 import { otherNameServer } from './changes/run-options';
-import { busyboxArchive, warningsOf } from './host-setup';
+import { busyboxArchive, demandNoWaitForPlugin, warningsOf } from './host-setup';
 import { createNetwork } from './install';
 import type { Operator, Step } from './step';
 import { distributions } from './systems';
@@ -57,14 +57,13 @@ async function untilProjectRuns({ hosts }: Operator): Promise<void> {
 /** Runs a command that starts Docker without a working agent. Returns how long that took. */
 async function withoutAgent(operator: Operator, command: string): Promise<string> {
   const { hosts } = operator;
-  const since = Math.floor(Date.now() / 1_000);
+  const sinceMs = Date.now();
   const startedAt = performance.now();
   await hosts.on(host, `${command}; docker exec bridged true`);
   const seconds = secondsSince(startedAt);
   const refusal = await hosts.on(host, '! docker run --rm --network lasting busybox true 2>&1');
   demand(refusal.includes("Skein's agent is not running"), `docker run says: ${refusal}`);
-  const waits = `journalctl -q -u docker --since @${since} | grep -E 'Unable to (locate|connect to) plugin' | head -n 1`;
-  demandEqual("Docker's waits for the plugin", await hosts.on(host, waits), '');
+  await demandNoWaitForPlugin(hosts, host, sinceMs);
   return `the container on Docker's bridge ran after ${seconds} s`;
 }
 

@@ -1,6 +1,6 @@
 // Commands on a host that are the same with and without the application.
 
-import { demand } from './checks';
+import { demand, demandEqual } from './checks';
 import type { HostId, Hosts } from './hosts';
 
 /** Prints the archive of an image that has only the host's busybox. */
@@ -61,4 +61,15 @@ export async function warningsOf(hosts: Hosts, host: HostId): Promise<string[]> 
   const script = `journalctl --no-pager -q -u 'skein*' -u docker --since -3min | ${warnings} | tail -n 10 | cut -c -400`;
   const { stdout } = await hosts.try(host, script);
   return stdout.split('\n').filter((line) => line !== '');
+}
+
+/** Docker waits 15 s for each call of a plugin that is missing, and logs that. */
+export async function demandNoWaitForPlugin(
+  hosts: Hosts,
+  host: HostId,
+  sinceMs: number,
+): Promise<void> {
+  const journal = `journalctl -q -u docker --since @${Math.floor(sinceMs / 1_000)}`;
+  const waits = `${journal} | grep -E 'Unable to (locate|connect to) plugin' | head -n 1`;
+  demandEqual("Docker's waits for the plugin", await hosts.on(host, waits), '');
 }

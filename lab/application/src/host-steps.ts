@@ -1,13 +1,9 @@
 // Steps that take whole hosts away: a power cut, and the removal of Skein.
 
-import { demandEqual, soon, within } from './checks';
+import { demandEqual, soon, timed } from './checks';
+import { demandNoWaitForPlugin } from './host-setup';
 import { hostIds, type HostId } from './hosts';
 import { networks, networkSettings, type Step } from './step';
-
-const dockerWithinSeconds = 20;
-const containersWithinSeconds = 30;
-/** Without its plugin, Docker waits 15 s for each call. */
-const commandWithinSeconds = 10;
 
 export const powerCut: Step = {
   name: 'power-cut',
@@ -28,22 +24,18 @@ export const powerCut: Step = {
       );
     const before = await running();
     await hosts.cutPower(...hostIds);
-    const docker = await within(
-      dockerWithinSeconds,
-      'without the cluster, Docker ran a container',
-      async () => {
-        await hosts.boot('h2');
-        await hosts.on('h2', 'systemctl start docker; docker run --rm shop true');
-      },
-    ).catch((thrown: unknown) => thrown as Error);
+    const sinceMs = Date.now();
+    const docker = await timed('without the cluster, Docker ran a container', async () => {
+      await hosts.boot('h2');
+      await hosts.on('h2', 'systemctl start docker; docker run --rm shop true');
+      await demandNoWaitForPlugin(hosts, 'h2', sinceMs);
+    }).catch((thrown: unknown) => thrown as Error);
     await Promise.all([hosts.boot('h1'), hosts.boot('h3')]);
     // Only now, so that the next steps have their hosts.
     if (docker instanceof Error) throw docker;
     await soon(() => operator.skein('host list'));
-    const containers = await within(
-      containersWithinSeconds,
-      'with the cluster back, all containers ran',
-      () => soon(async () => demandEqual('the running containers', await running(), before)),
+    const containers = await timed('with the cluster back, all containers ran', () =>
+      soon(async () => demandEqual('the running containers', await running(), before)),
     );
     await hosts.on('h2', 'docker rm stopped');
     return [docker, containers];
@@ -69,24 +61,23 @@ export const uninstall: Step = {
     const demandClean = async (host: HostId): Promise<void> =>
       demandEqual(`left on ${host}`, await hosts.on(host, leftovers), '');
     const from = client.sent;
+    const sinceMs = Date.now();
     await hosts.on('h1', 'apt-get -qq purge skein');
     await client.untilServed();
     const { failed } = await client.since(from);
     demandEqual('failed requests while nginx ran', JSON.stringify(failed), '{}');
-    const removal = await within(commandWithinSeconds, 'docker rm ended', () =>
+    const removal = await timed('docker rm ended', () =>
       hosts.on('h1', `docker rm -f ${operator.containerOf('nginx')} files`),
     );
+    await demandNoWaitForPlugin(hosts, 'h1', sinceMs);
     await soon(() => demandClean('h1'));
     await hosts.on('h3', 'apt-get -qq purge skein');
     await hosts.cutPower('h3');
-    const reboot = await within(
-      dockerWithinSeconds,
-      'after a reboot, Docker answered',
-      async () => {
-        await hosts.boot('h3');
-        await hosts.on('h3', 'systemctl start docker; docker ps');
-      },
-    );
+    const reboot = await timed('after a reboot, Docker answered', async () => {
+      await hosts.boot('h3');
+      await hosts.on('h3', 'systemctl start docker; docker ps');
+    });
+    await demandNoWaitForPlugin(hosts, 'h3', sinceMs);
     await soon(() => demandClean('h3'));
     await hosts.on('h2', 'docker rm -f $(docker ps -aq); apt-get -qq purge skein');
     await demandClean('h2');

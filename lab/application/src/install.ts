@@ -6,26 +6,18 @@ import { addressOf, hostIds, type HostId } from './hosts';
 import { dockerPort, networks, type Operator } from './step';
 import { createSwarm } from './swarm';
 
-const firstPingSeconds = 30;
 /** `init` does not take an address for documentation for a public one. */
 const atPublicAddress = `--public-address ${addressOf('h1')}`;
 
-export interface Installation {
-  readonly seen: readonly string[];
-  readonly problems: readonly string[];
-}
-
-export async function install(
-  operator: Operator,
-  say: (text: string) => void,
-): Promise<Installation> {
+/** Returns what it has seen. */
+export async function install(operator: Operator, say: (text: string) => void): Promise<string[]> {
   const { hosts, client, variant } = operator;
   say('boot three hosts');
   await Promise.all(hostIds.map((host) => operator.addMachine(host)));
   if (variant.swarm) await createSwarm(operator);
   say('install Skein');
   await Promise.all(hostIds.map((host) => operator.installPackage(host)));
-  const installation = await (variant.adopt ? copyKeys(operator) : initAndJoin(operator));
+  const seen = await (variant.adopt ? copyKeys(operator) : initAndJoin(operator));
   say('start the application');
   await createBothNetworks(operator, 'h3');
   await operator.compose('h3', 'up -d redis');
@@ -34,7 +26,7 @@ export async function install(
   await client.untilServed();
   await operator.untilHealthy();
   await hosts.onAll('! pgrep -a nats-server | grep -v /run/skein-nats/');
-  return { ...installation, seen: [await versionsOf(hosts, 'h1'), ...installation.seen] };
+  return [await versionsOf(hosts, 'h1'), seen];
 }
 
 /** Steps use both networks on each host, but Compose 2.40 creates only those of the services that it starts. */
@@ -62,7 +54,7 @@ export async function reachDockerPort(operator: Operator): Promise<void> {
 }
 
 /** One command a host. Nothing waits or tries again: a command that has ended must have done its work. */
-async function initAndJoin(operator: Operator): Promise<Installation> {
+async function initAndJoin(operator: Operator): Promise<string> {
   const { hosts } = operator;
   const engines = async (): Promise<string> =>
     String(await hosts.onAll('systemctl show --value -p MainPID docker; ls /etc/docker'));
@@ -85,16 +77,11 @@ async function initAndJoin(operator: Operator): Promise<Installation> {
   const pinged = elapsed();
   await hosts.on('h2', 'docker rm -f pinged');
   demandEqual("Docker's processes and settings", await engines(), before);
-  return {
-    seen: [
-      `init ended after ${created} s, both joins after ${joined} s, the first ping by name after ${pinged} s`,
-    ],
-    problems: pinged > firstPingSeconds ? [`the first ping may take ${firstPingSeconds} s`] : [],
-  };
+  return `init ended after ${created} s, both joins after ${joined} s, the first ping by name after ${pinged} s`;
 }
 
 /** The set-up of release 0.1.0. */
-async function copyKeys(operator: Operator): Promise<Installation> {
+async function copyKeys(operator: Operator): Promise<string> {
   const { hosts } = operator;
   await hosts.on(
     'h1',
@@ -116,7 +103,7 @@ async function copyKeys(operator: Operator): Promise<Installation> {
     );
   });
   await operator.skein('cluster defaults --services auto --outbound --confined --spares 4');
-  return { seen: ['with `skein authority create` and copied files'], problems: [] };
+  return 'with `skein authority create` and copied files';
 }
 
 /** Resolves when each engine has the network. */

@@ -1,11 +1,9 @@
 // The managers change to the other layout and back, while the application gets requests.
 
-import { demandEqual, within } from './checks';
+import { demandEqual, timed } from './checks';
 import { hostIds } from './hosts';
 import { networks, type Operator, type Step } from './step';
 
-/** For all three managers together. */
-const changeSeconds = 120;
 const unitsIn = {
   combined: 'skein@consensus skein@nats skein@services',
   separate: 'skein@consensus skein@gateway skein@ipam skein@nats skein@registry',
@@ -22,7 +20,7 @@ export const changeLayout: Step = {
     const [states, files] = [await operator.hostStates(), await dataFiles(operator)];
     for (const layout of isCombined ? order : order.toReversed()) {
       const change = () => operator.skein(`cluster layout ${layout}`);
-      saw(await within(changeSeconds, `all managers were ${layout}`, change));
+      saw(await timed(`all managers were ${layout}`, change));
       for (const host of hostIds) {
         demandEqual(`the units of ${host}`, await hosts.on(host, runningUnits), unitsIn[layout]);
         await hosts.on(

@@ -1,6 +1,6 @@
 // Steps that change which hosts and managers the cluster has.
 
-import { demand, demandEqual, soon, within } from './checks';
+import { demand, demandEqual, soon, timed } from './checks';
 import { rates } from './client';
 import { leftovers } from './host-steps';
 import { hostIds, type HostId } from './hosts';
@@ -10,8 +10,6 @@ import { scale, untilServing } from './service-steps';
 import type { Operator, Step } from './step';
 import { joinSwarm } from './swarm';
 
-/** Each command waits for several services to start. */
-const commandSeconds = 60;
 /** The command line of an administrator, who has a context and not a manager's token. */
 const laptop = 'HOME=/tmp/laptop skein';
 
@@ -30,9 +28,7 @@ export async function joinNew(operator: Operator, host: HostId, role: 'manager' 
   await operator.installPackage(host);
   const create = `host token create ${role === 'manager' ? '--manager' : ''}`;
   const join = joinCommandIn(await operator.skein(create, host === 'h1' ? 'h2' : 'h1'));
-  return within(commandSeconds, `a new ${host} had joined as a ${role}`, () =>
-    operator.hosts.on(host, join),
-  );
+  return timed(`a new ${host} had joined as a ${role}`, () => operator.hosts.on(host, join));
 }
 
 export const promote: Step = {
@@ -45,7 +41,7 @@ export const promote: Step = {
     const seen: string[] = [];
     for (const host of ['h2', 'h3']) {
       const work = (): Promise<string> => operator.skein(`host promote ${host}`);
-      seen.push(await within(commandSeconds, `${host} was a manager`, work));
+      seen.push(await timed(`${host} was a manager`, work));
     }
     await demandVoters(operator, hostIds);
     demandEqual('the state of the hosts', await operator.hostStates(), before);
@@ -127,9 +123,7 @@ export const removeWorker: Step = {
     const secrets = "ls /etc/skein | grep -vxE 'host.json|ca.pem|join.creds|(agent|common).env'";
     demandEqual("a manager's files on h4", (await hosts.try('h4', secrets)).stdout, '');
     await operator.compose('h4', 'down');
-    const left = await within(commandSeconds, 'it had left', () =>
-      hosts.on('h4', 'skein leave --yes'),
-    );
+    const left = await timed('it had left', () => hosts.on('h4', 'skein leave --yes'));
     const states = await operator.hostStates();
     demand(!states.includes('h4'), `h4 is still a host: ${states}`);
     await hosts.on('h4', 'apt-get -qq purge skein');
@@ -155,7 +149,7 @@ export const removedManager: Step = {
     const { hosts } = operator;
     const removal = await soon(() => hosts.on('h2', 'skein host remove h4 --yes 2>&1'));
     await hosts.bootAgain('h4');
-    const stopped = await within(commandSeconds, 'its services had stopped', () =>
+    const stopped = await timed('its services had stopped', () =>
       soon(async () => {
         const units = "systemctl list-units --state=active,activating --no-legend 'skein@*'";
         demandEqual('the services on h4', await hosts.on('h4', units), '');

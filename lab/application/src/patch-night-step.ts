@@ -1,7 +1,7 @@
 // Patch night, as in docs/runbooks/patch-night.md: each host restarts Docker and then reboots, while a load balancer spreads the requests
 // over all hosts. The balancer repeats only connections that a host has not accepted, so it hides no request that Skein loses.
 
-import { demand, demandEqual, soon, within } from './checks';
+import { demand, demandEqual, soon, timed } from './checks';
 import { addressOf, hostIds, internetAddress, type HostId } from './hosts';
 import { scale, untilServing } from './service-steps';
 import type { Findings, Operator, Step } from './step';
@@ -24,7 +24,6 @@ ${hostIds.map((host) => `  server ${host} ${addressOf(host)}:80`).join('\n')}
 `;
 /** nginx has no health check in the example. Without one, it would get connections before it listens. */
 const checkNginx = 'service update shop-front nginx --check tcp:80';
-const undrainSeconds = 30;
 
 /** Two hosts have each service, so that one always stays. */
 async function untilAllServe(operator: Operator): Promise<void> {
@@ -68,9 +67,7 @@ async function drainAndReboot(operator: Operator, host: HostId): Promise<void> {
     const shown = await operator.skein('status', host);
     demand(shown.includes(operator.containerOf('web')), `status names no container: ${shown}`);
   });
-  await within(undrainSeconds, 'undrain ended', () =>
-    operator.skein(`host undrain ${host}`, manager),
-  );
+  await timed('undrain ended', () => operator.skein(`host undrain ${host}`, manager));
   demandEqual('the replicas that run', String((await operator.replicas(host)).length), '2');
 }
 

@@ -1,12 +1,9 @@
 // Podman 5 with netavark beside Docker, as docs/guides/cni.md describes it. No command prepares Podman for a network.
 
-import { soon, within } from './checks';
+import { soon, timed } from './checks';
 import { busyboxArchive } from './host-setup';
 import type { Step } from './step';
 import { distributions } from './systems';
-
-/** A container that cannot reach its agent delays the shutdown by this time. */
-const shutdownSeconds = 30;
 
 /** Writes the project `pc` with one service. */
 const writeProject = (service: string, image: string): string => `mkdir /root/pc; echo '
@@ -48,12 +45,8 @@ export const podman: Step = {
     await hosts.on('h3', `cd /root/pc; ${client}; docker-compose down`);
     await hosts.on('h2', 'cd /root/pc; podman-compose down');
 
-    const shutdown = await within(shutdownSeconds, 'the host was off', () =>
-      hosts.shutDown('h2'),
-    ).catch((thrown: unknown) => thrown as Error);
+    const shutdown = await timed('the host was off', () => hosts.shutDown('h2'));
     await hosts.boot('h2');
-    // Only now, so that the next steps have their host.
-    if (shutdown instanceof Error) throw shutdown;
     await soon(reachEachOther);
     return [
       `${await hosts.on('h2', 'podman --version')}: its containers and Docker's reach each other by name`,

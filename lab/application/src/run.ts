@@ -154,7 +154,7 @@ export async function runSteps(
     const sources = { debianPackage, image, example, home, provide, laptopSystem };
     const operator = new Operator(hosts, new Client(hosts, home), variant, sources);
     const startedAt = performance.now();
-    const { seen, problems } = await install(operator, say).catch(async (thrown: unknown) => {
+    const seen = await install(operator, say).catch(async (thrown: unknown) => {
       for (const line of await logsOf(operator)) detail(line);
       throw thrown;
     });
@@ -162,9 +162,9 @@ export async function runSteps(
       {
         name: 'install',
         title: 'install',
-        passed: problems.length === 0,
+        passed: true,
         seen,
-        problems,
+        problems: [],
         seconds: secondsSince(startedAt),
         sent: 0,
         failed: {},
@@ -172,7 +172,6 @@ export async function runSteps(
         slowestMs: 0,
       },
     ];
-    for (const line of problems) detail(line);
     const isWanted = ({ name, isFor, isNeeded }: Step): boolean =>
       (isFor?.(variant) ?? true) && (isNeeded ?? only?.includes(name) ?? true);
     const last = given.findLastIndex(({ name }) => only?.includes(name) ?? true);

@@ -1,12 +1,10 @@
 // Replaces all secrets under traffic, and tries the files that a former manager had.
 
-import { demand, demandEqual, soon, within } from './checks';
+import { demand, demandEqual, soon, timed } from './checks';
 import { joinCommandIn } from './host-setup';
 import { addressOf, hostIds } from './hosts';
 import { joinNew } from './member-steps';
 import { networks, type Operator, type Step } from './step';
-
-const rotationSeconds = 240;
 
 /** A script for Node: what a manager answers to the files in a folder. It trusts the server, as a thief would. */
 const tryFiles = `
@@ -69,7 +67,7 @@ export const replaceSecrets: Step = {
     const { hosts } = operator;
     const before = await operator.hostStates();
     const rotate = (options: string) =>
-      within(rotationSeconds, `'rotate-secrets ${options}' ended`, () =>
+      timed(`'rotate-secrets ${options}' ended`, () =>
         hosts.on('h2', `skein cluster rotate-secrets ${options}`),
       );
     const first = await rotate('--all');

@@ -1,15 +1,13 @@
 // Steps that replace, move and kill the replicas behind an nginx that has resolved their name once. It has one upstream address, so it
 // repeats no request.
 
-import { demand, demandEqual, soon, within } from './checks';
+import { demand, demandEqual, soon, timed } from './checks';
 import { entryHost, rates } from './client';
 import { hostIds, internetAddress, type HostId } from './hosts';
 import { nameInSkein, networks, type Operator, type Step } from './step';
 
 const rate = rates.busy;
 const redeployRequests = 10_000;
-/** Compose starts the replicas, and they pass their first health check. */
-const startSeconds = 20;
 
 interface Service {
   readonly backends: readonly { readonly host: string; readonly state: string }[];
@@ -97,7 +95,7 @@ async function startAgain(operator: Operator, host: HostId): Promise<string[]> {
   const before = await nginxStart();
   const from = client.sent;
   await operator.compose('h2', 'down');
-  const served = await within(startSeconds, 'new replicas served', async () => {
+  const served = await timed('new replicas served', async () => {
     await scale(operator, host, 2);
     await client.untilServed(1);
   });

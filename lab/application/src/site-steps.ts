@@ -1,7 +1,7 @@
 // Steps with three sites. h1 has a public address and relays; h2 and h3 are each behind a NAT, with the same private subnet.
 
 import { once } from 'node:events';
-import { demand, demandEqual, soon, within } from './checks';
+import { demand, demandEqual, soon, timed } from './checks';
 import { addressOf, hostIds, natHosts, privateAddressOf, type HostId } from './hosts';
 import { networks, type Operator, type Step } from './step';
 
@@ -50,7 +50,7 @@ export const newAddress: Step = {
     const address = '192.0.2.102';
     const from = client.sent;
     await hosts.site('set_address', 'h2', address);
-    const followed = await within(followSeconds, 'it served again by direct paths', async () => {
+    const followed = await timed('it served again by direct paths', async () => {
       await soon(async () => {
         const shown = await operator.skein('host show h2');
         demand(shown.includes(address), `the cluster does not know the address: ${shown}`);
@@ -99,7 +99,7 @@ export const relay: Step = {
   run: async (operator) => {
     const { hosts, client } = operator;
     await hosts.site('set_ports', 'h3', 'random');
-    const relayed = await within(followSeconds, 'it served again through the relay', async () => {
+    const relayed = await timed('it served again through the relay', async () => {
       await untilPath(operator, 'relayed');
       await client.untilServed(1);
     });
@@ -111,9 +111,7 @@ export const relay: Step = {
     demand(atRelay.packets >= atTarget.markers, 'the capture on the relay has too few packets');
     demandEqual('the markers on the relay', String(atRelay.markers), '0');
     await hosts.site('set_ports', 'h3', 'kept');
-    const direct = await within(2 * followSeconds, 'the direct path was back', () =>
-      untilPath(operator, 'encrypted'),
-    );
+    const direct = await timed('the direct path was back', () => untilPath(operator, 'encrypted'));
     return [
       relayed,
       `inside the tunnel, the relay saw the marker in none of ${atRelay.packets} packets, and the receiver ${atTarget.markers} times`,

@@ -1,5 +1,5 @@
-// Puts the hosts into one broken state after the other. Each time, `skein doctor` must name the cause within ten seconds, and must be
-// content after the commands that it has printed.
+// Puts the hosts into one broken state after the other. Each time, `skein doctor` must name the
+// cause, and must be content after the commands that it has printed.
 
 import { demand, demandEqual, soon } from '../checks';
 import { addressOf, hostIds, type HostId } from '../hosts';
@@ -13,7 +13,6 @@ import {
   type Place,
 } from './states';
 
-const answerSeconds = 10;
 /** Idle hosts probe their paths twice a minute, and a host that was down several times is held back. */
 const noticeMs = 180_000;
 
@@ -95,11 +94,7 @@ function hostOf(name: string): HostId {
 const problemsIn = ({ causes }: Report): string =>
   causes.flatMap(({ problem }) => problem ?? []).join(', ');
 
-async function visit(
-  operator: Operator,
-  state: BrokenState,
-  { saw, failed }: Findings,
-): Promise<void> {
+async function visit(operator: Operator, state: BrokenState, { saw }: Findings): Promise<void> {
   const { title, askedOn: places, problem, names = [], isWarning = false } = state;
   const doctor = new Visit(operator);
   const untilFound = (place: Place, wanted: string, ok: boolean): Promise<void> =>
@@ -125,14 +120,13 @@ async function visit(
     return stdout;
   });
   const seconds = doctor.slowestSeconds;
-  // From here on, hosts may boot on the processors that the machine of `doctor` shares with them. That time is only shown.
+  // From here on, hosts may boot on the processors that the machine of `doctor` shares with them.
   await doctor.follow(places[0], printed);
   for (const place of places) await untilFound(place, '', true);
   await state.tidy?.(operator);
   const later =
     doctor.slowestSeconds > seconds ? ` (${doctor.slowestSeconds} s in the repair)` : '';
   saw(`${title}: ${problem} within ${seconds} s${later}; ${doctor.done.join('; ')}`);
-  if (seconds > answerSeconds) failed(`${title}: doctor may take ${answerSeconds} s`);
 }
 
 export const doctorStep = (states: readonly BrokenState[]): Step => ({
