@@ -17,13 +17,14 @@ interface Machine {
   readonly commands: readonly Command[];
 }
 
-type Command = 'demo' | 'test';
+const commandLines = { demo: 'demo --once', test: 'test', 'test-all': 'test --all' };
+type Command = keyof typeof commandLines;
 
 const machines: readonly Machine[] = [
   { distribution: 'debian-12', rights: 'root', node: 'node-20', commands: ['demo'] },
-  { distribution: 'debian-12', rights: 'root', node: 'node-26', commands: ['demo', 'test'] },
+  { distribution: 'debian-12', rights: 'root', node: 'node-26', commands: ['demo'] },
   { distribution: 'debian-12', rights: 'user', node: 'node-20', commands: ['demo'] },
-  { distribution: 'debian-12', rights: 'user', node: 'node-26', commands: ['demo'] },
+  { distribution: 'debian-12', rights: 'user', node: 'node-26', commands: ['demo', 'test-all'] },
   { distribution: 'debian-13', rights: 'root', node: 'node-20', commands: ['demo'] },
   { distribution: 'debian-13', rights: 'root', node: 'node-26', commands: ['demo'] },
   { distribution: 'debian-13', rights: 'user', node: 'node-20', commands: ['demo', 'test'] },
@@ -35,7 +36,10 @@ const nameOf = ({ distribution, rights, node }: Machine): string =>
   `${distribution}/${rights}/${node}`;
 
 /** Each name selects a machine, or a command on all machines. */
-export const freshNames: readonly string[] = [...machines.map(nameOf), 'demo', 'test'];
+export const freshNames: readonly string[] = [
+  ...machines.map(nameOf),
+  ...Object.keys(commandLines),
+];
 
 /** The README promises this. */
 const maxMemoryMib = 3_072;
@@ -78,12 +82,10 @@ async function tryMachine(machine: Machine, options: RunOptions): Promise<FreshC
     succeeded(await call('make', minimal, node));
     const checks: FreshCheck[] = [];
     for (const command of machine.commands) {
-      step(`${nameOf(machine)}: ./skein ${command}`);
+      step(`${nameOf(machine)}: ./skein ${commandLines[command]}`);
       const check = await runCheck(command, async () => {
-        const text =
-          command === 'demo'
-            ? checkDemo(machine, await call('run', './skein', 'demo', '--once'))
-            : checkTests(await call('run', './skein', 'test'));
+        const outcome = await call('run', './skein', ...commandLines[command].split(' '));
+        const text = command === 'demo' ? checkDemo(machine, outcome) : checkTests(outcome);
         if (peakMibOf(root) > maxMemoryMib)
           throw new Error(`${text}, but with more than ${maxMemoryMib} MiB`);
         return text;

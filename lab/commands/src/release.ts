@@ -4,8 +4,8 @@ import { resolve } from 'node:path';
 import { colors, type Output } from '@skein/cli-output';
 import { architectures, kinds, makeRelease, type Release } from '@skein/release';
 import { chosenNames } from './known-names';
-import { cleanCommit, resultsOn, resultsTable } from './trial-record';
-import { chosenTrials, trials } from './trials';
+import { contentOf, resultOf, resultsTable } from './trial-record';
+import { trials } from './trials';
 import { runProof } from './verify-run';
 
 export interface ReleaseFlags {
@@ -24,8 +24,10 @@ export async function release(home: string, folder: string, flags: ReleaseFlags)
     architectures: chosenNames('Processor type', 'arch', flags.arch, architectures),
     kinds: chosenNames('Kind', 'only', flags.only, kinds),
   };
-  const results = resultsOn(cleanCommit(home));
-  const notPassed = chosenTrials({})
+  const content = contentOf(home);
+  const results = trials.flatMap((trial) => resultOf(trial, content) ?? []);
+  const notPassed = trials
+    .filter(({ isOptional }) => !isOptional)
     .map(({ name }) => name)
     .filter((name) => !results.some((each) => each.name === name && each.result === 'passed'));
   const trialsTable = resultsTable(trials, results);
@@ -56,7 +58,7 @@ function reportText(
     ...warnings,
     modified && 'The clone has changes that are not committed, so nobody can repeat this build.',
     notPassed.length > 0 &&
-      `These trials have not passed on this commit: ${notPassed.join(', ')}. Run ./skein verify all.`,
+      `These trials have not passed with these programs: ${notPassed.join(', ')}. Run ./skein verify all, and again with --only more.`,
     version.includes('-dev.') && 'This is a build between releases. A release needs its tag.',
     fingerprint === undefined &&
       'Nothing is signed, and there is no apt repository: that needs --key.',

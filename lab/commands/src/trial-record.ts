@@ -1,11 +1,20 @@
-// Remembers the results of the trials for each commit, so that `skein verify all` can continue and `skein release` can report them.
-// All clones of a user share the record, so a fresh clone does not repeat hours of trials.
+// Remembers the result of each trial by the content that it has tried, so that `skein verify all`
+// repeats little and `skein release` can report the results. All clones of a user share the record.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { readOwnFile } from '@skein/machine';
+import type { Trial } from './trials';
 
 export interface TrialResult {
   readonly name: string;
@@ -16,40 +25,74 @@ export interface TrialResult {
   readonly detail: string;
 }
 
-/** Undefined if the clone has changes or no history, because a result then says nothing about a commit. */
-export function cleanCommit(home: string): string | undefined {
+type Tried = Pick<Trial, 'name' | 'command'>;
+
+/** These commands run Jest, which takes the sources besides the bundles. */
+const runsJest = /^(test|sabotage|verify (consensus|etcd-api|fresh))\b/;
+const sources = /^(apps|libs|test)\/|\.test\.ts$/;
+/** These differ from one commit to the next, and so do the hashes in the names of chunks. */
+const buildFacts = /\{"version":[^{}]*"committedAt":[^{}]*\}/g;
+const chunkHash = /-[\w-]{8}(?=\.js\b)/g;
+const codeBlock = /^ *```.*?^ *```/gms;
+
+const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex');
+
+/** Digests of the bundles, the clone's other files, and the commands in the manual. */
+interface Content {
+  readonly withSources: string;
+  readonly withoutSources: string;
+}
+
+/** Undefined if the clone has changes or no history, because some trials take the last commit. */
+export function contentOf(home: string): Content | undefined {
   const git = (...args: string[]): string =>
-    execFileSync('git', args, { cwd: home, encoding: 'utf8', stdio: 'pipe' }).trim();
-  if (!existsSync(join(home, '.git'))) return undefined;
-  return git('status', '--porcelain') === '' ? git('rev-parse', 'HEAD') : undefined;
+    execFileSync('git', args, { cwd: home, encoding: 'utf8', stdio: 'pipe' });
+  if (!existsSync(join(home, '.git')) || git('status', '--porcelain') !== '') return undefined;
+  // eslint-disable-next-line skein/one-reader -- the files are not all text
+  const read = (path: string): string => readFileSync(join(home, path), 'latin1');
+  const bundles = readdirSync(join(home, 'dist'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => /\.(js|css|html)$/.test(path))
+    .map((path) => digestOf(read(`dist/${path}`).replace(buildFacts, '').replace(chunkHash, '')))
+    .sort();
+  const partsOf = (path: string): string[] =>
+    path.endsWith('.md') ? (read(path).match(codeBlock) ?? []) : [path, read(path)];
+  const digestWith = (paths: string[]): string =>
+    digestOf([...bundles, ...paths.flatMap(partsOf).map(digestOf)].join());
+  const files = git('ls-files', '-z').split('\0').slice(0, -1);
+  const others = files.filter((path) => !sources.test(path));
+  return { withSources: digestWith(files), withoutSources: digestWith(others) };
 }
 
-function fileOf(commit: string): string {
+function fileOf({ name, command }: Tried, content: Content): string {
   const cache = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache');
-  return join(cache, 'skein', 'trials', `${commit}.json`);
+  const digest = runsJest.test(command) ? content.withSources : content.withoutSources;
+  return join(cache, 'skein', 'trials', `${name}-${digest}.json`);
 }
 
-/** The latest result of each trial that has ended on this commit. */
-export function resultsOn(commit: string | undefined): TrialResult[] {
-  if (commit === undefined || !existsSync(fileOf(commit))) return [];
-  return JSON.parse(readOwnFile(fileOf(commit))) as TrialResult[];
+/** Returns the latest result of the trial with this content. */
+export function resultOf(trial: Tried, content: Content | undefined): TrialResult | undefined {
+  if (content === undefined || !existsSync(fileOf(trial, content))) return undefined;
+  return JSON.parse(readOwnFile(fileOf(trial, content))) as TrialResult;
 }
 
-/** `commit` is the one on which the trial began. Nothing is remembered if the clone has changed since. */
-export function remember(home: string, commit: string | undefined, result: TrialResult): void {
-  if (commit === undefined || cleanCommit(home) !== commit) return;
-  const file = fileOf(commit);
-  const others = resultsOn(commit).filter(({ name }) => name !== result.name);
+/** `content` is that with which the trial began. Nothing is remembered if it has changed since. */
+export function remember(
+  home: string,
+  trial: Tried,
+  content: Content | undefined,
+  result: TrialResult,
+): void {
+  const now = contentOf(home);
+  if (content === undefined || now === undefined) return;
+  const file = fileOf(trial, content);
+  if (file !== fileOf(trial, now)) return;
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(`${file}.new`, JSON.stringify([...others, result]));
+  writeFileSync(`${file}.new`, JSON.stringify(result));
   renameSync(`${file}.new`, file);
 }
 
 /** A table in Markdown with a row for each trial. It has no details, since those may name folders of the maintainer's machine. */
-export function resultsTable(
-  trials: readonly Pick<TrialResult, 'name' | 'command'>[],
-  results: readonly TrialResult[],
-): string {
+export function resultsTable(trials: readonly Tried[], results: readonly TrialResult[]): string {
   const rows = trials.map(({ name, command }) => {
     const { result = 'not run', seconds } = results.find((each) => each.name === name) ?? {};
     return `| ${name} | \`./skein ${command}\` | ${result} | ${seconds === undefined ? '' : `${seconds} s`} |`;

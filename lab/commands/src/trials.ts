@@ -1,12 +1,16 @@
-// The long trials that `skein verify all` runs. Each is a command of this clone.
+// The long trials. Each is a command of this clone. `skein verify all` runs those that fit into
+// three hours. A release also needs the group `more`, which has the other systems, seeds and variants.
 
 import { existsSync } from 'node:fs';
 import {
+  clusterNames,
+  freshNames,
   lackingForHosts,
   programsForClusters,
   programsForKernels,
   programsForRelease,
   programsForUnderlays,
+  stepNamesOf,
 } from '@skein/application';
 import { lackingForEngines } from '@skein/docker-engines';
 import { wireguardSupport } from '@skein/netlink';
@@ -16,6 +20,8 @@ export interface Trial {
   readonly name: string;
   /** A name that selects this trial together with others. */
   readonly group?: string;
+  /** It belongs to the group `more`, and runs only if `--only` names it or that group. */
+  readonly isMore?: boolean;
   /** The arguments of `./skein`. */
   readonly command: string;
   readonly env?: Readonly<Record<string, string>>;
@@ -23,14 +29,10 @@ export interface Trial {
   readonly downloads?: readonly string[];
   /** What this machine lacks to run it. */
   readonly lacking?: (signal: AbortSignal) => Promise<readonly string[]>;
-  /** It runs only if `--only` names it. */
+  /** It runs only if `--only` names it, and no release needs it. */
   readonly isOptional?: true;
 }
 
-const toBoot =
-  (...programs: string[]) =>
-  (signal: AbortSignal) =>
-    lackingForHosts(programs, signal);
 const seeds = {
   raft: 200,
   cluster: 50,
@@ -76,6 +78,26 @@ const variants = [
   'distribution debian-12',
 ];
 
+const moreTests = ['benchmarks', 'installs'];
+const steps = stepNamesOf({ sites: false }).filter((name) => !name.includes('/'));
+/** The steps before this one have a single manager. */
+const promoteAt = steps.indexOf('promote');
+const firstRow = 'patroni/deny';
+const firstMachine = 'debian-13/user/node-20';
+const otherThan = (first: string, names: readonly string[]): string =>
+  names.filter((name) => name.includes('/') && name !== first).join();
+
+/** A trial on booted hosts that need these programs. */
+const booted = (name: string, verified: string, ...programs: string[]): Trial => ({
+  name,
+  command: `verify ${verified}`,
+  lacking: (signal) => lackingForHosts(programs, signal),
+});
+const more = (trial: Trial): Trial => ({ ...trial, isMore: true });
+const optional = (trial: Trial): Trial => ({ ...trial, isOptional: true });
+const release = (name: string, ...parts: string[]): Trial =>
+  booted(name, `release --only ${parts.join()}`, ...programsForRelease(parts));
+
 export const trials: readonly Trial[] = [
   ...Object.entries(seeds).map(([name, count]) => ({
     name: `simulate-${name}`,
@@ -84,11 +106,13 @@ export const trials: readonly Trial[] = [
   ...Object.entries(testFolders).map(([part, folders]) => ({
     name: `tests-${part}`,
     group: 'tests',
+    isMore: moreTests.includes(part),
     command: `test ${folders.map((folder) => `${folder}/.+.trial.test`).join(' ')}`,
     downloads: testDownloads,
   })),
   {
     name: 'docker-26',
+    isMore: true,
     command: 'test test/docker/bridge',
     env: { SKEIN_DOCKER_RELEASE: 'docker-26' },
     downloads: ['docker-26'],
@@ -104,7 +128,7 @@ export const trials: readonly Trial[] = [
   },
   { name: 'consensus', command: 'verify consensus --only faults' },
   { name: 'system', command: 'verify system --seconds 120' },
-  { name: 'system-etcd', command: 'verify system --seconds 60 --store etcd' },
+  { name: 'system-etcd', command: 'verify system --seconds 60 --store etcd', isMore: true },
   {
     name: 'encryption',
     command: 'verify encryption',
@@ -117,44 +141,32 @@ export const trials: readonly Trial[] = [
   },
   { name: 'gateway', command: 'verify gateway' },
   { name: 'etcd-api', command: 'verify etcd-api' },
-  { name: 'application', command: 'verify application', lacking: toBoot('haproxy') },
-  ...[
-    { name: 'docker-changes', parts: 'docker-options,docker' },
-    { name: 'podman-changes', parts: 'podman-options,podman,nomad' },
-  ].map(({ name, parts }) => ({
-    name,
-    command: `verify changes --only ${parts}`,
-    lacking: toBoot(),
-  })),
-  { name: 'clusters', command: 'verify clusters', lacking: toBoot(...programsForClusters) },
-  ...[
-    { name: 'release', parts: ['install', 'examples', 'upgrade'] },
-    { name: 'arm64', parts: ['arm64'] },
-  ].map(({ name, parts }) => ({
-    name,
-    command: `verify release --only ${parts.join()}`,
-    lacking: toBoot(...programsForRelease(parts)),
-  })),
-  { name: 'fresh', command: 'verify fresh', lacking: toBoot('git') },
-  { name: 'underlays', command: 'verify underlays', lacking: toBoot(...programsForUnderlays) },
-  { name: 'firewalls', command: 'verify firewalls', lacking: toBoot() },
-  {
-    name: 'oldest-kernel',
-    command: 'verify kernels --kernel 5.10',
-    lacking: toBoot(...programsForKernels),
-  },
-  {
-    name: 'newer-kernels',
-    command: 'verify kernels --kernel 6.1,6.12',
-    lacking: toBoot(...programsForKernels),
-    isOptional: true,
-  },
-  ...variants.map((option): Trial => ({
-    name: `application-${option.replace('distribution ', '')}`,
-    command: `verify application --${option}`,
-    lacking: toBoot(option === 'sites' ? 'tcpdump' : 'haproxy'),
-    isOptional: true,
-  })),
+  booted('application', `application --only ${steps.slice(promoteAt).join()}`, 'haproxy'),
+  more(booted('application-one-manager', `application --only ${steps.slice(0, promoteAt).join()}`)),
+  booted('docker-changes', 'changes --only docker-options,docker --seeds 1'),
+  booted('podman-changes', 'changes --only podman-options,podman,nomad --seeds 1'),
+  more(booted('more-changes', 'changes --only docker,podman --seed 2 --seeds 19')),
+  booted('clusters', `clusters --only ${firstRow}`, ...programsForClusters),
+  more(
+    booted(
+      'more-clusters',
+      `clusters --only ${otherThan(firstRow, clusterNames)}`,
+      ...programsForClusters,
+    ),
+  ),
+  release('release', 'install', 'examples', 'upgrade'),
+  more(release('arm64', 'arm64')),
+  booted('fresh', `fresh --only ${firstMachine}`, 'git'),
+  more(booted('more-fresh', `fresh --only ${otherThan(firstMachine, freshNames)}`, 'git')),
+  more(booted('underlays', 'underlays', ...programsForUnderlays)),
+  more(booted('firewalls', 'firewalls')),
+  more(booted('oldest-kernel', 'kernels --kernel 5.10', ...programsForKernels)),
+  optional(booted('newer-kernels', 'kernels --kernel 6.1,6.12', ...programsForKernels)),
+  ...variants.map((option) => {
+    const name = `application-${option.replace('distribution ', '')}`;
+    const program = option === 'sites' ? 'tcpdump' : 'haproxy';
+    return optional(booted(name, `application --${option}`, program));
+  }),
   ...Object.entries(sabotageLists).map(([part, lists]): Trial => ({
     name: `sabotage-${part}`,
     group: 'sabotage',
@@ -167,7 +179,7 @@ export const trials: readonly Trial[] = [
 export interface TrialChoices {
   readonly only?: readonly string[] | undefined;
   readonly skip?: readonly string[] | undefined;
-  /** Also runs the trials that have passed on this commit. */
+  /** Also runs the trials that have passed with the same programs. */
   readonly again?: boolean | undefined;
 }
 
@@ -180,10 +192,11 @@ export function chosenTrials({ only, skip }: TrialChoices): Trial[] {
     namesOf(trial).some((name) => given.includes(name));
   return trials.filter(
     (trial) =>
-      (only === undefined ? !trial.isOptional : isIn(only, trial)) && !isIn(skip ?? [], trial),
+      (only === undefined ? !trial.isOptional && !trial.isMore : isIn(only, trial)) &&
+      !isIn(skip ?? [], trial),
   );
 }
 
-function namesOf({ name, group }: Trial): string[] {
-  return group === undefined ? [name] : [group, name];
+function namesOf({ name, group, isMore }: Trial): string[] {
+  return [group ?? [], isMore ? 'more' : [], name].flat();
 }

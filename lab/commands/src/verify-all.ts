@@ -1,5 +1,5 @@
 // skein verify all: runs the long trials one after the other, also after one has failed, and prints a table. It leaves out those that
-// have passed on this commit, so an interrupted run can be continued.
+// have passed with the same content, so an interrupted run can be continued.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,7 +9,7 @@ import { counted, type Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
 import { provided } from './provided';
-import { cleanCommit, remember, resultsOn, type TrialResult } from './trial-record';
+import { contentOf, remember, resultOf, type TrialResult } from './trial-record';
 import { chosenTrials, type Trial, type TrialChoices } from './trials';
 import { mark, runProof, type ProofOptions, type ProofRun } from './verify-run';
 
@@ -27,19 +27,18 @@ export function verifyAll(options: Omit<ProofOptions, 'seconds'> & TrialChoices)
 }
 
 async function runAll(chosen: readonly Trial[], run: ProofRun, again: boolean): Promise<Report> {
-  const commit = cleanCommit(run.home);
-  if (commit === undefined)
-    run.detail('the clone has changes that are not committed, so no result is remembered');
-  const earlier = again ? [] : resultsOn(commit);
   const trials: TrialResult[] = [];
   for (const [at, trial] of chosen.entries()) {
     const { name } = trial;
     const command = `./skein ${trial.command}`;
     run.step(`trial ${at + 1} of ${chosen.length}, ${name}: ${command}`);
-    const passed = earlier.find((each) => each.name === name && each.result === 'passed');
-    if (passed !== undefined) {
-      run.detail('it has passed on this commit; --again repeats it');
-      trials.push(passed);
+    const content = contentOf(run.home);
+    if (content === undefined)
+      run.detail('the clone has changes that are not committed, so no result is remembered');
+    const earlier = resultOf(trial, content);
+    if (earlier?.result === 'passed' && !again) {
+      run.detail('it has passed with the same programs; --again repeats it');
+      trials.push(earlier);
       continue;
     }
     const startedAt = performance.now();
@@ -51,7 +50,7 @@ async function runAll(chosen: readonly Trial[], run: ProofRun, again: boolean): 
     const seconds = Math.round((performance.now() - startedAt) / 1_000);
     const result = { name, command, seconds, ...outcome };
     trials.push(result);
-    remember(run.home, commit, result);
+    remember(run.home, trial, content, result);
   }
   const has = (wanted: Outcome['result']): boolean =>
     trials.some(({ result }) => result === wanted);

@@ -17,6 +17,7 @@ describe('verify', () => {
     const names = (choices: object) => chosenTrials(choices).map(({ name }) => name);
     const usual = names({});
     expect(usual).not.toContain('sabotage-store');
+    expect(usual.filter((name) => names({ only: ['more'] }).includes(name))).toEqual([]);
     expect(names({ skip: ['policy'] })).toEqual(usual.toSpliced(usual.indexOf('policy'), 1));
     expect(names({ skip: ['tests'] })).toEqual(usual.filter((name) => !name.startsWith('tests-')));
     expect(names({ only: ['sabotage-store', 'policy'] })).toEqual(['policy', 'sabotage-store']);

@@ -67,11 +67,11 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--only <proofs>',
-      'all: some of its trials; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; changes: some of docker-options,podman-options,nomad,docker,podman; clusters: some of patroni,redis,redis-by-address,rabbitmq,galera,alertmanager, or SYSTEM/VARIANT; kernels: some of its checks; underlays: some of wireguard,gateway,jumbo,shrinking,ipv6,distant; firewalls: some of plain,accept,ufw,firewalld,ufw-docker,docker-user,saved-nftables,saved-iptables; fresh: demo, test, or machines such as debian-13/user/node-20; release: some of install,examples,upgrade,arm64',
+      'all: some of its trials, or `more` for those that it leaves out; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; changes: some of docker-options,podman-options,nomad,docker,podman; clusters: some of patroni,redis,redis-by-address,rabbitmq,galera,alertmanager, or SYSTEM/VARIANT; kernels: some of its checks; underlays: some of wireguard,gateway,jumbo,shrinking,ipv6,distant; firewalls: some of plain,accept,ufw,firewalld,ufw-docker,docker-user,saved-nftables,saved-iptables; fresh: demo, test, test-all, or machines such as debian-13/user/node-20; release: some of install,examples,upgrade,arm64',
       commaList,
     )
     .option('--skip <trials>', 'all: leave these trials out', commaList)
-    .option('--again', 'all: also run the trials that have passed on this commit')
+    .option('--again', 'all: also run the trials that have passed with the same programs')
     .option(
       '--seed <n>',
       'system, encryption: the order of faults and attaches; gateway, etcd-api: the requests; policy: the rules and changes; changes: the first sequence',
@@ -119,7 +119,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     .option('--kernel <versions>', 'kernels: some of 5.10,6.1,6.12', commaList)
     .outputOptions()
     .examples(
-      'skein verify all --skip application,oldest-kernel',
+      'skein verify all --skip application,clusters',
       'skein verify consensus --only faults --seconds 600',
       'skein verify system --seconds 60 --seed 7',
       'skein verify system --store etcd',
