@@ -1,8 +1,7 @@
-// A cluster in one process, for the table of protections: the registry's domain, ipam, the gateway's tokens and the command line's plan
-// for a restore, on a store in memory. The agents are simulated, and report the shares that they have got.
+// The scene of the table of protections: a `World` with join tokens, the gateway's tokens and the
+// command line's plan for a restore. The agents report the shares that they have got.
 
-import { createHash, randomBytes } from 'node:crypto';
-import { NetworkCatalog } from '@skein/address-service';
+import { createHash } from 'node:crypto';
 import {
   agentStatusContract,
   createNetworkContract,
@@ -19,7 +18,6 @@ import {
   type NetworkRecord,
   type ShareEndpoint,
 } from '@skein/contracts';
-import { defaultPools } from '@skein/ipam';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { JoinService, Managers } from '@skein/registry';
@@ -30,20 +28,10 @@ import { reopenedFindings } from '../../apps/cli/src/doctor/restore-checks';
 import { recordsOfCluster, type Records } from '../../apps/cli/src/backup/restore-records';
 import { TokenCache } from '../../apps/gateway/src/access/token-cache';
 import { settled } from '../../libs/registry/test/records';
-import { context, World } from '../../libs/registry/test/world';
+import { context, features, newId, World } from '../../libs/registry/test/world';
 
-export const features = [
-  'services',
-  'routing',
-  'ports',
-  'policy',
-  'outbound',
-  'host-access',
-  'encryption',
-];
 /** As Compose declares it on h1. */
 const shop = { name: 'shop', labels: { 'skein.docker-network': 'shop' } };
-const newId = (): string => randomBytes(10).toString('hex');
 const fence = () => ({ key: '/fence', target: 'version', operator: '=', value: 0 }) as const;
 
 export class Cluster {
@@ -69,7 +57,6 @@ export class Cluster {
 
   async close(): Promise<void> {
     this.tokens.close();
-    this.world.domain.stages.stop();
     await this.world.close();
   }
 
@@ -170,7 +157,7 @@ export class Cluster {
     this.tokens = new TokenCache({ store, warn: () => undefined });
     this.tokens.start();
     world.admit = (host, asked) => this.joins.admit(host, asked);
-    const catalog = new NetworkCatalog(store, defaultPools, systemTime, newId);
+    const { catalog } = world.ipam;
     world.askAgent = (async (contract: unknown, body: never, { instance = '' } = {}) => {
       if (contract === createNetworkContract) return catalog.create(body, context());
       if (contract === deleteNetworkContract) return catalog.delete(body, context());

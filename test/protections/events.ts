@@ -5,8 +5,8 @@ import { Store } from '@skein/store';
 import { markRestored } from '../../apps/cli/src/backup/restore-directory';
 import { planProtections, type Today } from '../../apps/cli/src/backup/restore-protections';
 import { recordsOfBackup } from '../../apps/cli/src/backup/restore-records';
-import { context } from '../../libs/registry/test/world';
-import { features, type Cluster } from './cluster';
+import { context, features } from '../../libs/registry/test/world';
+import type { Cluster } from './cluster';
 
 export interface ClusterEvent {
   /** `backup`: the store from before the protection was set. */

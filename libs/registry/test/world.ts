@@ -1,5 +1,7 @@
-// The registry's domain and ipam's actors with a store in memory, simulated agents and a simulated clock.
+// The cluster in one process: the registry's domain and ipam's actors with a store in memory,
+// simulated agents and a simulated clock.
 
+import { createHash } from 'node:crypto';
 import {
   changeNetworkContract,
   keys,
@@ -27,6 +29,17 @@ import type { SendCommand } from '../src/network-commands';
 import { FreshView } from '../src/state/fresh-view';
 import { StoreFollower } from '../src/state/store-follower';
 import { networkRecord, settled } from './records';
+
+/** What the agent of a current release reports. */
+export const features = [
+  ...['services', 'auto-services', 'routing', 'ports', 'policy', 'outbound', 'host-access'],
+  ...['encryption', 'fencing', 'ipv6', 'multicast', 'flows', 'domains'],
+];
+
+let idCount = 0;
+/** Returns an id that looks random, and is the same in each run. */
+export const newId = (): string =>
+  createHash('sha256').update(String(++idCount)).digest('hex').slice(0, 20);
 
 export function context(timeoutMs = 5_000): RequestContext {
   return { requestId: 'request-1', deadline: Deadline.after(timeoutMs), subject: 'test' };
@@ -68,7 +81,7 @@ class RecordedIpam {
   readonly #router: AddressRouter;
 
   constructor(store: MemoryStore) {
-    this.catalog = new NetworkCatalog(store, defaultPools, systemTime, () => 'ew');
+    this.catalog = new NetworkCatalog(store, defaultPools, systemTime, newId);
     this.#router = new AddressRouter({
       store,
       messenger: { request: () => Promise.reject(new SkeinError('unavailable', 'none')) },
@@ -131,6 +144,7 @@ export class World {
   }
 
   async close(): Promise<void> {
+    this.domain.stages.stop();
     this.domain.feeds.stop();
     this.domain.commands.stop();
     this.domain.restore.stop();

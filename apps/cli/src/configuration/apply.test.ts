@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { networkSpecSchema, SkeinError } from '@skein/contracts';
 import fc from 'fast-check';
-import { context } from '../../../../libs/registry/test/world';
-import { ClusterInProcess, features, hostIds } from '../../test/cluster-in-process';
+import { context, features, World } from '../../../../libs/registry/test/world';
+import { GatewayInProcess } from '../../test/gateway-in-process';
 import { configurations, openPaths } from '../../test/random-configuration';
 import { apply, diff } from './apply';
 import { exportFile } from './export';
@@ -15,9 +15,17 @@ import { exportFile } from './export';
 const folder = mkdtempSync(join(tmpdir(), 'skein-configuration-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-let cluster: ClusterInProcess;
-beforeEach(async () => void (cluster = await ClusterInProcess.open()));
-afterEach(() => cluster.close());
+const hostIds = ['h1', 'h2'];
+let world: World;
+let gateway: GatewayInProcess;
+
+async function openWorld(): Promise<void> {
+  world = await World.open();
+  for (const id of hostIds) await world.host(id, { features });
+  gateway = new GatewayInProcess(world);
+}
+beforeEach(openWorld);
+afterEach(() => world.close());
 
 function saved(content: string | object): string {
   const file = join(folder, 'skein.yaml');
@@ -26,13 +34,13 @@ function saved(content: string | object): string {
 }
 
 async function applied(content: string | object, options: object = { yes: true }) {
-  const session = cluster.session();
+  const session = gateway.session();
   await apply(session, { file: [saved(content)], ...options });
   return session.out.text;
 }
 
 async function differences(content: string | object, prune = false) {
-  const session = cluster.session('viewer');
+  const session = gateway.session('viewer');
   await diff(session, { file: [saved(content)], prune });
   const code = process.exitCode ?? 0;
   process.exitCode = undefined;
@@ -40,19 +48,19 @@ async function differences(content: string | object, prune = false) {
 }
 
 async function exported(): Promise<string> {
-  const session = cluster.session('viewer');
+  const session = gateway.session('viewer');
   await exportFile(session, {});
   return session.out.text;
 }
 
 async function startAnew(): Promise<void> {
-  await cluster.close();
-  cluster = await ClusterInProcess.open();
+  await world.close();
+  await openWorld();
 }
 
 const everything = { yes: true, prune: true };
 const matching = { code: 0, text: 'nothing to change: the cluster matches the file\n' };
-const revision = async () => (await cluster.world.store.range({ key: '/' })).revision;
+const revision = async () => (await world.store.range({ key: '/' })).revision;
 
 describe('for pairs of random configurations', () => {
   const settings = { seed: Number(process.env['SKEIN_SEED'] ?? 1), endOnFailure: true };
@@ -63,7 +71,7 @@ describe('for pairs of random configurations', () => {
     const states: Set<string>[] = [];
     for (let isDone = false; !isDone;) {
       let writes = 0;
-      cluster.beforeWrite = () => {
+      gateway.beforeWrite = () => {
         if ((writes += 1) > 1) throw new SkeinError('unavailable', 'Cut off');
       };
       isDone = await applied(file, everything).then(
@@ -74,9 +82,9 @@ describe('for pairs of random configurations', () => {
           return false;
         },
       );
-      states.push(openPaths(cluster.world));
+      states.push(openPaths(world));
     }
-    cluster.beforeWrite = () => undefined;
+    gateway.beforeWrite = () => undefined;
     return states;
   }
 
@@ -85,9 +93,9 @@ describe('for pairs of random configurations', () => {
       fc.asyncProperty(configurations, configurations, async (first, second) => {
         await startAnew();
         await applied(first, everything);
-        const [before, start] = [openPaths(cluster.world), await exported()];
+        const [before, start] = [openPaths(world), await exported()];
         expect(await applied(second, everything)).not.toContain('not needed');
-        const [after, result] = [openPaths(cluster.world), await exported()];
+        const [after, result] = [openPaths(world), await exported()];
         expect(await differences(second, true)).toEqual(matching);
         const written = await revision();
         expect(await applied(second, everything)).toBe(matching.text);
@@ -179,10 +187,10 @@ describe('apply', () => {
   ])('does not overwrite a rule that is added %s', async (_when, write) => {
     await applied(shop);
     let writes = 0;
-    cluster.beforeWrite = async () => {
+    gateway.beforeWrite = async () => {
       if ((writes += 1) !== write) return;
       const allow = { name: 'foreign', from: 'a', to: 'b' };
-      await cluster.world.domain.policies.change({ network: 'shop', allow, waitMs: 0 }, context());
+      await world.domain.policies.change({ network: 'shop', allow, waitMs: 0 }, context());
     };
     const failed = applied('networks: {shop: {flows: true, rules: []}}');
     await expect(failed).rejects.toThrow('Somebody has changed the network shop since the plan');
@@ -191,14 +199,14 @@ describe('apply', () => {
 
   it('stops at a step for which the hosts lack a feature, and finishes once they have it', async () => {
     const withoutPorts = features.filter((feature) => feature !== 'ports');
-    for (const id of hostIds) await cluster.world.host(id, { features: withoutPorts });
+    for (const id of hostIds) await world.host(id, { features: withoutPorts });
     const file = 'networks:\n  shop:\n    declared-services:\n      web: {publish: 8080}';
     await expect(applied(file)).rejects.toMatchObject({
       code: 'feature_missing',
       message: expect.stringMatching(/, line 2: Hosts h1, h2 lack the feature ports/),
       facts: { progress: expect.stringMatching(/^2 of 3 steps are done/) },
     });
-    for (const id of hostIds) await cluster.world.host(id, { features });
+    for (const id of hostIds) await world.host(id, { features });
     expect(await applied(file)).toContain('✔ 1/1 network shop: publish');
     expect(await differences(file)).toEqual(matching);
   });
@@ -221,7 +229,7 @@ describe('a network of Compose', () => {
   const labels = { 'skein.docker-network': 'shop_front' };
   const spec = networkSpecSchema.parse({ name: 'shop-front', labels });
   const file = 'networks: {shop_front: {policy: audit, labels: {}, declared-services: {}}}';
-  const composeUp = () => cluster.session().api.post('/v1/networks', spec);
+  const composeUp = () => gateway.session().api.post('/v1/networks', spec);
 
   it('is neither exported nor pruned until an operator changes it, and keeps its label', async () => {
     await composeUp();
@@ -229,19 +237,18 @@ describe('a network of Compose', () => {
     expect(await differences('networks: {}', true)).toEqual(matching);
     await applied(file, {});
     expect(await exported()).toMatch(/shop-front:[^]*policy: audit[^]*labels: \{\}/);
-    expect(cluster.world.view.network('shop-front')?.labels).toEqual(labels);
+    expect(world.view.network('shop-front')?.labels).toEqual(labels);
   });
 
   it('can be named before its first up', async () => {
     await applied(file, {});
-    const { declaredNetworks } = cluster.world.domain;
+    const { declaredNetworks } = world.domain;
     const { network } = await declaredNetworks.declare({ host: 'h1', network: spec }, context());
     expect(network.policy).toBe('audit');
   });
 
   it('keeps its containers and the settings of their labels', async () => {
     const { id } = await composeUp();
-    const { world } = cluster;
     const labels = { 'skein.publish': '80', 'skein.service.affinity': 'client' };
     await world.attach(id, 'h1', { name: 'web-1', service: 'web', labels });
     await world.domain.portLabels.settle();
@@ -258,11 +265,11 @@ describe('a network of Compose', () => {
   it('has its refused flows listed before its rules change, but not for a viewer', async () => {
     const { id } = await composeUp();
     await applied(file);
-    await cluster.world.attach(id, 'h1', { name: 'web-1', service: 'web' });
+    await world.attach(id, 'h1', { name: 'web-1', service: 'web' });
     const peers = { from: { kind: 'host', name: 'host' }, to: { kind: 'service', name: 'web' } };
     const flow = { ...peers, protocol: 'tcp', port: 22, verdict: 'allowed', count: 1 };
     const flows = [{ ...flow, firstAt: 1, lastAt: 1 }];
-    cluster.world.askAgent = (async () => ({ flows, since: 1, missed: 0 })) as never;
+    world.askAgent = (async () => ({ flows, since: 1, missed: 0 })) as never;
     const stricter = 'networks: {shop-front: {rules: [{from: host, to: web, ports: 80}]}}';
     expect((await differences(stricter)).text).toContain(
       "Only an operator's token lists the flows",

@@ -1,26 +1,17 @@
-// A cluster in one process, for commands: the gateway's controllers and schemas, the registry's
-// domain and ipam, on a store in memory. Only HTTP, NATS and the agents are replaced.
+// Lets commands use a `World` through the gateway's controllers and schemas, without HTTP and NATS.
 
-import { randomBytes } from 'node:crypto';
 import { stripVTControlCharacters } from 'node:util';
-import { NetworkCatalog } from '@skein/address-service';
 import { Output } from '@skein/cli-output';
 import { errorCodes, roles, SkeinError, type Contract, type Role } from '@skein/contracts';
 import { GatewayClient, type HttpReply, type HttpRequest } from '@skein/gateway-client';
-import { defaultPools } from '@skein/ipam';
-import { forTerminal, systemTime } from '@skein/machine';
+import { forTerminal } from '@skein/machine';
 import { parseBody } from '@skein/messaging';
 import { apiControllers } from '../../gateway/src/controllers/index';
 import { preconditionOf, refuseUnsupportedPrecondition } from '../../gateway/src/routes/etags';
 import { routesOf } from '../../gateway/src/routes/route.decorator';
-import { context, World } from '../../../libs/registry/test/world';
+import { context, newId, type World } from '../../../libs/registry/test/world';
 import type { Session } from '../src/framework/session';
 
-export const hostIds = ['h1', 'h2'];
-export const features = [
-  ...['services', 'auto-services', 'routing', 'ports', 'policy', 'outbound', 'host-access'],
-  ...['encryption', 'fencing', 'ipv6', 'multicast', 'flows', 'domains'],
-];
 const routes = apiControllers.flatMap((controller) =>
   routesOf(controller).map((route) => {
     const pattern = new RegExp(`^${route.path.replace(/\{(\w+)\}/g, '(?<$1>[^/:]+)')}$`);
@@ -45,26 +36,11 @@ class KeptOutput extends Output {
   }
 }
 
-export class ClusterInProcess {
+export class GatewayInProcess {
   /** Called before each request that may change something. */
   beforeWrite: () => Promise<void> | void = () => undefined;
-  readonly #catalog: NetworkCatalog;
 
-  private constructor(readonly world: World) {
-    const newId = () => randomBytes(9).toString('hex');
-    this.#catalog = new NetworkCatalog(world.store, defaultPools, systemTime, newId);
-  }
-
-  static async open(): Promise<ClusterInProcess> {
-    const world = await World.open();
-    for (const id of hostIds) await world.host(id, { features });
-    return new ClusterInProcess(world);
-  }
-
-  async close(): Promise<void> {
-    this.world.domain.stages.stop();
-    await this.world.close();
-  }
+  constructor(private readonly world: World) {}
 
   session(role: Role = 'admin', json = false): Session & { out: KeptOutput } {
     const send = (url: string, request: HttpRequest) => this.#answer(new URL(url), request, role);
@@ -108,14 +84,13 @@ export class ClusterInProcess {
     const controller = Reflect.construct(route.controller, [provider]);
     const ask = (contract: Contract, sent: unknown) =>
       this.#serve(contract.verb, parseBody(contract.request, sent, contract.verb) as never);
-    const newId = () => randomBytes(8).toString('hex');
     return controller[route.operation](input, { ask, newId, caller: { role } });
   }
 
   async #serve(verb: string, request: never): Promise<unknown> {
     const { domain, view, store } = this.world;
     const { queries, services, ports } = domain;
-    const catalog = this.#catalog;
+    const { catalog } = this.world.ipam;
     const asked = context(60_000);
     const handlers: Record<string, () => unknown> = {
       range: () => store.range(request),
