@@ -1,13 +1,41 @@
 // Replaces the base images of the deployment's files by images with this machine's programs, since none can be pulled.
 
-import { chmodSync, existsSync, mkdtempSync, realpathSync, renameSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
+import { machine, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { addProgram, makeRootFolder, type DockerClient } from '@skein/docker-engines';
-import { findProgram } from '@skein/local-cluster';
 import { home } from '../support/skein-command';
 
 const tools = ['ip', 'bridge', 'nft', 'ping', 'nsenter', 'unshare', 'mount', 'umount'];
+
+/** The packages that set-up unpacks if the machine lacks them. */
+const unpackedPackages = ['nats-server', 'nftables', 'iputils-ping', 'iproute2'].map((name) =>
+  join(home, '.skein/tools', name),
+);
+
+/**
+ * On the machine, a script starts an unpacked program with its own libraries. In an image, the
+ * program itself and those libraries must be where their packages would install them.
+ */
+function addTool(folder: string, name: string): void {
+  const unpacked = unpackedPackages.find((top) => existsSync(join(top, name)));
+  if (unpacked === undefined) return addProgram(folder, name);
+  for (const libraries of ['lib', 'usr/lib'].map((lib) => `${lib}/${machine()}-linux-gnu`)) {
+    const source = join(unpacked, libraries);
+    if (existsSync(source))
+      cpSync(source, join(folder, libraries), { recursive: true, verbatimSymlinks: true });
+  }
+  const places = ['usr/bin', 'bin', 'usr/sbin', 'sbin'].map((bin) => join(unpacked, bin, name));
+  addProgram(folder, places.find(existsSync) ?? join(unpacked, name));
+}
 
 async function importImage(
   engine: DockerClient,
@@ -17,7 +45,7 @@ async function importImage(
 ): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-base-'));
   try {
-    for (const program of programs) addProgram(folder, program);
+    for (const program of programs) addTool(folder, program);
     addMore?.(folder);
     makeRootFolder(folder);
     chmodSync(join(folder, 'tmp'), 0o1777);
@@ -41,6 +69,5 @@ function addNode(folder: string): void {
 export async function importBaseImages(engine: DockerClient): Promise<void> {
   const node = ['node:26-bookworm', 'node:26-bookworm-slim'];
   await importImage(engine, ['sh', ...tools], node, addNode);
-  const natsServer = findProgram('nats-server', home, process.env['PATH'] ?? '');
-  await importImage(engine, [natsServer], ['nats:2.15.1-alpine']);
+  await importImage(engine, ['nats-server'], ['nats:2.15.1-alpine']);
 }

@@ -8,8 +8,10 @@ import { eventually, lastingProblems } from '@skein/waiting';
 import { readmeBlock } from '../docs/code-blocks';
 import { machineSnapshot, type MachineSnapshot } from '../support/machine-snapshot';
 import { home } from '../support/skein-command';
-import { describeWherePossible } from '../support/where-possible';
+import { describeWherePossible, stopAtFirstFailure } from '../support/where-possible';
 import { ComposeProject } from './compose-project';
+
+stopAtFirstFailure();
 
 const lacking = lackingForEngines(undefined, ['docker-compose', 'curl']);
 const nameOfLeader = { m1: 'consensus-1', m2: 'consensus-2', m3: 'consensus-3' } as const;

@@ -19,6 +19,11 @@ export function skipFileIf(lacking: string | null): void {
   if (lacking !== null) process.env['TEST_SKIP_REASON'] ??= lacking;
 }
 
+/** For a long file whose tests build on each other: after a failure, the others are skipped. */
+export function stopAtFirstFailure(): void {
+  process.env['SKEIN_STOP_AT_FAILURE'] = '1';
+}
+
 /** Returns an `it` for single tests that need what may be lacking. */
 export function itWherePossible(
   lacking: string | null,
