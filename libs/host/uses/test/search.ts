@@ -23,31 +23,21 @@ export function search(first: World, backup: World, depth: number, hasSpares = f
       for (const [name, happen, isMessage] of events) {
         const world = before.copy();
         happen(world);
-        const state = [
-          numberOf(world.store),
-          ...world.hosts.map(checkedPartOf),
-          ...world.excused,
-        ].join();
+        const state = checkedPartOf(world);
+        const isNew = !checked.has(state);
         const violation =
-          (isMessage && setbackBetween(before, world)) ??
-          (checked.has(state) ? undefined : violationIn(world));
-        if (violation) return { worldCount: seen.size, violation: [violation, ...trace, name] };
-        checked.add(state);
-        const pending = world.hosts.map(({ synced, latePush }) => [
-          numberOf(synced),
-          latePush && numberOf(latePush),
-        ]);
-        const key = `${state} ${pending.join()} ${world.messages
-          .map(numberOf)
-          .sort((a, b) => a - b)
-          .join()}`;
-        if (!seen.has(key) && step < depth) next.push({ world, trace: [...trace, name] });
+          (isMessage && setbackBetween(before, world)) ?? (isNew ? violationIn(world) : undefined);
+        if (violation) return { worldCount: checked.size, violation: [violation, ...trace, name] };
+        if (isNew) checked.add(state);
+        if (step === depth) continue;
+        const key = `${state} ${pendingPartOf(world)}`;
+        if (!seen.has(key)) next.push({ world, trace: [...trace, name] });
         seen.add(key);
       }
     }
     level = next;
   }
-  return { worldCount: seen.size, violation: [] };
+  return { worldCount: checked.size, violation: [] };
 }
 
 function* eventsIn({ hosts, store, messages }: World, backup: World): Generator<Event> {
@@ -90,24 +80,44 @@ function* spareEventsIn({ hosts, store }: World): Generator<Event> {
     yield [`spare for host ${host}`, (world) => world.grantSpare(host, 0)];
 }
 
-/** Gives equal parts the same number, so that the key of a world is short. */
-function numbering<Part extends object>(textOf: (part: Part) => string): (part: Part) => number {
-  const byPart = new WeakMap<Part, number>();
-  const byText = new Map<string, number>();
-  return (part) => {
-    const known = byPart.get(part);
-    if (known !== undefined) return known;
-    const text = textOf(part);
-    const number = byText.get(text) ?? byText.size;
-    byText.set(text, number);
-    byPart.set(part, number);
-    return number;
-  };
+const numbersByPart = new WeakMap<object, number>();
+const numbersByText = new Map<string, number>();
+
+/** Gives equal parts the same number, so that the key of a world is short. Worlds share most parts. */
+function numberOf(part: object | undefined): number {
+  if (part === undefined) return -1;
+  const known = numbersByPart.get(part);
+  if (known !== undefined) return known;
+  const text = JSON.stringify(part);
+  const number = numbersByText.get(text) ?? numbersByText.size;
+  numbersByText.set(text, number);
+  numbersByPart.set(part, number);
+  return number;
 }
 
-const numberOf = numbering<object>(JSON.stringify);
+const numbersOf = (parts: readonly (object | undefined)[]): string =>
+  `${numberOf(parts[0])},${numberOf(parts[1])}`;
 
-/** The checks cut no power and deliver no late push, so they see only this part of a host. */
-const checkedPartOf = numbering<Host>(({ synced: _, latePush: __, ...host }) =>
-  JSON.stringify(host),
-);
+/** The checks cut no power and deliver no late push, so they see a host without those two fields. */
+function checkedPartOfHost(host: Host): string {
+  const { share, states, heard, peerGrants, containers } = host;
+  const parts = `${numbersOf(share)} ${numbersOf(states)} ${numbersOf(heard)}`;
+  const ids = `${peerGrants[0]} ${peerGrants[1]} ${containers[0]} ${containers[1]}`;
+  const counters = `${host.runCount} ${host.agentCount} ${host.boot} ${host.registeredBoot}`;
+  return `${parts} ${ids} ${counters} ${Number(host.needsSnapshot)} ${Number(host.isOutdated)}`;
+}
+
+function checkedPartOf({ store, hosts, excused }: World): string {
+  return [
+    numbersOf(store),
+    checkedPartOfHost(hosts[0]),
+    checkedPartOfHost(hosts[1]),
+    ...excused,
+  ].join();
+}
+
+/** What only later events can bring out. */
+function pendingPartOf({ hosts, messages }: World): string {
+  const ofHosts = hosts.map(({ synced, latePush }) => `${numberOf(synced)} ${numberOf(latePush)}`);
+  return [...ofHosts, ...messages.map(numberOf).sort((a, b) => a - b)].join();
+}
