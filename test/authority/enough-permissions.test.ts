@@ -13,7 +13,7 @@ skipFileIf(await lackingNamespaces());
 let stack: Stack;
 
 beforeAll(async () => {
-  stack = await Stack.start();
+  stack = await Stack.shared();
 });
 afterAll(() => stack?.stop());
 

@@ -35,15 +35,15 @@ changes() {
   cd "$1/changes"
   find . \\( -path ./var/lib/dpkg -o -path ./var/log -o -path ./var/cache -o -name skein.deb \\) -prune -o ! -type d -print -o -name '*skein*' -print
 }
-inside "$1" 'dpkg --force-depends --force-unsafe-io --install skein.deb' >&2
+inside "$1" 'dpkg --force-depends --force-unsafe-io --no-triggers --install skein.deb' >&2
 inside "$1" 'skein --version; ls /etc/systemd/system/multi-user.target.wants | grep skein; /usr/lib/skein/nats/nats-server --version'
 inside "$1" '
   mkdir -p /var/lib/private/skein-ipam /var/lib/skein-agent /var/lib/skein-backups
   ln -s private/skein-ipam /var/lib/skein-ipam
   touch /etc/skein/ipam.creds /var/lib/skein-agent/host.nk /var/lib/skein-backups/2027-01-04T0300Z.skein-backup
-  dpkg --force-unsafe-io --remove skein' >&2
+  dpkg --force-unsafe-io --no-triggers --remove skein' >&2
 echo kept; (changes "$1") | sort
-inside "$1" 'dpkg --force-unsafe-io --purge skein' >&2
+inside "$1" 'dpkg --force-unsafe-io --no-triggers --purge skein' >&2
 echo left; (changes "$1") | sort
 `;
 

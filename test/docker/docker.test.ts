@@ -32,7 +32,7 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
   let vni: number;
 
   beforeAll(async () => {
-    docker = await DockerStack.start(path);
+    docker = await DockerStack.start(path, { managers: 1 });
     ({ vni } = await docker.network('web', web));
   });
 

@@ -63,7 +63,7 @@ describeWherePossible(lacking, 'while no manager answers', () => {
   let projectAddresses: string[];
 
   beforeAll(async () => {
-    docker = await DockerStack.start(path);
+    docker = await DockerStack.start(path, { managers: 1 });
     await docker.network('shop', '10.86.0.0/24', {
       encrypted: true,
       policy: 'deny',

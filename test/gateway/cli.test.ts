@@ -3,7 +3,14 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { inherited, type ProcessCluster, startCommand, startNatsServer } from '@skein/harness';
+import {
+  builtProgram,
+  CommandHost,
+  inherited,
+  type ProcessCluster,
+  startCommand,
+  startNatsServer,
+} from '@skein/harness';
 import { refusingPort, type RefusingPort } from '../support/refusing-port';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
 import { startStandIns, type StandIns } from './stand-in-services';
@@ -13,6 +20,7 @@ let nats: ProcessCluster;
 let services: StandIns;
 let gateway: GatewayProcess;
 let nobody: RefusingPort;
+let commands: CommandHost;
 
 beforeAll(async () => {
   nats = await startNatsServer();
@@ -24,6 +32,8 @@ beforeAll(async () => {
   await mkdir(join(folder, 'work', 'below'));
   const client = { url: gateway.url, token: tokens.admin };
   await writeFile(join(folder, 'work', '.skein', 'client.json'), JSON.stringify(client));
+  commands = new CommandHost(builtProgram('cli'), join(folder, 'work', 'below'), inherited);
+  nats.beforeStop(() => commands.stop());
 });
 
 afterAll(async () => {
@@ -31,7 +41,9 @@ afterAll(async () => {
   await nats.stop();
 });
 
-function skein(args: string, extra: { env?: Record<string, string>; stdin?: string } = {}) {
+/** A command with standard input or settings gets a process of its own. */
+function skein(args: string, extra?: { env?: Record<string, string>; stdin?: string }) {
+  if (extra === undefined) return commands.run(args.split(' '));
   const env = { ...inherited, ...extra.env };
   const { child, ended } = startCommand(args.split(' '), join(folder, 'work', 'below'), env);
   child.stdin.end(extra.stdin ?? '');
@@ -68,7 +80,7 @@ describe('skein', () => {
     ['network create under_score', 2, 'invalid_request'],
     ['kv txn no-such-file', 2, 'invalid_request'],
   ])('%s ends with %i and %s', async (args, code, name) => {
-    const run = await skein(args);
+    const run = await skein(args, { stdin: '' });
     expect(run.code).toBe(code);
     expect(run.stdout).toBe('');
     expect(run.stderr).toMatch(/^error: /);

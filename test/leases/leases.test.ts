@@ -22,7 +22,7 @@ const file = (name: string) => join(folder, name);
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-leases-'));
-  stack = await Stack.start();
+  stack = await Stack.start({ managers: 1 });
   await create('vault', 'fence', '10.81.0.0/24');
   await create('shelf', 'keep', '10.82.0.0/24');
   for (const name of ['one', 'two', 'three']) {

@@ -46,7 +46,7 @@ async function fragmentedInTransfer(
 
 describeWherePossible(await lackingWireguard(), 'on a VPN', () => {
   beforeAll(async () => {
-    stack = await Stack.start();
+    stack = await Stack.start({ managers: 1 });
     await stack.sh(`ip -n host-h1 -batch - <<END
       link add vpn up type veth peer name far
       link set far up

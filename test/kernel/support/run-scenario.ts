@@ -71,6 +71,8 @@ export async function runScenario<Observed>(
         '--platform=node',
         '--target=node20',
         '--packages=external',
+        // Node would load its many modules in each program.
+        '--alias:zod=./node_modules/zod/index.js',
         `--outdir=${directory}`,
         `--tsconfig=${join(root, 'tsconfig.json')}`,
         '--log-level=error',
@@ -88,7 +90,8 @@ export async function runScenario<Observed>(
         join(directory, `${basename(scenario)}.js`),
       ],
       {
-        env: { ...process.env, ...environment },
+        // Each of the many short programs would read these certificates at its start.
+        env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, ...environment },
         timeout: scenarioTimeoutMs,
         killSignal: 'SIGKILL',
         maxBuffer: 64 * 1024 * 1024,

@@ -34,7 +34,7 @@ export async function makeDebianPackage(job: Job, program: ProgramTree): Promise
   putControl(job, root, program);
 
   const name = `skein_${job.build.version}_${program.architecture}.deb`;
-  const compression = job.isQuick ? ['-Zgzip', '-z1'] : ['-Zxz', '-z6'];
+  const compression = job.isQuick ? ['-Znone'] : ['-Zxz', '-z6'];
   await job.run('find', [root, '-exec', 'touch', '-hd', `@${job.build.committedAt}`, '{}', '+']);
   await job.run('dpkg-deb', [
     '--root-owner-group',
