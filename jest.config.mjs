@@ -27,7 +27,7 @@ const base = {
     ],
   },
   moduleNameMapper: Object.fromEntries(aliases),
-  modulePathIgnorePatterns: ['<rootDir>/dist', '<rootDir>/.skein', '<rootDir>/.nx'],
+  modulePathIgnorePatterns: ['<rootDir>/dist', '<rootDir>/.skein/(?!batches)', '<rootDir>/.nx'],
 };
 
 export default {

@@ -70,7 +70,7 @@ async function setUp() {
   ];
   await settled(steps);
   rmSync(temporary, { recursive: true, force: true });
-  writeFileSync(doneFile, `${process.versions.node}\n`);
+  writeFileSync(doneFile, '');
   utimesSync(doneFile, startedAt, startedAt);
 }
 

@@ -1,3 +1,4 @@
+// Checks the promise P5.
 // Checks with a real NATS server and real credentials what each credential can send and receive. Covers every request and event in the
 // contracts, so new ones are included automatically.
 

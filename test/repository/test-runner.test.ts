@@ -1,10 +1,21 @@
 // How tools/test.mjs runs and counts tests, checked on small test suites.
 
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 
 const root = join(import.meta.dirname, '../..');
 const folders: string[] = [];
@@ -14,10 +25,10 @@ afterEach(() => {
 });
 
 const config = `
-const base = { rootDir: import.meta.dirname, testEnvironment: 'node', transform: {} };
+const base = { rootDir: import.meta.dirname, testEnvironment: './test/support/environment.mjs', transform: {} };
 export default {
   projects: [
-    { ...base, displayName: 'fast', testMatch: ['<rootDir>/libs/*.test.cjs'] },
+    { ...base, displayName: 'fast', testMatch: ['<rootDir>/libs/**/*.test.cjs'] },
     { ...base, displayName: 'system', testMatch: ['<rootDir>/test/**/*.test.cjs'] },
   ],
 };`;
@@ -26,13 +37,13 @@ const never = `it('never holds', () => { throw new Error('no'); });`;
 /** Has a skipped test, which the runner must count. */
 const always = `it('holds', () => undefined); it.skip('is left out', () => undefined);`;
 
-/** Passes once the file of that name beside it runs as well. */
+/** Passes once the file of that name runs as well. */
 const meets = (own: string, other: string) => `
 const { existsSync, writeFileSync } = require('node:fs');
 it('meets ${other}', async () => {
-  writeFileSync(__dirname + '/${own}', '');
-  while (!existsSync(__dirname + '/${other}')) await new Promise((resolve) => setTimeout(resolve, 10));
-}, 20000);`;
+  writeFileSync(__dirname + '/../${own}', '');
+  while (!existsSync(__dirname + '/../${other}')) await new Promise((resolve) => setTimeout(resolve, 10));
+}, 300000);`;
 /** Passes if nothing beside it runs. */
 const isAlone = `// Runs alone: it is the test.
 const { existsSync, rmSync, writeFileSync } = require('node:fs');
@@ -44,47 +55,57 @@ it('is alone', async () => {
   rmSync(mark);
 });`;
 
-interface Ran {
-  readonly code: number;
-  readonly lines: readonly string[];
-}
-
-/** A clone with the runner and these test files. */
-function run(tests: Record<string, string>, ...args: string[]): Promise<Ran> {
+/** Runs the runner in a clone with these test files. */
+async function run(tests: Record<string, string>, ...args: string[]) {
   const folder = mkdtempSync(join(tmpdir(), 'skein-runner-'));
   folders.push(folder);
-  for (const part of ['libs', 'test/demo', 'test/stack'])
+  for (const part of ['libs/one', 'test/demo', 'test/other', 'test/stack'])
     mkdirSync(join(folder, part), { recursive: true });
-  cpSync(join(root, 'tools'), join(folder, 'tools'), { recursive: true });
+  for (const part of ['tools', 'test/support'])
+    cpSync(join(root, part), join(folder, part), { recursive: true });
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
   writeFileSync(join(folder, 'jest.config.mjs'), config);
-  for (const [name, text] of Object.entries(tests))
-    writeFileSync(join(folder, `${name}.test.cjs`), text);
-  return new Promise((resolve) => {
-    const words = [join(folder, 'tools/test.mjs'), ...args];
-    const child = execFile(process.execPath, words, (_error, stdout) => {
-      resolve({ code: child.exitCode ?? -1, lines: stdout.trimEnd().split('\n') });
-    });
-  });
+  for (const [name, source] of Object.entries(tests))
+    writeFileSync(join(folder, `${name}.test.cjs`), source);
+  const child = spawn(process.execPath, [join(folder, 'tools/test.mjs'), ...args]);
+  // The error output ends only when Jest and the programs of its tests have ended too.
+  const [stdout] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
+  return { folder, code: child.exitCode, lines: stdout.trimEnd().split('\n') };
 }
 
 describe('tools/test.mjs', () => {
   it('runs two files at a time unless they say otherwise, leaves out trials, and names failed and skipped tests', async () => {
-    const { code, lines } = await run({
-      'libs/a': always,
+    const tests = {
+      'libs/one/a': `${always} it('changes a variable', () => void (process.env.CHANGED = '1'));`,
+      'libs/one/broken': '(',
+      'libs/one/last': `it('is not disturbed', () => expect(process.env.CHANGED).toBeUndefined());`,
       'test/stack/a': meets('a', 'b'),
-      'test/stack/b': meets('b', 'a'),
-      'test/stack/broken': '(',
+      'test/other/b': meets('b', 'a'),
+      'test/demo/broken': '(',
       'test/stack/long.trial': never,
       'test/stack/never': never,
       'test/demo/a': isAlone,
       'test/demo/b': isAlone,
-    });
-    expect([code, lines.at(-1)]).toEqual([1, '5 passed, 2 failed, 1 skipped']);
+    };
+    const { code, lines, folder } = await run(tests, '--all');
+    expect([code, lines.at(-1)]).toEqual([1, '7 passed, 3 failed, 1 skipped']);
     expect(lines).toContain('not run here: is left out');
-    expect(lines.join('\n')).toContain(
-      'failed: test/stack/never.test.cjs: never holds\n    Error: no\n',
-    );
+    expect(lines).toContain('failed: libs/one/broken.test.cjs: loads');
+    const printed = lines.join('\n');
+    expect(printed).toContain('failed: test/stack/never.test.cjs: never holds\n    Error: no\n');
+    const [times = ''] = /\.skein\/test-times\/.*/.exec(printed) ?? [];
+    expect(readFileSync(join(folder, times), 'utf8').match(/\d s .*\.test\.cjs/g)).toHaveLength(9);
+  });
+
+  it('runs only the system tests of promises by default, and fails for a skipped test if it is told to', async () => {
+    const tests = { 'test/stack/a': `// Checks the promise P1.\n${always}`, 'test/stack/b': never };
+    const { code, lines } = await run(tests, '--fail-on-skip');
+    expect([code, ...lines.slice(-3)]).toEqual([
+      1,
+      'failed: no test may be skipped here',
+      expect.stringContaining('./skein test --all'),
+      '1 passed, 0 failed, 1 skipped',
+    ]);
   });
 
   it('runs a trial that is selected, and does not list the tests that -t leaves out', async () => {
@@ -94,14 +115,27 @@ describe('tools/test.mjs', () => {
     expect(lines.join()).not.toContain('not run here');
   });
 
-  it('fails for a skipped test if it is told to', async () => {
-    const { code, lines } = await run({ 'libs/a': always }, '--fail-on-skip');
-    expect([code, lines.at(-2)]).toEqual([1, 'failed: no test may be skipped here']);
+  it('ends Jest and the programs of its tests at a SIGTERM, and starts no further part', async () => {
+    const terminates = `it('waits', (done) => {
+      require('node:child_process').spawn('sleep', ['1000'], { stdio: 'inherit' });
+      process.kill(process.ppid, 'SIGTERM');
+    }, 1e6);`;
+    const { code, lines } = await run(
+      { 'test/stack/a': terminates, 'test/demo/b': isAlone },
+      '--all',
+    );
+    expect([code, lines]).toEqual([143, ['']]);
   });
+});
 
-  it('starts no further phase after an interruption', async () => {
-    const interrupted = `it('waits', (done) => void process.kill(process.pid, 'SIGINT'));`;
-    const { code, lines } = await run({ 'libs/a': interrupted, 'test/stack/never': never });
-    expect([code, lines]).toEqual([130, ['']]);
-  });
+it('each promise has a test in the quick run', () => {
+  const promises = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8').match(/(?<=^\| )P\d+/gm);
+  const marks = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => /(?<!\.trial)\.test\.ts$/.test(path))
+    .flatMap(
+      (path) =>
+        readFileSync(join(root, 'test', path), 'utf8').match(/^\/\/ Checks the promises? .*/m) ??
+        [],
+    );
+  expect(new Set(marks.join().match(/P\d+/g))).toEqual(new Set(promises));
 });

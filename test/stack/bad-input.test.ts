@@ -1,3 +1,5 @@
+// Checks the promise P7.
+
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';

@@ -6,7 +6,9 @@ import { join, relative, sep } from 'node:path';
 const root = join(import.meta.dirname, '..', '..');
 const allLogs = join(root, '.skein', 'test-logs');
 
-export const logsOf = (testPath) => join(allLogs, relative(root, testPath).replaceAll(sep, '-'));
+/** The name of a test file, or of a batch without its temporary folder. */
+export const nameOf = (testPath) => relative(root, testPath).replace(/^\.skein\/batches\/.*\//, '');
+export const logsOf = (testPath) => join(allLogs, nameOf(testPath).replaceAll(sep, '-'));
 
 export default class KeptLogs {
   #notes = [];
@@ -18,8 +20,7 @@ export default class KeptLogs {
   onTestFileResult({ path }, { numFailingTests, testExecError }) {
     const folder = logsOf(path);
     if (numFailingTests === 0 && !testExecError) rmSync(folder, { recursive: true, force: true });
-    if (existsSync(folder))
-      this.#notes.push(`The logs of ${relative(root, path)} are in ${folder}`);
+    if (existsSync(folder)) this.#notes.push(`The logs of ${nameOf(path)} are in ${folder}`);
   }
 
   onRunComplete() {

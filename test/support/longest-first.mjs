@@ -4,25 +4,15 @@ import { createRequire } from 'node:module';
 
 const { default: Sequencer } = createRequire(import.meta.url)('@jest/test-sequencer');
 
-/** The longest files, in order. All others follow in Jest's own order. */
+/** The longest files and batches, in order. All others follow in Jest's own order. */
 const longest = [
-  'uses/src/every-order',
-  'outages/sequences',
-  'docker/runtimes.trial',
-  'docker/swarm.trial',
-  'docker/names.trial',
-  'bench/stack-bench.trial',
-  'firewalls/who-reaches-what',
-  'docker/docker',
-  'deploy/debian-package',
-  'docker/without-managers',
-  'stack/recovery',
-  'leases/leases',
-  'kernel/drift/drift',
-  'kernel/isolation/closed',
-  'compatibility/compatibility',
-  'stack/vpn',
-].map((name) => `/${name}.test.ts`);
+  ...['runtimes', 'swarm', 'names', 'stack-bench'].map((name) => `/${name}.trial.test.ts`),
+  ...[
+    ...['libs-host', 'lab-simulation', 'libs-registry', 'test-repository', 'apps-cli'],
+    ...['test-kernel', 'test-docker', 'test-deploy', 'test-firewalls', 'shared-cluster'],
+    ...['test-stack', 'test-authority', 'test-gateway', 'test-leases', 'test-consensus'],
+  ].map((name) => `/${name}.batch.mjs`),
+];
 
 const placeOf = ({ path }) => {
   const place = longest.findIndex((name) => path.endsWith(name));

@@ -1,7 +1,7 @@
 // A reporter of Jest that says regularly how far the run is. Jest's own reporter prints nothing
 // while a file runs, which can take minutes.
 
-import { relative } from 'node:path';
+import { nameOf } from './kept-logs.mjs';
 
 const intervalMs = 20_000;
 
@@ -34,7 +34,7 @@ export default class Progress {
 
   #print(fileCount) {
     const files = [...this.#running].map(
-      ([path, finished]) => `${relative('.', path)} (test ${finished + 1})`,
+      ([path, finished]) => `${nameOf(path)} (test ${finished + 1})`,
     );
     console.error(
       `… ${this.#finishedFiles} of ${fileCount} files done; running ${files.join(', ')}`,

@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError, type ErrorCode } from '@skein/errors';
 import {
-  demoPrefix,
   LocalCluster,
   memberProcess,
   type RunResult,
@@ -31,15 +30,10 @@ const passing: ReadonlySet<ErrorCode> = new Set(['unknown_outcome', 'host_not_up
  * attempt is faster.
  */
 const untilConnected = { waitOnFirstConnect: true, timeout: 5_000 };
-/**
- * Set by tools/test.mjs if one process runs several files with a shared cluster. The cluster ends
- * with that process.
- */
-const isSharing = process.env['SKEIN_SHARED_CLUSTER'] === '1';
-/** The name contains the pid, so that processes don't share a cluster. */
-const sharedName = `${demoPrefix}shared-${process.pid}`;
 
 export class Stack {
+  static #isSharing = false;
+  static #shared: Stack | undefined;
   readonly rest: Rest;
   #commands: CommandHost | undefined;
 
@@ -55,27 +49,7 @@ export class Stack {
   /** Starts a separate cluster, for tests that break, fill or reconfigure it. */
   static async start(given: Partial<StartOptions> = {}): Promise<Stack> {
     const options = { ...defaults, ...given };
-    return Stack.#of(await LocalCluster.startPassing(options), options);
-  }
-
-  /**
-   * Returns a cluster with three managers, three hosts and no networks, which other files may have
-   * used before. A file that runs alone gets a new cluster.
-   */
-  static async shared(): Promise<Stack> {
-    if (!isSharing) return Stack.start({ logLevel: 'debug' });
-    const options = { ...defaults, name: sharedName, logLevel: 'debug' } as const;
-    const found = await LocalCluster.find(options.home, sharedName);
-    if (found !== null) {
-      const stack = await Stack.#of(found, options);
-      if (await stack.#isReset()) return stack;
-      await stack.nats.close();
-      await found.stop();
-    }
-    return Stack.start(options);
-  }
-
-  static async #of(cluster: LocalCluster, options: StackOptions): Promise<Stack> {
+    const cluster = await LocalCluster.startPassing(options);
     const { natsUrl: servers, natsCreds } = cluster.record;
     try {
       const places = new Places(cluster, options);
@@ -88,6 +62,31 @@ export class Stack {
       await cluster.stop();
       throw thrown;
     }
+  }
+
+  /**
+   * Returns a cluster with three managers, three hosts and no networks. In a batch, earlier files
+   * may have used it. A file that runs by itself gets a new cluster.
+   */
+  static async shared(): Promise<Stack> {
+    const used = Stack.#shared;
+    if (used !== undefined && (await used.#isReset().catch(() => false))) return used;
+    await Stack.#stopShared();
+    const stack = await Stack.start({ logLevel: 'debug' });
+    if (Stack.#isSharing) Stack.#shared = stack;
+    return stack;
+  }
+
+  /** For a batch of test files: the shared cluster runs until the returned function is called. */
+  static beginSharing(): () => Promise<void> {
+    Stack.#isSharing = true;
+    return () => Stack.#stopShared();
+  }
+
+  static async #stopShared(): Promise<void> {
+    const used = Stack.#shared;
+    Stack.#shared = undefined;
+    await used?.stop();
   }
 
   get dataDir(): string {
@@ -173,11 +172,11 @@ export class Stack {
   }
 
   async stop(): Promise<void> {
+    if (this === Stack.#shared) return;
     this.#commands?.stop();
     saveLogs(this.dataDir);
     await this.nats.close();
-    if (this.options.name === sharedName) this.cluster.control.close();
-    else await this.cluster.stop();
+    await this.cluster.stop();
   }
 
   /**

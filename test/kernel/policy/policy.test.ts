@@ -1,3 +1,5 @@
+// Checks the promise P10.
+
 import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
 import { describeWherePossible, skipFileIf } from '../../support/where-possible';

@@ -1,3 +1,5 @@
+// Checks the promise P9.
+
 import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
 import { wireguardSupport } from '@skein/netlink';

@@ -39,13 +39,13 @@ export function registerLocalCommands(program: SkeinCommand): void {
   registerContainers(program);
   program
     .command('test')
-    .description('run the tests that this machine supports; `verify all` runs the long trials')
+    .description('run the fast tests, and a test of each promise on a real cluster or kernel')
     .allowUnknownOption()
     .allowExcessArguments()
     .option('--retry', 'has no effect: a failed test is never repeated')
     .addHelpText(
       'after',
-      '\nWith --fail-on-skip, a test that this machine cannot run is a failure.\nFurther arguments are passed to Jest: ./skein test libs/consensus/raft',
+      '\nWith --all, it runs all tests that this machine supports. `verify all` runs the long trials.\nWith --fail-on-skip, a test that this machine cannot run is a failure.\nFurther arguments are passed to Jest: ./skein test libs/consensus/raft',
     )
     .action(async (_options: unknown, command: SkeinCommand) => {
       const local = await import('@skein/local-cluster');
@@ -171,10 +171,11 @@ function runProgram(
     const child = spawn(program, args, { stdio: 'inherit', env });
     // The terminal sends Ctrl-C to both processes. The child decides how to handle it.
     const ignore = () => undefined;
-    process.on('SIGINT', ignore);
+    const terminate = () => child.kill('SIGTERM');
+    process.on('SIGINT', ignore).on('SIGTERM', terminate);
     child.once('error', reject);
     child.once('exit', (code, signal) => {
-      process.off('SIGINT', ignore);
+      process.off('SIGINT', ignore).off('SIGTERM', terminate);
       resolve(signal === null ? (code ?? 1) : 130);
     });
   });

@@ -1,11 +1,13 @@
 // The token cache with a store in memory: before the tokens are loaded, after changes by another gateway, and saving of last uses.
 
-import { afterEach, describe, expect, it, jest } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { TokenCache } from './token-cache';
 
-jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick', 'queueMicrotask'] });
+beforeEach(() => {
+  jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick', 'queueMicrotask'] });
+});
 
 let now = 1_000_000;
 const caches: TokenCache[] = [];
