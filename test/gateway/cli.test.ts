@@ -1,4 +1,4 @@
-// The CLI as a real process with a real gateway. The services behind the gateway are simulated.
+// The CLI as a real process with a real gateway and manager. The registry and ipam are simulated.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { mkdir, writeFile } from 'node:fs/promises';

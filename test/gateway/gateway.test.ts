@@ -1,4 +1,4 @@
-// The gateway's HTTP interface: a real process with a real NATS server and simulated services.
+// The gateway's HTTP interface: a real process with a real manager, and a simulated registry and ipam.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { excludeContract, SkeinError } from '@skein/contracts';
@@ -258,7 +258,7 @@ describe('gateway', () => {
       ['/v1/cluster/replicas/m9:unlock', key],
       ['/v1/kv?key=a&replica=m9', {}],
       ['/v1/cluster/backup?replica=m9', {}],
-      ['/v1/cluster/members/m9', { method: 'DELETE' }],
+      ['/v1/cluster/members/m9:promote', { method: 'POST', body: {} }],
     ] as const) {
       const { body } = await gateway.fetch(path, options);
       expect([path, body]).toMatchObject([path, { status: 404, code: 'member_not_found' }]);

@@ -1,8 +1,10 @@
-// All operator commands of the CLI with a real gateway and a simulated cluster. test/stack/operators.trial.test.ts runs them on a real cluster.
+// All operator commands of the CLI with a real gateway and real managers. The tests build on each
+// other. test/stack/operators.trial.test.ts follows the runbooks on a whole cluster.
 
-import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { backupContract, SkeinError } from '@skein/contracts';
 import {
   builtProgram,
   CommandHost,
@@ -15,8 +17,7 @@ import {
 } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
-import { unlockKey } from './stand-in-cluster';
-import { startStandIns, type StandIns } from './stand-in-services';
+import { startManager, startStandIns, type StandIns } from './stand-in-services';
 
 let nats: ProcessCluster;
 let services: StandIns;
@@ -25,7 +26,7 @@ let commands: CommandHost;
 
 beforeAll(async () => {
   nats = await startNatsServer();
-  services = await startStandIns(nats);
+  services = await startStandIns(nats, ['m1', 'm2', 'm3']);
   gateway = await startGateway(nats);
   mkdirSync(join(nats.folder, '.skein'));
   const client = { url: gateway.url, token: tokens.admin };
@@ -51,47 +52,43 @@ function skein(
 
 const json = async (args: string) => JSON.parse((await skein(`${args} --json`)).stdout);
 
-describe('while only some managers are upgraded', () => {
-  afterEach(() => services.cluster.upgraded.clear());
-
-  it.each([
-    ['network create shop --policy deny', 'policy'],
-    ['network update shop --encrypted', 'encryption'],
-    ['cluster defaults --outbound', 'outbound'],
-    ['service publish shop web 8080:80', 'ports'],
-  ])('refuses skein %s', async (command, feature) => {
-    services.cluster.upgraded.add('m1').add('m2');
-    const { stderr } = await skein(command);
-    expect(stderr).toContain(`Manager m3 (0.1.0) lacks the feature ${feature}`);
-    expect(stderr).toContain('version_unsupported');
+const currentRevision = async (): Promise<number> =>
+  (await json('kv get none --count-only')).revision;
+const untilStatus = (text: string): Promise<string> =>
+  eventually(async () => {
+    const { stdout } = await skein('cluster status');
+    expect(stdout).toContain(text);
+    return stdout;
   });
-});
+const lead = (id: string): Promise<void> =>
+  eventually(async () => {
+    await skein(`cluster transfer ${id}`);
+    expect(await json('cluster status')).toMatchObject({ leaderId: id });
+  });
 
 describe('skein cluster', () => {
   it('shows the state of the managers and how many failures the cluster tolerates', async () => {
-    const { stdout, code } = await skein('cluster status');
-    expect(code).toBe(0);
-    expect(stdout).toMatch(/^quorum +3 of 3 voters alive, 2 needed: tolerates 1 more failure$/m);
-    expect(stdout).toMatch(/^leader +m1, term 2$/m);
+    await lead('m1');
+    const stdout = await untilStatus('3 of 3 voters alive, 2 needed: tolerates 1 more failure');
+    expect(stdout).toMatch(/^leader +m1, term \d+$/m);
     expect(stdout).toMatch(/^MEMBER +ROLE +MATCH INDEX +LAG +DISK +SNAPSHOT +VERSION +STATE$/m);
-    expect(stdout).toMatch(/^m2 +follower +5 +0 +0.5 ms +3 +0.1.0 +healthy$/m);
-    expect(await json('cluster status')).toMatchObject({ leaderId: 'm1', quorum: { spare: 1 } });
-  });
-
-  it('reports when no more failures are tolerated', async () => {
-    services.cluster.dead.add('m3');
-    const { stdout } = await skein('cluster status');
-    services.cluster.dead.clear();
-    expect(stdout).toContain('2 of 3 voters alive, 2 needed: tolerates no more failures');
-    expect(stdout).toMatch(/^m3 +unreachable .*unreachable$/m);
+    expect(stdout).toMatch(/^m2 +follower +\d+ +\d+ .* healthy$/m);
+    expect(await json('cluster status')).toMatchObject({ quorum: { spare: 1 } });
   });
 
   it('shows the status that each replica reports about itself', async () => {
     const { stdout, code } = await skein('cluster status --local m1,m2,m9');
     expect(code).toBe(0);
-    expect(stdout).toMatch(/^m2 +follower +m1 +2 /m);
+    expect(stdout).toMatch(/^m2 +follower +m\d +\d+ /m);
     expect(stdout).toMatch(/^m9 .*not a member$/m);
     expect((await json('cluster status --local')).replicas).toHaveLength(3);
+  });
+
+  it('reports when no more failures are tolerated', async () => {
+    await nats.kill('m3');
+    const stdout = await untilStatus('2 of 3 voters alive, 2 needed: tolerates no more failures');
+    await nats.restart('m3');
+    expect(stdout).toMatch(/^m3 +unreachable .*unreachable$/m);
   });
 
   it('repeats the status until Ctrl-C', async () => {
@@ -109,20 +106,19 @@ describe('skein cluster', () => {
     const early = await skein('cluster promote m4 --wait 0');
     expect(early.code).toBe(4);
     expect(early.stderr).toContain('learner_behind');
-    services.cluster.ready.add('m4');
-    const promoted = await skein('cluster promote m4');
-    expect(promoted.stdout).toBe('m4 is a voter; voters: m1, m2, m3, m4\n');
-    expect((await skein('cluster demote m4')).stdout).toContain('m4 is a learner');
   });
 
-  it('waits until a learner has caught up', async () => {
-    const promoting = follow(['cluster', 'promote', 'm4', '--wait', '20', '--json']);
-    services.cluster.ready.delete('m4');
-    setTimeout(() => services.cluster.ready.add('m4'), 600);
-    expect(await promoting.seen(/"voters"/)).toContain('m4');
+  it('waits until a learner has caught up, and demotes a voter', async () => {
+    const promoting = follow(['cluster', 'promote', 'm4', '--wait', '120']);
+    await startManager(nats, 'm4', { SKEIN_JOIN: '1', SKEIN_VOTERS: 'm4' });
+    expect((await promoting.ended).stdout).toBe('m4 is a voter; voters: m1, m2, m3, m4\n');
+    expect((await skein('cluster demote m4')).stdout).toContain('m4 is a learner');
+    expect((await skein('cluster promote m4')).code).toBe(0);
   });
 
   it('removes a manager only with --yes, and transfers leadership first', async () => {
+    await lead('m1');
+    await untilStatus('4 of 4 voters alive');
     const refused = await skein('cluster remove m1');
     expect(refused.code).toBe(2);
     expect(refused.stderr).toContain('add --yes');
@@ -132,18 +128,12 @@ describe('skein cluster', () => {
     const removed = await skein('cluster remove m1 --yes');
     expect(removed.code).toBe(0);
     expect(removed.stdout).toContain('m1 removed; now stop its process');
-    expect(services.cluster.leader).toBe('m2');
+    await nats.kill('m1');
     expect((await skein('cluster remove m1 --yes')).code).toBe(3);
-    await skein('cluster transfer m4');
-    expect(services.cluster.leader).toBe('m4');
-    services.cluster.leader = 'm1';
-    Object.assign(services.cluster, { voters: ['m1', 'm2', 'm3'], learners: [] });
+    await lead('m4');
   });
 
-  it('shows and clears alarms, and sets the quota', async () => {
-    services.store.commit({ type: 'setAlarm', alarm: 'nospace' });
-    expect((await skein('cluster alarms')).stdout).toMatch(/^nospace +- +\d{4}-/m);
-    expect((await skein('cluster alarms clear nospace')).stdout).toBe('alarm nospace cleared\n');
+  it('shows the alarms, and sets the quota', async () => {
     expect((await skein('cluster alarms clear nospace')).stdout).toBe(
       'alarm nospace was not active\n',
     );
@@ -163,6 +153,9 @@ describe('skein cluster', () => {
     );
     expect(low.stderr).toContain('skein cluster alarms clear nospace');
     expect((await skein('kv put more v')).stderr).toContain('no_space');
+    await eventually(async () =>
+      expect((await skein('cluster alarms')).stdout).toMatch(/^nospace +- +\d{4}-/m),
+    );
     expect((await skein('cluster quota none')).stderr).toBe('');
     await skein('kv del weighs');
     expect((await skein('cluster alarms clear nospace')).stdout).toBe('alarm nospace cleared\n');
@@ -170,22 +163,16 @@ describe('skein cluster', () => {
 });
 
 describe('skein cluster backup and restore', () => {
-  afterEach(() => {
-    services.cluster.backupFault = undefined;
-  });
-
   it('writes a complete backup, and restores it to a data directory', async () => {
-    for (let at = 0; at < 40; at += 1) {
-      services.store.commit({ type: 'put', key: `backup/${at}`, value: 'x'.repeat(1_000) });
-    }
-    const { revision } = services.store.core;
+    await skein(`kv put backup/1 ${'x'.repeat(40_000)}`);
     const taken = await skein('cluster backup whole.backup');
     expect(taken).toMatchObject({ code: 0 });
-    expect(taken.stdout).toContain(`revision ${revision} of c1`);
-    const where = 'restore whole.backup --data-dir m1 --replica-id m1 --members m1,m2';
+    const revision = Number(/revision (\d+) of c1/.exec(taken.stdout)?.[1]);
+    expect(revision).toBe(await currentRevision());
+    const where = 'restore whole.backup --data-dir restored --replica-id m1 --members m1,m2';
     const seen = await json(`cluster ${where} --preview`);
     expect(seen).toMatchObject({ restored: false, epoch: 1, revision: revision + 1_000_000 });
-    expect(existsSync(join(nats.folder, 'm1'))).toBe(false);
+    expect(existsSync(join(nats.folder, 'restored'))).toBe(false);
     expect((await skein(`cluster ${where}`)).code).toBe(2);
     const restored = await skein(`cluster ${where} --yes`);
     expect(restored).toMatchObject({ code: 0 });
@@ -204,13 +191,23 @@ describe('skein cluster backup and restore', () => {
   });
 
   it('deletes a backup that was interrupted or has a wrong checksum', async () => {
-    services.cluster.backupFault = 'cut';
-    const cut = await skein('cluster backup cut.backup');
-    const brokeOff = { code: 5, stderr: expect.stringContaining('Backup interrupted') };
-    expect(cut).toMatchObject(brokeOff);
-    services.cluster.backupFault = 'damaged';
-    const damaged = await skein('cluster backup cut.backup');
-    expect(damaged).toMatchObject(brokeOff);
+    const whole = await services.messenger.request(
+      backupContract,
+      { offset: 0 },
+      { instance: 'm2' },
+    );
+    const lastPieces = {
+      cut: () => Promise.reject(new SkeinError('backup_not_found', 'The replica has restarted')),
+      damaged: async (offset: number) => ({ ...whole, offset, data: 'AAAA' }),
+    };
+    for (const [instance, lastPiece] of Object.entries(lastPieces)) {
+      const answer = ({ offset }: { offset: number }) =>
+        offset === 0 ? { ...whole, done: false } : lastPiece(offset);
+      services.messenger.serve(backupContract, answer, { instance });
+      await services.messenger.flush();
+      const { code, stderr } = await skein(`cluster backup cut.backup --replica ${instance}`);
+      expect([code, stderr]).toEqual([5, expect.stringContaining('Backup interrupted')]);
+    }
     const nowhere = await skein('cluster backup nowhere/cut.backup');
     expect(nowhere).toMatchObject({
       code: 2,
@@ -259,13 +256,13 @@ describe('a command that deletes something', () => {
     'cluster remove m2',
   ])('is refused without --yes and without a terminal: %s', async (args) => {
     await skein('kv put asked/a 1');
-    const { revision } = services.store.core;
+    const revision = await currentRevision();
     const { code, stdout, stderr } = await skein(args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
     expect(stderr).toMatch(
       /^error: Cannot ask for confirmation without a terminal; add --yes \(.*\?.*\)$/m,
     );
-    expect(services.store.core.revision).toBe(revision);
+    expect(await currentRevision()).toBe(revision);
   });
 
   it('is executed with --yes', async () => {
@@ -284,7 +281,9 @@ describe('skein kv', () => {
     const part = await skein('kv get s/ --prefix --keys-only --limit 2');
     expect(part).toMatchObject({ stdout: 's/a\ns/b\n', stderr: '… 2 of 3 keys\n' });
     expect((await skein('kv get s/a --range-end s/c --count-only')).stdout).toBe('2\n');
-    expect((await skein('kv get s/b --replica m2 --consistency stale')).stdout).toBe('1\n');
+    await eventually(async () =>
+      expect((await skein('kv get s/b --replica m2 --consistency stale')).stdout).toBe('1\n'),
+    );
     expect((await skein('kv get s/b --consistency soon')).code).toBe(2);
   });
 
@@ -353,21 +352,18 @@ describe('skein kv', () => {
     expect((await skein('kv history never')).code).toBe(3);
   });
 
-  it('prints all events, even if its watch is interrupted', async () => {
-    // The gateway has its own watches too.
-    const opened = () => services.store.opened.filter((key) => key === 'w/').length;
-    const watching = follow(['kv', 'watch', 'w/', '--prefix', '--json']);
-    await eventually(() => expect(opened()).toBeGreaterThan(0));
+  it('prints all events, also across a change of the leader', async () => {
+    const from = String((await currentRevision()) + 1);
+    const watching = follow(['kv', 'watch', 'w/', '--prefix', '--json', '--from', from]);
     await skein('kv put w/1 a');
     await watching.seen(/"w\/1"/);
-    services.store.forgetWatches();
+    await lead('m3');
     await skein('kv put w/2 b');
     await skein('kv put other c');
     await skein('kv del w/1');
     await watching.seen(/"delete"/);
     const { stdout, code } = await watching.interrupt();
     expect(code).toBe(0);
-    expect(opened()).toBeGreaterThan(1);
     const lines = stdout
       .trim()
       .split('\n')
@@ -380,15 +376,8 @@ describe('skein kv', () => {
   });
 
   it('filters events', async () => {
-    const watching = follow([
-      'kv',
-      'watch',
-      'f',
-      '--filter',
-      'noput',
-      '--from',
-      String(services.store.core.revision + 1),
-    ]);
+    const from = String((await currentRevision()) + 1);
+    const watching = follow(['kv', 'watch', 'f', '--filter', 'noput', '--from', from]);
     await skein('kv put f 1');
     await skein('kv del f');
     expect(await watching.seen(/delete/)).not.toContain('put');
@@ -403,7 +392,7 @@ describe('skein lease', () => {
     );
     expect((await skein('lease grant 90s --name worker')).code).toBe(4);
     await skein('kv put job 1 --lease worker');
-    expect((await skein('lease list')).stdout).toMatch(/^worker +90 s +90 s +1 +-$/m);
+    expect((await skein('lease list')).stdout).toMatch(/^worker +90 s +[\d.]+ s +1 +-$/m);
     expect((await skein('lease show worker --keys')).stdout).toMatch(/^keys +job$/m);
     expect((await skein('lease keep-alive worker --once')).stdout).toContain(
       'renewed with TTL 90 s',
@@ -417,52 +406,60 @@ describe('skein lease', () => {
   });
 
   it('keeps a lease alive until Ctrl-C', async () => {
-    await skein('lease grant 600ms --name short');
+    await skein('lease grant 3s --name short');
     const keeping = follow(['lease', 'keep-alive', 'short']);
-    await keeping.seen(/(.*renewed with TTL 600 ms\n){3}/);
+    await keeping.seen(/(.*renewed with TTL 3 s\n){3}/);
     expect((await keeping.interrupt()).code).toBe(0);
   });
 });
 
 describe('without a leader', () => {
+  // m3 is the only voter that runs. m2 is a learner that has missed the last write, and is locked.
   beforeAll(async () => {
-    await services.cluster.loseQuorum();
+    await skein('cluster demote m2');
+    await nats.kill('m2');
+    await skein('kv put missed 1');
+    await nats.kill('m4');
+    await eventually(
+      async () => (await json('cluster status --local m3')).replicas[0].leaderId === null,
+    );
+    await startManager(nats, 'm2', { SKEIN_VOTERS: 'm1,m2,m3', SKEIN_ENCRYPTION: 'locked' });
+  });
+
+  it('unlocks a replica only with its key', async () => {
+    expect((await skein('cluster status --local m2')).stdout).toContain('locked');
+    expect((await skein('cluster unlock m2')).code).toBe(2);
+    const wrong = { env: { SKEIN_KEY: Buffer.alloc(32).toString('base64') } };
+    expect((await skein('cluster unlock m2', wrong)).code).toBe(6);
+    const stdin = readFileSync(`${nats.dataDir('m2')}.key`, 'utf8');
+    const done = await skein('cluster unlock m2 --key-file -', { stdin });
+    expect(done).toMatchObject({ code: 0, stdout: 'm2 unlocked\n' });
+    expect((await skein('cluster rotate-key m3 m2')).stdout).toMatch(/^m2 uses a new data key/m);
+    expect((await skein('cluster rotate-key')).code).toBe(2);
   });
 
   it('still shows each replica, takes a backup, and allows stale reads', async () => {
     expect((await skein('cluster status')).code).toBe(5);
-    const { stdout } = await skein('cluster status --local m1,m2,m3');
-    expect(stdout).toMatch(/^m2 +preCandidate +- /m);
+    const { stdout } = await skein('cluster status --local m2,m3');
+    expect(stdout).toMatch(/^m3 +(preCandidate|follower) +- /m);
     expect((await skein('cluster status --local')).stderr).toContain('--local m1,m2,m3');
     expect((await skein('cluster backup last.backup --replica m2')).code).toBe(0);
     expect((await skein('kv get backup/1 --replica m3 --consistency stale')).code).toBe(0);
     expect((await skein('kv get backup/1 --replica m3')).code).toBe(5);
   });
 
-  it('unlocks a replica only with its key', async () => {
-    services.cluster.locked.add('m3');
-    expect((await skein('cluster status --local m3')).stdout).toContain('locked');
-    expect((await skein('cluster unlock m3')).code).toBe(2);
-    const wrong = { env: { SKEIN_KEY: Buffer.alloc(32).toString('base64') } };
-    expect((await skein('cluster unlock m3', wrong)).code).toBe(6);
-    const done = await skein('cluster unlock m3 --key-file -', { stdin: `${unlockKey}\n` });
-    expect(done).toMatchObject({ code: 0, stdout: 'm3 unlocked\n' });
-    expect((await skein('cluster rotate-key m1 m2')).stdout).toMatch(/^m2 uses a new data key/m);
-    expect((await skein('cluster rotate-key')).code).toBe(2);
-  });
-
   it('recovers only from the replica with the newest log, after a preview', async () => {
     const preview = await skein('cluster recover m2 --preview');
     expect(preview.code).toBe(0);
-    expect(preview.stdout).toMatch(/^epoch +0 → 1$/m);
-    expect(preview.stdout).toMatch(/^m3 +2 +9 +\d+ +newer$/m);
+    expect(preview.stdout).toMatch(/^epoch +0 → \d+$/m);
+    expect(preview.stdout).toMatch(/^m3( +\d+){3} +newer$/m);
     expect((await skein('cluster recover m3')).code).toBe(2);
     const behind = await skein('cluster recover m2 --yes');
     expect(behind.code).toBe(4);
     expect(behind.stderr).toContain('skein cluster recover m3');
     const done = await skein('cluster recover m3 --yes');
     expect(done.code).toBe(0);
-    expect(done.stdout).toContain('m3 is the leader and only voter in epoch 1, term ');
+    expect(done.stdout).toMatch(/m3 is the leader and only voter in epoch \d+, term /);
     expect((await json('cluster members')).configuration.voters).toEqual(['m3']);
     const again = await skein('cluster recover m3 --yes');
     expect(again.stderr).toContain('quorum_present');

@@ -1,7 +1,8 @@
-// Simulated services in place of registry, ipam and consensus, for tests of the gateway alone. They use the real contracts and a real NATS
-// server, and keep just enough state to answer.
+// Real managers, and simulated services in place of registry and ipam, for tests of the gateway
+// alone. Those use the real contracts, and keep just enough state to answer.
 
 import {
+  clusterStatusContract,
   createEndpointsContract,
   createNetworkContract,
   eventsContract,
@@ -18,23 +19,33 @@ import {
   type HistoryEvent,
   type NetworkView,
 } from '@skein/contracts';
-import type { ProcessCluster } from '@skein/harness';
+import type { Environment, ProcessCluster } from '@skein/harness';
 import { type Messenger } from '@skein/messaging';
 import { withOptions } from '@skein/share';
-import { StandInCluster } from './stand-in-cluster';
-import { StandInStore } from './stand-in-store';
+import { eventually } from '@skein/waiting';
 
 export interface StandIns {
   readonly messenger: Messenger;
-  readonly store: StandInStore;
-  readonly cluster: StandInCluster;
   /** Requests that have reached a service, by request id and verb. */
   readonly seen: { requestId: string; verb: string }[];
   happen(type: string, networkId: string): HistoryEvent;
 }
 
-export async function startStandIns(nats: ProcessCluster): Promise<StandIns> {
+export function startManager(
+  nats: ProcessCluster,
+  id: string,
+  settings: Environment,
+): Promise<void> {
+  const encrypted = { SKEIN_ENCRYPTION: 'keyfile', SKEIN_KEY_FILE: `${nats.dataDir(id)}.key` };
+  return nats.service('consensus', id, { SKEIN_CLUSTER_ID: 'c1', ...encrypted, ...settings });
+}
+
+export async function startStandIns(nats: ProcessCluster, managers = ['m1']): Promise<StandIns> {
   const messenger = await nats.connect({ name: 'stand-ins' });
+  await Promise.all(
+    managers.map((id) => startManager(nats, id, { SKEIN_VOTERS: managers.join() })),
+  );
+  await eventually(() => messenger.request(clusterStatusContract, {}));
   const seen: StandIns['seen'] = [];
   const events: HistoryEvent[] = [];
   const networks = new Map<string, NetworkView>();
@@ -64,8 +75,6 @@ export async function startStandIns(nats: ProcessCluster): Promise<StandIns> {
     revision,
   });
 
-  const store = new StandInStore(messenger);
-  const cluster = new StandInCluster(messenger, store, () => revision);
   messenger.serve(createNetworkContract, (spec, { requestId }) => {
     seen.push({ requestId, verb: 'create-network' });
     if ([...networks.values()].some((network) => network.name === spec.name)) {
@@ -129,6 +138,5 @@ export async function startStandIns(nats: ProcessCluster): Promise<StandIns> {
     };
   });
   await messenger.flush();
-  nats.beforeStop(() => store.stop());
-  return { messenger, seen, store, cluster, happen };
+  return { messenger, seen, happen };
 }

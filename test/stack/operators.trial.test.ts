@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RangeRequest } from '@skein/etcd-protocol';
-import { type Answer, CommandHost, Stack, startCommand } from '@skein/harness';
+import { type Answer, CommandHost, Stack } from '@skein/harness';
 import { EtcdCluster, lacksEtcd } from '@skein/harness/etcd';
 import { createLayout, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
@@ -32,9 +32,6 @@ afterAll(async () => {
 
 const program = join(home, 'dist/cli.js');
 
-/** Starts a command that runs until it is stopped. */
-const start = (args: readonly string[]) => startCommand(args, folder, stack.environment);
-
 /** Runs a command line; arguments must not contain spaces. */
 const skein = (line: string, env?: Record<string, string>) => commands.run(line.split(' '), env);
 
@@ -59,23 +56,6 @@ it('answers the etcd API outside the cluster', async () => {
 });
 
 describe('an operator', () => {
-  it('sees the leader and how many failures the cluster tolerates', async () => {
-    const status = await done('cluster status');
-    expect(status).toContain('3 of 3 voters alive, 2 needed: tolerates 1 more failure');
-    const { leaderId, members } = await json('cluster status');
-    expect(members.map(({ id }: { id: string }) => id)).toEqual(['m1', 'm2', 'm3']);
-    expect(['m1', 'm2', 'm3']).toContain(leaderId);
-    const { replicas } = await json('cluster status --local');
-    expect(new Set(replicas.map((each: { leaderId: string }) => each.leaderId)).size).toBe(1);
-  });
-
-  it('transfers leadership', async () => {
-    const { leaderId } = await json('cluster status');
-    const to = leaderId === 'm1' ? 'm2' : 'm1';
-    expect(await done(`cluster transfer ${to}`)).toContain(` to ${to}, term `);
-    expect(await json('cluster status')).toMatchObject({ leaderId: to });
-  });
-
   it('replaces a manager: adds a fourth, which becomes a voter, and removes an old one', async () => {
     for (let at = 0; at < 20; at += 1)
       await stack.call('POST', '/v1/kv/txn', put(`fill/${at}`, at));
@@ -94,37 +74,6 @@ describe('an operator', () => {
     expect(await done(`cluster add ${leaderId} --no-promote`)).toContain('added as a learner');
     await done(`cluster promote ${leaderId}`);
     await done('cluster remove m4 --yes');
-  });
-
-  it('demotes a voter and promotes it again', async () => {
-    const { leaderId } = await json('cluster members');
-    const other = ['m1', 'm2', 'm3'].find((id) => id !== leaderId) as string;
-    expect(await done(`cluster demote ${other}`)).toContain(`${other} is a learner`);
-    expect((await json('cluster members')).configuration.learners).toEqual([other]);
-    await done(`cluster promote ${other}`);
-    expect((await json('cluster members')).configuration.voters).toEqual(['m1', 'm2', 'm3']);
-  });
-
-  it('watches keys across a change of the leader', async () => {
-    const watching = start(['kv', 'watch', 'w/', '--prefix', '--json', '--from', '1']);
-    await done('kv put w/1 a');
-    await watching.seen(/w\/1/);
-    await done('cluster transfer');
-    await done('kv put w/2 b');
-    await done('kv del w/1');
-    await watching.seen(/delete/);
-    watching.child.kill('SIGINT');
-    const { code, stdout } = await watching.ended;
-    expect(code).toBe(0);
-    const events = stdout
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line).events[0]);
-    expect(events.map(({ type, kv }) => `${type} ${kv.key}`)).toEqual([
-      'put w/1',
-      'put w/2',
-      'delete w/1',
-    ]);
   });
 
   it('reads the history of a key until it is compacted', async () => {

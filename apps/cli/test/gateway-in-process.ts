@@ -39,6 +39,8 @@ class KeptOutput extends Output {
 export class GatewayInProcess {
   /** Called before each request that may change something. */
   beforeWrite: () => Promise<void> | void = () => undefined;
+  /** The managers, as the leader reports them. */
+  members: { id: string; version: string }[] = [];
 
   constructor(private readonly world: World) {}
 
@@ -94,7 +96,7 @@ export class GatewayInProcess {
     const asked = context(60_000);
     const handlers: Record<string, () => unknown> = {
       range: () => store.range(request),
-      'cluster-status': () => ({ members: [] }),
+      'cluster-status': () => ({ members: this.members }),
       'list-hosts': () => queries.hosts(request),
       'get-host': async () => queries.host(await view.findHost(request['host'], asked.deadline)),
       'update-host': async () => queries.host(await domain.registry.update(request, asked)),
