@@ -13,24 +13,19 @@ const hosts = ['h1', 'h2'];
 const families = ['ipv4', 'ipv6'];
 const bytes = 500_000;
 let stack: Stack;
+/** The addresses of each network's second container. */
+const servers = new Map<string, string[]>();
 
 const hostOf = async (id: string) => (await stack.call('GET', `/v1/hosts/${id}`)).body;
 const faultsOf = async (id: string): Promise<{ code: string; message: string }[]> =>
   (await hostOf(id)).faults ?? [];
 const soon = <Result>(check: () => Promise<Result>): Promise<Result> => eventually(check, 60_000);
 
-/** Sends over TCP in both directions. Returns how many packets any namespace has fragmented. */
-async function fragmentedInTransfer(
-  client: string,
-  server: string,
-  address: string,
-): Promise<number> {
-  const fragmented = async (): Promise<number> => {
-    const counters = await stack.sh('ip -all netns exec nstat -asz IpFragOKs Ip6FragOKs');
-    return [...counters.matchAll(/FragOKs +(\d+)/g)].reduce(
-      (sum, [, count]) => sum + Number(count),
-      0,
-    );
+/** Sends over TCP in both directions. No namespace may fragment a packet meanwhile. */
+async function expectWholeTransfer(client: string, server: string, address: string): Promise<void> {
+  const fragmented = async (): Promise<string[]> => {
+    const counters = await stack.sh('ip -all netns exec nstat -as IpFragOKs Ip6FragOKs');
+    return counters.match(/netns: \S+\n#kernel(\nIp6?FragOKs +\d+.*)+/g) ?? [];
   };
   const echo = `net.createServer(function (socket) { this.close(); socket.pipe(socket); }).listen(5201)`;
   const send = `(function send() { net.connect(5201, '${address}').on('error', () => setTimeout(send, 50))
@@ -41,7 +36,7 @@ async function fragmentedInTransfer(
     stack.sh(`ip netns exec ${server} ${process.execPath} -e "${echo}"`),
   ]);
   expect(Number(received)).toBe(bytes);
-  return (await fragmented()) - before;
+  expect(await fragmented()).toEqual(before);
 }
 
 describeWherePossible(await lackingWireguard(), 'on a VPN', () => {
@@ -81,13 +76,17 @@ describeWherePossible(await lackingWireguard(), 'on a VPN', () => {
       const addresses = await stack.attach(name, 'h2', `${name}-b`);
       expect(await stack.sh(`ip -n c-${name}-a link show eth0`)).toContain(`mtu ${mtu} `);
       const clients = [`c-${name}-a`, ...('hostAccess' in options ? ['host-h1'] : [])];
-      for (const address of addresses) {
-        for (const client of clients)
-          expect(await fragmentedInTransfer(client, `c-${name}-b`, address)).toBe(0);
-        await stack.sh(`ip netns exec c-${name}-a ping -c 1 -w 20 -s 3000 ${address}`);
-      }
+      for (const address of addresses)
+        for (const client of clients) await expectWholeTransfer(client, `c-${name}-b`, address);
+      servers.set(name, addresses);
     },
   );
+
+  // These fragments come after all transfers, so that none of them is counted there.
+  it.each(networks.map(([name]) => name))('the network %s carries a large ping', async (name) => {
+    for (const address of servers.get(name) ?? ['missing'])
+      await stack.sh(`ip netns exec c-${name}-a ping -c 1 -w 20 -s 3000 ${address}`);
+  });
 
   it.each(networks.map(([name]) => name))('the probes of the network %s pass', async (name) => {
     await soon(async () => {
