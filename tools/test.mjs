@@ -33,8 +33,8 @@ const newestNode = found('node-26') ?? process.execPath;
 const parts = {
   fast: { title: 'fast tests', node: newestNode, workers: 2 },
   small: { title: 'sockets and processes', node: process.execPath, workers: 2 },
+  alone: { title: 'system tests that run one at a time', node: process.execPath, workers: 1 },
   paired: { title: 'clusters and the kernel', node: newestNode, workers: 2 },
-  alone: { title: 'tests that run alone', node: process.execPath, workers: 1 },
 };
 
 function kindOfSystemTest(path, text) {
@@ -84,9 +84,9 @@ async function runPart(kind) {
 const fast = runPart('fast');
 const files = [
   ...(await runPart('small')),
+  ...(await runPart('alone')),
   ...(await runPart('paired')),
   ...(await fast),
-  ...(await runPart('alone')),
 ];
 const tests = files.flatMap((file) => file.tests);
 const passed = tests.filter(({ status }) => status === 'passed').length;
