@@ -12,15 +12,15 @@ permissions:
 jobs:
   verify:
     runs-on: ubuntu-24.04
-    # GitHub ends a job after six hours, which is the time of all trials. So three jobs share them.
+    # GitHub ends a job after six hours, so three jobs share the trials.
     timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:
         trials:
-          - --only tests,release,arm64
-          - --only application,clusters
-          - --skip tests,release,arm64,application,clusters
+          - ''
+          - --only more-changes,more-clusters
+          - --only more --skip more-changes,more-clusters
     # The tests need Debian 12, root, and the kernel's namespaces. Docker cannot put its files on the container's own file system.
     container:
       image: node:20-bookworm
