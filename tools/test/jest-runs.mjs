@@ -66,6 +66,9 @@ export async function runJest({ project, paths, flags, node, folder, isBackgroun
 function lowerPriority(pid) {
   setPriority(pid, backgroundNiceness);
   // Most kernels first share the processors among sessions, each of which has its own niceness.
-  const session = `/proc/${pid}/autogroup`;
-  if (existsSync(session)) writeFileSync(session, String(backgroundNiceness));
+  try {
+    writeFileSync(`/proc/${pid}/autogroup`, String(backgroundNiceness));
+  } catch {
+    // This kernel has no such groups, or allows only root to change them so often.
+  }
 }

@@ -1,4 +1,4 @@
-// Lets commands use a `World` through the gateway's controllers and schemas, without HTTP and NATS.
+// Lets commands use a `World` through the gateway's controllers, without HTTP and NATS.
 
 import { stripVTControlCharacters } from 'node:util';
 import { Output } from '@skein/cli-output';

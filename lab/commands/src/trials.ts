@@ -1,5 +1,5 @@
 // The long trials. Each is a command of this clone. `skein verify all` runs those that fit into
-// three hours. A release also needs the group `more`, which has the other systems, seeds and variants.
+// three hours. A release also needs the group `more`, with the other systems, seeds and variants.
 
 import { existsSync } from 'node:fs';
 import {

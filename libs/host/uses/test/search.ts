@@ -83,7 +83,7 @@ function* spareEventsIn({ hosts, store }: World): Generator<Event> {
 const numbersByPart = new WeakMap<object, number>();
 const numbersByText = new Map<string, number>();
 
-/** Gives equal parts the same number, so that the key of a world is short. Worlds share most parts. */
+/** Gives equal parts the same number, so that the key of a world is short. */
 function numberOf(part: object | undefined): number {
   if (part === undefined) return -1;
   const known = numbersByPart.get(part);
@@ -98,7 +98,7 @@ function numberOf(part: object | undefined): number {
 const numbersOf = (parts: readonly (object | undefined)[]): string =>
   `${numberOf(parts[0])},${numberOf(parts[1])}`;
 
-/** The checks cut no power and deliver no late push, so they see a host without those two fields. */
+/** Names every field of a host but `synced` and `latePush`, which the checks do not use. */
 function checkedPartOfHost(host: Host): string {
   const { share, states, heard, peerGrants, containers } = host;
   const parts = `${numbersOf(share)} ${numbersOf(states)} ${numbersOf(heard)}`;
@@ -116,7 +116,7 @@ function checkedPartOf({ store, hosts, excused }: World): string {
   ].join();
 }
 
-/** What only later events can bring out. */
+/** Names the parts that only later events use. */
 function pendingPartOf({ hosts, messages }: World): string {
   const ofHosts = hosts.map(({ synced, latePush }) => `${numberOf(synced)} ${numberOf(latePush)}`);
   return [...ofHosts, ...messages.map(numberOf).sort((a, b) => a - b)].join();

@@ -19,7 +19,7 @@ const purpose = 'balancer';
 const table = 'inet skein-services';
 const bridgeTable = 'bridge skein-services';
 const families = ['ipv4', 'ipv6'] as const;
-/** The headers of IPv6, and of TCP with all options. Less data than a full segment has the flag PSH. */
+/** The headers of IPv6 and of TCP with all options. A packet this small with data has PSH set. */
 const bareAckBytes = 100;
 
 export const balancer: Feature = (part, { self }) => {
