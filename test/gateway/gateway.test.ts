@@ -1,4 +1,5 @@
-// The gateway's HTTP interface: a real process with a real manager, and a simulated registry and ipam.
+// The gateway's HTTP interface: a real process with a real manager, and a simulated registry and
+// ipam.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { excludeContract, SkeinError } from '@skein/contracts';
