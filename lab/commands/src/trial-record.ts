@@ -3,14 +3,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { readOwnFile } from '@skein/machine';
@@ -48,18 +41,21 @@ export function contentOf(home: string): Content | undefined {
   const git = (...args: string[]): string =>
     execFileSync('git', args, { cwd: home, encoding: 'utf8', stdio: 'pipe' });
   if (!existsSync(join(home, '.git')) || git('status', '--porcelain') !== '') return undefined;
-  // eslint-disable-next-line skein/one-reader -- the files are not all text
-  const read = (path: string): string => readFileSync(join(home, path), 'latin1');
+  const read = (path: string): string => readOwnFile(join(home, path));
   const bundles = readdirSync(join(home, 'dist'), { recursive: true, encoding: 'utf8' })
     .filter((path) => /\.(js|css|html)$/.test(path))
     .map((path) => digestOf(read(`dist/${path}`).replace(buildFacts, '').replace(chunkHash, '')))
     .sort();
-  const partsOf = (path: string): string[] =>
-    path.endsWith('.md') ? (read(path).match(codeBlock) ?? []) : [path, read(path)];
-  const digestWith = (paths: string[]): string =>
-    digestOf([...bundles, ...paths.flatMap(partsOf).map(digestOf)].join());
-  const files = git('ls-files', '-z').split('\0').slice(0, -1);
-  const others = files.filter((path) => !sources.test(path));
+  const files = git('ls-files', '--stage', '-z')
+    .split('\0')
+    .slice(0, -1)
+    .map((entry) => {
+      const path = entry.slice(entry.indexOf('\t') + 1);
+      return { path, parts: path.endsWith('.md') ? (read(path).match(codeBlock) ?? []) : [entry] };
+    });
+  const digestWith = (some: typeof files): string =>
+    digestOf(JSON.stringify([bundles, some.flatMap(({ parts }) => parts)]));
+  const others = files.filter(({ path }) => !sources.test(path));
   return { withSources: digestWith(files), withoutSources: digestWith(others) };
 }
 
