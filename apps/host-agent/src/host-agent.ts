@@ -1,6 +1,8 @@
 // Gives the agent of libs/host/agent the real kernel, disk, sockets and container runtimes, and
 // starts and stops them in order. A part reads only parts above it, and posts events to the others.
 
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { Agent, FlowCollector, limitReports, loadHostState, Mailbox } from '@skein/agent';
 import { Prober, tryKernel, type AgentEvent, type HostState, type Listener } from '@skein/agent';
 import { forwardLimits, kernelRepairedEvent } from '@skein/contracts';
@@ -185,7 +187,12 @@ export class HostAgent {
       registration: () => this.#registration(),
       heartbeat: () => this.#heartbeat(),
     }));
-    this.links = new ContainerLinks({ ...base, reconciler, resolver: names.process });
+    this.links = new ContainerLinks({
+      ...base,
+      reconciler,
+      resolver: names.process,
+      bridge: this.#dockerBridge,
+    });
     this.report = new AgentReport({ ...base, reconciler, status, gossip, prober });
   }
 
@@ -272,6 +279,9 @@ export class HostAgent {
     for (const close of this.#closeSockets) close();
     this.forwards.stop();
     await Promise.all([runtimes.stop(), traces.stop(), agent.heartbeats.announceStop()]);
+    // The package leaves this file before it goes back to an earlier release.
+    const goingBack = join(this.config.stateDir, 'going-back');
+    if (existsSync(goingBack)) await this.#dockerBridge.giveBack().then(() => rmSync(goingBack));
     const parts = [agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.#names]) part.stop();
     for (const part of [this.#openBridges, this.#dockerBridge, this.#discovery]) part?.stop();

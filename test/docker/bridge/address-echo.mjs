@@ -2,13 +2,15 @@
 // a client.
 //
 //   serve OWN-ADDRESS…   answers TCP and UDP on port 80 at all addresses, and on 81 at these only
-//   ask TARGET…          prints the answer of each target, such as `udp 192.0.2.1 80`, in a line
+//   ask TARGET…          prints the answer of each target, such as `udp 192.0.2.1 80`, in a line;
+//                        with `bulk` for `tcp`, a megabyte goes each way first
 //   source ADDRESS…      prints the source of a new connection to each address, and sends nothing
 //   keep TARGET          asks every 50 ms on one socket, and prints each answer in a line
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 
 const timeoutMs = 3_000;
@@ -20,9 +22,10 @@ const print = (lines) => process.stdout.write(`${lines.join('\n')}\n`);
 function serve(address, port) {
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
-    socket.on('data', () =>
-      socket.write(`${plain(socket.localAddress)} from ${plain(socket.remoteAddress)}`),
-    );
+    socket.on('data', (data) => {
+      const answer = `${plain(socket.localAddress)} from ${plain(socket.remoteAddress)}`;
+      socket.write(String(data).replace(/\?+/, answer));
+    });
   }).listen(port, address);
   const datagrams = udpFor(address).bind(port, address);
   datagrams.on('message', (_, from) => datagrams.send('answered', from.port, from.address));
@@ -50,7 +53,18 @@ function open(target) {
   return { ask, close: () => (protocol === 'udp' ? socket.close() : socket.destroy()) };
 }
 
+async function askInBulk(target) {
+  const [, address, port] = target.split(' ');
+  const socket = connect({ host: address, port, signal: AbortSignal.timeout(timeoutMs) });
+  const answer = text(socket.end(`${' '.repeat(1e6)}?`));
+  return answer.then(
+    (all) => all.trim(),
+    () => 'no answer',
+  );
+}
+
 async function askOnce(target) {
+  if (target.startsWith('bulk')) return askInBulk(target);
   const { ask, close } = open(target);
   return ask().finally(close);
 }

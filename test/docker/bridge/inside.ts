@@ -128,6 +128,8 @@ export class Inside {
   /** What the clients of the container's mapped ports are told. */
   async arrivals(name: string, network: string): Promise<Facts> {
     const own = await this.addressesOf(name, network);
+    const gateway = await this.sh(name, `ip route show default | awk '{ print $3 }'`);
+    const known = { [internet.ipv4]: ' from the client', [gateway]: ' from the gateway' };
     const clients = [
       ['internet', host.ipv4],
       ['internet', host.ipv6],
@@ -135,7 +137,7 @@ export class Inside {
     ] as const;
     const servers = ['all addresses', 'its own address'];
     const facts = clients.map(async ([client, address]) => {
-      const questions = ['tcp', 'udp'].flatMap((protocol) =>
+      const questions = ['tcp', 'bulk', 'udp'].flatMap((protocol) =>
         servers.map((server, at) => ({
           text: `${protocol} from the ${client} to ${address}, with a server on ${server}`,
           target: `${protocol} ${address} ${this.portOf(name) + at}`,
@@ -143,17 +145,52 @@ export class Inside {
       );
       const answers = await this.ask(client, ...questions.map(({ target }) => target));
       return questions.map(({ text }, at) => {
-        const [local = '', remote] = answers[at]?.split(' from ') ?? [];
-        const seen = remote === internet.ipv4 ? ' from the client' : '';
+        const [local = '', remote = ''] = answers[at]?.split(' from ') ?? [];
+        // An IPv6 client keeps its address only if Docker's bridge has IPv6.
+        const seen = address === host.ipv6 ? '' : (known[remote] ?? remote);
         return [text, `${own.includes(local) ? 'own' : local}${seen}`];
       });
     });
     return Object.fromEntries((await Promise.all(facts)).flat());
   }
 
+  /** What a program finds that looks around in the container. `own` is its network's interface. */
+  async surroundings(name: string, network: string): Promise<Facts> {
+    const [address] = await this.addressesOf(name, network);
+    const own = await this.sh(name, `ip -o addr show to ${address} | awk '{ print $2 }'`);
+    const routes = 'ip route show table all; ip -6 route show table all';
+    const scripts = {
+      'interfaces that are up': `ip -o link show up | awk -F '[ :@]+' '{ print $2 }'`,
+      'interfaces of routes': `{ ip route; ip -6 route; } | grep -o 'dev [^ ]*' | sort -u`,
+      'routing tables': `{ ${routes}; } | grep -o 'table [^ ]*' | sort -u`,
+      'routing rules': 'ip rule; ip -6 rule',
+      'marks and translations': `nft list ruleset 2>&1 | grep -E 'mark|dnat' | grep -v 127.0.0.11 || true`,
+    };
+    const facts = Object.entries(scripts).map(async ([fact, script]) => [
+      fact,
+      (await this.sh(name, script)).replaceAll(own, 'own'),
+    ]);
+    return Object.fromEntries(await Promise.all(facts));
+  }
+
+  /** As gluetun does: each interface admits only packets to its own subnets. */
+  async admitOwnSubnets(name: string): Promise<void> {
+    await this.sh(
+      name,
+      `nft 'add table ip vpn; add chain ip vpn input { type filter hook input priority 0; policy drop; }'
+      nft add rule ip vpn input iifname lo accept
+      ip route show scope link | while read -r subnet _ link _; do
+        nft add rule ip vpn input iifname "$link" ip daddr "$subnet" accept
+      done`,
+    );
+  }
+
   async observe(name: string, network: string): Promise<Facts> {
-    const parts = await Promise.all([this.routing(name, network), this.arrivals(name, network)]);
-    return { ...parts[0], ...parts[1] };
+    const parts = [this.routing, this.arrivals, this.surroundings];
+    return Object.assign(
+      {},
+      ...(await Promise.all(parts.map((part) => part.call(this, name, network)))),
+    );
   }
 
   async #serve(place: Place, addresses: readonly string[]): Promise<void> {

@@ -14,6 +14,12 @@ import { host, Inside, internet, type Facts } from './inside';
 
 const { path, major, ...engine } = chosenEngine();
 const confined = { outbound: true, confined: true };
+/** What hardening guides set. A new namespace may copy them from the host. */
+const hardening = ['all', 'default'].flatMap((devices) =>
+  ['rp_filter=1', 'arp_ignore=2', 'arp_announce=2', 'arp_filter=1', 'accept_redirects=0'].map(
+    (setting) => `net.ipv4.conf.${devices}.${setting}`,
+  ),
+);
 
 describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container with -p', () => {
   let docker: DockerStack;
@@ -25,6 +31,8 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
 
   const expectLikeBridge = async (name = 'app', network = 'shop'): Promise<void> =>
     expect(await inside.observe(name, network)).toEqual(onBridge);
+  const warnings = async (): Promise<string> =>
+    (await docker.stack.skein('doctor')).replace(/\s+/g, ' ');
   const dualStack = (name: string, number: number) =>
     docker.network(name, '', {
       subnets: [{ cidr: `10.84.${number}.0/24` }, { cidr: `fd00:84:${number}::/64` }],
@@ -34,6 +42,7 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
   beforeAll(async () => {
     docker = await DockerStack.start(path);
     inside = new Inside(control(), docker.engines.h2, docker.stack.dataDir);
+    await inside.sh('host', `sysctl -w ${hardening.join(' ')}`);
     await Promise.all([inside.openInternet(), dualStack('shop', 1), dualStack('a-first', 2)]);
     await docker.network('taken', '172.18.0.0/16', confined);
     await run(
@@ -59,8 +68,8 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
 
   it('has the default route, the source and the mapped ports at its own address', async () => {
     // Two containers that both fail would not differ.
-    expect(new Set(Object.values(onBridge))).toEqual(
-      new Set(['own', 'own from the client', 'answered']),
+    expect(new Set(Object.values(await inside.arrivals('control', 'plain')))).toEqual(
+      new Set(['own', 'own from the client', 'own from the gateway', 'answered']),
     );
     await inside.start('app', 'shop');
     await expectLikeBridge();
@@ -89,13 +98,55 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
     await inside.remove('twin');
   });
 
-  it('answers with a strict check of the reverse path, and after a flush of its firewall', async () => {
-    const strict = ['all', 'default'].map((name) => `--sysctl=net.ipv4.conf.${name}.rp_filter=1`);
-    await inside.start('strict', 'shop', ...strict);
+  it("answers with hardened settings, behind a VPN's firewall, and after a flush of it", async () => {
+    await inside.start('strict', 'shop', ...hardening.map((setting) => `--sysctl=${setting}`));
+    await inside.admitOwnSubnets('strict');
     await expectLikeBridge('strict');
     await inside.sh('strict', 'nft flush ruleset');
-    await eventually(() => expectLikeBridge('strict'));
+    await expectLikeBridge('strict');
     await inside.remove('strict');
+  });
+
+  it.each(['plain', 'shop'])('has no way out of %s when its tunnel has ended', async (network) => {
+    await inside.start('tunnel', network);
+    const defaults = 'ip route show default; ip -6 route show default';
+    await inside.sh(
+      'tunnel',
+      `ip tuntap add tun0 mode tun; ip link set tun0 up
+      ip route replace default dev tun0; ip -6 route replace default dev tun0`,
+    );
+    await eventually(async () => expect(await inside.sh('tunnel', defaults)).not.toContain('via'));
+    await inside.sh('tunnel', 'ip link delete tun0');
+    expect(await inside.ask('tunnel', `tcp ${internet.ipv4} 80`)).toEqual(['refused']);
+    expect(await inside.sh('tunnel', defaults)).toBe('');
+    await inside.remove('tunnel');
+  });
+
+  it('is named by doctor if it hides IPv6 clients, unless it maps only IPv4', async () => {
+    await inside.startWithoutPorts('mail', 'shop', '-p=0.0.0.0:2525:80');
+    const hiding = /-p of (\w+) on h2 shows all IPv6 clients/g;
+    await eventually(async () =>
+      expect([...(await warnings()).matchAll(hiding)].map(([, name]) => name)).toEqual(['app']),
+    );
+    expect(await inside.ask('internet', `tcp ${host.ipv6} 2525`)).toEqual(['refused']);
+    await inside.remove('mail');
+  });
+
+  it('is named by doctor if a macvlan takes its ports, and keeps them if that is internal', async () => {
+    const macvlan = ['network', 'create', '-d=macvlan', '-o=parent=eth0', '--subnet=10.99.0.0/24'];
+    const ignored = '-p of media on h2 has no effect';
+    await inside.start('media', 'shop');
+    await run(...macvlan, 'z-lan');
+    await run('network', 'connect', 'z-lan', 'media');
+    await eventually(async () => expect(await warnings()).toContain(ignored));
+    await run('network', 'disconnect', 'z-lan', 'media');
+    await run('network', 'rm', 'z-lan');
+    await run(...macvlan, '--internal', 'z-lan');
+    await run('network', 'connect', 'z-lan', 'media');
+    const expected = await inside.arrivals('control', 'plain');
+    await eventually(async () => expect(await inside.arrivals('media', 'shop')).toEqual(expected));
+    await eventually(async () => expect(await warnings()).not.toContain(ignored));
+    await inside.remove('media');
   });
 
   it('follows the first network when others are connected and disconnected', async () => {
@@ -120,7 +171,7 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
       expect(routes.match(/^default via \S+/gm)).toEqual(['default via 10.84.1.1']);
     });
 
-  it('leaves the routes of a VPN client alone, and answers at its ports beside them', async () => {
+  it('leaves the routes of a VPN client alone, and keeps its ports while the agent restarts', async () => {
     await inside.start('vpn', 'shop');
     // As wg-quick does, with an exception for the LAN and no other way out.
     await inside.sh(
@@ -132,54 +183,52 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
       ip rule add table main suppress_prefixlength 0
       ip route del default`,
     );
-    const state = 'ip route; ip route show table 51820; ip rule | grep -v fwmark.0x1000';
+    const state = 'ip route; ip route show table 51820; ip rule';
     const before = await inside.sh('vpn', state);
-    const ports = ['tcp', 'udp'].map((each) => `${each} ${host.ipv4} ${inside.portOf('vpn')}`);
-    const expectAnswers = async (): Promise<void> =>
-      expect(await inside.ask('internet', ...ports)).toEqual([
-        expect.stringMatching(/^10\.84\.1\./),
-        'answered',
-      ]);
-    await eventually(expectAnswers);
+    const mapped = `${host.ipv4} ${inside.portOf('vpn')}`;
+    const sockets = await Promise.all(
+      ['tcp', 'udp'].map((protocol) => inside.keepAsking('internet', `${protocol} ${mapped}`)),
+    );
+    await untilAnswered(sockets);
     await control().call('kill', { process: 'agent-h2' });
     await control().call('start', { process: 'agent-h2' });
     await docker.stack.skein('network update shop --flows');
-    await expectAnswers();
+    await untilAnswered(sockets);
+    expect(sockets.map((answers) => [...new Set(answers())])).toEqual([
+      [expect.stringMatching(/^10\.84\.1\./)],
+      ['answered'],
+    ]);
     expect(await inside.sh('vpn', state)).toBe(before);
     expect(await inside.sh('vpn', 'ip route get 198.51.100.1')).toContain('dev tun0');
     await inside.remove('vpn');
   });
 
-  it('changes by one command while it runs, and keeps its connections', async () => {
+  it('changes by one command while it runs', async () => {
+    const mapped = `${host.ipv4} ${inside.portOf('app')}`;
+    const datagrams = await inside.keepAsking('internet', `udp ${mapped}`);
     await docker.stack.skein('network update shop --no-confined');
     const unconfined = await inside.routing('app', 'shop');
     expect(unconfined['default route of IPv4']).toMatch(/^172\./);
-    expect(await inside.sh('app', 'ip rule; ip route show table all; nft list tables')).not.toMatch(
-      /fwmark|table 8\d|skein-mapped/,
-    );
-    const mapped = `${host.ipv4} ${inside.portOf('app')}`;
-    const [outbound, inbound, datagrams] = await Promise.all([
-      inside.keepAsking('app', `tcp ${internet.ipv4} 80`),
-      inside.keepAsking('internet', `tcp ${mapped}`),
-      inside.keepAsking('internet', `udp ${mapped}`),
+    expect(await inside.sh('app', 'ip link')).not.toContain('Skein');
+    expect(await inside.ask('internet', `tcp ${mapped}`)).toEqual([
+      expect.stringMatching(/^172\./),
     ]);
-    const untilAnswered = async (): Promise<void> => {
-      const counts = [outbound, inbound, datagrams].map((answers) => answers().length);
-      await eventually(async () => {
-        for (const [at, answers] of [outbound, inbound, datagrams].entries())
-          expect(answers().length).toBeGreaterThan((counts[at] ?? 0) + 5);
-      });
-    };
-    await untilAnswered();
+    await untilAnswered([datagrams]);
     await docker.stack.skein('network update shop --confined');
     await expectLikeBridge();
-    await untilAnswered();
-    expect([new Set(outbound()).size, new Set(inbound()).size]).toEqual([1, 1]);
+    await untilAnswered([datagrams]);
     expect(datagrams().slice(-3)).toEqual(Array(3).fill('answered'));
   });
 
-  it('stays closed under deny when it gets a new link while the agent is frozen', async () => {
+  it('keeps the connections to its ports when the policy becomes deny', async () => {
+    const answers = await inside.keepAsking('internet', `tcp ${host.ipv4} ${inside.portOf('app')}`);
+    await untilAnswered([answers]);
     await docker.stack.skein('network update shop --policy deny');
+    await untilAnswered([answers]);
+    expect(new Set(answers()).size).toBe(1);
+  });
+
+  it('stays closed under deny when it gets a new link while the agent is frozen', async () => {
     await expectLikeBridge();
     await control().call('signal', { process: 'agent-h2', signal: 'SIGSTOP' });
     try {
@@ -196,17 +245,42 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
     await inside.remove('app');
   });
 
-  it('has its TCP ports at its own address in a network without outbound traffic', async () => {
+  it("keeps Docker's interface until its network gets outbound traffic", async () => {
     await docker.network('inward', '10.84.3.0/24', { confined: true });
     await inside.start('db', 'inward');
-    const [own] = await inside.addressesOf('db', 'inward');
-    const port = inside.portOf('db');
-    const targets = [`tcp ${host.ipv4} ${port + 1}`, `udp ${host.ipv4} ${port}`];
-    expect(await inside.ask('internet', ...targets)).toEqual([
-      `${own} from ${internet.ipv4}`,
-      'answered',
-    ]);
+    const targets = ['tcp', 'udp'].map((each) => `${each} ${host.ipv4} ${inside.portOf('db')}`);
+    const expectAt = async (subnet: RegExp): Promise<void> =>
+      expect(await inside.ask('internet', ...targets)).toEqual([
+        expect.stringMatching(subnet),
+        'answered',
+      ]);
+    await expectAt(/^172\./);
+    await docker.stack.skein('network update inward --outbound');
+    await expectAt(/^10\.84\.3\./);
     await inside.remove('db', 'control');
+  });
+
+  it("is closed and answers on an operator's docker_gwbridge, with IPv6 and a small MTU", async () => {
+    await run('network', 'rm', 'docker_gwbridge');
+    const subnets = ['--subnet=172.29.0.0/24', '--ipv6', '--subnet=fd00:29::/64'];
+    await run(
+      'network',
+      'create',
+      ...subnets,
+      '-o=com.docker.network.driver.mtu=1300',
+      'docker_gwbridge',
+    );
+    await docker.stack.skein('network update shop --policy deny');
+    await inside.start('own', 'shop');
+    await expectLikeBridge('own');
+    expect(await inside.ask('own', ...toInternet)).toEqual(['refused', 'refused']);
+    await inside.start('narrow', 'inward');
+    const cutOff = '-p of narrow on h2 does not answer IPv6 clients';
+    await eventually(async () => expect(await warnings()).toContain(cutOff));
+    expect(await warnings()).not.toContain('-p of own');
+    await inside.remove('own', 'narrow');
+    await run('network', 'rm', 'docker_gwbridge');
+    await docker.stack.skein('network update shop --policy allow');
   });
 
   it("reaches the mapped ports of others without Docker's proxy, also after a live restore", async () => {
@@ -232,3 +306,12 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
     await eventually(expectReached);
   });
 });
+
+/** Resolves when each socket has got some more answers. */
+async function untilAnswered(sockets: readonly (() => string[])[]): Promise<void> {
+  const counts = sockets.map((answers) => answers().length);
+  await eventually(async () => {
+    for (const [at, answers] of sockets.entries())
+      expect(answers().length).toBeGreaterThan((counts[at] ?? 0) + 5);
+  });
+}

@@ -26,7 +26,7 @@ export interface OwnAddress {
 
 /** Devices of container runtimes, virtual machines and other overlays. Other hosts don't reach their addresses. */
 const localDevices =
-  /^(docker|br-[0-9a-f]{12}$|veth|virbr|lx[cd]br|incusbr|podman|cni|nerdctl|flannel|cali|tunl|vxlan|cilium|weave|kube-|skup|skein)/;
+  /^(docker|br-[0-9a-f]{12}$|veth|virbr|lx[cd]br|incusbr|podman|cni|nerdctl|flannel|cali|tunl|vxlan|cilium|weave|kube-|skup|skgw|skein)/;
 
 export function ownAddresses(): (OwnAddress & { readonly mac: string })[] {
   return Object.entries(networkInterfaces()).flatMap(([device, all = []]) =>

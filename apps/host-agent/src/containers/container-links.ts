@@ -1,9 +1,9 @@
 // Looks into this host's containers for `explain` and `doctor`: which links they have, and which
 // of them a connection to a target would take.
 
-import type { Reconciler } from '@skein/agent';
+import type { BridgeGuardSource, Reconciler } from '@skein/agent';
 import type { ContainerLink, InspectedContainer, Share, ShareEndpoint } from '@skein/contracts';
-import { bridgeGuardIn } from '@skein/dataplane';
+import { bridgeGuardIn, dockerBridge, type BridgeGuard } from '@skein/dataplane';
 import { parseAddress } from '@skein/ip';
 import { hostNetns } from '@skein/kernel';
 import {
@@ -19,6 +19,7 @@ export interface ContainerLinksOptions {
   readonly netnsPrefix: string;
   readonly share: () => Share;
   readonly reconciler: Pick<Reconciler, 'read'>;
+  readonly bridge: Pick<BridgeGuardSource, 'guard'>;
   readonly resolver: NameFeed['process'];
 }
 
@@ -31,6 +32,7 @@ export class ContainerLinks {
 
   async inspect(endpointIds: readonly string[], target?: string): Promise<InspectedContainer[]> {
     const { closed } = bridgeGuardIn(await this.options.reconciler.read(hostNetns));
+    const guard = { ...this.options.bridge.guard, closed };
     const local = this.options.share().endpoints.filter(({ sandbox }) => sandbox !== undefined);
     const asked = local.filter(({ id }) => endpointIds.includes(id));
     const found = await inspect(ownNamespace, (host) =>
@@ -38,7 +40,7 @@ export class ContainerLinks {
         asked.map((endpoint) =>
           inspect(endpoint.sandbox?.netns ?? '', async (sandbox) => {
             const own = local.filter((other) => other.sandbox?.netns === endpoint.sandbox?.netns);
-            const links = linksByIndex(linksOfSandbox(host, sandbox), own, closed);
+            const links = linksByIndex(linksOfSandbox(host, sandbox), own, guard);
             const routes =
               target === undefined
                 ? undefined
@@ -98,14 +100,17 @@ interface Container {
 function linksByIndex(
   links: ReturnType<typeof linksOfSandbox>,
   endpoints: readonly ShareEndpoint[],
-  closed: readonly string[],
+  { device, closed }: BridgeGuard,
 ): Map<number, ContainerLink> {
   return new Map(
     links
       .filter(({ isUp, port }) => isUp || port !== undefined)
       .map(({ index, name, mac, port }) => {
         const where = port
-          ? { bridge: port.bridge, isClosed: closed.includes(port.name) }
+          ? {
+              bridge: port.bridge === device ? dockerBridge : port.bridge,
+              isClosed: closed.includes(port.name),
+            }
           : { endpointId: endpoints.find((endpoint) => endpoint.mac === mac)?.id };
         return [index, { interface: name, ...where }];
       }),

@@ -25,7 +25,8 @@ import type {
 import type { TunnelPlan } from './tunnel/tunnel-plan';
 import { TunnelState } from './tunnel/tunnel-state';
 import { hasUplink } from './uplink-plan';
-import { bridgeGuardObjects, type BridgeGuard } from './policy/bridge-guard';
+import { bridgeGuardObjects, dockerBridge, type BridgeGuard } from './policy/bridge-guard';
+import { mappedPortObjects } from './services/mapped-ports';
 
 /** An endpoint before and after a change. Absent where it did not exist. */
 export interface EndpointChange {
@@ -65,7 +66,9 @@ export class DesiredState {
   #isTunnelDue = false;
   #vnis: readonly number[] = [];
   #members: readonly Member[] = [];
-  #bridgeGuard: BridgeGuard = { closed: [] };
+  /** Undefined if the networks have changed since `#ofBridge` was derived. */
+  #bridgeGuard: BridgeGuard | undefined;
+  #ofBridge: readonly KernelObject[] = [];
   /** All by id. */
   readonly #networks = new Map<string, KnownNetwork>();
   readonly #endpoints = new Map<string, OverlayEndpoint>();
@@ -156,13 +159,23 @@ export class DesiredState {
     this.#followTunnel();
   }
 
+  /** Call after each change of the share too, since the mapped ports need their networks. */
   setBridgeGuard(guard: BridgeGuard): void {
     if (guard === this.#bridgeGuard) return;
-    const { netnsPrefix } = this.#settings;
-    for (const object of bridgeGuardObjects(this.#bridgeGuard, netnsPrefix))
-      this.kernel.drop(object);
-    for (const object of bridgeGuardObjects(guard, netnsPrefix)) this.kernel.want(object);
     this.#bridgeGuard = guard;
+    const { device = dockerBridge, mapped = [] } = guard;
+    for (const object of this.#ofBridge) this.kernel.drop(object);
+    this.#ofBridge = [
+      ...bridgeGuardObjects(guard, this.#settings.netnsPrefix),
+      ...this.networks.flatMap((part) =>
+        mappedPortObjects(
+          part,
+          device,
+          mapped.filter(({ networkId }) => networkId === part.network.id),
+        ),
+      ),
+    ];
+    for (const object of this.#ofBridge) this.kernel.want(object);
   }
 
   /** For the settings that change while the agent runs. Returns whether they differ from those before. */
@@ -285,6 +298,7 @@ export class DesiredState {
 
   #deriveNetwork(verb: Verb, known: KnownNetwork): void {
     this.policies.deriveNetwork(verb, known);
+    this.#bridgeGuard = undefined;
     this.#isTunnelDue ||= known.hasTunnel;
     this.#derive(verb, networkPart(known));
     this.#deriveMembers(verb, entryMembers(known.network));

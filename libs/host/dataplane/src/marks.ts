@@ -25,6 +25,7 @@ export const priorities = {
   /** The guard of the uplink. */
   guard: -160,
   returnPath: -150,
+  mappedPorts: -110,
   destinationNat: -100,
   /** In the host's namespace, after the ports of Docker and CNI, which keep theirs. */
   publishedPorts: -99,

@@ -3,6 +3,7 @@
 import { hostNetns, isMarked, isTunnelNetns, type Ownership } from '@skein/kernel';
 import { memberTable } from './overlay/member-filter';
 import { probeDevice, probePurpose } from './overlay/probes';
+import { mappedPortsLink } from './services/mapped-ports';
 import { portsTable } from './services/published-ports';
 import { uplinkTable } from './uplink/uplink-host';
 import { bridgeName, isVethName, isVxlanName } from './names';
@@ -41,12 +42,13 @@ export function ownershipOf(netnsPrefix: string): Ownership {
         return hasTable && object.isOn && object.devices.length > 0 ? 'uplink' : null;
       }
       case 'address':
+        if (object.device === mappedPortsLink) return object.kind;
         return object.device === bridgeName ? 'gateway' : null;
       case 'route':
         return isMarked(object) ? object.kind : null;
       case 'neighbor':
         if (object.device === probeDevice) return probePurpose;
-        return object.device === bridgeName ? object.kind : null;
+        return [bridgeName, mappedPortsLink].includes(object.device) ? object.kind : null;
       case 'peer':
         return 'tunnel';
       case 'namespace':

@@ -5,6 +5,7 @@ import { isFirewall, nftScript, type Change } from '@skein/kernel';
 import { hasPolicy, parseRule, usesTunnel } from '@skein/share';
 import { canonicalAddress } from './address-text';
 import { DesiredState } from './desired-state';
+import { hasOutbound } from './uplink-plan';
 import { guardedNetworks, guardRenewal } from './overlay/fencing';
 import type {
   KernelLimits,
@@ -145,8 +146,21 @@ export function sampleChanges(
   desired.setShare(share);
   desired.policies.setRules(share.rules);
   desired.policies.settle();
-  if (share.networks.some(({ policy }) => policy === 'deny'))
-    desired.setBridgeGuard({ closed: ['veth1234567'], earlier: ['lo'] });
+  const mapped = share.networks.filter(hasOutbound).flatMap(({ id: networkId }) =>
+    [
+      ['10.1.0.5', '172.18.0.'],
+      ['fd00:1::5', 'fd00:18::'],
+    ].map(([address = '', subnet]) => {
+      const bridge = { address: `${subnet}1`, mac: '02:42:00:00:00:01', mtu: 1_500 };
+      return { networkId, address, bridged: `${subnet}2`, bridge };
+    }),
+  );
+  const isDenying = share.networks.some(({ policy }) => policy === 'deny');
+  desired.setBridgeGuard({
+    mapped,
+    closed: [],
+    ...(isDenying && { closed: ['veth1234567'], earlier: ['lo'] }),
+  });
   const renewal = guardedNetworks(desired.networks).flatMap((guard) =>
     guardRenewal({ ...guard, leftMs: 1_000, endWallMs: 1_000 }),
   );

@@ -185,6 +185,7 @@ function interfaceCommands(wanted: PeerInterface): string[] {
   const peer = `<peer of ${device}>`;
   return [
     `link set dev ${peer} address ${mac} ${sizes(wanted)}`,
+    ...(wanted.bridge ? [`link set dev ${peer} master ${wanted.bridge}`] : []),
     'link set dev lo up',
     ...addresses.map((address) => addressPut(address, peer)),
     `link set dev ${peer} ${upDown(isUp)}`,

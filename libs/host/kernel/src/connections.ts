@@ -6,6 +6,18 @@ import type { Family, Protocol } from './objects';
 export const firstClientPort = 32_768;
 /** The mark of a TCP connection whose start was not seen, so that its tracked direction may be wrong. */
 export const midwayMark = 0x8000_0000;
+/** The mark of a connection to a port of `docker run -p`. No policy applies to it. */
+export const mappedMark = 0x1000_0000;
+
+/** A network's namespace answers at a container's address on Docker's bridge. */
+export interface MappedAddress {
+  readonly networkId: string;
+  /** The container's addresses in that network, and on Docker's bridge. */
+  readonly address: string;
+  readonly bridged: string;
+  /** The host's side of the bridge. */
+  readonly bridge: { readonly address: string; readonly mac: string; readonly mtu: number };
+}
 /** Whether the kernel begins to track a TCP connection whose start it has not seen. */
 export const pickUpSetting = 'net/netfilter/nf_conntrack_tcp_loose';
 

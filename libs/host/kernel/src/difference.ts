@@ -149,7 +149,8 @@ function ofSizes<T extends Link | PeerInterface>(wanted: T, found: T): Differenc
 }
 
 function ofInterface(wanted: PeerInterface, found: PeerInterface): Difference | null {
-  const differs = inFields(wanted, found, ['mac', 'isUp']) ?? ofSizes(wanted, found);
+  const fields = wanted.bridge ? (['mac', 'isUp', 'bridge'] as const) : (['mac', 'isUp'] as const);
+  const differs = inFields(wanted, found, fields) ?? ofSizes(wanted, found);
   if (differs !== null) return differs;
   const address = wanted.addresses.find((each) => !found.addresses.includes(each));
   if (address !== undefined) return { reason: `address ${address} missing` };

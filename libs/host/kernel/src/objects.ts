@@ -107,6 +107,8 @@ export interface Wireguard extends LinkBase {
 
 export interface Veth extends LinkBase {
   readonly type: 'veth';
+  /** Used only to create it. */
+  readonly mac?: string;
   /** Absent: it stays down until it is a port. */
   readonly isUp?: boolean;
   /** Absent in a found link if its other end was not looked for, or if the expected namespace does not exist. */
@@ -185,6 +187,8 @@ export interface PeerInterface extends Base {
   readonly mtu: number;
   readonly gsoMaxBytes?: number;
   readonly isUp: boolean;
+  /** The bridge whose port it is. Absent: left as it is. */
+  readonly bridge?: string | undefined;
   /** With prefix length. */
   readonly addresses: readonly string[];
   /** Found state lists all routes of the sandbox's main table, through any of its interfaces. Only Skein's have their gateway. */

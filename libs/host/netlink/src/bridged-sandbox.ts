@@ -1,45 +1,40 @@
 // The namespace of a container that Docker may connect to its own bridge, for the ports of `-p`.
-// It stays open, and the kernel announces its changes. bridged-routes.ts and mapped-ports.ts
-// describe what Skein puts into it.
+// It stays open, and the kernel announces its changes. Skein sets Docker's interface down, and
+// gives the container its own default route. The interface keeps its addresses, which Docker needs.
 
-import { getAddresses, parseAddress, split } from './address-messages';
+import { address as addressOf, cidrAround, contains, withoutPrefix } from '@skein/ip';
+import type { MappedAddress } from '@skein/kernel';
+import { getAddresses, parseAddress, split, type FoundAddress } from './address-messages';
 import {
-  bridgeEndOf,
   families,
-  parseAnyRule,
+  gatewaysIn,
+  isDefaultRoute,
+  leadsTo,
+  noteOf,
   routeRequests,
-  ruleRequests,
-  type BridgeEnd,
-  type Family,
+  type NextHop,
 } from './bridged-routes';
 import { ChangeSocket } from './change-socket';
 import { familyOf, type Request } from './codec';
+import { removeFormerRoutes, removeFormerTables } from './former-routing';
 import { ownNamespace, type Libc } from './libc';
-import {
-  forgetOtherFlows,
-  mappedPortsTable,
-  translationRequests,
-  type Translation,
-} from './mapped-ports';
-import { NETLINK, NetlinkSocket } from './netlink-socket';
-import { familyAndName, nftCommit, tablesOf } from './nftables-messages';
+import { setLink, type FoundLink } from './link-messages';
+import type { NetlinkSocket } from './netlink-socket';
 import { OpenNamespace } from './open-namespace';
-import { getRoutes, getRules, parseRouteOfAnyTable, type FoundRoute } from './route-messages';
+import { getRoutes, parseRouteOfAnyTable, type FoundRoute } from './route-messages';
+import { deleteNeighbor } from './row-messages';
 import { linksOfSandbox } from './sandbox-links';
-import { readSysctl, writeSysctl } from './sysctls';
+import { writeSysctl } from './sysctls';
 
-/** An address of the container in one of Skein's networks. */
+/** An address of the container in one of Skein's networks that leads outside. */
 export interface Exit {
+  readonly networkId: string;
   readonly address: string;
-  /** Absent: the network does not lead outside. */
-  readonly gateway?: string | undefined;
+  readonly gateway: string;
 }
 
-interface FamilyPlan {
-  readonly family: Family;
-  readonly bridge: BridgeEnd | undefined;
-  readonly exit: (Exit & { readonly link: number }) | undefined;
-}
+/** An address of the container on Docker's bridge, with the host's address there. */
+type BridgeHop = NextHop & { readonly address: string };
 
 /**
  * A list of all families waits while the kernel changes any link on the host, often for tens of
@@ -59,14 +54,28 @@ function listByFamily<T>(
   });
 }
 
+function inHost<T>(libc: Libc, work: (host: OpenNamespace) => T): T {
+  const host = new OpenNamespace(libc, ownNamespace);
+  try {
+    return work(host);
+  } finally {
+    host.close();
+  }
+}
+
+/** Makes the host ask again who has these addresses on its bridge. */
+export function forgetNeighbors(libc: Libc, bridge: string, addresses: readonly string[]): void {
+  inHost(libc, (host) => {
+    const index = host.indexOf(bridge);
+    if (index !== undefined) host.socket.run(...addresses.map((one) => deleteNeighbor(index, one)));
+  });
+}
+
 export class BridgedSandbox {
   readonly #libc: Libc;
   readonly #namespace: OpenNamespace;
   readonly #bridge: string;
-  readonly #changes: ChangeSocket[] = [];
-  /** The translations that this process has written last. */
-  #written: string | undefined;
-  #retranslated: readonly FamilyPlan[] = [];
+  readonly #changes: ChangeSocket;
 
   /** Takes the namespace over. `onMessages` is called once after each call of `takeChanges`. */
   constructor(libc: Libc, namespace: OpenNamespace, bridge: string, onMessages: () => void) {
@@ -74,140 +83,119 @@ export class BridgedSandbox {
     this.#namespace = namespace;
     this.#bridge = bridge;
     try {
-      for (const topic of ['routing', 'deletedTables'] as const)
-        this.#changes.push(namespace.inside(() => new ChangeSocket(libc, topic, onMessages)));
+      this.#changes = namespace.inside(() => new ChangeSocket(libc, 'routing', onMessages));
     } catch (thrown) {
-      this.close();
+      namespace.close();
       throw thrown;
     }
   }
 
   close(): void {
-    for (const socket of this.#changes) socket.close();
+    this.#changes.close();
     this.#namespace.close();
   }
 
   /** Returns whether anything has changed since the last call. */
   takeChanges(): boolean {
-    return this.#changes.map((socket) => socket.takeChanges()).includes(true);
+    return this.#changes.takeChanges();
   }
 
   /** Returns the indexes of the container's ports on the bridge. */
   readPorts(): number[] {
-    const links = this.#inHost((host) => linksOfSandbox(host, this.#namespace));
+    const links = inHost(this.#libc, (host) => linksOfSandbox(host, this.#namespace));
     return links.flatMap(({ port }) => (port?.bridge === this.#bridge ? port.index : []));
   }
 
+  /** For a container that an earlier release has routed. The routes are gone when this returns. */
+  removeFormerRouting(): Promise<void> {
+    removeFormerRoutes(this.#namespace, this.#routes(), (link) => this.#setDown(link));
+    const bridged = this.#hopsAmong(this.#addresses()).map(({ address }) => address);
+    return removeFormerTables(this.#namespace, bridged);
+  }
+
   /**
-   * Routes the container through the first of `exits` that it has, for each family. Without exits,
-   * or without a route through the bridge, the container gets Docker's routes.
-   *
-   * It asks for no links, since those requests wait while the kernel changes any link on the host.
-   * With `isStarting`, the routes come first: the program may read them at any moment.
+   * Routes the container through the first of `exits` that it has, for each family. Without exits
+   * it gets Docker's interface back. Returns the addresses at which it no longer answers itself.
    */
-  route(exits: readonly Exit[], isStarting = false): void {
+  route(exits: readonly Exit[]): MappedAddress[] {
     const { socket } = this.#namespace;
-    const routes = listByFamily(socket, getRoutes, parseRouteOfAnyTable);
-    if (isStarting && !routes.some(({ route }) => route.prefix.endsWith('/0'))) return;
-    const rules = socket.listNow(getRules, parseAnyRule);
-    const plans = this.#plan(exits, routes);
-    const requests = plans.flatMap(({ family, bridge, exit }) => {
-      const hop = exit?.gateway ? { link: exit.link, gateway: exit.gateway } : undefined;
-      const wantsRule = bridge !== undefined && hop !== undefined;
-      return [
-        ...routeRequests(family, routes, bridge, hop),
-        ...ruleRequests(family, rules, wantsRule),
-      ];
-    });
-    const areRoutesFirst = isStarting || exits.length === 0;
-    if (areRoutesFirst) socket.run(...requests);
-    try {
-      this.#translate(plans);
-    } catch (thrown) {
-      // Skein's routes would lose the replies of mapped ports without the translations.
-      if (exits.length > 0) this.route([]);
-      throw thrown;
-    }
-    if (!areRoutesFirst) socket.run(...requests);
-  }
-
-  /** Lets the UDP flows of mapped ports follow a translation that `route` has changed. */
-  async moveFlows(): Promise<void> {
-    const plans = this.#retranslated;
-    this.#retranslated = [];
-    if (plans.length === 0) return;
-    await this.#namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-      for (const { bridge, exit } of plans) {
-        if (bridge === undefined) continue;
-        const target = exit?.gateway ? exit.address : bridge.address;
-        await forgetOtherFlows(socket, bridge.address, target);
-      }
-    });
-  }
-
-  #inHost<T>(work: (host: OpenNamespace) => T): T {
-    const host = new OpenNamespace(this.#libc, ownNamespace);
-    try {
-      return work(host);
-    } finally {
-      host.close();
-    }
-  }
-
-  #plan(exits: readonly Exit[], routes: readonly FoundRoute[]): FamilyPlan[] {
-    const addresses = listByFamily(this.#namespace.socket, getAddresses, parseAddress);
-    const gateways = this.#inHost((host) => {
-      const bridge = host.indexOf(this.#bridge);
-      const all = listByFamily(host.socket, getAddresses, parseAddress);
-      return all.flatMap(({ index, address }) => (index === bridge ? split(address)[0] : []));
-    });
-    const bridges = families.map((family) => bridgeEndOf(family, routes, addresses, gateways));
-    // Docker needs its route to the subnet until it has added its default route.
-    const isBridged = bridges.some((bridge) => bridge !== undefined);
-    const usable = (isBridged ? exits : []).flatMap((exit) => {
-      const link = addresses.find(({ address }) => split(address)[0] === exit.address)?.index;
+    const [routes, addresses] = [this.#routes(), this.#addresses()];
+    const { link, docker = [] } = this.#bridgeEnd(routes, addresses) ?? {};
+    const usable = (link ? exits : []).flatMap((exit) => {
+      const own = addresses.find(({ address }) => withoutPrefix(address) === exit.address);
       // A link has routes only while it is up.
-      return link !== undefined && routes.some(({ index }) => index === link)
-        ? { ...exit, link }
+      return own && routes.some(({ index }) => index === own.index)
+        ? { ...exit, link: own.index }
         : [];
     });
-    return families.map((family, at) => {
-      const own = usable.filter(({ address }) => familyOf(address) === family.number);
-      return { family, bridge: bridges[at], exit: own.find(({ gateway }) => gateway) ?? own[0] };
-    });
-  }
-
-  /** It looks for its tables each time, since a container may flush its firewall. */
-  #translate(plans: readonly FamilyPlan[]): void {
-    const translations = plans.flatMap(({ bridge, exit }): Translation | [] =>
-      bridge && exit ? { from: bridge.address, to: exit.address, includesUdp: !!exit.gateway } : [],
+    const exitLike = (address: string) =>
+      usable.find((exit) => familyOf(exit.address) === familyOf(address));
+    const wanted = usable.filter((exit) => exit === exitLike(exit.address));
+    // Without an exit for IPv4, the ports could arrive nowhere but on Docker's interface.
+    const isReplaced = docker[0] !== undefined && exitLike(docker[0].address) !== undefined;
+    const noted = gatewaysIn(link?.alias ?? '');
+    const known = exits.map(({ gateway }) => gateway);
+    const alias = noteOf(wanted.map(({ gateway }) => gateway));
+    const isGivenBack = noted.length > 0 && !isReplaced;
+    const hops = link?.isUp || isGivenBack ? docker : [];
+    // The routes come first, since a starting program may read them at any moment.
+    socket.run(
+      ...(link?.isUp === false && isGivenBack ? [setLink(link.index, { isUp: true })] : []),
+      ...routeRequests(routes, { docker: hops, wanted, noted, known }),
+      ...(link && alias !== noteOf(noted) ? [setLink(link.index, { alias })] : []),
     );
-    const wanted = JSON.stringify([translations, plans.map(({ bridge }) => bridge?.link)]);
-    if (translations.length === 0 && wanted === this.#written) return;
-    const socket = this.#namespace.inside(() => new NetlinkSocket(this.#libc, NETLINK.NETFILTER));
-    try {
-      const found = tablesOf(socket, mappedPortsTable).map(({ table }) => familyAndName(table)[0]);
-      if (translations.length + found.length === 0) this.#written = wanted;
-      if (wanted === this.#written && found.length === translations.length) return;
-      const refusal = nftCommit(socket, translationRequests(translations, found));
-      if (refusal !== undefined)
-        throw new Error(`the kernel refuses the nftables rules: ${refusal.message}`);
-      for (const { bridge, exit } of plans) if (bridge && exit) this.#acceptAnySource(bridge.link);
-      this.#written = wanted;
-      this.#retranslated = plans;
-    } finally {
-      this.#libc.closeLater(socket.descriptor);
-    }
+    if (link === undefined || !isReplaced) return [];
+    if (link.isUp) this.#setDown(link.index);
+    const { mac = '', mtu = 0 } = inHost(this.#libc, (host) => host.link(this.#bridge)) ?? {};
+    return docker.flatMap(({ address: bridged, gateway }) => {
+      const exit = exitLike(bridged);
+      const bridge = { address: gateway, mac, mtu };
+      return exit ? { networkId: exit.networkId, address: exit.address, bridged, bridge } : [];
+    });
   }
 
-  /** A strict check of the reverse path would drop clients, since their route is Skein's. */
-  #acceptAnySource(link: number): void {
-    const [strict, loose] = ['1', '2'];
-    const settingOf = (device: string): string => `net/ipv4/conf/${device}/rp_filter`;
-    const isStrict = (device: string): boolean => readSysctl(settingOf(device)) === strict;
-    this.#namespace.inside(() => {
-      const name = ['all', 'default'].some(isStrict) && this.#namespace.link(link)?.name;
-      if (name) writeSysctl(settingOf(name), loose);
+  #routes(): FoundRoute[] {
+    return listByFamily(this.#namespace.socket, getRoutes, parseRouteOfAnyTable);
+  }
+
+  #addresses(): FoundAddress[] {
+    return listByFamily(this.#namespace.socket, getAddresses, parseAddress);
+  }
+
+  /** Returns those of the container's addresses that are in a subnet of the bridge. */
+  #hopsAmong(addresses: readonly FoundAddress[]): BridgeHop[] {
+    const gateways = inHost(this.#libc, (host) => {
+      const bridge = host.indexOf(this.#bridge);
+      const all = listByFamily(host.socket, getAddresses, parseAddress);
+      return all.flatMap(({ index, address }) => (index === bridge ? withoutPrefix(address) : []));
     });
+    return addresses.flatMap(({ index: link, address: prefixed }) => {
+      const [address, length] = split(prefixed);
+      const subnet = cidrAround(addressOf(address), length);
+      const gateway = gateways.find((each) => contains(subnet, addressOf(each)));
+      return gateway === undefined ? [] : { link, gateway, address };
+    });
+  }
+
+  /** Finds Docker's interface, once Docker has given it a default route for each family. */
+  #bridgeEnd(
+    routes: readonly FoundRoute[],
+    addresses: readonly FoundAddress[],
+  ): { link: FoundLink; docker: BridgeHop[] } | undefined {
+    const hops = this.#hopsAmong(addresses);
+    const defaults = routes.filter(isDefaultRoute);
+    for (const index of new Set(hops.map(({ link }) => link))) {
+      const docker = hops.filter(({ link }) => link === index);
+      const isRouted = docker.every((hop) => defaults.some((found) => leadsTo(found, hop)));
+      const link = this.#namespace.link(index);
+      if (link && (isRouted || gatewaysIn(link.alias).length > 0)) return { link, docker };
+    }
+    return undefined;
+  }
+
+  #setDown(index: number): void {
+    const keepsIpv6 = `net/ipv6/conf/${this.#namespace.link(index)?.name}/keep_addr_on_down`;
+    this.#namespace.inside(() => writeSysctl(keepsIpv6, '1'));
+    this.#namespace.socket.run(setLink(index, { isUp: false }));
   }
 }

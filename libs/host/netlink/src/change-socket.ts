@@ -1,5 +1,5 @@
 // A socket on which the kernel announces changes in the namespace where it was opened. It keeps
-// that namespace alive until it is closed. The numbers are from linux/rtnetlink.h and nfnetlink.h.
+// that namespace alive until it is closed. The numbers are from linux/rtnetlink.h.
 
 import { constants } from 'node:os';
 import { AF, messagesIn, struct, type Message } from './codec';
@@ -8,16 +8,12 @@ import { NETLINK } from './netlink-socket';
 import { RTM, RTPROT_KERNEL } from './route-messages';
 
 interface Topic {
-  readonly protocol: number;
   readonly groups: number;
   readonly matters: (message: Message) => boolean;
 }
 
 const SOCK_RAW = 3;
-const RTMGRP = { LINK: 0x1, IPV4_ROUTE: 0x40, IPV4_RULE: 0x80, IPV6_ROUTE: 0x400 };
-const RTMGRP_IPV6_RULE = 0x4_0000;
-const NFNLGRP_NFTABLES = 0x40;
-const NFT_MSG_DELTABLE = 0xa02;
+const RTMGRP = { LINK: 0x1, IPV4_ROUTE: 0x40, IPV6_ROUTE: 0x400 };
 
 /** A routing daemon may add such routes all the time. */
 function isSpecificRouteOfProgram({ type, body }: Message): boolean {
@@ -27,23 +23,15 @@ function isSpecificRouteOfProgram({ type, body }: Message): boolean {
 }
 
 const topics = {
-  links: { protocol: NETLINK.ROUTE, groups: RTMGRP.LINK, matters: () => true },
+  links: { groups: RTMGRP.LINK, matters: () => true },
   bridgePorts: {
-    protocol: NETLINK.ROUTE,
     groups: RTMGRP.LINK,
     matters: ({ body: [family] }) => family === AF.BRIDGE,
   },
-  /** Links with their own routes, routing rules and default routes. */
+  /** Links with their own routes, and default routes. */
   routing: {
-    protocol: NETLINK.ROUTE,
-    groups:
-      RTMGRP.LINK | RTMGRP.IPV4_ROUTE | RTMGRP.IPV4_RULE | RTMGRP.IPV6_ROUTE | RTMGRP_IPV6_RULE,
+    groups: RTMGRP.LINK | RTMGRP.IPV4_ROUTE | RTMGRP.IPV6_ROUTE,
     matters: (message) => !isSpecificRouteOfProgram(message),
-  },
-  deletedTables: {
-    protocol: NETLINK.NETFILTER,
-    groups: NFNLGRP_NFTABLES,
-    matters: ({ type }) => type === NFT_MSG_DELTABLE,
   },
 } satisfies Record<string, Topic>;
 
@@ -67,7 +55,7 @@ export class ChangeSocket {
       // Node runs no promises after a call from native code.
       setImmediate(onMessages);
     };
-    this.#descriptor = openSocket(libc, AF.NETLINK, SOCK_RAW, this.#topic.protocol);
+    this.#descriptor = openSocket(libc, AF.NETLINK, SOCK_RAW, NETLINK.ROUTE);
     try {
       const groups = struct([2, AF.NETLINK], [2, 0], [4, 0], [4, this.#topic.groups]);
       check(libc, 'bind', libc.bind(this.#descriptor, groups, groups.length));

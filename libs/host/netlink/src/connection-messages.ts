@@ -1,7 +1,7 @@
 // Requests about tracked connections, and the parser of the kernel's answers. The numbers are from linux/netfilter/nfnetlink_conntrack.h.
 
 import { constants } from 'node:os';
-import { midwayMark, type Protocol } from '@skein/kernel';
+import { mappedMark, midwayMark, type Protocol } from '@skein/kernel';
 import {
   AF,
   Attributes,
@@ -66,6 +66,8 @@ export interface Connection {
   readonly isAnswered: boolean;
   /** It has the `midwayMark`. */
   readonly isMidway: boolean;
+  /** It has the `mappedMark`. */
+  readonly isMapped: boolean;
   /** It is a TCP connection whose client may be waiting for data. */
   readonly isWaiting: boolean;
   /** It is a TCP connection whose start was not seen, so its ends may be mixed up. */
@@ -124,6 +126,7 @@ export function parseConnection(
     source: endOf(reply, 'DST'),
     isAnswered: (status & IPS_SEEN_REPLY) !== 0,
     isMidway: found.bigEndian(CTA.MARK) === midwayMark,
+    isMapped: found.bigEndian(CTA.MARK) === mappedMark,
     target: isTranslated ? endOf(reply, 'SRC') : undefined,
     isWaiting: state >= TCP_STATE.FIN_WAIT ? hasClientClosed !== 0 : state >= TCP_STATE.SYN_RECV,
     isPickedUp: (flags & IP_CT_TCP_FLAG_BE_LIBERAL) !== 0,

@@ -42,6 +42,6 @@ export {
   type BridgePort,
   type HostBridge,
 } from './sandbox-links';
-export { BridgedSandbox, type Exit } from './bridged-sandbox';
+export { BridgedSandbox, forgetNeighbors, type Exit } from './bridged-sandbox';
 export { wireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

@@ -1,7 +1,7 @@
 // Requests about links and bridge ports, and the parser of the kernel's answers. The numbers are from linux/if_link.h.
 
 import { constants } from 'node:os';
-import type { Link, Port, VethPeer, Vxlan } from '@skein/kernel';
+import type { Port, Veth, VethPeer, Vxlan } from '@skein/kernel';
 import {
   AF,
   attribute,
@@ -27,6 +27,7 @@ const IFLA = {
   LINK: 5,
   MASTER: 10,
   LINKINFO: 18,
+  IFALIAS: 20,
   AF_SPEC: 26,
   GROUP: 27,
   NET_NS_FD: 28,
@@ -56,6 +57,7 @@ export const loopbackIndex = 1;
 export interface FoundLink {
   readonly index: number;
   readonly name: string;
+  readonly alias: string;
   readonly type: string | undefined;
   readonly mac: string;
   readonly mtu: number;
@@ -80,11 +82,12 @@ export interface FoundLink {
 
 /** What a request changes. Absent: it stays as it is. */
 export interface LinkSettings {
+  readonly alias?: string;
   readonly mac?: string | undefined;
   readonly mtu?: number;
   readonly gsoMaxBytes?: number | undefined;
   readonly group?: number;
-  readonly bridgeIndex?: number;
+  readonly bridgeIndex?: number | undefined;
   readonly isUp?: boolean | undefined;
 }
 
@@ -93,11 +96,12 @@ type Named = number | string;
 
 /** `ifinfomsg` and attributes. */
 function partsOf(link: Named, settings: LinkSettings = {}): Buffer[] {
-  const { mac, mtu, gsoMaxBytes, group, bridgeIndex, isUp } = settings;
+  const { alias, mac, mtu, gsoMaxBytes, group, bridgeIndex, isUp } = settings;
   const index = typeof link === 'number' ? link : 0;
   const [flags, changed] = [isUp === true ? IFF_UP : 0, isUp === undefined ? 0 : IFF_UP];
   const parts = [struct([4, 0], [4, index], [4, flags], [4, changed])];
   if (typeof link === 'string') parts.push(text(IFLA.IFNAME, link));
+  if (alias !== undefined) parts.push(attribute(IFLA.IFALIAS, Buffer.from(alias)));
   if (mac !== undefined) parts.push(macAttribute(IFLA.ADDRESS, mac));
   if (mtu !== undefined) parts.push(u32(IFLA.MTU, mtu));
   if (gsoMaxBytes !== undefined) parts.push(...packetLimits.map((type) => u32(type, gsoMaxBytes)));
@@ -178,13 +182,13 @@ export function moveLink(index: number, name: string, into: number): Request {
 
 /** `peerInto`: the open file of the namespace for the other end. */
 export function addVeth(
-  { name, mtu, gsoMaxBytes }: Link,
+  { name, mac, mtu, gsoMaxBytes }: Veth,
   peer: VethPeer,
   peerInto: number,
 ): Request {
   const other = partsOf(peer.name, { mac: peer.mac, mtu, gsoMaxBytes });
   const placed = Buffer.concat([...other, u32(IFLA.NET_NS_FD, peerInto)]);
-  return addLink(partsOf(name, { mtu }), 'veth', attribute(VETH_INFO_PEER, placed));
+  return addLink(partsOf(name, { mac, mtu }), 'veth', attribute(VETH_INFO_PEER, placed));
 }
 
 export function deleteLink(name: string): Request {
@@ -211,6 +215,7 @@ export function parseLink(body: Buffer): FoundLink {
   return {
     index,
     name: found.text(IFLA.IFNAME) ?? '',
+    alias: found.text(IFLA.IFALIAS) ?? '',
     type,
     mac: found.mac(IFLA.ADDRESS) ?? '',
     mtu: found.number(IFLA.MTU) ?? 0,

@@ -1,4 +1,4 @@
-// Tables, chains and rules of nftables as netlink messages, for containers and for traces.
+// Tables, chains and rules of nftables as netlink messages, for resolvers and for traces.
 // libnftables would take too long for a container that is starting. The numbers are from
 // linux/netfilter/nf_tables.h, and the type of an attribute is its number in the `NFTA_…` list.
 

@@ -68,7 +68,10 @@ export async function endRefused(
         const parse = (body: Buffer) => parseConnection(body, () => true, true);
         for await (const part of listing.parts(getConnections, parse)) {
           if (untracked.size > 0) for (const tracked of part) forgetSockets(untracked, tracked);
-          const refused = await judge.refusedAmong(part, openingsOf);
+          const refused = await judge.refusedAmong(
+            part.filter(({ isMapped }) => !isMapped),
+            openingsOf,
+          );
           if (refused.length === 0) continue;
           // An entry that stays would keep the other end from opening a flow with the same ports.
           socket.run(...refused.filter(({ protocol }) => protocol === 'udp').map(removalOf));

@@ -137,6 +137,7 @@ async function readVeth(
         mtu,
         gsoMaxBytes,
         isUp,
+        ...(peer.bridgeIndex && { bridge: other.link(peer.bridgeIndex)?.name }),
         addresses: addresses
           .filter(({ index }) => index === peer.index)
           .map(({ address }) => address),

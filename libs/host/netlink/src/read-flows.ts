@@ -62,8 +62,8 @@ async function openFlows(
   await namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
     const parse = (body: Buffer) => parseConnection(body, () => true);
     for await (const part of socket.parts(getConnections, parse)) {
-      for (const { protocol, client, target, destination, isPickedUp, isOpening } of part) {
-        if (isPickedUp || isOpening) continue;
+      for (const { protocol, client, target, destination, ...state } of part) {
+        if (state.isPickedUp || state.isOpening || state.isMapped) continue;
         if (target !== undefined) asCalled.add('tracked', protocol, client, destination);
         flows.add('tracked', protocol, client, target ?? destination);
       }

@@ -150,11 +150,12 @@ export function putInterface(
       if (peer === undefined && isOptional) return;
       if (peer === undefined) throw new Error(`The other end of ${device} is not in ${sandbox}`);
       const { index } = peer;
+      const bridgeIndex = wanted.bridge ? existingLink(other, wanted.bridge).index : undefined;
       // Down first, so that the link-local address follows the MAC.
       const newMac = [setLink(index, { isUp: false }), setLink(index, { mac })];
       other.socket.run(
         ...(peer.mac === mac ? [] : newMac),
-        setLink(index, { mtu, gsoMaxBytes }),
+        setLink(index, { mtu, gsoMaxBytes, bridgeIndex }),
         setLink(loopbackIndex, { isUp: true }),
         ...wanted.addresses.map((address) => putAddress(index, address)),
         setLink(index, { isUp }),

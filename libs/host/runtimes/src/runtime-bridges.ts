@@ -4,7 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { readOwnFile } from '@skein/machine';
 import { isNetworkFile, readPodmanSetup, usualSetup } from './cni/podman-folder';
-import { EngineApi } from './docker/engine-api';
+import { deviceOfBridge, EngineApi } from './docker/engine-api';
 import { EngineSocket } from './docker/engine-socket';
 import type { RuntimeSettings } from './runtime-plugin';
 
@@ -30,9 +30,7 @@ export async function runtimeBridges({
 async function dockerBridges(socket: string): Promise<string[]> {
   const api = new EngineApi(new EngineSocket(socket));
   const networks = await api.networks('bridge').finally(() => api.close());
-  return networks.map(
-    ({ id, options }) => options['com.docker.network.bridge.name'] || `br-${id.slice(0, 12)}`,
-  );
+  return networks.map(deviceOfBridge);
 }
 
 /** nerdctl has a subfolder for each of its namespaces. */

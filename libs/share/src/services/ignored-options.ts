@@ -1,14 +1,21 @@
-// Options of `docker run` and `podman run` that have no effect in Skein's networks. The runtime does not tell a plugin of them, so they
-// cannot be refused. The agent finds them when the container runs, and notes them in a label of its endpoint.
+// Options of `docker run` and `podman run` that do not have their usual effect in Skein's networks.
+// They cannot be refused, so the agent notes them in a label of the running container's endpoint.
 
 export const ignoredOptionsLabel = 'skein.ignored-options';
 
-const remedies: Readonly<Record<string, string>> = {
+const published = "or use a published port ('skein service publish') in its place";
+/** The part before a slash is the option. */
+const faults = {
   '--link-local-ip':
-    "other containers do not reach that address. Give it a further address with 'skein endpoint update --allow-address'",
+    "has no effect: other containers do not reach that address. Give it a further address with 'skein endpoint update --allow-address'",
   // Only agents of earlier releases report it.
-  '--dns': 'upgrade the agent of its host, and restart the container',
+  '--dns': 'has no effect: upgrade the agent of its host, and restart the container',
+  '-p': `has no effect, since Docker has made a macvlan or ipvlan its gateway. Create that network with --internal, ${published}`,
+  '-p/ipv6-sources': `shows all IPv6 clients as one private address, since docker_gwbridge has no IPv6. Map the port for IPv4 only, as in -p 0.0.0.0:25:25, ${published}`,
+  '-p/ipv6':
+    'does not answer IPv6 clients, since docker_gwbridge has IPv6 and this network does not. Map the port for IPv4 only, as in -p 0.0.0.0:25:25, or use a network with IPv6',
 };
+export type IgnoredOption = keyof typeof faults;
 
 export function ignoredOptionsLabels(options: readonly string[]): Record<string, string> {
   return options.length === 0 ? {} : { [ignoredOptionsLabel]: options.join(' ') };
@@ -20,7 +27,7 @@ export function ignoredOptionWarnings(
   labels: Readonly<Record<string, string>>,
 ): string[] {
   const options = labels[ignoredOptionsLabel]?.split(' ') ?? [];
-  return Object.entries(remedies).flatMap(([option, remedy]) =>
-    options.includes(option) ? `The option ${option} of ${container} has no effect: ${remedy}` : [],
+  return Object.entries(faults).flatMap(([option, fault]) =>
+    options.includes(option) ? `The option ${option.split('/')[0]} of ${container} ${fault}` : [],
   );
 }

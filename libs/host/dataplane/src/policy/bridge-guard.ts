@@ -2,16 +2,19 @@
 // bridge, which they have for the ports of `docker run -p`. Replies pass. The guard knows a
 // container by its port on that bridge, since a program with raw sockets can use any address.
 
-import { hostNetns, markText, type KernelObject } from '@skein/kernel';
+import { hostNetns, markText, type KernelObject, type MappedAddress } from '@skein/kernel';
 import { priorities } from '../marks';
 import { tags } from '../overlay/underlay-rules';
 import { tableWith } from '../tables';
 
+/** The name of Docker's network. Its device has that name too, unless an operator has created it. */
 export const dockerBridge = 'docker_gwbridge';
 export const bridgeGuardPurpose = 'confinement';
 
 /** It has the names of ports, which Docker chooses at random. */
 export interface BridgeGuard {
+  readonly device?: string;
+  readonly mapped?: readonly MappedAddress[];
   readonly closed: readonly string[];
   /**
    * Set while a container must be closed: the ports that are known to belong to no such container.
@@ -24,27 +27,26 @@ export function bridgeGuardTables(netnsPrefix: string): [bridge: string, inet: s
   return [`bridge ${netnsPrefix}confined`, `inet ${netnsPrefix}confined`];
 }
 
-const fromBridge = `iifname "${dockerBridge}"`;
 /** Forwarding overwrites a packet's priority, and before Linux 5.9 no earlier hook can reject. */
 const refused = markText(0x534b_0001);
 
 /** Only the family `bridge` sees the port, and only `inet` has connection tracking everywhere. */
 const tagging = `iifname @sk-closed-ports meta priority set ${tags.confined} accept`;
 const holding = `iifname != @sk-earlier-ports meta priority set ${tags.unclassified}`;
-const sorting = [
-  `iifname != "${dockerBridge}" accept`,
+const sorting = (device: string): string[] => [
+  `iifname != "${device}" accept`,
   'ct direction reply accept',
   'icmpv6 type 135-136 ip6 hoplimit 255 fib daddr type != unicast accept',
   `meta priority ${tags.unclassified} drop`,
   `meta priority ${tags.confined} meta mark set ${refused}`,
 ];
-const refusing = [
-  `meta mark ${refused} ${fromBridge} meta l4proto tcp reject with tcp reset`,
-  `meta mark ${refused} ${fromBridge} reject with icmpx type admin-prohibited`,
+const refusing = (device: string): string[] => [
+  `meta mark ${refused} iifname "${device}" meta l4proto tcp reject with tcp reset`,
+  `meta mark ${refused} iifname "${device}" reject with icmpx type admin-prohibited`,
 ];
 
 export function bridgeGuardObjects(
-  { closed, earlier }: BridgeGuard,
+  { device = dockerBridge, closed, earlier }: BridgeGuard,
   netnsPrefix: string,
 ): KernelObject[] {
   if (closed.length === 0 && earlier === undefined) return [];
@@ -73,9 +75,9 @@ export function bridgeGuardObjects(
     ...tableWith(
       { ...own, table: inet },
       {
-        prerouting: ['filter', 'prerouting', priorities.afterNat, sorting],
-        input: ['filter', 'input', priorities.raw, refusing],
-        forward: ['filter', 'forward', priorities.raw, refusing],
+        prerouting: ['filter', 'prerouting', priorities.afterNat, sorting(device)],
+        input: ['filter', 'input', priorities.raw, refusing(device)],
+        forward: ['filter', 'forward', priorities.raw, refusing(device)],
       },
     ),
   ];

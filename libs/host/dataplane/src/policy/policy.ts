@@ -16,6 +16,7 @@ import { hasPolicy } from '@skein/share';
 import type { Feature, OverlayNetwork } from '../share';
 import { familyOfAddress, hasEntries, isWatched, nftNames, uplinkName } from '../uplink-plan';
 import { trackingSettings } from '../services/balancer';
+import { isMapped } from '../services/mapped-ports';
 import { marks, priorities } from '../marks';
 import { probePrefix } from '../overlay/probes';
 import { tableWith } from '../tables';
@@ -47,13 +48,14 @@ export const policy: Feature = (part, { lacksHeaderWrites }) => {
       ? auditing
       : [noteMidway];
   const passed = [
+    `${isMapped} accept`,
     ...(countsAllowed ? [`${isFirstPacket} meta mark != ${audited} jump sk-count-allowed`] : []),
     ...(countsCalled ? [`${isFirstPacket} ${isToService} jump sk-count-${calledFlows}`] : []),
     ...(hasPolicy(network) ? tidying : []),
   ];
   return [
     ...tableWith(isDeny ? own : { ...own, protects: 'nothing' }, {
-      'sk-check': ['filter', 'forward', priorities.policy, check],
+      'sk-check': ['filter', 'forward', priorities.policy, [`${isMapped} accept`, ...check]],
       // Not a jump from the lookups: the kernel checks every path through a table when a chain changes.
       'sk-passed': ['filter', 'forward', priorities.policy + 1, passed],
     }),

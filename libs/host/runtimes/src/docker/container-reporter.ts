@@ -17,6 +17,7 @@ import { hostnameLabels, ignoredOptionsLabels, isNamedByCompose } from '@skein/s
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
 import { portLabels } from '../services/published-ports';
+import { faultsOfPorts } from './bridge/port-faults';
 import type { DockerPorts } from './docker-ports';
 import {
   engineIdsOf,
@@ -25,7 +26,13 @@ import {
   type EngineApi,
   type EngineEvent,
 } from './engine-api';
-import { endpointNames, localNames, type Hold, type PluginState } from './plugin-core';
+import {
+  endpointNames,
+  localNames,
+  type EngineNetwork,
+  type Hold,
+  type PluginState,
+} from './plugin-core';
 import { StopSignals } from './stop-signals';
 import { isJobPolicy } from '../restart-policy';
 
@@ -41,6 +48,8 @@ export interface ContainerReporterOptions extends Pick<DockerPorts, 'sandboxes' 
   readonly share: () => Share | undefined;
   /** An endpoint of this host's share. */
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
+  /** The engine's own bridge, if it exists. */
+  readonly bridge?: () => EngineNetwork | undefined;
   /** Called with each running container that was inspected. */
   readonly onRunning: (container: Container) => void;
   readonly onFault: (thrown: unknown) => void;
@@ -266,6 +275,8 @@ export class ContainerReporter {
     const network = share()?.networks.find((each) => each.id === hold.network);
     const guests = network?.discovery === true ? await this.#readyGuestsOf(container) : [];
     const ignored = attachment.IPAMConfig?.LinkLocalIPs?.length ? ['--link-local-ip'] : [];
+    if (network && !network.internal && !hold.isInternal)
+      ignored.push(...faultsOfPorts(container, network, this.#options.bridge?.()));
     const description: Description = {
       host,
       network: hold.network,

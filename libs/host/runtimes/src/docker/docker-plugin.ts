@@ -40,6 +40,8 @@ export interface DockerPluginOptions extends DockerPorts {
   readonly onSandboxes?: (sandboxes: readonly JoinedSandbox[]) => Promise<void>;
   /** The engine may now add its own bridge to this sandbox. A rejection fails the start. */
   readonly beforeBridge?: (sandbox: string) => Promise<void>;
+  /** Gets the name of that bridge's device whenever the engine has been asked for it. */
+  readonly onBridgeDevice?: (device: string) => void;
   /** Returns the prefixes that the host has routes to. */
   readonly hostRoutes?: () => Promise<readonly string[] | null>;
   readonly onStop?: () => void;
@@ -209,6 +211,7 @@ export class DockerPlugin implements RuntimePlugin {
       isAttaching: (id) => this.#attaching.has(id),
       onContainers: () => this.#failedStarts?.refresh(),
       hostRoutes: this.#options.hostRoutes,
+      onBridgeDevice: this.#options.onBridgeDevice,
       release: (id, network) => this.#detach(id, network),
       save: () => {
         void this.#tellSandboxes();

@@ -132,12 +132,14 @@ const hostConfigSchema = z
     NetworkMode: z.string().default(''),
     RestartPolicy: z.object({ Name: z.string() }).nullish(),
     Dns: z.array(z.string()).nullish(),
+    PortBindings: z.record(z.string(), z.unknown()).nullish(),
   })
   .nullish()
   .transform((given) => ({
     networkOwner: /^container:(.+)/.exec(given?.NetworkMode ?? '')?.[1],
     ...(given?.RestartPolicy && { restartPolicy: given.RestartPolicy.Name }),
     ...(given?.Dns && { dns: given.Dns }),
+    ...(Object.keys(given?.PortBindings ?? {}).length > 0 && { wantsPorts: true }),
   }));
 
 const containerSummarySchema = z.object({
@@ -159,12 +161,16 @@ export function engineIdsOf({ NetworkSettings: settings }: ContainerSummary): st
 
 /** The host's ports by those of the container, such as `80/tcp`. */
 const portsSchema = z
-  .record(z.string(), z.array(z.object({ HostPort: z.string() })).nullable())
+  .record(
+    z.string(),
+    z.array(z.object({ HostIp: z.string().optional(), HostPort: z.string() })).nullable(),
+  )
   .nullish()
-  .transform((given): PublishedPort[] =>
+  .transform((given): (PublishedPort & { isIpv6?: boolean })[] =>
     Object.entries(given ?? {}).flatMap(([inside, bindings]) => {
       const [port, protocol = 'tcp'] = inside.split('/');
-      return (bindings ?? []).map(({ HostPort }) => ({
+      return (bindings ?? []).map(({ HostIp, HostPort }) => ({
+        ...(HostIp?.includes(':') && { isIpv6: true }),
         hostPort: Number(HostPort),
         containerPort: Number(port),
         protocol,
@@ -235,6 +241,10 @@ const eventSchema = z.object({
   timeNano: z.number().default(0),
 });
 export type EngineEvent = z.output<typeof eventSchema>;
+
+export function deviceOfBridge({ id, options }: EngineNetwork): string {
+  return options['com.docker.network.bridge.name'] || `br-${id.slice(0, 12)}`;
+}
 
 export const callTimeoutMs = 10_000;
 

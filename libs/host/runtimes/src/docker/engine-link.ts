@@ -4,6 +4,7 @@
 import type { HostEndpoints, TimeLimit } from '@skein/agent';
 import { elapsed, every, Rounds } from '@skein/basics';
 import { SkeinError, swarmDriver, withRetry } from '@skein/contracts';
+import { dockerBridge } from '@skein/dataplane';
 import { EngineNotRunning } from '@skein/machine';
 import { createBridgeApart } from './bridge/bridge-subnet';
 import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
@@ -11,6 +12,7 @@ import { DataRoots } from './data-roots';
 import type { ConnectToEngine } from './docker-ports';
 import { joiningContainer, joiningRanks, type JoiningEndpoint } from './early-labels';
 import {
+  deviceOfBridge,
   EngineApi,
   engineIdsOf,
   type Container,
@@ -19,7 +21,13 @@ import {
 } from './engine-api';
 import { EngineObjects, objectDrivers, type EngineObjectsOptions } from './engine-objects';
 import { OrphanSearch, type OrphanSearchOptions } from './orphan-search';
-import { driverName, isLateBound, namedNetwork, type Hold } from './plugin-core';
+import {
+  driverName,
+  isLateBound,
+  namedNetwork,
+  type EngineNetwork,
+  type Hold,
+} from './plugin-core';
 import { withoutFuture } from './removed-containers';
 import { StartingContainers } from './starting-containers';
 import { restoreSwarmPlugin } from './swarm-plugin';
@@ -28,12 +36,13 @@ export interface EngineLinkOptions
   extends
     Omit<EngineObjectsOptions, 'api' | 'onOutcome'>,
     Omit<OrphanSearchOptions, 'api'>,
-    Omit<ContainerReporterOptions, 'api' | 'onRunning' | 'onFault'> {
+    Omit<ContainerReporterOptions, 'api' | 'bridge' | 'onRunning' | 'onFault'> {
   readonly connectToEngine: ConnectToEngine;
   readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'giveBack'>;
   /** Called when a container has started or was removed. */
   readonly onContainers?: () => void;
   readonly hostRoutes?: (() => Promise<readonly string[] | null>) | undefined;
+  readonly onBridgeDevice?: ((device: string) => void) | undefined;
 }
 
 /** Interval of comparisons if the engine sends no events. */
@@ -72,6 +81,7 @@ export class EngineLink {
   /** The engine's endpoints from before this agent that the plugin's state has not had yet. Undefined until the first list. */
   #unclaimed: Set<string> | undefined;
   #creatingBridge: Promise<void> | undefined;
+  #bridge: EngineNetwork | undefined;
 
   constructor(options: EngineLinkOptions) {
     this.#options = options;
@@ -92,6 +102,7 @@ export class EngineLink {
     this.#reporter = new ContainerReporter({
       ...options,
       api: this.#api,
+      bridge: () => this.#bridge,
       onRunning: (container) => this.#noteRunning(container),
       onFault: (thrown) => this.#fault('names', thrown),
     });
@@ -178,10 +189,18 @@ export class EngineLink {
     const subnets = networks.flatMap((network) => network.subnets.map(({ cidr }) => cidr));
     const pools = this.objects.declared.engine?.pools ?? [];
     // Engines before 25 create two networks with one name if two requests overlap.
-    this.#creatingBridge ??= createBridgeApart(this.#promptApi, pools, subnets, hostRoutes).finally(
-      () => (this.#creatingBridge = undefined),
-    );
+    this.#creatingBridge ??= this.#listNetworks(this.#promptApi)
+      .then((all) => createBridgeApart(this.#promptApi, all, pools, subnets, hostRoutes))
+      .finally(() => (this.#creatingBridge = undefined));
     return this.#creatingBridge;
+  }
+
+  /** Also notes the engine's own bridge, whose device has another name if an operator has made it. */
+  async #listNetworks(api: EngineApi): Promise<EngineNetwork[]> {
+    const networks = await api.networks();
+    this.#bridge = networks.find(({ name }) => name === dockerBridge);
+    this.#options.onBridgeDevice?.(this.#bridge ? deviceOfBridge(this.#bridge) : dockerBridge);
+    return networks;
   }
 
   /** The inspection of a container tells the ranks too, but only after its program has started. */
@@ -265,7 +284,8 @@ export class EngineLink {
     const engine = await this.#api.info();
     this.#isEngineUp = true;
     const before = new Set(pluginState.bindings.keys());
-    const networks = await this.#api.networks(...objectDrivers);
+    const all = await this.#listNetworks(this.#api);
+    const networks = all.filter(({ driver }) => objectDrivers.includes(driver));
     const containers = await this.#api.containers();
     for (const object of networks) {
       const network = enrolment.find(namedNetwork(object) ?? '');

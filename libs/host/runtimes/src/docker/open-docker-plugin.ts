@@ -32,10 +32,15 @@ export async function openDockerPlugin(
   // In another folder than `engineSocket`, because the engine treats every socket there as a plugin.
   const agentSocket = join(stateDir, 'plugin.sock');
   const proxy = new ProxyKeeper({ engineSocket, agentSocket, logger });
+  const ports = systemPorts({ pluginSocket: agentSocket, dockerSocket, stateDir }, logger);
+  // An engine that boots starts its containers before it answers any question.
+  const note = ports.noteFile('docker-bridge');
+  const { device: noted } = (note.read() ?? {}) as { device?: unknown };
+  if (typeof noted === 'string') bridge.setDevice(noted);
   const plugin = new DockerPlugin({
     hostId,
     bootId,
-    ...systemPorts({ pluginSocket: agentSocket, dockerSocket, stateDir }, logger),
+    ...ports,
     endpoints,
     logger,
     onSandboxes: (sandboxes) => {
@@ -43,6 +48,7 @@ export async function openDockerPlugin(
       return names.serveSandboxes(sandboxes);
     },
     beforeBridge: (sandbox) => bridge.expect(sandbox),
+    onBridgeDevice: (device) => bridge.setDevice(device) && note.write({ device }),
     hostRoutes,
     onStop: () => proxy.stop(),
   });

@@ -1,10 +1,10 @@
 // Docker's own bridge and the containers on it, as the kernel has them.
 
-import { dockerBridge } from '@skein/dataplane';
 import {
   BridgedSandbox,
   bridgePortsOf,
   ChangeSocket,
+  forgetNeighbors,
   loadLibc,
   OpenNamespace,
   ownNamespace,
@@ -15,8 +15,16 @@ import { sandboxMount } from '@skein/resolver';
 
 export type WatchedSandbox = Pick<
   BridgedSandbox,
-  'takeChanges' | 'readPorts' | 'route' | 'moveFlows' | 'close'
+  'takeChanges' | 'readPorts' | 'route' | 'removeFormerRouting' | 'close'
 >;
+
+export interface SandboxOnBridge {
+  /** Docker's path of the sandbox, and the one that the container was reported with. */
+  readonly key: string;
+  readonly path: string | undefined;
+  /** The device of the bridge. */
+  readonly device: string;
+}
 
 export interface WatchedBridge {
   /** Returns the same list as long as no link of the host has changed. */
@@ -26,16 +34,10 @@ export interface WatchedBridge {
 
 /** `onMessages` is called when the kernel has announced something since the last question. */
 export interface BridgeLinks {
-  watchBridge(onMessages: () => void): WatchedBridge;
-  /**
-   * `key` is Docker's path of the sandbox, and `path` the one that the container was reported
-   * with. Returns undefined if the sandbox does not exist.
-   */
-  watchSandbox(
-    key: string,
-    path: string | undefined,
-    onMessages: () => void,
-  ): WatchedSandbox | undefined;
+  watchBridge(device: string, onMessages: () => void): WatchedBridge;
+  /** Returns undefined if the sandbox does not exist. */
+  watchSandbox(sandbox: SandboxOnBridge, onMessages: () => void): WatchedSandbox | undefined;
+  forgetNeighbors(device: string, addresses: readonly string[]): void;
 }
 
 export class SystemBridgeLinks implements BridgeLinks {
@@ -47,14 +49,14 @@ export class SystemBridgeLinks implements BridgeLinks {
     this.#libc = await loadLibc();
   }
 
-  watchBridge(onMessages: () => void): WatchedBridge {
+  watchBridge(device: string, onMessages: () => void): WatchedBridge {
     const libc = this.#loaded;
     const changes = new ChangeSocket(libc, 'links', onMessages);
     let known: readonly BridgePort[] | undefined;
     const read = (): BridgePort[] => {
       const host = new OpenNamespace(libc, ownNamespace);
       try {
-        return bridgePortsOf(host, dockerBridge);
+        return bridgePortsOf(host, device);
       } finally {
         host.close();
       }
@@ -69,14 +71,17 @@ export class SystemBridgeLinks implements BridgeLinks {
   }
 
   watchSandbox(
-    key: string,
-    path: string | undefined,
+    { key, path, device }: SandboxOnBridge,
     onMessages: () => void,
   ): WatchedSandbox | undefined {
     const libc = this.#loaded;
     const mount = sandboxMount(libc, this.dockerSocket, key) ?? path;
     const namespace = mount === undefined ? undefined : OpenNamespace.at(libc, mount);
-    return namespace && new BridgedSandbox(libc, namespace, dockerBridge, onMessages);
+    return namespace && new BridgedSandbox(libc, namespace, device, onMessages);
+  }
+
+  forgetNeighbors(device: string, addresses: readonly string[]): void {
+    forgetNeighbors(this.#loaded, device, addresses);
   }
 
   get #loaded(): Libc {

@@ -13,10 +13,15 @@ async function createdFor(subnets: string[], host: Host): Promise<(string | unde
   const created: NetworkObject[] = [];
   const network = { name: existing, subnets: [{ cidr: '172.17.0.0/16' }] };
   const api = {
-    networks: async () => [network as unknown as EngineNetwork],
     createNetwork: async (object: object) => void created.push(object as NetworkObject),
   };
-  await createBridgeApart(api, pools, subnets, async () => routes);
+  await createBridgeApart(
+    api,
+    [network as unknown as EngineNetwork],
+    pools,
+    subnets,
+    async () => routes,
+  );
   return created.map(({ IPAM }) => IPAM.Config[0]?.Subnet);
 }
 

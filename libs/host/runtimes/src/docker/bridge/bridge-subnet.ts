@@ -5,6 +5,7 @@
 import { dockerBridge } from '@skein/dataplane';
 import { cidr, cidrText, overlaps, parseCidr, subnetAt, subnetCount, type Cidr } from '@skein/ip';
 import type { EngineApi, EngineInfo } from '../engine-api';
+import type { EngineNetwork } from '../plugin-core';
 
 type Pools = EngineInfo['pools'];
 
@@ -21,14 +22,14 @@ const builtInPools: Pools = [
  * Creates the bridge as Docker would, if it is missing and Docker might choose one of `subnets`.
  */
 export async function createBridgeApart(
-  api: Pick<EngineApi, 'networks' | 'createNetwork'>,
+  api: Pick<EngineApi, 'createNetwork'>,
+  networks: readonly EngineNetwork[],
   configured: Pools,
   subnets: readonly string[],
   hostRoutes: () => Promise<readonly string[] | null>,
 ): Promise<void> {
   const pools = configured.length > 0 ? configured : builtInPools;
   if (!pools.some(({ base }) => overlapsAny(cidr(base), subnets))) return;
-  const networks = await api.networks();
   if (networks.some(({ name }) => name === dockerBridge)) return;
   const ofDocker = networks.flatMap((network) => network.subnets.map((subnet) => subnet.cidr));
   const free = firstFree(pools, [...subnets, ...ofDocker, ...((await hostRoutes()) ?? [])]);

@@ -13,7 +13,10 @@ const ownNumbers: Readonly<Record<string, number>> = { a: 2, b: 3 };
 
 /** Returns the network of the first exit. */
 function firstOf(joined: Readonly<Record<string, Joined>>): string | undefined {
-  const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }];
+  const subnets = [
+    { cidr: '10.1.0.0/24', gateway: '10.1.0.1' },
+    { cidr: 'fd00::/64', gateway: 'fd00::1' },
+  ];
   const endpoints = Object.entries(joined).map(([id, { priority, objectName = id }]) => ({
     id,
     engineId: id,

@@ -72,9 +72,9 @@ function inDockersOrder(one: Candidate, other: Candidate): number {
 }
 
 function exitsOf(network: ShareNetwork, { addresses }: ShareEndpoint): Exit[] {
-  return addresses.map(canonicalAddress).map((own) => {
+  return (hasOutbound(network) ? addresses : []).map(canonicalAddress).flatMap((own) => {
     const subnet = network.subnets.find((each) => contains(cidr(each.cidr), address(own)));
-    const gateway = subnet && hasOutbound(network) && formatAddress(address(subnet.gateway));
-    return { address: own, ...(gateway && { gateway }) };
+    const gateway = subnet && formatAddress(address(subnet.gateway));
+    return gateway ? { networkId: network.id, address: own, gateway } : [];
   });
 }

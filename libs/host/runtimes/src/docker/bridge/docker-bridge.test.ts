@@ -1,8 +1,10 @@
+import { setImmediate } from 'node:timers/promises';
 import { beforeEach, expect, it } from '@jest/globals';
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import type { BridgeGuard } from '@skein/dataplane';
+import type { MappedAddress } from '@skein/kernel';
 import type { BridgeLinks, WatchedSandbox } from './bridge-links';
-import { DockerBridge } from './docker-bridge';
+import { DockerBridge, type DockerBridgeOptions } from './docker-bridge';
 
 const denying = {
   id: 'n',
@@ -14,6 +16,13 @@ const denying = {
 } as ShareNetwork;
 const stranger = 7;
 const nameOf = (port: number): string => `veth${port}`;
+const mappedAt = (port = 0): MappedAddress => ({
+  networkId: 'n',
+  address: '10.1.0.2',
+  bridged: `172.18.0.${port}`,
+  bridge: { address: '172.18.0.1', mac: '02:00:00:00:00:01', mtu: 1_500 },
+});
+const idle = { device: 'docker_gwbridge', mapped: [], closed: [] };
 
 interface Sandbox {
   port?: number | undefined;
@@ -31,6 +40,7 @@ let otherPorts: { index: number; hasCarrier: boolean }[];
 let onHostMessages: (() => void) | undefined;
 let visits: string[];
 let starting: string[];
+let forgotten: string[];
 let reported: Set<string>;
 let kernel: BridgeGuard;
 let fault: string | undefined;
@@ -49,14 +59,17 @@ function watch(key: string, sandbox: Sandbox): WatchedSandbox {
       if (sandbox.isBroken) throw new Error('too many open files');
       return sandbox.port === undefined ? [] : [sandbox.port];
     },
-    route: ([exit]) => void (sandbox.gateway = exit?.gateway),
-    moveFlows: async () => undefined,
+    route: ([exit]) => {
+      sandbox.gateway = exit?.gateway;
+      return exit ? [mappedAt(sandbox.port)] : [];
+    },
+    removeFormerRouting: async () => undefined,
     close: () => (sandbox.onMessages = undefined),
   };
 }
 
 const links: BridgeLinks = {
-  watchBridge: (onMessages) => {
+  watchBridge: (_, onMessages) => {
     onHostMessages = onMessages;
     const own = ({ port }: Sandbox) => (port ? { index: port, hasCarrier: true } : []);
     return {
@@ -68,10 +81,17 @@ const links: BridgeLinks = {
       close: () => (onHostMessages = undefined),
     };
   },
-  watchSandbox: (key, _, onMessages) => {
+  forgetNeighbors: (_, addresses) => void forgotten.push(...addresses),
+  watchSandbox: ({ key }, onMessages) => {
     const sandbox = sandboxes.get(key);
     return sandbox && watch(key, Object.assign(sandbox, { onMessages }));
   },
+};
+
+const starts: DockerBridgeOptions['starts'] = {
+  follow: async (wanted) => void (starting = wanted.map(({ key }) => key)),
+  stop: () => undefined,
+  onRouted: () => undefined,
 };
 
 function follow(...names: string[]): void {
@@ -84,10 +104,7 @@ function startAgent(...known: string[]): void {
   bridge?.stop();
   bridge = new DockerBridge({
     links,
-    starts: {
-      follow: async (wanted) => void (starting = wanted.map(({ key }) => key)),
-      stop: () => undefined,
-    },
+    starts,
     networks: () => networks,
     endpoint: (id) =>
       ({
@@ -135,6 +152,7 @@ beforeEach(() => {
   sandboxes = new Map([['web', { port: 8 }]]);
   otherPorts = [{ index: stranger, hasCarrier: true }];
   visits = [];
+  forgotten = [];
   reported = new Set(['web']);
   kernel = { closed: [] };
   fault = undefined;
@@ -153,7 +171,7 @@ it.each([
 it("forgets a saved ruleset's ports of an earlier boot", () => {
   kernel = { closed: ['veth99'], earlier: ['lo', 'veth98'] };
   startAgent();
-  expect(kernel).toEqual({ closed: [] });
+  expect(kernel).toEqual(idle);
 });
 
 it.each<[Partial<ShareNetwork>, boolean, string | undefined]>([
@@ -204,7 +222,7 @@ it('never opens the port that a running container gets without a call of the plu
   change('web', { port: 9 });
   // The host's message comes before the sandbox's.
   onHostMessages?.();
-  expect(kernel).toEqual({ closed: [nameOf(9)], earlier: ['lo', nameOf(stranger)] });
+  expect(kernel).toMatchObject({ closed: [nameOf(9)], earlier: ['lo', nameOf(stranger)] });
 });
 
 it('holds new ports while it cannot read a closed container', () => {
@@ -237,6 +255,25 @@ it('leaves a container to the thread for starts until it has started', () => {
   expect([starting, sandboxes.get('new')?.gateway]).toEqual([[], '10.1.0.1']);
 });
 
+it('maps the ports of a starting container as soon as the thread has routed it', async () => {
+  sandboxes.set('new', { port: 9 });
+  follow('web', 'new');
+  starts.onRouted({ key: 'new', mapped: [mappedAt(9)] });
+  expect(kernel.mapped).toEqual([mappedAt(8), mappedAt(9)]);
+  await setImmediate();
+  expect(forgotten.at(-1)).toBe('172.18.0.9');
+});
+
+it('has all mapped ports again before its first change of the kernel', () => {
+  startAgent('web');
+  expect(bridge.guard.mapped).toEqual([mappedAt(8)]);
+});
+
+it('gives the interfaces back for an earlier release, and keeps them closed', async () => {
+  await bridge.giveBack();
+  expect([kernel.mapped, sandboxes.get('web')?.gateway, isOpen(8)]).toEqual([[], undefined, false]);
+});
+
 it('fails a start if the kernel refuses the guard', async () => {
   fault = 'not supported';
   follow('web', 'new');
@@ -256,12 +293,12 @@ it('removes its routes from a container whose confinement has ended while it was
   bridge.stop();
   networks = [{ ...denying, confined: false }];
   startAgent('web');
-  expect([kernel, sandboxes.get('web')]).toEqual([{ closed: [] }, { port: 8 }]);
+  expect([kernel, sandboxes.get('web')]).toEqual([idle, { port: 8 }]);
 });
 
 it('frees a container that has left, and then does nothing any more', () => {
   follow();
   passTime();
-  expect([kernel, sandboxes.get('web')]).toEqual([{ closed: [] }, { port: 8 }]);
+  expect([kernel, sandboxes.get('web')]).toEqual([idle, { port: 8 }]);
   expect([timers.size, onHostMessages]).toEqual([0, undefined]);
 });

@@ -11,7 +11,8 @@
 import type { BridgeGuardSource, Listener, ShareChanges } from '@skein/agent';
 import type { Time } from '@skein/basics';
 import { SkeinError, type ShareEndpoint, type ShareNetwork } from '@skein/contracts';
-import type { BridgeGuard } from '@skein/dataplane';
+import { dockerBridge, type BridgeGuard } from '@skein/dataplane';
+import type { MappedAddress } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import type { BridgePort } from '@skein/netlink';
 import type { JoinedSandbox } from '../plugin-core';
@@ -22,7 +23,7 @@ import type { StartRouter } from './start-router';
 export interface DockerBridgeOptions {
   readonly links: BridgeLinks;
   /** Routes a container until it has started. */
-  readonly starts: Pick<StartRouter, 'follow' | 'stop'>;
+  readonly starts: Pick<StartRouter, 'follow' | 'stop' | 'onRouted'>;
   readonly networks: () => readonly ShareNetwork[];
   readonly endpoint: (id: string) => ShareEndpoint | undefined;
   /** Programs `guard`. Resolves with the kernel's reason if that has failed. */
@@ -36,6 +37,9 @@ interface Container {
   wanted: Confinement;
   watch?: WatchedSandbox | undefined;
   ports: readonly number[];
+  mapped: readonly MappedAddress[];
+  /** It was running when this agent started, so an earlier release may have routed it. */
+  isAdopted?: boolean;
   /** Set while its ports are not known: the ports that are certainly not its own. */
   otherPorts?: readonly number[] | undefined;
   /** The kernel has announced something in its sandbox. */
@@ -54,6 +58,7 @@ const pausesPerVisit = 9;
 
 export class DockerBridge implements BridgeGuardSource, Listener {
   guard: BridgeGuard = { closed: [] };
+  #device = dockerBridge;
   #sandboxes: readonly JoinedSandbox[] = [];
   /** By id. */
   #networks = new Map<string, ShareNetwork>();
@@ -69,8 +74,32 @@ export class DockerBridge implements BridgeGuardSource, Listener {
   #connected: readonly number[] | undefined;
   #cancel: (() => void) | undefined;
   #isRunning = false;
+  #isGivingBack = false;
+  #programmed = Promise.resolve();
 
-  constructor(private readonly options: DockerBridgeOptions) {}
+  constructor(private readonly options: DockerBridgeOptions) {
+    options.starts.onRouted = ({ key, mapped }) => {
+      const container = this.#containers.get(key);
+      if (container === undefined || !isStarting(container.wanted)) return;
+      if (container.mapped.length + mapped.length === 0) return;
+      container.mapped = mapped;
+      this.#look();
+    };
+  }
+
+  /** Takes the name of the bridge's device. Returns whether it has changed. */
+  setDevice(device: string): boolean {
+    if (device === this.#device) return false;
+    this.#device = device;
+    this.#unwatchBridge();
+    for (const container of this.#containers.values()) {
+      unwatch(container);
+      container.isVisitDue = true;
+    }
+    this.#decide();
+    this.#look();
+    return true;
+  }
 
   adopt({ closed, earlier }: BridgeGuard): void {
     const indexesOf = (keys: readonly string[]): number[] =>
@@ -84,8 +113,17 @@ export class DockerBridge implements BridgeGuardSource, Listener {
     this.#readNetworks();
     this.#decide();
     // An earlier agent may have left routes that are no longer wanted.
-    for (const container of this.#containers.values()) container.isVisitDue = true;
+    for (const container of this.#containers.values())
+      container.isVisitDue = container.isAdopted = true;
     this.#look();
+  }
+
+  /** Gives all containers Docker's interface back, as earlier releases need it. The guard stays. */
+  giveBack(): Promise<void> {
+    this.#isGivingBack = true;
+    this.#decide();
+    this.#look();
+    return this.#programmed;
   }
 
   /** Leaves the kernel as it is (P4). */
@@ -135,18 +173,12 @@ export class DockerBridge implements BridgeGuardSource, Listener {
     const gone = new Map(this.#containers);
     for (const sandbox of this.#sandboxes) {
       const { key } = sandbox;
-      const wanted = confinementOf(sandbox, share);
+      const wanted = { ...confinementOf(sandbox, share), ...(this.#isGivingBack && { exits: [] }) };
       const container = this.#containers.get(key);
       gone.delete(key);
       if (container === undefined) {
-        const idle = { ports: [], hasMessages: false, pausedUntilMs: 0 };
-        const isVisitDue = wanted.state !== 'free';
-        this.#containers.set(key, {
-          key,
-          wanted,
-          isVisitDue,
-          ...idle,
-        });
+        const idle = { ports: [], mapped: [], hasMessages: false, pausedUntilMs: 0 };
+        this.#containers.set(key, { key, wanted, isVisitDue: wanted.state !== 'free', ...idle });
         continue;
       }
       const staysFree = wanted.state === 'free' && container.wanted.state === 'free';
@@ -161,7 +193,12 @@ export class DockerBridge implements BridgeGuardSource, Listener {
   #followStarts(): Promise<void> {
     const starting = [...this.#containers.values()].filter(({ wanted }) => isStarting(wanted));
     return this.options.starts.follow(
-      starting.map(({ key, wanted: { path, exits } }) => ({ key, path, exits })),
+      starting.map(({ key, wanted: { path, exits } }) => ({
+        key,
+        path,
+        device: this.#device,
+        exits,
+      })),
     );
   }
 
@@ -204,7 +241,7 @@ export class DockerBridge implements BridgeGuardSource, Listener {
   }
 
   #readPorts(): readonly BridgePort[] {
-    this.#bridge ??= this.options.links.watchBridge(() => this.#look());
+    this.#bridge ??= this.options.links.watchBridge(this.#device, () => this.#look());
     return this.#bridge.ports();
   }
 
@@ -217,13 +254,14 @@ export class DockerBridge implements BridgeGuardSource, Listener {
   #visit(container: Container, checkedPorts: readonly number[]): void {
     const { links, time } = this.options;
     const { state, path, exits, isStarted } = container.wanted;
+    const sandbox = { key: container.key, path, device: this.#device };
     const startMs = time.monotonicMs();
     const needsGuard = state === 'closed' || container.ports.length > 0;
     container.isVisitDue = state !== 'unknown' && (needsGuard || !isStarting(container.wanted));
     if (!container.isVisitDue) return;
     container.otherPorts ??= checkedPorts;
     this.#attempt(container, () => {
-      container.watch ??= links.watchSandbox(container.key, path, () => this.#wake(container));
+      container.watch ??= links.watchSandbox(sandbox, () => this.#wake(container));
       // The sandbox of a container that has started is missing only if the container has ended.
       if (container.watch === undefined && !isStarted) return;
       container.ports = container.watch?.readPorts() ?? container.ports;
@@ -233,13 +271,19 @@ export class DockerBridge implements BridgeGuardSource, Listener {
         if (state === 'closed') this.#closed.add(port);
         else this.#closed.delete(port);
       }
-      if (!isStarting(container.wanted)) container.watch?.route(exits);
-      container.watch?.moveFlows().catch((thrown: unknown) => this.#warn(container, thrown));
+      if (!isStarting(container.wanted)) this.#route(container, exits);
       container.isVisitDue = false;
       if (state === 'free') unwatch(container);
     });
     const endMs = time.monotonicMs();
     container.pausedUntilMs = isStarted ? endMs + pausesPerVisit * (endMs - startMs) : 0;
+  }
+
+  #route(container: Container, exits: Confinement['exits']): void {
+    const { watch, isAdopted } = container;
+    if (isAdopted) watch?.removeFormerRouting().catch((thrown) => this.#warn(container, thrown));
+    container.isAdopted = false;
+    container.mapped = watch?.route(exits) ?? [];
   }
 
   #wake(container: Container): void {
@@ -300,11 +344,30 @@ export class DockerBridge implements BridgeGuardSource, Listener {
       this.#ports.flatMap(({ index, name }) => (indexes.has(index) ? name : []));
     // `lo` keeps the list from being empty.
     const earlier = open && ['lo', ...namesOf(new Set(open))];
-    const guard = { closed: namesOf(this.#closed), earlier };
+    const mapped = [...this.#containers.values()].flatMap((container) => container.mapped);
+    const guard = { device: this.#device, mapped, closed: namesOf(this.#closed), earlier };
     if (JSON.stringify(guard) === JSON.stringify(this.guard)) return;
+    const moved = movedAddresses(this.guard.mapped ?? [], mapped);
     this.guard = guard;
-    void this.options.program();
+    this.#programmed = this.options
+      .program()
+      .then(() => this.options.links.forgetNeighbors(guard.device, moved))
+      .catch((thrown: unknown) =>
+        this.options.logger.warn({ fault: String(thrown) }, 'failed to move mapped ports'),
+      );
   }
+}
+
+/** Returns the addresses on the bridge for which another interface answers now. */
+function movedAddresses(
+  before: readonly MappedAddress[],
+  after: readonly MappedAddress[],
+): string[] {
+  const [one, other] = [before, after].map(
+    (list) => new Map(list.map(({ bridged, networkId }) => [bridged, networkId])),
+  );
+  const all = [...before, ...after].map(({ bridged }) => bridged);
+  return all.filter((address) => one?.get(address) !== other?.get(address));
 }
 
 function isStarting({ state, isStarted }: Confinement): boolean {

@@ -1,14 +1,17 @@
 // The agent's side of start-worker.ts. That thread exists only while containers start.
 
 import { Worker } from 'node:worker_threads';
+import type { MappedAddress } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import { workerUrl, type Exit } from '@skein/netlink';
+import type { SandboxOnBridge } from './bridge-links';
 
-export interface StartingSandbox {
-  /** Docker's path of the sandbox, and the one that the container was reported with. */
+export type StartingSandbox = SandboxOnBridge & { readonly exits: readonly Exit[] };
+
+/** The thread sends this when it has routed a sandbox, and null when it has taken a list. */
+export interface Routed {
   readonly key: string;
-  readonly path: string | undefined;
-  readonly exits: readonly Exit[];
+  readonly mapped: readonly MappedAddress[];
 }
 
 interface Thread {
@@ -19,12 +22,14 @@ interface Thread {
 
 /** Starts often come in groups, and the thread needs about 0.1 s to start. */
 const idleMs = 30_000;
+const restartMs = 100;
 
 export class StartRouter {
+  onRouted: (routed: Routed) => void = () => undefined;
   #thread: Thread | undefined;
-  #sent = '[]';
+  #sandboxes: readonly StartingSandbox[] = [];
   #taken = Promise.resolve();
-  #idleTimer: NodeJS.Timeout | undefined;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(
     private readonly dockerSocket: string | undefined,
@@ -33,11 +38,15 @@ export class StartRouter {
 
   /** Takes all sandboxes that are starting. Resolves when the thread has them, or has ended. */
   follow(sandboxes: readonly StartingSandbox[]): Promise<void> {
-    const text = JSON.stringify(sandboxes);
-    if (text === this.#sent) return this.#taken;
-    this.#sent = text;
-    clearTimeout(this.#idleTimer);
-    if (sandboxes.length === 0) this.#idleTimer = setTimeout(() => this.stop(), idleMs).unref();
+    if (JSON.stringify(sandboxes) === JSON.stringify(this.#sandboxes)) return this.#taken;
+    this.#sandboxes = sandboxes;
+    return this.#send();
+  }
+
+  #send(): Promise<void> {
+    const sandboxes = this.#sandboxes;
+    clearTimeout(this.#timer);
+    if (sandboxes.length === 0) this.#timer = setTimeout(() => this.stop(), idleMs).unref();
     const { worker, waiting } = (this.#thread ??= this.#start());
     worker.postMessage(sandboxes);
     return (this.#taken = new Promise((resolve) => waiting.push(resolve)));
@@ -45,7 +54,7 @@ export class StartRouter {
 
   /** The thread closes its sockets itself, since they would outlive it. */
   stop(): void {
-    clearTimeout(this.#idleTimer);
+    clearTimeout(this.#timer);
     this.#thread?.worker.postMessage(null);
     this.#thread = undefined;
   }
@@ -56,13 +65,18 @@ export class StartRouter {
       resourceLimits: { maxYoungGenerationSizeMb: 3 },
     });
     const thread: Thread = { worker, waiting: [] };
-    worker.on('message', () => thread.waiting.shift()?.());
+    worker.on('message', (routed: Routed | null) =>
+      routed === null ? thread.waiting.shift()?.() : this.onRouted(routed),
+    );
     worker.on('error', (thrown) =>
       this.logger.warn({ fault: String(thrown) }, 'the thread for starting containers has failed'),
     );
     worker.on('exit', () => {
-      if (this.#thread === thread) this.#thread = undefined;
       for (const resolve of thread.waiting.splice(0)) resolve();
+      if (this.#thread !== thread) return;
+      this.#thread = undefined;
+      if (this.#sandboxes.length > 0)
+        this.#timer = setTimeout(() => void this.#send(), restartMs).unref();
     });
     worker.unref();
     return thread;

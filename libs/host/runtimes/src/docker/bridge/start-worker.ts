@@ -5,7 +5,7 @@
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { SystemBridgeLinks, type WatchedSandbox } from './bridge-links';
-import type { StartingSandbox } from './start-router';
+import type { Routed, StartingSandbox } from './start-router';
 
 interface Start {
   sandbox: StartingSandbox;
@@ -36,7 +36,8 @@ const starts = new Map<string, Start>();
 
 function follow(sandboxes: readonly StartingSandbox[]): void {
   for (const [key, start] of starts) {
-    if (sandboxes.some((sandbox) => sandbox.key === key)) continue;
+    if (sandboxes.some((sandbox) => sandbox.key === key && sandbox.device === start.sandbox.device))
+      continue;
     starts.delete(key);
     clearTimeout(start.timer);
     start.watch?.close();
@@ -51,16 +52,16 @@ function follow(sandboxes: readonly StartingSandbox[]): void {
 }
 
 function visit(start: Start): void {
-  const { key, path, exits } = start.sandbox;
+  const { key, exits } = start.sandbox;
   clearTimeout(start.timer);
   try {
-    start.watch ??= links.watchSandbox(key, path, () => {
+    start.watch ??= links.watchSandbox(start.sandbox, () => {
       if (starts.get(key) === start && start.watch?.takeChanges()) visit(start);
     });
-    if (start.watch !== undefined) return void start.watch.route(exits, true);
+    const mapped = start.watch?.route(exits);
+    if (mapped !== undefined) return parentPort?.postMessage({ key, mapped } satisfies Routed);
   } catch {
-    // The agent's own thread tries again when the container has started, and logs the reason.
-    return;
+    // If the fault lasts until the container has started, the agent's own thread logs it.
   }
   const isSlow = performance.now() - start.seenAtMs > slowStartMs;
   start.timer = setTimeout(visit, isSlow ? slowLookEveryMs : lookEveryMs, start);
@@ -70,6 +71,6 @@ parentPort?.on('message', (sandboxes: readonly StartingSandbox[] | null) => {
   void loading.then(() => {
     follow(sandboxes ?? []);
     if (sandboxes === null) parentPort?.close();
-    else parentPort?.postMessage('following');
+    else parentPort?.postMessage(null);
   });
 });

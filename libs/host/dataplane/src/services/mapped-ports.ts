@@ -1,0 +1,147 @@
+// The ports of `docker run -p` in a confined network. Docker leads them to a container's address on
+// its own bridge. The network's namespace answers there in place of the container:
+//
+//   host ─► Docker's bridge ─► the network's namespace, which translates the address ─► eth0
+//
+// A mark on the connection sends its replies back the same way. Nothing else may leave there.
+
+import {
+  hostNetns,
+  mappedMark,
+  markText,
+  type KernelObject,
+  type MappedAddress,
+} from '@skein/kernel';
+import { priorities } from '../marks';
+import { gatewayMac } from '../names';
+import { clampSegments } from '../segment-size';
+import type { InNetwork } from '../share';
+import { tableWith } from '../tables';
+import { defaultPrefix, familyOfAddress, nftNames } from '../uplink-plan';
+
+/** It is named like the veth of an endpoint, so that the agents of earlier releases remove it. */
+export const mappedPortsLink = 'v000000000000';
+const purpose = 'mapped ports';
+const table = 'inet skein-mapped';
+const routeTable = 81;
+const [from, to] = [`iifname "${mappedPortsLink}"`, `oifname "${mappedPortsLink}"`];
+export const isMapped = `ct mark ${markText(mappedMark)}`;
+
+/** A new namespace copies the host's settings, which may be stricter. */
+const settings = {
+  'all/arp_ignore': '0',
+  'all/arp_filter': '0',
+  [`${mappedPortsLink}/arp_ignore`]: '1',
+  [`${mappedPortsLink}/arp_filter`]: '0',
+  [`${mappedPortsLink}/rp_filter`]: '0',
+};
+
+export function mappedPortObjects(
+  part: InNetwork,
+  bridgeName: string,
+  mapped: readonly MappedAddress[],
+): KernelObject[] {
+  const { netns, network } = part;
+  const bridges = [...new Map(mapped.map(({ bridge }) => [bridge.address, bridge])).values()];
+  if (bridges[0] === undefined) return [];
+  // With another MTU, this port would change that of the bridge.
+  const { mtu } = bridges[0];
+  const own = { netns, purpose };
+  const onLink = { ...own, device: mappedPortsLink };
+  const mac = gatewayMac(network.id);
+  const peer = { netns: hostNetns, name: `skgw${network.vni}`, mac: `fe${mac.slice(2)}` };
+  const hostEnd = {
+    sandbox: hostNetns,
+    mac: peer.mac,
+    bridge: bridgeName,
+    addresses: [],
+    routes: [],
+  };
+  return [
+    { kind: 'link', ...own, type: 'veth', name: mappedPortsLink, isUp: true, mac, mtu, peer },
+    { kind: 'interface', ...onLink, ...hostEnd, mtu, isUp: true },
+    ...Object.entries(settings).map(([name, value]): KernelObject => ({
+      kind: 'sysctl',
+      ...(name.startsWith('all') ? own : onLink),
+      name: `net/ipv4/conf/${name}`,
+      value,
+    })),
+    ...firewall(part, bridges),
+    ...bridges.flatMap(({ address, mac: hostMac }): KernelObject[] => {
+      const family = familyOfAddress(address);
+      const prefix = defaultPrefix[family];
+      return [
+        {
+          kind: 'rule',
+          ...own,
+          family,
+          priority: routeTable,
+          mark: mappedMark,
+          isExact: true,
+          routeTable,
+        },
+        { kind: 'route', ...onLink, prefix, gateway: address, routeTable },
+        { kind: 'neighbor', ...onLink, address, mac: hostMac },
+        {
+          kind: 'set',
+          ...own,
+          table,
+          name: `sk-${family}`,
+          type: `${nftNames[family].type} : ${nftNames[family].type}`,
+        },
+      ];
+    }),
+    ...mapped.flatMap(({ address, bridged }): KernelObject[] => {
+      const family = familyOfAddress(bridged);
+      return [
+        { kind: 'address', ...onLink, address: `${bridged}/${family === 'ipv4' ? 32 : 128}` },
+        { kind: 'element', ...own, table, set: `sk-${family}`, key: bridged, value: address },
+        { kind: 'translation', ...own, address: bridged, serving: [address], draining: [] },
+      ];
+    }),
+  ];
+}
+
+function firewall(
+  { netns, network }: InNetwork,
+  bridges: readonly MappedAddress['bridge'][],
+): KernelObject[] {
+  const rules = bridges.map(({ address, mtu }) => {
+    const family = familyOfAddress(address);
+    const ip = nftNames[family].header;
+    const clamp = clampSegments({ mtu: Math.min(mtu, network.pathMtu ?? network.mtu) }, family);
+    return {
+      translate: `${from} ct mark set ${markText(mappedMark)} dnat ${ip} to ${ip} daddr map @sk-${family}`,
+      clamp: `${isMapped} meta nfproto ${family} ${clamp}`,
+      // On a bridge, the host's own programs come from the container's gateway.
+      masquerade: `${isMapped} ${ip} saddr ${address} masquerade`,
+    };
+  });
+  const markReplies = [`${isMapped} ct direction reply meta mark set ct mark`];
+  const forward = [
+    `${from} ct status & dnat == 0 drop`,
+    `${to} ct direction original drop`,
+    ...rules.map(({ clamp }) => clamp),
+  ];
+  return tableWith(
+    { netns, purpose, table, protects: 'uplink' },
+    {
+      'sk-translating': [
+        'nat',
+        'prerouting',
+        priorities.mappedPorts,
+        rules.map(({ translate }) => translate),
+      ],
+      prerouting: ['filter', 'prerouting', priorities.returnPath, markReplies],
+      output: ['route', 'output', priorities.returnPath, markReplies],
+      input: ['filter', 'input', priorities.filter, [`${from} meta l4proto != 58 drop`]],
+      forward: ['filter', 'forward', priorities.filter, forward],
+      postrouting: [
+        'nat',
+        'postrouting',
+        priorities.sourceNat,
+        rules.map(({ masquerade }) => masquerade),
+      ],
+    },
+  );
+}
