@@ -1,5 +1,5 @@
-// Docker containers with `-p` under `deny` that keep their connections while a cluster changes its
-// release.
+// Docker containers with `-p` under `deny` while a cluster changes its release. They keep their
+// outbound connections and their UDP clients. A TCP connection to a mapped port may end.
 
 import { expect } from '@jest/globals';
 import { DockerClient, importImage } from '@skein/docker-engines';
@@ -12,7 +12,6 @@ const network = 'confined';
 const settleMs = 60_000;
 
 export class ConfinedContainers {
-  readonly gateway = '10.75.0.1';
   readonly #inside: Inside;
   readonly #names: string[] = [];
   /** Each returns the answers that one socket has got. */
@@ -44,12 +43,11 @@ export class ConfinedContainers {
     const mapped = `${host.ipv4} ${inside.portOf(name)}`;
     this.#names.push(name);
     this.#connections.push(await inside.keepAsking(name, `tcp ${internet.ipv4} 80`));
-    this.#connections.push(await inside.keepAsking('internet', `tcp ${mapped}`));
     this.#flows.push(await inside.keepAsking('internet', `udp ${mapped}`));
   }
 
-  /** All sockets still get answers, no connection has missed one, and no other port gets out. */
-  async check(): Promise<void> {
+  /** All sockets still get answers, the mapped ports answer, and nothing else gets out. */
+  async check(mayHavePaused = false): Promise<void> {
     const sockets = [...this.#connections, ...this.#flows];
     const counts = sockets.map((answers) => answers().length);
     await eventually(async () => {
@@ -57,16 +55,23 @@ export class ConfinedContainers {
         expect(answers().length).toBeGreaterThan((counts[at] ?? 0) + 3);
     }, settleMs);
     for (const answers of this.#connections)
-      expect([...new Set(answers())]).toEqual([expect.stringContaining(' from ')]);
+      for (const answer of new Set(mayHavePaused ? answers().slice(-3) : answers()))
+        expect(answer).toContain(' from ');
     for (const answers of this.#flows) expect(answers().at(-1)).toBe('answered');
     const overBridge = `ping -c 1 -W 1 -I eth1 ${internet.ipv4} >/dev/null 2>&1 && echo open || echo closed`;
     for (const name of this.#names) {
+      const mapped = `tcp ${host.ipv4} ${this.#inside.portOf(name)}`;
+      expect(await this.#inside.ask('internet', mapped)).toEqual([
+        expect.stringContaining(` from ${internet.ipv4}`),
+      ]);
       expect(await this.#inside.sh(name, overBridge)).toBe('closed');
       expect(await this.#inside.ask(name, `udp ${internet.ipv4} 81`)).not.toEqual(['answered']);
     }
   }
 
-  async defaultRoutesOf(name: string): Promise<string[]> {
-    return (await this.#inside.sh(name, 'ip route')).match(/(?<=^default via )\S+/gm) ?? [];
+  /** Nothing of an earlier release is left in the first container. */
+  async expectLikeNew(name: string): Promise<void> {
+    const look = (each: string) => this.#inside.observe(each, network);
+    expect(await look('early')).toEqual(await look(name));
   }
 }

@@ -63,7 +63,7 @@ class RollingCluster {
 
   async #replaceAgents(build: string, whileMixed?: () => Promise<void>): Promise<void> {
     for (const hosts of [['h1'], ['h2', 'h3']]) {
-      await this.runbook.agents(build, hosts);
+      await this.runbook.agents(build, hosts, build === this.old);
       await whileMixed?.();
     }
   }

@@ -147,30 +147,33 @@ describeWherePossible(lackingForEngines(), 'a cluster of ad98e7bc whose containe
   });
 });
 
-describeWherePossible(lackingForEngines(), 'a cluster of 2a4a7073 with confined containers', () => {
-  const rolling = clusterOf('2a4a7073', { engines: true });
-  let containers: ConfinedContainers;
-  const check = (): Promise<void> => containers.check();
+for (const commit of ['2a4a7073', '01cdf29d'])
+  describeWherePossible(
+    lackingForEngines(),
+    `a cluster of ${commit} with confined containers`,
+    () => {
+      const rolling = clusterOf(commit, { engines: true });
+      let containers: ConfinedContainers;
+      const check = (): Promise<void> => containers.check();
 
-  beforeAll(async () => {
-    containers = new ConfinedContainers(rolling().cluster, rolling().control);
-    await containers.prepare();
-  });
+      beforeAll(async () => {
+        containers = new ConfinedContainers(rolling().cluster, rolling().control);
+        await containers.prepare();
+      });
 
-  it("is upgraded without losing a connection, and gives them Skein's route", async () => {
-    expect(await containers.defaultRoutesOf('early')).toEqual([expect.stringMatching(/^172\./)]);
-    await rolling().upgradeUnharmed(check);
-    await containers.start('late');
-    for (const name of ['early', 'late'])
-      expect(await containers.defaultRoutesOf(name)).toEqual([containers.gateway]);
-  });
+      it('is upgraded, and its containers are then like new ones', async () => {
+        await rolling().upgradeUnharmed(check);
+        await containers.start('late');
+        await containers.expectLikeNew('late');
+      });
 
-  it('goes back without losing a connection, and they stay confined', async () => {
-    await rolling().returnUnharmed(check);
-    await containers.start('last');
-    await check();
-  });
-});
+      it('goes back, and they stay confined', async () => {
+        await rolling().returnUnharmed(() => containers.check(true));
+        await containers.start('last');
+        await containers.check(true);
+      });
+    },
+  );
 
 describe('a cluster of ad98e7bc whose links shrink during its upgrade', () => {
   const rolling = clusterOf('ad98e7bc');

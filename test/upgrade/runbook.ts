@@ -1,11 +1,12 @@
 // The steps of docs/runbooks/upgrade.md on a local cluster.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostView } from '@skein/contracts';
 import {
   agentNetnsPrefix,
   type ControlClient,
+  identityDir,
   type LocalLayout,
   writeNatsFiles,
 } from '@skein/local-cluster';
@@ -74,10 +75,15 @@ export class Runbook {
     for (const name of ['ipam', 'registry', 'gateway'] as const) await this.service(name, build);
   }
 
-  async agents(build: string, hosts: readonly string[] = hostIds): Promise<void> {
+  async agents(
+    build: string,
+    hosts: readonly string[] = hostIds,
+    isEarlier = false,
+  ): Promise<void> {
     this.cluster.installation.use('host-agent', build);
     const hasResolver = existsSync(join(build, 'dist', 'resolver.js'));
     for (const host of hosts) {
+      if (isEarlier) writeFileSync(join(identityDir(this.cluster.dataDir, host), 'going-back'), '');
       await this.control.call('stop', { process: `agent-${host}` });
       const socket = resolverSocket(undefined, agentNetnsPrefix(host));
       if (!hasResolver) await this.control.call('run', { world: true, argv: ['rm', '-f', socket] });
