@@ -108,7 +108,7 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
   });
 
   it.each(['plain', 'shop'])('has no way out of %s when its tunnel has ended', async (network) => {
-    await inside.start('tunnel', network);
+    await inside.start('tunnel', network, '--sysctl=net.ipv6.conf.default.disable_ipv6=0');
     const defaults = 'ip route show default; ip -6 route show default';
     await inside.sh(
       'tunnel',
@@ -274,6 +274,12 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
     await inside.start('own', 'shop');
     await expectLikeBridge('own');
     expect(await inside.ask('own', ...toInternet)).toEqual(['refused', 'refused']);
+    // Without outbound traffic, it keeps Docker's interface.
+    await docker.stack.skein('network update shop --no-outbound');
+    expect(await inside.sh('own', 'ip route')).toContain('default via 172.29.0.1');
+    expect(await inside.ask('own', ...toInternet)).toEqual(['refused', 'refused']);
+    await docker.stack.skein('network update shop --outbound');
+    await expectLikeBridge('own');
     await inside.start('narrow', 'inward');
     const cutOff = '-p of narrow on h2 does not answer IPv6 clients';
     await eventually(async () => expect(await warnings()).toContain(cutOff));

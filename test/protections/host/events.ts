@@ -18,6 +18,7 @@ export const stateFiles = [
   'docker-door.json',
   'docker-networks.json',
   'tunnel-keys.json',
+  'docker-bridge.json',
   'tunnel-plan.json',
   'encrypted-networks.json',
   ...identityFiles,

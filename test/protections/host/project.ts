@@ -10,10 +10,14 @@ import { eventually } from '@skein/waiting';
 import { composePrograms, documented } from '../../docker/compose-projects';
 import { nameServer } from '../../docker/lookup/lookup-programs';
 
-const services = { h1: ['front', 'job', 'stranger'], h2: ['db', 'sealed', 'exposed'] } as const;
+const services = {
+  h1: ['front', 'job', 'stranger'],
+  h2: ['db', 'sealed', 'exposed', 'bridged'],
+} as const;
 const ownSettings: Readonly<Record<string, object>> = {
   sealed: { networks: ['vault'] },
   exposed: { networks: ['edge'], ports: ['8081:80'], dns: nameServer },
+  bridged: { networks: ['inward'] },
 };
 
 export class Project {
@@ -48,6 +52,7 @@ export class Project {
     const networks = {
       default: documented,
       vault: { ...documented, ...this.vault },
+      inward: { ...documented, driver_opts: { outbound: 'false' } },
       edge: { ...documented, driver_opts: { outbound: 'true' } },
     };
     const file = join(this.docker.stack.cluster.record.dataDir, 'shop.yml');

@@ -79,7 +79,11 @@ export const protections: Readonly<Record<string, Protection>> = {
       await project.skein('policy allow shop-edge --from any --to domain=allowed.test');
       await project.skein('network update shop-edge --policy deny');
     },
-    isOpen: (project) => pingsAny(project, hostAddresses.h3, `-I eth1 ${hostAddresses.h3}`),
+    isOpen: (project) => pingsAny(project, hostAddresses.h3),
+  },
+  "the way out through Docker's bridge": {
+    close: (project) => project.skein('network update shop-inward --policy deny'),
+    isOpen: (project) => project.succeeds('h2', 'bridged', `ping -c 1 ${hostAddresses.h3}`),
   },
   'a deleted rule by domain name': {
     open: (project) =>

@@ -13,7 +13,7 @@ export const bridgeGuardPurpose = 'confinement';
 
 /** It has the names of ports, which Docker chooses at random. */
 export interface BridgeGuard {
-  readonly device?: string;
+  readonly device?: string | undefined;
   readonly mapped?: readonly MappedAddress[];
   readonly closed: readonly string[];
   /**
@@ -93,5 +93,13 @@ export function bridgeGuardIn(found: readonly KernelObject[]): BridgeGuard {
       object.kind === 'element' && object.set.startsWith(set) ? object.key : [],
     );
   const earlier = portsIn('sk-earlier');
-  return { closed: portsIn('sk-closed'), earlier: earlier.length > 0 ? earlier : undefined };
+  const rules = found.flatMap((object) =>
+    object.kind === 'chain' && object.table.endsWith('confined') ? object.rules : [],
+  );
+  const device = /^iifname != "(.+)" accept$/m.exec(rules.join('\n'))?.[1];
+  return {
+    device,
+    closed: portsIn('sk-closed'),
+    earlier: earlier.length > 0 ? earlier : undefined,
+  };
 }

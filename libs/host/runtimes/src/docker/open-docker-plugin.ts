@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { HostEndpoints } from '@skein/agent';
 import type { Logger } from '@skein/messaging';
 import { atMost } from '@skein/basics';
+import { dockerBridge } from '@skein/dataplane';
 import { systemTime } from '@skein/machine';
 import { hostRoutes } from '@skein/netlink';
 import type { NameFeed } from '@skein/resolver';
@@ -35,7 +36,7 @@ export async function openDockerPlugin(
   const ports = systemPorts({ pluginSocket: agentSocket, dockerSocket, stateDir }, logger);
   // An engine that boots starts its containers before it answers any question.
   const note = ports.noteFile('docker-bridge');
-  const { device: noted } = (note.read() ?? {}) as { device?: unknown };
+  let { device: noted = dockerBridge } = (note.read() ?? {}) as { device?: unknown };
   if (typeof noted === 'string') bridge.setDevice(noted);
   const plugin = new DockerPlugin({
     hostId,
@@ -48,7 +49,11 @@ export async function openDockerPlugin(
       return names.serveSandboxes(sandboxes);
     },
     beforeBridge: (sandbox) => bridge.expect(sandbox),
-    onBridgeDevice: (device) => bridge.setDevice(device) && note.write({ device }),
+    onBridgeDevice: (device) => {
+      bridge.setDevice(device);
+      if (device !== noted) note.write({ device });
+      noted = device;
+    },
     hostRoutes,
     onStop: () => proxy.stop(),
   });

@@ -168,6 +168,14 @@ it.each([
   expect([isOpen(8), isOpen(stranger)]).toEqual([false, true]);
 });
 
+it("takes the name of an operator's bridge from the kernel until Docker has told it", () => {
+  kernel = { ...kernel, device: 'br-0123456789ab' };
+  startAgent('web');
+  expect(kernel.device).toBe('br-0123456789ab');
+  bridge.setDevice('other');
+  expect([kernel.device, isOpen(8)]).toEqual(['other', false]);
+});
+
 it("forgets a saved ruleset's ports of an earlier boot", () => {
   kernel = { closed: ['veth99'], earlier: ['lo', 'veth98'] };
   startAgent();

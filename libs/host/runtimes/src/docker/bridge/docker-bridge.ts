@@ -87,9 +87,9 @@ export class DockerBridge implements BridgeGuardSource, Listener {
     };
   }
 
-  /** Takes the name of the bridge's device. Returns whether it has changed. */
-  setDevice(device: string): boolean {
-    if (device === this.#device) return false;
+  /** Takes the name of the bridge's device. */
+  setDevice(device: string): void {
+    if (device === this.#device) return;
     this.#device = device;
     this.#unwatchBridge();
     for (const container of this.#containers.values()) {
@@ -98,10 +98,10 @@ export class DockerBridge implements BridgeGuardSource, Listener {
     }
     this.#decide();
     this.#look();
-    return true;
   }
 
-  adopt({ closed, earlier }: BridgeGuard): void {
+  adopt({ device = dockerBridge, closed, earlier }: BridgeGuard): void {
+    if (this.#device === dockerBridge) this.#device = device;
     const indexesOf = (keys: readonly string[]): number[] =>
       (keys.length === 0 ? [] : this.#readPorts())
         .filter(({ name, index }) => keys.includes(name) || keys.includes(String(index)))
