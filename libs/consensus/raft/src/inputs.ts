@@ -6,9 +6,14 @@ import type { Configuration, NodeId, ProposalId, ReadContext, SnapshotHeader } f
 export type RaftInput =
   /**
    * The driver's clock moved by one tick. `nowMs` is its monotonic clock, needed for lease reads
-   * only.
+   * only. With `isPassive`, the member starts no election, but still votes.
    */
-  | { readonly kind: 'tick'; readonly nowMs?: number; readonly patience?: number }
+  | {
+      readonly kind: 'tick';
+      readonly nowMs?: number;
+      readonly patience?: number;
+      readonly isPassive?: boolean;
+    }
   /** A peer's message, decoded. Messages may be lost, repeated, reordered and late. `nowMs` is as for a tick. */
   | { readonly kind: 'receive'; readonly message: RaftMessage; readonly nowMs?: number }
   /** Commands to append, in order. Each gets one ProposalOutcome in the same step. */

@@ -75,7 +75,7 @@ export function createRaft(config: RaftConfig, restored: RestoredState): Raft {
 function dispatch(node: RaftNode, input: RaftInput): void {
   switch (input.kind) {
     case 'tick':
-      return tick(node, input.nowMs, input.patience);
+      return tick(node, input);
     case 'receive':
       node.readClock(input.nowMs);
       receive(node, input.message);
@@ -124,7 +124,10 @@ function dispatchSnapshot(node: RaftNode, input: SnapshotInput): void {
 }
 
 /** `patience` multiplies the time after which a follower gives up on a silent leader, and a leader on its quorum. */
-function tick(node: RaftNode, nowMs: number | undefined, patience = 1): void {
+function tick(
+  node: RaftNode,
+  { nowMs, patience = 1, isPassive }: Extract<RaftInput, { kind: 'tick' }>,
+): void {
   node.tick(nowMs);
   const isHeartbeatDue = node.heartbeatElapsed >= node.config.heartbeatTicks;
   if (isHeartbeatDue) node.heartbeatElapsed = 0;
@@ -138,7 +141,7 @@ function tick(node: RaftNode, nowMs: number | undefined, patience = 1): void {
   const timeout =
     node.successionTimeout ?? node.electionTimeout * (node.leader === null ? 1 : patience);
   if (node.electionElapsed >= timeout && !node.isLeaderAlive) {
-    if (node.canCampaign && node.config.priority > 0) startPreVote(node);
+    if (node.canCampaign && node.config.priority > 0 && !isPassive) startPreVote(node);
     else node.becomeFollower(node.term, null);
     return;
   }

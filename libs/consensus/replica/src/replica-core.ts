@@ -110,7 +110,7 @@ export class ReplicaCore {
     return this.leaderTasks.isLeading;
   }
 
-  /** This replica was removed from the cluster and sends nothing. */
+  /** This replica believes that it was removed. It starts no election. */
   get isRemoved(): boolean {
     return this.parts.contacts.isRemoved;
   }
@@ -279,7 +279,9 @@ export class ReplicaCore {
     const { factor, electionFactor: patience } = this.parts.patience;
     if (outstandingWriteMs > this.settings.diskStallMs * factor)
       this.input({ kind: 'diskStalled' });
-    if (!this.parts.contacts.isRemoved) this.input({ kind: 'tick', nowMs, patience });
+    // A replica that catches up can wrongly believe that it was removed. Without ticks it would
+    // take its last leader for alive, and refuse its vote for ever.
+    this.input({ kind: 'tick', nowMs, patience, isPassive: this.isRemoved });
     this.loop.guard(() => this.everyTick(nowMs));
   }
 

@@ -77,6 +77,36 @@ describe('a lease that is renewed while a checkpoint of its remaining time is pe
   });
 });
 
+describe('a new voter that has caught up only to a configuration without it', () => {
+  it('believes that it was removed, and still helps to elect the next leader', () => {
+    const cluster = new TestCluster(['r1', 'r2', 'r3']);
+    const leader = cluster.leader();
+    const others = cluster.followers().map(({ id }) => id);
+    const setVoters = (...voters: string[]): void => {
+      const change = { kind: 'set', voters, learners: [] } as const;
+      leader.core.input({ kind: 'proposeConfiguration', id: -2, change });
+      cluster.pass(1_000);
+    };
+    setVoters(leader.id, ...others.slice(1));
+    setVoters(leader.id, ...others);
+    // The new voter's log ends before the entry that names it, since these need several messages.
+    for (let key = 0; key < 8; key += 1) {
+      leader.put(`k${key}`, 'x'.repeat(400_000));
+      cluster.settle();
+    }
+    const late = cluster.add('r4');
+    const receive = late.core.receive.bind(late.core);
+    late.core.receive = (message) => {
+      if (message.from !== leader.id || !late.core.isRemoved) receive(message);
+    };
+    setVoters(leader.id, ...others, 'r4');
+    expect(late.core.isRemoved).toBe(true);
+    cluster.reachable = new Set([...others, 'r4']);
+    expect(others).toContain(cluster.leader().id);
+    expect(late.core.isRemoved).toBe(false);
+  });
+});
+
 describe('a removed replica that an operator makes the only voter', () => {
   it('becomes the leader and can add a new member', () => {
     const cluster = new TestCluster(['r1', 'r2', 'r3']);
