@@ -8,6 +8,7 @@ import { calmNetwork, type SimulatedNetwork } from '../network';
 import type { Place } from '../place';
 import type { Random } from '../random';
 import type { Host } from './host';
+import type { KernelConditions } from './kernel';
 import { changeByHand } from './manual-changes';
 import { natsName, type SimulatedNats } from './simulated-nats';
 import type { Operator } from './operator';
@@ -27,7 +28,7 @@ export interface SystemFaultWorld {
   readonly registries: readonly Service[];
   readonly ipams: readonly Service[];
   readonly hosts: readonly Host[];
-  readonly kernelConditions: { refusal: number };
+  readonly kernelConditions: Pick<KernelConditions, 'refusal' | 'exception'>;
   readonly trace: (line: string) => void;
   /** The kernel was changed by something other than its agent. */
   readonly harmed: (host: Host) => void;
@@ -263,8 +264,9 @@ export class SystemFaults extends Faults<SystemFaultKind> {
 
   private refuse(durationMs: number): void {
     const { kernelConditions, random } = this.world;
-    kernelConditions.refusal = random.pick([0.05, 0.2]);
-    this.afterwards(durationMs, () => (kernelConditions.refusal = 0));
+    const how = random.pick(['refusal', 'exception'] as const);
+    kernelConditions[how] = random.pick([0.05, 0.2]);
+    this.afterwards(durationMs, () => (kernelConditions[how] = 0));
   }
 
   /** Ends all faults and starts everything that is down. */
@@ -278,7 +280,7 @@ export class SystemFaults extends Faults<SystemFaultKind> {
     gossip.mendAll();
     nats.network.conditions = calmNetwork;
     gossip.conditions = calmNetwork;
-    kernelConditions.refusal = 0;
+    kernelConditions.refusal = kernelConditions.exception = 0;
     for (const manager of managers) {
       manager.disk.recover();
       if (!manager.isUp) manager.start();

@@ -7,6 +7,7 @@ import {
   Mailbox,
   type AgentPorts,
   type LedgerEntry,
+  type Listener,
   type Names,
   type ProgramReply,
   type ProgramRequest,
@@ -199,7 +200,7 @@ export class Host implements KernelPlace {
       bootId: this.bootId,
       settings: this.settings,
       tunnelPort: 51_830,
-      kernel: this.kernel.portFor(time),
+      kernel: this.unreliable(this.kernel.portFor(time), ['namespaces', 'read', 'peers', 'apply']),
       underlay: { tunnelMtu: 1_440 },
       files: { tunnel: this.disk, state: this.stateDisk.open(time), endpoints },
       hasSandbox: (path) => this.kernel.sandboxes.has(path),
@@ -216,8 +217,16 @@ export class Host implements KernelPlace {
     return {
       reconcileMs,
       waitsForManager: false,
-      watch: this.kernel.watch(),
-      names: noNames,
+      watch: this.unreliable(this.kernel.watch(), ['changed', 'release']),
+      names: this.unreliable(noNames, [
+        'withdraw',
+        'prepare',
+        'announce',
+        'withdrawEndpoints',
+        'announceEndpoints',
+        'changeServices',
+        'release',
+      ]),
       peers: { send },
       sealing: { seal: (text) => text, open: (text) => text },
       random: () => 0.5,
@@ -230,6 +239,7 @@ export class Host implements KernelPlace {
       }),
       heartbeat: () => ({ features, opinions: this.opinions() }),
       listeners: [
+        this.unreliable<Listener>({}, ['taken', 'share', 'programmed']),
         {
           connect: (addresses = []) => this.join(addresses),
           event: (event) => {
@@ -239,6 +249,21 @@ export class Host implements KernelPlace {
         },
       ],
     };
+  }
+
+  /** Returns the port with these methods throwing now and then. */
+  private unreliable<Port extends object>(port: Port, methods: readonly (keyof Port)[]): Port {
+    const { kernelConditions, random } = this.world;
+    const throwing = methods.map((name) => [
+      name,
+      (...args: unknown[]): unknown => {
+        const { exception = 0 } = kernelConditions;
+        if (exception > 0 && random.next() < exception)
+          throw new Error(`${String(name)} has failed`);
+        return (port[name] as ((...all: unknown[]) => unknown) | undefined)?.(...args);
+      },
+    ]);
+    return { ...port, ...Object.fromEntries(throwing) };
   }
 
   killAgent(): void {

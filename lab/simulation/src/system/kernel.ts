@@ -40,6 +40,8 @@ export interface KernelConditions {
   readonly changeMs: number;
   /** Probability that a valid change fails. */
   refusal: number;
+  /** Probability that a port throws while the agent programs its host. */
+  exception?: number;
 }
 
 type Refusal = Omit<KernelFault, 'at'>;

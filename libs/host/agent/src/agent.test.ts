@@ -1,7 +1,7 @@
 // The regular check for drift while shares are pushed. Uses a reconciler that only counts calls, and a clock that the
 // test advances.
 
-import { beforeEach, describe, expect, it } from '@jest/globals';
+import { beforeEach, describe, expect, it, jest } from '@jest/globals';
 import type { Share } from '@skein/contracts';
 import { digestOf } from '@skein/share';
 import type { Time } from '@skein/basics';
@@ -99,6 +99,35 @@ beforeEach(() => {
   start();
   agent.pushes.open();
 });
+
+it.each(['follow', 'advance', 'program', 'refresh', 'programmed'] as const)(
+  'confirms nothing after an exception in `%s`, until it has programmed the whole share',
+  async (step) => {
+    const { saved, current, mailbox } = agent.state;
+    const { reconciler, heartbeats, status } = agent;
+    const part = {
+      follow: saved,
+      advance: current,
+      program: reconciler,
+      refresh: reconciler.guard,
+      programmed: heartbeats,
+    }[step];
+    await Promise.all([push(), pass(1)]);
+    const failing = jest.spyOn(part as unknown as Record<string, () => void>, step).mockImplementation(() => {
+      throw new Error('no memory');
+    });
+    const answers = Promise.allSettled([push({ ...share, peers: [] }), mailbox.program(true)]);
+    await pass(2_500);
+    expect(await answers).toMatchObject(Array(2).fill({ reason: { code: 'unavailable' } }));
+    const faults = [{ code: 'program_failed', message: expect.stringContaining('no memory') }];
+    expect(status.heartbeat).toMatchObject({ programmed: 1, faults });
+    failing.mockRestore();
+    reconciler.programChanges = async () => true;
+    const before = programmed;
+    await pass(1_000);
+    expect([programmed - before, status.head.programmed, status.faults]).toEqual([1, 2, []]);
+  },
+);
 
 describe('a restarted agent', () => {
   beforeEach(start);

@@ -21,6 +21,7 @@ export interface ProgramEvent {
   /** A setting of the host has changed, which can concern any part of the share. */
   readonly isWhole?: boolean;
   readonly resolve?: (result: { readonly bridgeGuardFault: string | undefined }) => void;
+  readonly reject?: (thrown: unknown) => void;
 }
 
 export type AgentEvent =
@@ -67,9 +68,11 @@ export class Mailbox {
     this.#deliver();
   }
 
-  /** Resolves when the kernel has all that has changed so far. Never rejects. */
+  /** Resolves when the kernel has all that has changed so far. Rejects if that has failed. */
   program(isWhole = false): Promise<{ readonly bridgeGuardFault: string | undefined }> {
-    return new Promise((resolve) => this.post({ kind: 'program', isWhole, resolve }));
+    return new Promise((resolve, reject) =>
+      this.post({ kind: 'program', isWhole, resolve, reject }),
+    );
   }
 
   #deliver(): void {

@@ -1,7 +1,7 @@
 // Brings the kernel to the share, in rounds. A round takes all pushes and changes that wait, and
 // `#run` has its seven steps. Repairs of drift happen between the rounds.
 
-import type { Share } from '@skein/contracts';
+import { SkeinError, type Share } from '@skein/contracts';
 import type { HostEndpoints } from './containers/host-endpoints';
 import type { HostState } from './host-state';
 import type { DriftCheck } from './kernel/drift-check';
@@ -26,12 +26,17 @@ export interface StepsOptions extends HostState {
   readonly endpoints: HostEndpoints;
 }
 
+const repeatMs = 1_000;
+
 export class AgentSteps {
   #waiting: (PushEvent | ProgramEvent)[] = [];
   #look: Look | undefined;
   #isCheckDue = false;
   #isBusy = false;
   #isStopped = false;
+  /** A push has been taken, and no round has succeeded since. */
+  #isPushed = false;
+  #cancelRepeat: (() => void) | undefined;
 
   constructor(private readonly parts: StepsOptions) {}
 
@@ -52,6 +57,7 @@ export class AgentSteps {
 
   stop(): void {
     this.#isStopped = true;
+    this.#cancelRepeat?.();
   }
 
   async #work(): Promise<void> {
@@ -78,11 +84,12 @@ export class AgentSteps {
     const pushes = events.filter((event) => event.kind === 'push');
     const others = events.filter((event) => event.kind === 'program');
     const startMs = time.monotonicMs();
+    const { programmed } = status;
     try {
       const taken = pushes.filter(({ push }) => this.#take(push));
       const isAsked = others.length > 0 && committed.isKnown && !this.#isStopped;
       const isWhole = others.some((event) => event.isWhole);
-      if (isAsked || taken.length > 0) await this.#run(taken.length > 0, isWhole);
+      if (isAsked || taken.length > 0) await this.#run(isWhole);
       if (taken.some(({ push }) => push.kind === 'snapshot')) {
         const { revision, share } = committed;
         const tookMs = Math.round(time.monotonicMs() - startMs);
@@ -92,12 +99,31 @@ export class AgentSteps {
       const faults = pushes.length === 0 ? [] : status.faults.map((fault) => ({ ...fault }));
       for (const event of pushes)
         event.resolve(status.reply({ snapshotWanted: !taken.includes(event), faults }));
+      for (const { resolve } of others)
+        resolve?.({ bridgeGuardFault: reconciler.bridgeGuardFault });
     } catch (thrown) {
-      if (pushes.length === 0)
-        logger.error({ fault: String(thrown) }, 'failed to program the share');
-      for (const { reject } of pushes) reject(thrown);
+      status.programmed = programmed;
+      const refusal = this.#fail(thrown);
+      for (const { reject } of events) reject?.(refusal);
     }
-    for (const { resolve } of others) resolve?.({ bridgeGuardFault: reconciler.bridgeGuardFault });
+  }
+
+  /**
+   * Invariant (P6, P10): the steps may have consumed changes that the kernel lacks. So nothing is
+   * confirmed until a round has programmed the whole share.
+   */
+  #fail(thrown: unknown): SkeinError {
+    const { status, mailbox, time, logger } = this.parts;
+    const failure = `The agent has failed to program the host: ${String(thrown)}`;
+    if (failure !== status.failure)
+      logger.error(
+        { fault: thrown instanceof Error ? thrown.stack : thrown },
+        'failed to program the share',
+      );
+    status.failure = failure;
+    this.#cancelRepeat?.();
+    this.#cancelRepeat = time.after(repeatMs, () => mailbox.post({ kind: 'program' }));
+    return new SkeinError('unavailable', failure);
   }
 
   #take(push: Push): boolean {
@@ -106,16 +132,18 @@ export class AgentSteps {
     const admits = (share: Share): boolean =>
       !losesRules(push, committed) && (pushes.isClosed || own.admits(share));
     const isTaken = committed.take(push, admits);
+    this.#isPushed ||= isTaken;
     if (isTaken) saved.pushed(push);
     return isTaken;
   }
 
-  async #run(isPushed: boolean, isWhole: boolean): Promise<void> {
+  async #run(isWhole: boolean): Promise<void> {
     const { hostId, committed, current, saved, waiters, ledger, services, time } = this.parts;
-    const { listeners, endpoints, tunnel, reconciler, heartbeats, exchange } = this.parts;
+    const { listeners, endpoints, tunnel, reconciler, heartbeats, exchange, status } = this.parts;
 
     // 1. Save the committed share.
-    const pushed = committed.changes();
+    const received = committed.changes();
+    const pushed = status.failure === undefined ? received : null;
     saved.follow(pushed);
 
     // 2. Add the newer uses of this host and of the others.
@@ -128,7 +156,7 @@ export class AgentSteps {
     if (endpoints.attaches.shareChanged()) await new Promise<void>((goOn) => time.soon(goOn));
 
     // 4. Give the share to the ledgers and the listeners.
-    if (ledger.follow(changes?.endpoints ?? null, isPushed))
+    if (ledger.follow(changes?.endpoints ?? null, this.#isPushed))
       for (const listener of listeners) listener.restored?.();
     services.follow(changes?.services ?? null);
     for (const listener of listeners) listener.share?.(changes);
@@ -152,11 +180,14 @@ export class AgentSteps {
 
     // 7. Tell the other hosts if no manager does. Only then does the round confirm its pushes.
     exchange.programmed();
+    status.failure = undefined;
+    this.#isPushed = false;
   }
 
   async #repair(look: Look): Promise<void> {
     const { reconciler, drift, status, mailbox } = this.parts;
     this.#look = undefined;
+    if (status.failure !== undefined) return drift.end();
     try {
       for (const repair of await reconciler.repair(look)) {
         status.noteRepair(repair);
@@ -165,7 +196,8 @@ export class AgentSteps {
       this.#noteProgrammed([]);
       drift.end();
     } catch (thrown) {
-      drift.end(thrown);
+      this.#fail(thrown);
+      drift.end();
     }
   }
 

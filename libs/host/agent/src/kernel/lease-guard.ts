@@ -35,13 +35,16 @@ export class LeaseGuard {
 
   granted(sentAt: Moment, leaseMs: number): Promise<void> {
     if (!this.#lease.granted(sentAt, leaseMs)) return Promise.resolve();
-    return this.refresh();
+    return this.refresh().catch(() => undefined);
   }
 
   /** Call after programming a share: opens the guards for its new ports. */
   refresh(): Promise<void> {
-    this.#writing = this.#writing.then(() => this.#renewAll());
-    return this.#writing;
+    const writing = this.#writing.then(() => this.#renewAll());
+    this.#writing = writing.catch((thrown: unknown) =>
+      this.#options.logger.warn({ fault: String(thrown) }, 'failed to renew the guard'),
+    );
+    return writing;
   }
 
   /** Call after guards were created again: these are closed. */

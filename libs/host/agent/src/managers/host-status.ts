@@ -26,6 +26,8 @@ export class HostStatus {
   programmed = { revision: 0, digest: '' };
   /** The number of changes since the start because the kernel had drifted, by kind. */
   repairs: Readonly<Record<string, number>> = {};
+  /** Set from an exception until a whole share has been programmed. */
+  failure: string | undefined;
   readonly #lastAttach: LastAttach;
 
   constructor(private readonly options: HostStatusOptions) {
@@ -36,6 +38,8 @@ export class HostStatus {
   get faults(): readonly AgentFault[] {
     const { faultSources, reconciler } = this.options;
     const ofHost = faultSources.flatMap((source) => source.faults?.() ?? []);
+    if (this.failure !== undefined)
+      ofHost.unshift({ code: 'program_failed', message: this.failure });
     return [...ofHost, ...this.#lastAttach.faults, ...reconciler.faults].slice(0, maxFaults);
   }
 

@@ -268,7 +268,11 @@ export class StatementExchange {
       own.objected(networkId, address, stamp);
     }
     revived.answered(host);
-    void mailbox.program().then(() => this.#greet(peer, 'reply'));
+    // Without a reply, the other host repeats its statement.
+    mailbox.program().then(
+      () => this.#greet(peer, 'reply'),
+      () => undefined,
+    );
   }
 
   #send({ networkId, address }: Peer, frame: Hello | Part): void {

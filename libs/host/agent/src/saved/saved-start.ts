@@ -60,7 +60,9 @@ export class SavedStart {
       committed.restore(state.share);
       saved.saveAll();
       link.goAlone();
-      this.#running = mailbox.program().then(() => mailbox.post({ kind: 'savedStarted' }));
+      // After a failure too, so that the runtimes' calls get its reason.
+      const started = (): void => mailbox.post({ kind: 'savedStarted' });
+      this.#running = mailbox.program().then(started, started);
     }
     await this.#running;
   }
