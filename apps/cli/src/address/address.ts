@@ -91,7 +91,11 @@ export async function explain(
   const found = await out.progress('asking all hosts on the path', api.get('/v1/explain', path));
   out.show(found, () => {
     const steps = found.steps.map((each, at) => stepText(each, at === found.firstWrong));
-    const unchecked = `${notCheckedText} To check them, add --connect and a TCP port.`;
+    // A connection can be tried only from a container.
+    const isFromOutside = found.steps.some(({ step }) => step === 'port');
+    const unchecked = isFromOutside
+      ? `${notCheckedText} \`skein doctor\` names the rules of a host that close a published port.`
+      : `${notCheckedText} To check them, add --connect and a TCP port.`;
     return `${steps.join('\n')}\n\n${unchecked}\n${verdictText(found)} at revision ${found.revision}`;
   });
   if (!found.ok) process.exitCode = found.isUnknown === true ? 5 : 4;

@@ -12,10 +12,14 @@ export interface ClusterLogin {
   readonly token: string;
   /** Certificates in PEM. Default: those that Node trusts. */
   readonly ca?: string | undefined;
+  /** The `--ttl` with which the token was created. */
+  readonly ttl?: string | undefined;
 }
 
 export interface Context extends ClusterLogin {
   readonly name: string;
+  /** Absent in contexts from before release 0.6.0. */
+  readonly role?: string | undefined;
 }
 
 export interface Contexts {
@@ -51,6 +55,12 @@ export function isLogin(value: unknown): value is ClusterLogin {
   const { urls, token, ca = '' } = (value ?? {}) as Record<string, unknown>;
   if (!Array.isArray(urls) || urls.length === 0) return false;
   return [...(urls as unknown[]), token, ca].every((each) => typeof each === 'string');
+}
+
+/** Returns the command that replaces the context by one with no more rights than it has. */
+export function contextRenewal({ name, role = 'viewer', ttl }: Context, manager: string): string {
+  const options = `--role ${role}${ttl === undefined ? '' : ` --ttl ${ttl}`}`;
+  return `ssh root@${manager} skein context export ${name} ${options} | skein context add ${name} --replace`;
 }
 
 export const contextName = (typed: string): string => plainValue(typed).toLowerCase();

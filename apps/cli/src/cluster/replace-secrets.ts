@@ -58,7 +58,7 @@ export async function replaceAllSecrets(steps: Steps, without: readonly string[]
       '',
       `All secrets are replaced. The new admin token is in ${managerFile}.`,
       'Older backups have the old keys, so take a new one: skein cluster backup FILE',
-      'Other machines need the new certificate: skein context export NAME',
+      'Other machines need the new certificate: skein context export NAME --role ROLE',
     ].join('\n'),
   );
 }

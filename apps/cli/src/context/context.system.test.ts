@@ -8,6 +8,7 @@ import { createCertificateAuthority, createServerCertificate } from '@skein/auth
 import { stdout } from '@skein/machine';
 import { findGateway } from '../client/address';
 import { Api } from '../client/api';
+import { contextRenewal, findContext, readContexts } from '../client/contexts';
 import { noClusterNote } from '../local/target-note';
 import { add, list, remove, use } from './context';
 
@@ -104,6 +105,13 @@ it('prefers a local cluster to the current context, and says so', async () => {
   expect(printed).toContain('but commands here use http://127.0.0.1:1');
   expect(found().token).toBe('local');
   expect(found({ SKEIN_CONTEXT: 'prod' }).token).toBe('secret-prod');
+});
+
+it('is renewed with its role and its time, and as a viewer if it has noted none', async () => {
+  await addText('ci', login('ci', { ttl: '90d' }));
+  const context = findContext(readContexts(process.env), 'ci');
+  expect(contextRenewal(context, 'h1')).toContain('export ci --role admin --ttl 90d |');
+  expect(contextRenewal({ ...context, role: undefined }, 'h1')).toContain('--role viewer');
 });
 
 it('replaces a context only on request', async () => {

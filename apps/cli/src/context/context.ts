@@ -37,7 +37,7 @@ export async function exportLogin(
   );
   const lifetime = ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') };
   const { token } = await api.post('/v1/tokens', { name, role, ...lifetime });
-  stdout.write(`${JSON.stringify({ urls: ofManagers ?? urls, token, ca }, null, 2)}\n`);
+  stdout.write(`${JSON.stringify({ urls: ofManagers ?? urls, token, ca, ttl }, null, 2)}\n`);
 }
 
 /** The first context becomes the current one. */
@@ -45,8 +45,9 @@ export async function add(typed: string, file: string | undefined, options: Opti
   const name = contextName(typed);
   if (!/^[a-z0-9][\w.-]{0,62}$/.test(name))
     throw invalidField('name', "expected up to 63 letters, digits, '.', '_' and '-'");
-  const context = { name, ...readLogin(file) };
-  const { role } = await new Api(addressOfContext(context)).get('/v1/tokens/self');
+  const login = { name, ...readLogin(file) };
+  const { role } = await new Api(addressOfContext(login)).get('/v1/tokens/self');
+  const context = { ...login, role };
   const { current, contexts } = readContexts(process.env);
   const others = contexts.filter((each) => each.name !== name);
   if (others.length < contexts.length && options.replace !== true)
@@ -75,7 +76,9 @@ function readLogin(file = '-'): ClusterLogin {
   if (!isLogin(login)) throw invalidField('file', expected);
   const [first, ...others] = login.urls;
   const urls = [checkedUrl(first), ...others.map(checkedUrl)] as const;
-  return { urls, token: login.token, ca: login.ca };
+  // It becomes a part of a command that `doctor` prints.
+  const ttl = login.ttl && String(login.ttl).replace(/[^\w.]/g, '');
+  return { urls, token: login.token, ca: login.ca, ttl };
 }
 
 /** Plain HTTP only to this machine, as through a tunnel. */

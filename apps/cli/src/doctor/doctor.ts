@@ -17,6 +17,7 @@ import { commandName, readText } from '@skein/machine';
 import { withAddresses } from '@skein/share';
 import { managerFile, type GatewayAddress } from '../client/address';
 import { Api } from '../client/api';
+import { contextRenewal, readContexts, type Context } from '../client/contexts';
 import type { Session } from '../framework/session';
 import { reopenedFindings } from './restore-checks';
 import { demandRootAndSystemd } from '../machine/machine-checks';
@@ -118,25 +119,22 @@ async function examineHost(api: Api, host: HostDescription): Promise<Finding[]> 
 /** Runs the checks on an administrator's machine, or on a host that was set up by hand. */
 async function examineFromOutside(api: Api): Promise<Finding[]> {
   const { address } = api;
-  const isContext = contextOf(address) !== undefined;
+  const context = contextOf(address);
   const [findings, managers] = await Promise.all([
     examineAll(api, usualPlaces),
-    isContext ? probeGateways(address) : [],
+    context ? probeGateways(address) : [],
   ]);
   // A cluster that answers knows its managers better than this machine does.
-  if (!isContext || managers.some(({ gateway }) => gateway === 'ready')) return findings;
+  if (!context || managers.some(({ gateway }) => gateway === 'ready')) return findings;
   return [
-    ...quorumFindings(managers, { renewal: (at) => contextRenewal(address, at) }),
+    ...quorumFindings(managers, { renewal: (at) => contextRenewal(context, at) }),
     ...findings,
   ];
 }
 
-const contextOf = ({ source }: GatewayAddress): string | undefined =>
-  /^context (.+)$/.exec(source)?.[1];
-
-function contextRenewal(address: GatewayAddress, manager: string): string {
-  const name = contextOf(address);
-  return `ssh root@${manager} skein context export ${name} | skein context add ${name} --replace`;
+function contextOf({ source }: GatewayAddress): Context | undefined {
+  const { contexts = [] } = source.startsWith('context ') ? readContexts(process.env) : {};
+  return contexts.find(({ name }) => source === `context ${name}`);
 }
 
 /** Runs all checks that need no description of this host. */
@@ -218,12 +216,12 @@ async function token(api: Api): Promise<Finding[]> {
   );
   if (refusal?.code !== 'unauthenticated') return [];
   const { address } = api;
-  const isContext = contextOf(address) !== undefined;
-  const hint = isContext
+  const context = contextOf(address);
+  const hint = context
     ? ''
     : `; ${String(refusal.facts['hint'] ?? "set SKEIN_TOKEN to a token from 'skein token create'")}`;
   const manager = hostOfUrl(address.url);
-  const remedy = isContext ? [run(contextRenewal(address, manager))] : undefined;
+  const remedy = context && [run(contextRenewal(context, manager))];
   const detail = `the gateway refuses it: ${refusal.message} (${refusal.code})${hint}`;
   return [{ ...finding('token', 'broken', detail), problem: 'token_refused', remedy }];
 }

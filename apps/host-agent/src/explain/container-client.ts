@@ -46,14 +46,14 @@ export class ContainerClient {
           ? ['', `nameserver ${resolverOf(subnets)}`]
           : [read('hosts'), read('resolv.conf')];
       const listed = addressesInHosts(hosts, name);
-      const { addresses, origin } =
+      const { addresses, ...how } =
         listed.length > 0
           ? { addresses: listed, origin: '/etc/hosts' }
           : await askServers(sandbox, resolvConf, name);
       const rank = (address: string): number =>
         (outgoingLinkOf(sandbox, address) === undefined ? 2 : 0) + Number(address.includes(':'));
       const sorted = addresses?.slice(0, maxAddresses).sort((a, b) => rank(a) - rank(b));
-      return { addresses: sorted, origin };
+      return { addresses: sorted, ...how };
     });
   }
 
@@ -114,7 +114,9 @@ async function askServers(sandbox: OpenNamespace, resolvConf: string, name: stri
     const asked = types.map((type) => forwarder.ask(queryFor(searched, type), 'datagram'));
     const answers = (await Promise.all(asked)).filter((answer) => answer !== null);
     const addresses = answers.flatMap(addressesIn);
-    if (addresses.length > 0) return { addresses, origin };
+    const isOnlyOfGlibc = !searchedNames(resolvConf, name, 'musl').includes(searched);
+    if (addresses.length > 0)
+      return { addresses, origin, ...(isOnlyOfGlibc && { searchedAs: searched }) };
     hasFailed ||= answers.every(isFailure);
   }
   return { addresses: hasFailed ? undefined : [], origin };

@@ -15,3 +15,9 @@ it.each([
 ])('with %j, looks up %s as %j', (resolvConf, name, names) => {
   expect(searchedNames(resolvConf, name)).toEqual(names);
 });
+
+it("knows that Alpine uses no search domain with Docker's settings", () => {
+  const resolvConf = 'search corp.example\noptions ndots:0';
+  expect(searchedNames(resolvConf, 'wiki')).toEqual(['wiki', 'wiki.corp.example']);
+  expect(searchedNames(resolvConf, 'wiki', 'musl')).toEqual(['wiki']);
+});

@@ -12,11 +12,16 @@ export function addressesInHosts(hosts: string, name: string): string[] {
 }
 
 /** Returns the names that are looked up for `name`, in their order. */
-export function searchedNames(resolvConf: string, name: string): string[] {
+export function searchedNames(
+  resolvConf: string,
+  name: string,
+  library: 'glibc' | 'musl' = 'glibc',
+): string[] {
   if (name.endsWith('.')) return [name.slice(0, -1)];
   const ndots = [...resolvConf.matchAll(/^\s*options\s.*\bndots:(\d+)/gm)].at(-1)?.[1] ?? '1';
   const searched = searchDomainsOf(resolvConf).map(
     (domain) => `${name}.${domain.replace(/\.$/, '')}`,
   );
-  return name.split('.').length > Number(ndots) ? [name, ...searched] : [...searched, name];
+  if (name.split('.').length <= Number(ndots)) return [...searched, name];
+  return library === 'musl' ? [name] : [name, ...searched];
 }

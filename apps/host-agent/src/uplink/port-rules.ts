@@ -41,7 +41,14 @@ export function portVerdicts(
       /^-A (\S+)(.*?) -[jg] (\S+)/.exec(text.replace(/ --comment ("(\\.|[^"\\])*"|\S+)/, '')) ?? [];
     if (name === '' || name === skipped) continue;
     if (!chains.has(name)) chains.set(name, []);
-    chains.get(name)?.push({ text, target, ...conditionsOf(conditions) });
+    const found = conditionsOf(conditions);
+    // An operator's rule that drops all but some clients concerns each port. One that bans some does not.
+    const isAllowList =
+      name === 'DOCKER-USER' &&
+      /^(DROP|REJECT)$/.test(target) &&
+      !/ (?<!! )(-s|--match-set|--src-range) /.test(conditions) &&
+      conditions !== '';
+    chains.get(name)?.push({ text, target, ...found, namesPort: found.namesPort || isAllowList });
   }
   return (port) => {
     let closing: Omit<PortVerdict, 'isAccepted'> | undefined;

@@ -113,9 +113,11 @@ it.each(['follow', 'advance', 'program', 'refresh', 'programmed'] as const)(
       programmed: heartbeats,
     }[step];
     await Promise.all([push(), pass(1)]);
-    const failing = jest.spyOn(part as unknown as Record<string, () => void>, step).mockImplementation(() => {
-      throw new Error('no memory');
-    });
+    const failing = jest
+      .spyOn(part as unknown as Record<string, () => void>, step)
+      .mockImplementation(() => {
+        throw new Error('no memory');
+      });
     const answers = Promise.allSettled([push({ ...share, peers: [] }), mailbox.program(true)]);
     await pass(2_500);
     expect(await answers).toMatchObject(Array(2).fill({ reason: { code: 'unavailable' } }));

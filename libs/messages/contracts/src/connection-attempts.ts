@@ -138,6 +138,8 @@ export const resolveNameContract = defineContract({
     addresses: z.array(addressSchema).optional(),
     /** `/etc/hosts`, or the name servers. */
     origin: z.string(),
+    /** The name that was found, if the C library musl would not have asked for it. */
+    searchedAs: z.string().optional(),
   }),
   idempotent: true,
   timeoutMs: attemptLimits.resolveMs + 2_000,

@@ -28,7 +28,7 @@ async function attempt(olderHost?: string, policy: 'allow' | 'audit' = 'allow') 
   await world.network('n1', 'web', { policy });
   for (const host of ['h1', 'h2']) {
     const protocolVersion = host === olderHost ? 4 : hostProtocolVersion;
-    await world.host(host, { protocolVersion, features: ['policy'] });
+    await world.host(host, { protocolVersion, features: ['policy', 'resume'] });
     const endpoint = { network: 'web', host, endpointId: `e-${host}`, waitMs: 300 };
     const sandbox = { netns: '/run/netns/a' };
     await world.domain.ownEndpoints.attach({ ...endpoint, sandbox }, context());
@@ -57,4 +57,21 @@ it.each([
 ] as const)('sends nothing if %s is older, under %s', async (host, policy, message) => {
   await expect(attempt(host, policy)).rejects.toThrow(message);
   expect(asked).toEqual([]);
+});
+
+it('tells a stopped container and one that shares a network from a mistyped name', async () => {
+  await attempt();
+  const { ownEndpoints, attempts, explainer } = world.domain;
+  const own = { network: 'web', host: 'h1', endpointId: 'e-cache', waitMs: 0 };
+  const container = { runtime: 'docker', id: 'c0ffee' } as const;
+  await ownEndpoints.attach({ ...own, name: 'cache', container }, context());
+  await ownEndpoints.detach({ ...own, keeps: true }, context());
+  const asked = { network: 'web', to: 'e-h2', port: '80', by: 'ann', client: '::1' };
+  const stopped = 'The container cache on h1 is stopped';
+  await expect(attempts.attempt({ ...asked, from: 'cache' }, context())).rejects.toThrow(stopped);
+  await expect(attempts.attempt({ ...asked, from: 'sidecar' }, context())).rejects.toThrow(
+    'network_mode',
+  );
+  const toStopped = explainer.explain({ network: 'web', from: 'e-h1', to: 'Cache' }, context());
+  await expect(toStopped).rejects.toThrow(stopped);
 });

@@ -95,7 +95,10 @@ export class ConnectionAttempts {
       : this.#endpointsNamed(network, from);
     const notFound = (thrown: unknown): never => {
       if (SkeinError.from(thrown).code !== 'endpoint_not_found') throw thrown;
-      const message = `A connection must start in a container, and network ${network.name} has none that is called '${from}'`;
+      const note =
+        view.stoppedNote(network.id, from) ||
+        '. If it shares the network of another container, as with `network_mode`, give the name of that one';
+      const message = `A connection must start in a container, and network ${network.name} has none that is called '${from}'${note}`;
       throw new SkeinError('endpoint_not_found', message, { field: 'from' });
     };
     const found =
@@ -150,7 +153,7 @@ export class ConnectionAttempts {
     const { network, source, to, port, context } = question;
     const { view, messenger } = this.options;
     const asked = { endpointId: source.id, name: to.toLowerCase() };
-    const { addresses, origin } = await messenger
+    const { addresses, origin, searchedAs } = await messenger
       .request(resolveNameContract, asked, { instance: source.host, requestId: context.requestId })
       .catch((thrown: unknown) => failAt(source, thrown));
     const [address] = addresses ?? [];
@@ -158,13 +161,17 @@ export class ConnectionAttempts {
     const inside = `Inside ${shownNameOf(source)}, ${to}`;
     if (address === undefined) {
       const cause = addresses ? 'knows no such name' : 'fails or does not answer';
-      const detail = `${inside} does not resolve: the ${origin} ${cause}`;
+      const detail = `${inside} does not resolve: the ${origin} ${cause}${view.stoppedNote(network.id, to)}`;
       return { outcome: 'name-not-found', detail, ...common };
     }
     const meant = this.#endpointsNamed(network, to);
     const reached = endpointsAt(view.state, source, address);
     const isMeant = reached.some((one) => meant.some((other) => isSameContainer(one, other)));
-    if (meant.length === 0 || isMeant) return this.#connect(question, address);
+    if (meant.length === 0 || isMeant) {
+      const attempt = await this.#connect(question, address);
+      const note = `. Only a search domain has found the name, as ${searchedAs}. Programs of Alpine would not find it`;
+      return searchedAs ? { ...attempt, detail: `${attempt.detail}${note}` } : attempt;
+    }
     const detail = `${inside} leads to ${address} (from ${origin}), which is not ${to} of network ${network.name}. No connection was opened`;
     return { outcome: 'name-leads-elsewhere', detail, address, ...common };
   }

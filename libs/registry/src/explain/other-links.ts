@@ -8,6 +8,7 @@ import {
   hasPolicy,
   isPublicAddress,
   patternsOf,
+  localPortsLabel,
   runtimePortsOf,
   type PublishedPort,
 } from '@skein/share';
@@ -138,6 +139,10 @@ export class OtherLinks {
     if (endpoint === undefined || mapped === undefined) return [];
     const facts = { host: endpoint.host, port: mapped.port };
     const published = `${containerNameOf(endpoint)} has port ${mapped.port}/${mapped.protocol} of host ${endpoint.host}`;
+    if (endpoint.labels[localPortsLabel]?.split(',').includes(String(mapped.port))) {
+      const detail = `${published}, but only at a loopback address, which ${client} cannot reach`;
+      return [step('port', false, detail, facts)];
+    }
     const inspections = await this.waysOut.inspect([endpoint], context);
     const carrier = [endpoint, ...this.#siblingsOf([endpoint], inspections)].find(
       ({ hostPorts, defaultRoutes }) => hostPorts?.length && defaultRoutes?.length,

@@ -51,6 +51,7 @@ it.each([
     'web db 5432/UDP',
     /^false .* `skein policy allow shop --from service=web --to name=db --port 5432\/udp`$/,
   ],
+  ['w29 db 5433', /so they are refused\. The rules allow only 5432\. To allow them/],
   ['db w10', /^false No rule allows connections from db to web, .*--to service=web`$/],
   ['web db 6000', /^false No rule allows connections from w29 to db on port 6000/],
   ['192.168.1.1 web 8080', /^true Allowed on port 80 by the rule lan/],
@@ -60,6 +61,16 @@ it.each([
   ['host db ping', /^false .*--from host --to name=db --port icmp`$/],
 ])('answers %s', async (question, expected) => {
   expect(await explained(question)).toEqual([expect.stringMatching(expected)]);
+});
+
+it('finds no way from outside to a port that is mapped to a loopback address', async () => {
+  const labels = { 'skein.ports': '9000:80/tcp', 'skein.local-ports': '9000' };
+  await world.attach('shop', 'h1', { name: 'admin', labels });
+  const question = { network: 'shop', from: '203.0.113.9', to: 'admin', port: '9000' };
+  expect(await world.domain.explainer.explain(question, context())).toMatchObject({
+    ok: false,
+    steps: [{ detail: expect.stringContaining('only at a loopback address') }],
+  });
 });
 
 it('refuses a range of ports', async () => {

@@ -111,8 +111,16 @@ export function policySteps({ network, rules, from, to, port }: PolicyQuestion):
     refused.length === pairs.length
       ? selectorOf(party).replace(/^\w+=|\/\d+$/g, '')
       : listed([...new Set(refused.flatMap((pair) => pair[side].names))], ', ');
+  const anyPort = new RuleIndex(rules.map((rule) => ({ ...rule, ports: undefined, rule })));
+  const allowed = refused
+    .flatMap(({ source, target }) =>
+      anyPort.allAllowing({ from: source.peer, to: target.peer, protocol: 'any' }),
+    )
+    .flatMap(({ rule }) => rule.ports?.map(formatRulePort) ?? []);
+  const others =
+    allowed.length === 0 ? '' : ` The rules allow only ${listed([...new Set(allowed)], ', ')}.`;
   const outcome = policy === 'deny' ? 'they are refused' : 'the policy deny would refuse them';
-  const detail = `No rule allows connections from ${named(from, 'source')} to ${named(to, 'target')}${onPort}, so ${outcome}. To allow them, run \`${command}\``;
+  const detail = `No rule allows connections from ${named(from, 'source')} to ${named(to, 'target')}${onPort}, so ${outcome}.${others} To allow them, run \`${command}\``;
   return [step('policy', policy === 'audit', detail, { policy, isAllowed: false, command })];
 }
 

@@ -232,6 +232,10 @@ it.each<[string[], string[]]>([
     ['a.test 198.18.0.1', 'b.test 198.18.0.1'],
     ['domain=a.test', 'domain=b.test'],
   ],
+  [
+    ['api.test 198.18.0.1', ' 198.18.0.1'],
+    ['outside=198.18.0.1/32', 'domain=api.test'],
+  ],
   [['db.corp.test 192.168.0.5'], ['outside=192.168.0.5/32']],
   [['a.test\n-to:any 198.18.0.1'], ['outside=198.18.0.1/32']],
   [Array.from({ length: 101 }, (_, at) => `hook${at}.test 198.18.0.${at}`), ['outside']],
@@ -239,7 +243,7 @@ it.each<[string[], string[]]>([
   const flows = lookups.map((text) => {
     const [domain, address] = text.split(' ');
     const seen = flow(`web-1 ${address} 443/tcp`);
-    return { ...seen, to: { ...seen.to, domain } };
+    return { ...seen, to: { ...seen.to, domain: domain || undefined } };
   });
   expect(suggestedRules(flows, [], endpoints).map((rule) => ruleText(rule).to)).toEqual(expected);
 });

@@ -45,7 +45,13 @@ export function suggestedRules(
     }),
   );
   const after = new FlowJudge([...existing, ...rules], endpoints);
-  const choices = refused.flatMap((flow) => after.choicesOf(flow));
+  // A rule for today's address of a name does not stand in for the rule for that name.
+  const choices = refused
+    .flatMap((flow) => after.choicesOf(flow))
+    .map((choice) => {
+      const byName = choice.filter(({ to }) => domainOf(to));
+      return byName.length > 0 ? byName : choice;
+    });
   return needed(rules.sort(byRuleName), choices);
 }
 

@@ -13,7 +13,7 @@ import {
   type RevisionEvents,
 } from '@skein/contracts';
 import type { Deadline, Logger } from '@skein/messaging';
-import { CommittedState, type Touched } from '@skein/share';
+import { allNamesOf, CommittedState, containerNameOf, type Touched } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import {
@@ -218,10 +218,22 @@ export class FreshView {
     }
     const found = this.endpoint(networkId, reference);
     if (found !== undefined) return found;
-    throw new SkeinError('endpoint_not_found', `Endpoint '${reference}' not found`, {
+    const message = `Endpoint '${reference}' not found${this.stoppedNote(networkId, reference)}`;
+    throw new SkeinError('endpoint_not_found', message, {
       field: 'endpoint',
       facts: { network: networkId, endpoint: reference },
     });
+  }
+
+  /** Returns the end of a sentence if a stopped container has this name, and otherwise ''. */
+  stoppedNote(networkId: string, name: string): string {
+    const stopped = [...this.state.keptOf(networkId).values()].find(
+      (kept) =>
+        kept.container && [containerNameOf(kept), ...allNamesOf(kept)].includes(name.toLowerCase()),
+    );
+    if (stopped === undefined) return '';
+    const host = this.state.host(stopped.host)?.name ?? stopped.host;
+    return `. The container ${containerNameOf(stopped)} on ${host} is stopped`;
   }
 
   /** Replaces everything with the state at `revision`. */

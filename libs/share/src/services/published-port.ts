@@ -29,6 +29,8 @@ export type PublishedPort = z.output<typeof publishedPortSchema>;
 
 /** The agent lists the ports of a container's `-p` in this label, as in `53:53/udp,8080:80/tcp`. */
 export const runtimePortsLabel = 'skein.ports';
+/** And in this one those of them that only its host can reach, as in `53,8080`. */
+export const localPortsLabel = 'skein.local-ports';
 
 export function runtimePortsOf(labels: Readonly<Record<string, string>> = {}): PublishedPort[] {
   const listed = (labels[runtimePortsLabel] ?? '').matchAll(/(\d+):(\d+)\/(tcp|udp)/g);

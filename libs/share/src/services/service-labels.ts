@@ -7,7 +7,7 @@ import { allowAddressLabel, parseAllowedList } from '../overlay/allowed-addresse
 import { ignoredOptionsLabel } from './ignored-options';
 import { parseServiceCheck } from './service-check';
 import type { ServiceOptions } from './service-options';
-import { runtimePortsLabel } from './published-port';
+import { localPortsLabel, runtimePortsLabel } from './published-port';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -45,7 +45,7 @@ const otherLabels = new Map<string, (value: string) => unknown>([
   [differsLabel, demandSwitch],
 ]);
 /** The agent sets these. */
-const ofAgent = [runtimePortsLabel, ignoredOptionsLabel, hostnameLabel];
+const ofAgent = [runtimePortsLabel, localPortsLabel, ignoredOptionsLabel, hostnameLabel];
 
 export const isOptionLabel = (key: string): boolean => optionLabel.test(key);
 

@@ -166,11 +166,11 @@ const portsSchema = z
     z.array(z.object({ HostIp: z.string().optional(), HostPort: z.string() })).nullable(),
   )
   .nullish()
-  .transform((given): (PublishedPort & { isIpv6?: boolean })[] =>
+  .transform((given): PublishedPort[] =>
     Object.entries(given ?? {}).flatMap(([inside, bindings]) => {
       const [port, protocol = 'tcp'] = inside.split('/');
       return (bindings ?? []).map(({ HostIp, HostPort }) => ({
-        ...(HostIp?.includes(':') && { isIpv6: true }),
+        hostAddress: HostIp,
         hostPort: Number(HostPort),
         containerPort: Number(port),
         protocol,

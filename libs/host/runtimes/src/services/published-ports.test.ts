@@ -9,6 +9,17 @@ it('lists each port once, in order', () => {
   expect(portLabels([])).toEqual({});
 });
 
+it('notes the ports that only their host can reach', () => {
+  const at = (hostPort: number, hostAddress: string) => ({
+    hostPort,
+    hostAddress,
+    containerPort: 80,
+    protocol: 'tcp',
+  });
+  const labels = portLabels([at(81, '127.0.0.1'), at(81, '::1'), at(82, '::1'), at(82, '0.0.0.0')]);
+  expect(labels['skein.local-ports']).toBe('81');
+});
+
 it('shortens a list that does not fit into a label', () => {
   const ports = Array.from({ length: 10_000 }, (_, at) => 20_000 + at);
   const labels = portLabels(

@@ -1,6 +1,6 @@
 // The ports that a container asks its runtime to publish, as a label of its endpoints.
 
-import { runtimePortsLabel } from '@skein/share';
+import { localPortsLabel, runtimePortsLabel } from '@skein/share';
 
 export interface PublishedPort {
   readonly hostPort: number;
@@ -22,5 +22,11 @@ export function portLabels(ports: readonly PublishedPort[]): Record<string, stri
   const unique = [...new Set(texts)];
   if (unique.length === 0) return {};
   const shown = unique.length > maxPorts ? [...unique.slice(0, maxPorts), '...'] : unique;
-  return { [runtimePortsLabel]: shown.join(',').toLowerCase() };
+  const open = ports.filter(({ hostAddress = '' }) => !/^(127\.|::1$)/.test(hostAddress));
+  const local = ports.filter((one) => open.every(({ hostPort }) => hostPort !== one.hostPort));
+  const numbers = [...new Set(local.map(({ hostPort }) => hostPort))].slice(0, maxPorts).join();
+  return {
+    [runtimePortsLabel]: shown.join(',').toLowerCase(),
+    ...(numbers && { [localPortsLabel]: numbers }),
+  };
 }

@@ -1,7 +1,7 @@
 // Files that people hand in. `field` is the setting (`SKEIN_TLS_KEY`) or option (`key-file`) that names the file, for errors.
 // The path `-` is standard input. Errors never quote a file, since many hold secrets.
 
-import { createReadStream, readFileSync } from 'node:fs';
+import { createReadStream, readFileSync, readSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
 import { decodeText, plainValue } from '@skein/basics';
 
@@ -42,9 +42,24 @@ export function isMissingFile(thrown: unknown): boolean {
 /** For content that is stored as it is. */
 export function readBytes(path: string, field?: string): Uint8Array {
   try {
-    return readFileSync(path === '-' ? 0 : path);
+    return path === '-' ? readStandardInput() : readFileSync(path);
   } catch (cause) {
     throw unreadable(path, field, cause);
+  }
+}
+
+/** A pipe stops blocking once any program has opened it as a stream, as `process.stdin` does. */
+function readStandardInput(): Uint8Array {
+  const pieces: Uint8Array[] = [];
+  for (const piece = Buffer.alloc(65_536); ;) {
+    try {
+      const size = readSync(0, piece);
+      if (size === 0) return Buffer.concat(pieces);
+      pieces.push(Buffer.from(piece.subarray(0, size)));
+    } catch (thrown) {
+      if ((thrown as NodeJS.ErrnoException).code !== 'EAGAIN') throw thrown;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+    }
   }
 }
 

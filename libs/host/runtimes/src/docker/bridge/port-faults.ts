@@ -11,7 +11,8 @@ export function faultsOfPorts(
   bridge: EngineNetwork | undefined,
 ): IgnoredOption[] {
   if (Ports.length === 0) return HostConfig.wantsPorts && Networks.length > 1 ? ['-p'] : [];
-  if (!Ports.some(({ isIpv6 }) => isIpv6)) return [];
+  if (!Ports.some(({ hostAddress }) => hostAddress?.includes(':') && hostAddress !== '::1'))
+    return [];
   const [isInNetwork, isOnBridge] = [network, bridge].map((each) =>
     each?.subnets.some(({ cidr }) => cidr.includes(':')),
   );
