@@ -3,12 +3,17 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
-import { afterEach, describe, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import packet from 'dns-packet';
 import { Forwarder, withLength } from './forwarder';
 
 const servers: (Socket | Server)[] = [];
+let nowMs = 0;
+beforeEach(() => {
+  jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
+});
 afterEach(() => {
+  jest.restoreAllMocks();
   for (const server of servers.splice(0)) server.close();
 });
 
@@ -153,6 +158,19 @@ describe('forwarder', () => {
     expect(asked).toBe(1);
   });
 
+  it('sends a lost query again when a client repeats it, and answers all who wait', async () => {
+    const retries: Promise<unknown>[] = [];
+    const own: Forwarder = forwarder(
+      await datagramServer((message, reply) => {
+        if (retries.length === 2) return reply(answerTo(message));
+        nowMs += 250;
+        retries.push(own.ask(question(8), 'datagram').then(dataOf));
+      }),
+    );
+    expect(dataOf(await own.ask(question(), 'datagram'))).toEqual([7, '192.0.2.1']);
+    expect(await Promise.all(retries)).toEqual(retries.map(() => [8, '192.0.2.1']));
+  });
+
   it("answers a client that has chosen the id of the forwarder's own query", async () => {
     let other: Promise<unknown> | undefined;
     const own: Forwarder = forwarder(
@@ -166,9 +184,9 @@ describe('forwarder', () => {
   });
 
   it.each([
-    ['with its id', 0, 2],
-    ['with another id', 1, 1],
-  ])('ends a query that comes back in a loop %s', async (_how, change, times) => {
+    ['with its id', 0],
+    ['with another id', 1],
+  ])('ends a query that comes back in a loop %s', async (_how, change) => {
     let asked = 0;
     const own: Forwarder = forwarder(
       await datagramServer((message, reply) => {
@@ -181,7 +199,7 @@ describe('forwarder', () => {
       500,
     );
     expect(await own.ask(question(), 'datagram')).toBeNull();
-    expect(asked).toBe(times);
+    expect(asked).toBe(1);
   });
 
   it('limits the number of pending queries', async () => {

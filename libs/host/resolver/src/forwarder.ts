@@ -1,5 +1,5 @@
-// Forwards DNS queries to the host's own name servers, or to Docker's resolver in a container. The number of pending queries, the number of servers
-// and the time are limited. A query that keeps coming back in a loop is refused.
+// Forwards DNS queries to name servers, or to Docker's resolver in a container. Identical queries
+// share one answer and one time limit, which also ends a query that comes back in a loop.
 
 import { randomInt } from 'node:crypto';
 import { connect, Socket } from 'node:net';
@@ -29,12 +29,15 @@ const defaultMaxPending = 8_192;
 const defaultTimeoutMs = 4_500;
 /** The next server is asked after this part of the time. An earlier one may still answer. */
 const nextServerPart = 0.4;
+/** An identical query after this time may be a client's retry. Clients wait 250 ms or more. */
+const resendAfterMs = 100;
 const largestAnswerBytes = 65_535;
 
 interface PendingQuery {
   readonly answer: Promise<Buffer | null>;
-  /** Ids with which this host has forwarded the query. */
-  readonly ids: Set<number>;
+  /** Each sends the datagram to one of the servers again. */
+  readonly senders: (() => void)[];
+  sentAtMs: number;
 }
 
 export class Forwarder {
@@ -52,29 +55,27 @@ export class Forwarder {
     };
   }
 
-  /** Returns the answer with the query's own id. Null if there is none in time, or if a limit or a loop prevents it. Never rejects. */
+  /** Returns the answer with the query's own id, or null if none comes in time. Never rejects. */
   async ask(question: Buffer, via: Via): Promise<Buffer | null> {
-    const id = question.readUInt16BE(0);
-    const first = `${via} ${question.toString('latin1', 2)}`;
-    const second = `again ${first}`;
-    const isOwn = (key: string): boolean => this.#pending.get(key)?.ids.has(id) === true;
-    // A client can choose the id of our own query by chance. Only in a loop does that happen twice.
-    if (isOwn(second)) return null;
-    const key = isOwn(first) ? second : first;
+    const key = `${via} ${question.toString('latin1', 2)}`;
+    const nowMs = performance.now();
     let known = this.#pending.get(key);
     if (known === undefined) {
       if (this.#pending.size >= this.#options.maxPending) return null;
-      const ids = new Set<number>();
-      const answer = this.#askServers(question, via, ids).finally(() => this.#pending.delete(key));
-      known = { answer, ids };
+      const senders: PendingQuery['senders'] = [];
+      const asked = this.#askServers(question, via, senders);
+      known = { answer: asked.finally(() => this.#pending.delete(key)), senders, sentAtMs: nowMs };
       this.#pending.set(key, known);
+    } else if (nowMs - known.sentAtMs >= resendAfterMs) {
+      known.sentAtMs = nowMs;
+      for (const send of known.senders) send();
     }
     const answer = await known.answer;
-    return answer === null ? null : withId(answer, id);
+    return answer === null ? null : withId(answer, question.readUInt16BE(0));
   }
 
   /** Resolves with the first answer that is no failure, or else with the first failure. */
-  #askServers(question: Buffer, via: Via, ids: Set<number>): Promise<Buffer | null> {
+  #askServers(question: Buffer, via: Via, senders: Place['senders']): Promise<Buffer | null> {
     const { port, timeoutMs, servers, open, endsStreams } = this.#options;
     const ask = via === 'datagram' ? askByDatagram : askByStream;
     const left = [...servers()];
@@ -93,12 +94,10 @@ export class Forwarder {
         clearTimeout(next);
         const server = left.shift();
         if (server === undefined) return asking === 0 ? end(failure) : undefined;
-        const id = randomInt(0x10000);
-        ids.add(id);
         next = setTimeout(() => void askNext(), timeoutMs * nextServerPart);
         asking += 1;
-        const place = { server, port, closers, open, endsStreams };
-        const answer = await ask(withId(question, id), place).catch(() => null);
+        const place = { server, port, closers, senders, open, endsStreams };
+        const answer = await ask(withId(question, randomInt(0x10000)), place).catch(() => null);
         asking -= 1;
         if (isEnded) return;
         if (answer !== null && !isFailure(answer)) return end(answer);
@@ -111,7 +110,7 @@ export class Forwarder {
   }
 }
 
-interface Place {
+interface Place extends Pick<PendingQuery, 'senders'> {
   readonly server: string;
   readonly port: number;
   /** Takes a function that ends the wait. An `AbortSignal` would build an exception for each query. */
@@ -122,7 +121,7 @@ interface Place {
 
 function askByDatagram(
   question: Buffer,
-  { server, port, closers, open }: Place,
+  { server, port, closers, senders, open }: Place,
 ): Promise<Buffer | null> {
   return new Promise((resolve) => {
     const fd = open?.('datagram', server);
@@ -137,7 +136,11 @@ function askByDatagram(
     let isEnded = false;
     closers.push(() => end(null));
     socket.on('error', () => end(null));
-    socket.on('connect', () => socket.send(question, (error) => error !== null && end(null)));
+    const send = () => isEnded || socket.send(question, (error) => error !== null && end(null));
+    socket.on('connect', () => {
+      senders.push(send);
+      send();
+    });
     // On a connected socket, the kernel accepts datagrams only from this server, and reports if nothing listens there. `connect` gets no
     // callback, because Node would call it on failure too, instead of emitting 'error'.
     socket.connect(port, server);
