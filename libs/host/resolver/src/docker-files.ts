@@ -27,19 +27,12 @@ export function sandboxMount(
 }
 
 /** The name servers that Docker gives to containers without `--dns`. None: the host's. */
-export interface DaemonServers {
-  readonly servers: readonly string[];
-  /** False if the engine's command line cannot be read, so that it may name others. */
-  readonly isCertain: boolean;
-}
-
-export function daemonServers(libc: Libc, dockerSocket: string | undefined): DaemonServers {
+export function daemonServers(libc: Libc, dockerSocket: string | undefined): string[] {
   const pid = enginePid(libc, dockerSocket) ?? Number(textOrNothing(pidFile));
   const command = textOrNothing(`/proc/${pid}/cmdline`).split('\0');
-  const isCertain = basename(command[0] ?? '') === 'dockerd';
-  const root = isCertain ? `/proc/${pid}/root` : '';
-  const servers = serversOf(isCertain ? command : [], (path) => textOrNothing(join(root, path)));
-  return { servers, isCertain };
+  const isEngine = basename(command[0] ?? '') === 'dockerd';
+  const root = isEngine ? `/proc/${pid}/root` : '';
+  return serversOf(isEngine ? command : [], (path) => textOrNothing(join(root, path)));
 }
 
 /** Returns the servers of the engine's options `--dns`, or else those of its settings. */

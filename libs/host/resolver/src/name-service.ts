@@ -29,7 +29,7 @@ import type {
   ResolverSettings,
   Sandbox,
 } from './resolver-protocol';
-import { Responder, type Asked, type Upstream } from './responder';
+import { Responder, type Upstream } from './responder';
 import { SandboxResolver, type SandboxUpstreams } from './sandbox-resolver';
 import {
   HostDomains,
@@ -85,7 +85,6 @@ export class NameService implements ResolverQuestions {
   readonly #formerNames = new FormerNames();
   readonly #domains: HostDomains;
   /** The host's own name servers. */
-  readonly #servers: NameserversFile;
   readonly #upstream: Upstream;
   /** For queries through an uplink. They come from systemd-resolved, which would send them here again. */
   readonly #beyondResolved: Upstream;
@@ -97,10 +96,8 @@ export class NameService implements ResolverQuestions {
       folder: lookupsFolderOf(options.settings),
       networks: () => this.#entries.values(),
     });
-    this.#servers = new NameserversFile(options.settings.resolvConf);
-    this.#upstream = new Forwarder({ servers: () => this.#servers.servers() });
-    const beyond = new NameserversFile(resolvedServers);
-    this.#beyondResolved = new Forwarder({ servers: () => beyond.servers() });
+    this.#upstream = new Forwarder(new NameserversFile(options.settings.resolvConf));
+    this.#beyondResolved = new Forwarder(new NameserversFile(resolvedServers));
   }
 
   /** Whether no container can depend on it. */
@@ -300,7 +297,7 @@ export class NameService implements ResolverQuestions {
           message,
           via,
           () => view(from),
-          ({ view: { asker = '' } }) =>
+          ({ asker = '' }) =>
             isUplinkAddress(from) ? this.#beyondResolved : this.#upstreamOf(asker),
         ),
     );
@@ -314,21 +311,12 @@ export class NameService implements ResolverQuestions {
     return new PolicyUpstream({ learners, ofHost: this.#upstream, own });
   }
 
-  #upstreamOfDocker(
-    resolver: SandboxResolver,
-    upstreams: SandboxUpstreams,
-    asked: Asked,
-  ): Upstream {
-    const { sandbox } = resolver;
+  /** Without a policy, Docker forwards outside names as it does on a bridge. */
+  #upstreamOfDocker(sandbox: Sandbox, upstreams: SandboxUpstreams): Upstream {
     const learners = this.#learnersAmong(this.#attachmentsOf(sandbox));
-    if (learners.length > 0) {
-      const servers = serversOfDocker(sandbox, upstreams);
-      return new PolicyUpstream({ learners, ofHost: this.#upstream, ...servers });
-    }
-    // Without name servers of the host, Docker asks its own defaults.
-    const isOutside = asked.view.forwards && isOutsideName(asked.name);
-    const isDirect = isOutside && resolver.usesHostServers && this.#servers.servers().length > 0;
-    return isDirect ? this.#upstream : upstreams.engine;
+    if (learners.length === 0) return upstreams.engine;
+    const servers = serversOfDocker(sandbox, upstreams);
+    return new PolicyUpstream({ learners, ofHost: this.#upstream, ...servers });
   }
 
   #learnersAmong(attachments: readonly Attachment[]): Learner[] {
@@ -372,7 +360,7 @@ export class NameService implements ResolverQuestions {
             message,
             via,
             () => this.#viewOfSandbox(resolver.sandbox),
-            (asked) => this.#upstreamOfDocker(resolver, upstreams, asked),
+            () => this.#upstreamOfDocker(resolver.sandbox, upstreams),
           ),
       });
     this.#sandboxes.set(sandbox.key, resolver);
@@ -397,7 +385,7 @@ export class NameService implements ResolverQuestions {
     message: Buffer,
     via: Via,
     view: () => View,
-    upstreamFor: (asked: Asked) => Upstream,
+    upstreamFor: (view: View) => Upstream,
   ) {
     try {
       return await this.#responder.respond(message, via, view(), upstreamFor);
@@ -455,11 +443,6 @@ function viewOf(entries: readonly Entry[]): View {
   const [home = null, ...others] = sorted.map(({ zone }) => zone);
   const forwards = home === null || entries.some(({ network }) => !network.internal);
   return { home, others, forwards };
-}
-
-/** Docker knows short names, and the addresses of its own bridge. */
-function isOutsideName(name: string): boolean {
-  return name.includes('.') && !name.toLowerCase().endsWith('.arpa');
 }
 
 function serversOfDocker({ settings }: Sandbox, { own, engineNames }: SandboxUpstreams) {

@@ -15,12 +15,12 @@ export class NameserversFile {
   constructor(private readonly path: string) {}
 
   /** Without Skein's own resolver. */
-  servers(): readonly string[] {
+  readonly servers = (): readonly string[] => {
     const text = this.#read();
     if (text !== this.#servers.text)
       this.#servers = { text, list: nameserversOf(text, new Set([resolverAddress])) };
     return this.#servers.list;
-  }
+  };
 
   searchDomains(): readonly string[] {
     return searchDomainsOf(this.#read());

@@ -21,11 +21,6 @@ export interface Upstream {
   ask(question: Buffer, via: Via): Promise<Buffer | null>;
 }
 
-export interface Asked {
-  readonly name: string;
-  readonly view: View;
-}
-
 /** How long the answer for a service without containers waits for another server. Clients repeat a query after 2.5 s or more. */
 const elsewhereMs = 1_000;
 
@@ -37,14 +32,14 @@ export class Responder {
     message: Buffer,
     via: Via,
     view: View,
-    upstreamFor: (asked: Asked) => Upstream,
+    upstreamFor: (view: View) => Upstream,
   ): Promise<Buffer | null> {
     const read = readMessage(message, via);
     if (read.kind === 'nothing') return null;
     if (read.kind === 'refusal') return read.reply;
     this.#turn = (this.#turn + 1) % 0x10000;
     const answer = lookUp(read.question, view, this.#turn);
-    const ask = () => upstreamFor({ name: read.question.name, view }).ask(message, via);
+    const ask = () => upstreamFor(view).ask(message, via);
     const failure = { code: 'serverFailed', forwards: true } as const;
     if (answer.code === 'forward') {
       return (await ask()) ?? replyTo(read.question, failure);

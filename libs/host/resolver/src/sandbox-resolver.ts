@@ -7,7 +7,7 @@ import { systemTime } from '@skein/machine';
 import { inNamespace, type Libc } from '@skein/netlink';
 import { clientSocket } from './bind-sockets';
 import type { ContainerUpstream } from './container-upstream';
-import { daemonServers, sandboxMount, type DaemonServers } from './docker-files';
+import { daemonServers, sandboxMount } from './docker-files';
 import type { EngineNames } from './engine-names';
 import { Forwarder, type Via } from './forwarder';
 import { NamesWait } from './names-wait';
@@ -57,21 +57,13 @@ export class SandboxResolver {
   fault: string | null = null;
   /** Each undoes a step of opening. */
   #closers: (() => void)[] = [];
-  #daemon: DaemonServers = { servers: [], isCertain: false };
+  #daemonServers: readonly string[] = [];
   #looking: NodeJS.Timeout | undefined;
 
   constructor(sandbox: Sandbox, options: SandboxResolverOptions) {
     this.sandbox = sandbox;
     this.#options = options;
     this.#wait = new NamesWait(options.isNamed, systemTime);
-  }
-
-  /** Whether Docker would only pass a name with a dot on to the host's name servers. */
-  get usesHostServers(): boolean {
-    const { settings, endpoints } = this.sandbox;
-    const { servers, isCertain } = this.#daemon;
-    if (settings === undefined || settings.hasOtherNetworks || !isCertain) return false;
-    return settings.dns.length + servers.length === 0 && !endpoints.some((one) => one.isInternal);
   }
 
   update(sandbox: Sandbox, isJoining: boolean): void {
@@ -120,7 +112,7 @@ export class SandboxResolver {
 
   #followServers(): void {
     const { dns = [] } = this.sandbox.settings ?? {};
-    if (this.upstreams) this.upstreams.own.servers = dns.length > 0 ? dns : this.#daemon.servers;
+    if (this.upstreams) this.upstreams.own.servers = dns.length > 0 ? dns : this.#daemonServers;
   }
 
   #open(path: string): void {
@@ -138,7 +130,7 @@ export class SandboxResolver {
     });
     const upstreams = upstreamsIn(netns, engine);
     this.upstreams = upstreams;
-    this.#daemon = daemonServers(libc, dockerSocket);
+    this.#daemonServers = daemonServers(libc, dockerSocket);
     this.#followServers();
     const place = { netns, addresses: [engineResolver], port: redirectedPort };
     const resolver = new Resolver(libc, place, async (message, via) => {
