@@ -98,10 +98,13 @@ async function burst(
   return answers.filter((text) => text !== '').length;
 }
 
-async function overTcp(name: string): Promise<string> {
-  const to = { address: '127.0.0.11', port: 53 };
-  const open = (): number => clientSocket(libc, 'stream', '127.0.0.1', to);
-  const stream = new Socket({ fd: inNamespace(libc, '/run/netns/docker', open) });
+async function overTcp(
+  name: string,
+  netns = '/run/netns/docker',
+  address = '127.0.0.11',
+): Promise<string> {
+  const open = (): number => clientSocket(libc, 'stream', '0.0.0.0', { address, port: 53 });
+  const stream = new Socket({ fd: inNamespace(libc, netns, open) });
   stream.write(withLength(query(name)));
   const [part] = (await once(stream, 'data')) as [Buffer];
   stream.destroy();
@@ -224,6 +227,38 @@ observed['bursts'] = await Promise.all([
 ]);
 observed['over TCP'] = [await overTcp('c1'), await overTcp('example.com')];
 
+observed['port 53 of the host'] = sh('ss -Hlntu sport = 53').includes(resolverAddress);
+const hostTables = (): string[] => sh('nft list tables').match(/skein-names\S*/g) ?? [];
+/** Each socket is new, so that no tracked connection decides where its query goes. */
+async function atHostAddress(): Promise<string[]> {
+  const ofHost = await client(ownNetns, resolverAddress, resolverAddress);
+  const ofBridge = await client('/run/netns/bridged', '172.17.0.2', resolverAddress);
+  return [
+    await ofHost('c1.web'),
+    await overTcp('c1.web', ownNetns, resolverAddress),
+    await ofBridge('c1.web'),
+    await overTcp('c1.web', '/run/netns/bridged', resolverAddress),
+  ];
+}
+// The rules of `-p 53:53`, and a firewall that admits only new connections to port 53.
+await serve('/run/netns/bridged', '172.17.0.2', 53, '198.51.100.53');
+const mapping =
+  'fib daddr type local ip daddr != 127.0.0.0/8 meta l4proto { tcp, udp } th dport 53 dnat to 172.17.0.2';
+const admitting = 'policy drop; ct state established accept; ct state new th dport 53 accept';
+sh(`nft 'table ip host {
+  chain mapped-in { type nat hook prerouting priority -100; ${mapping}; }
+  chain mapped-out { type nat hook output priority -100; ${mapping}; }
+  chain in { type filter hook input priority 10; ${admitting}; }
+  chain out { type filter hook output priority 10; ${admitting}; }
+}'`);
+observed['mapped port 53'] = await overTcp('c1.web', ownNetns, '172.17.0.1');
+observed['beside -p 53:53'] = await atHostAddress();
+sh('(echo flush ruleset; nft list ruleset) >/run/saved.nft; nft -f /run/saved.nft');
+observed['with a saved ruleset'] = await atHostAddress();
+sh('nft flush ruleset');
+await eventually(() => hostTables().length > 0, 40_000);
+observed['after a flush'] = await atHostAddress();
+
 await agent.serveSandboxes([...sandboxes, sandbox('/run/netns/late')]);
 const waiting = (await status()).engineEndpoints;
 sh('ip netns add late');
@@ -257,17 +292,28 @@ await eventually(async () => (await status().catch(() => second)).pid !== second
 await agent.openAll();
 await eventually(async () => (await docker('c1')) === '10.1.1.1', 40_000);
 observed['killed'] = await answers();
+observed['tables after the kill'] = hostTables().length;
 
 const leftovers = async () => ({
   docker: await docker('c1'),
   address: sh('ip addr show dev lo').includes(resolverAddress),
   socket: existsSync(resolverSocket()),
+  tables: hostTables(),
 });
 const third = await status();
 agent.stop();
 rmSync(resolverSocket());
 await eventually(hasEnded(third.pid), 40_000);
 observed['ended'] = await leftovers();
+
+// The process of release 0.5.0 listens on port 53 itself, and knows no table on the host.
+agent = await startAgent();
+const replaced = await status();
+agent.stop();
+await serve(ownNetns, resolverAddress, 53, '198.51.100.5');
+sh(`touch /run/successor; mv /run/successor ${resolverSocket()}`);
+await eventually(hasEnded(replaced.pid), 40_000);
+observed['replaced by 0.5.0'] = await bridged('example.com');
 
 agent = await startAgent();
 const fourth = await status();

@@ -5,7 +5,7 @@ import { lackingHeaderWrites, runScenario } from '../support/run-scenario';
 const [skein, ofHost, ofDocker] = ['10.1.1.1', '198.51.100.1', '198.51.100.11'];
 /** For a container's name, and for an outside name. A container on a bridge gets no names of networks. */
 const answers = { member: [skein, ofHost], docker: [skein, ofDocker], bridged: [ofHost, ofHost] };
-const nothingLeft = { docker: ofDocker, address: false, socket: false };
+const nothingLeft = { docker: ofDocker, address: false, socket: false, tables: [] };
 
 describeWherePossible(await lackingHeaderWrites(), 'the resolver process', () => {
   let observed: Record<string, unknown>;
@@ -59,6 +59,21 @@ describeWherePossible(await lackingHeaderWrites(), 'the resolver process', () =>
 
   it('is started again after it was killed', () => {
     expect(observed['killed']).toEqual(answers);
+    expect(observed['tables after the kill']).toBe(1);
+  });
+
+  it('leaves port 53 of the host to other programs', () => {
+    expect(observed['port 53 of the host']).toBe(false);
+    expect(observed['mapped port 53']).toBe('198.51.100.53');
+  });
+
+  it.each(['beside -p 53:53', 'with a saved ruleset', 'after a flush'])(
+    'answers the host and a bridge at its own address, over UDP and TCP, %s',
+    (key) => expect(observed[key]).toEqual([skein, skein, ofHost, ofHost]),
+  );
+
+  it('gives port 53 of its address back to the process of release 0.5.0', () => {
+    expect(observed['replaced by 0.5.0']).toBe('198.51.100.5');
   });
 
   it.each([

@@ -28,7 +28,7 @@ export { isNamespace, NamespaceFiles } from './namespace-files';
 export { NetlinkKernel, workerUrl } from './netlink-kernel';
 export { NETLINK, NetlinkSocket } from './netlink-socket';
 export * as nft from './nft-rules';
-export { nftCommit } from './nftables-messages';
+export { nftCommit, tablesOf } from './nftables-messages';
 export { LearnedMaps, pairKey, type LearnedChange } from './learned-maps';
 export { PacketTrace, removeTraceTables, type Drop, type SeenRequest } from './packet-trace';
 export type { TraceTarget } from './trace-rules';

@@ -14,8 +14,9 @@ import {
   type ResolverStatus,
   type View,
 } from '@skein/names';
-import { changeLoopbackAddress, type Libc } from '@skein/netlink';
+import { changeLoopbackAddress, NETLINK, NetlinkSocket, type Libc } from '@skein/netlink';
 import { isUplinkAddress } from '@skein/dataplane';
+import type { BindRequest } from './bind-sockets';
 import { ContainerUpstream, type ServerPlace } from './container-upstream';
 import { EngineNames } from './engine-names';
 import { FormerNames } from './former-names';
@@ -38,7 +39,12 @@ import {
   type KnownNetwork,
 } from './domains/host-domains';
 import { PolicyUpstream, type Learner } from './policy-upstream';
-import { engineResolver } from './query-redirect';
+import {
+  engineResolver,
+  hostPort,
+  redirectHostQueries,
+  removeHostRedirect,
+} from './query-redirect';
 
 export interface NameServiceOptions {
   readonly settings: ResolverSettings;
@@ -50,7 +56,7 @@ const ownNetns = '/proc/self/ns/net';
 /** The servers that systemd-resolved asks for names outside of Skein's networks. */
 const resolvedServers = '/run/systemd/resolve/resolv.conf';
 
-/** A namespace with sockets on port 53. */
+/** A namespace with the sockets of a resolver. */
 interface Place {
   readonly path: string;
   resolver: Resolver | null;
@@ -88,6 +94,7 @@ export class NameService implements ResolverQuestions {
   readonly #upstream: Upstream;
   /** For queries through an uplink. They come from systemd-resolved, which would send them here again. */
   readonly #beyondResolved: Upstream;
+  #hostFirewall: NetlinkSocket | undefined;
 
   constructor(options: NameServiceOptions) {
     this.#options = options;
@@ -168,15 +175,19 @@ export class NameService implements ResolverQuestions {
     for (const entry of this.#entries.values()) this.#checkNetwork(entry);
     for (const sandbox of this.#sandboxes.values()) sandbox.check();
     this.#domains.check();
-    this.openHost();
   }
 
   /** For the host itself, and for containers without a Skein network whose engine has the resolver's address in its settings. */
   openHost(): void {
-    if (!this.#options.settings.hostResolver || this.#host.resolver?.isOpen === true) return;
+    const { settings, libc } = this.#options;
+    if (!settings.hostResolver) return;
     this.#open(this.#host, () => {
-      changeLoopbackAddress(this.#options.libc, 'put', resolverPrefix);
-      return this.#resolverAt(ownNetns, [resolverAddress], (from) => this.#viewOfHost(from));
+      if (this.#host.resolver?.isOpen !== true) {
+        changeLoopbackAddress(libc, 'put', resolverPrefix);
+        const place = { netns: ownNetns, addresses: [resolverAddress], port: hostPort };
+        this.#host.resolver = this.#resolverAt(place, (from) => this.#viewOfHost(from));
+      }
+      redirectHostQueries((this.#hostFirewall ??= new NetlinkSocket(libc, NETLINK.NETFILTER)));
     });
   }
 
@@ -184,6 +195,7 @@ export class NameService implements ResolverQuestions {
   retire(): void {
     const all = [...this.#entries.values(), this.#host, ...this.#sandboxes.values()];
     for (const { resolver } of all) resolver?.stopAccepting();
+    if (this.#hostFirewall !== undefined) removeHostRedirect(this.#hostFirewall);
   }
 
   /** Removes what would outlast the process. */
@@ -270,36 +282,37 @@ export class NameService implements ResolverQuestions {
     closePlace(entry);
     entry.inode = inode;
     if (!entry.isWanted) return;
-    this.#open(entry, () =>
-      this.#resolverAt(entry.path, addressesOf(entry.network), (from) => this.#viewOf(entry, from)),
-    );
+    this.#open(entry, () => {
+      const place = {
+        netns: entry.path,
+        addresses: addressesOf(entry.network),
+        port: resolverPort,
+      };
+      entry.resolver = this.#resolverAt(place, (from) => this.#viewOf(entry, from));
+    });
   }
 
-  #open(place: Place, open: () => Resolver): void {
+  #open(place: Place, open: () => void): void {
     try {
-      place.resolver = open();
+      open();
       place.fault = null;
     } catch (thrown) {
       const fault = thrown instanceof Error ? thrown.message : String(thrown);
       const { path: netns } = place;
       if (fault !== place.fault) this.#options.warn({ netns, fault }, 'failed to open a resolver');
-      place.resolver = null;
       place.fault = fault;
     }
   }
 
-  #resolverAt(netns: string, addresses: string[], view: (from: string) => View): Resolver {
-    return new Resolver(
-      this.#options.libc,
-      { netns, addresses, port: resolverPort },
-      (message, via, from) =>
-        this.#respond(
-          message,
-          via,
-          () => view(from),
-          ({ asker = '' }) =>
-            isUplinkAddress(from) ? this.#beyondResolved : this.#upstreamOf(asker),
-        ),
+  #resolverAt(place: BindRequest, view: (from: string) => View): Resolver {
+    return new Resolver(this.#options.libc, place, (message, via, from) =>
+      this.#respond(
+        message,
+        via,
+        () => view(from),
+        ({ asker = '' }) =>
+          isUplinkAddress(from) ? this.#beyondResolved : this.#upstreamOf(asker),
+      ),
     );
   }
 

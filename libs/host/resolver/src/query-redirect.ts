@@ -1,13 +1,9 @@
-// The nftables rules that send a Docker container's DNS queries to Skein's sockets. For TCP and for UDP, in the output hook before NAT:
-//
-//   ip daddr 127.0.0.11 ip saddr != 127.0.83.107 th dport 53  th dport set 61053 notrack
-//   ip saddr 127.0.0.11 th sport 61053                        th sport set 53 notrack
-//
-// They keep no state, so they also apply to a socket that a program has used for long, as nginx does. They are written as netlink messages,
-// without libnftables, to be there before the container's program starts, and to belong to this process: if it dies, the kernel deletes them and
-// Docker answers again.
+// The nftables rules that send DNS queries from port 53 to Skein's sockets, so that the port stays
+// free for other programs. Each rule exists for TCP and for UDP. They are written as netlink
+// messages, without libnftables, to be there before a container's program starts.
 
 import { close } from 'node:fs';
+import { resolverAddress } from '@skein/names';
 import {
   AF,
   be32,
@@ -16,8 +12,8 @@ import {
   NetlinkSocket,
   nft,
   nftCommit,
+  tablesOf,
   type Libc,
-  type Request,
 } from '@skein/netlink';
 import { resolverPort } from './resolver';
 
@@ -26,37 +22,58 @@ export const engineResolver = '127.0.0.11';
 export const exemptSource = '127.0.83.107';
 /** Not 53, which the container may need. Above the ports that the kernel assigns, and the same for the next process. */
 export const redirectedPort = 61_053;
+/** On the host. No other user can bind it, and it is below the ranges that containers publish. */
+export const hostPort = 293;
+
+const sharedTable = { family: AF.INET, name: 'skein-names' };
+/** Named after the process, since the previous one still has its table during an upgrade. */
+const ownTable = { family: AF.INET, name: `${sharedTable.name}-${process.pid}` };
 
 // From linux/netfilter/nfnetlink.h and nf_tables.h.
 const NFT_TABLE_F_OWNER = 2;
-const NF_IP_PRI_RAW = -300;
-
-const fields = {
-  protocol: [1, 9],
-  source: [1, 12],
-  destination: [1, 16],
-  sourcePort: [2, 0],
-  destinationPort: [2, 2],
+const NFT_NAT_DNAT = 1;
+const beforeDocker = -110;
+/** Queries change after the firewall, and answers before connection tracking. */
+const filters = {
+  input: { name: 'input', type: 'filter', hook: 'input', priority: 300 },
+  output: { name: 'output', type: 'filter', hook: 'output', priority: -300 },
 } as const;
+const refused = 'the kernel refuses the nftables rules';
+
+const protocolField = [1, 9] as const;
+const source = { address: [1, 12], port: [2, 0] } as const;
+const destination = { address: [1, 16], port: [2, 2] } as const;
+type Side = typeof source | typeof destination;
 const protocols = [
   { number: 6, checksumOffset: 16 },
   { number: 17, checksumOffset: 6 },
 ];
 
-/** Returns what removes the rules. Throws with the kernel's reason. */
+/**
+ * Adds these rules to a Docker container. Returns what removes them, or throws.
+ *
+ *   ip saddr != 127.0.83.107 ip daddr 127.0.0.11 th dport 53  th dport set 61053 notrack
+ *   ip saddr 127.0.0.11 th sport 61053                        th sport set 53 notrack
+ *
+ * They keep no state, so they also apply to a socket that a program has used for long, as nginx
+ * does. If this process dies, the kernel deletes them and Docker answers again.
+ */
 export function redirectQueries(libc: Libc, netns: string): () => void {
+  const isClient = nft.matchField(source.address, nft.bytesOfAddress(exemptSource), '!=');
+  const queries = setPort(destination, engineResolver, resolverPort, redirectedPort);
+  const answers = setPort(source, engineResolver, redirectedPort, resolverPort);
+  const rules = [...queries.map((rule) => [...isClient, ...rule]), ...answers];
+  const untracked = rules.map((rule) => [...rule, nft.expression('notrack')]);
+  const chains = [{ ...filters.output, rules: untracked }];
   const socket = inNamespace(libc, netns, () => new NetlinkSocket(libc, NETLINK.NETFILTER));
   try {
-    // Named after the process, since the previous one still has its table during an upgrade.
-    const owned = table(`skein-names-${process.pid}`, NFT_TABLE_F_OWNER);
     // Closing waits for the kernel, so another thread does it.
-    if (nftCommit(socket, owned) === undefined)
+    if (nftCommit(socket, nft.tableRequests(ownTable, chains, NFT_TABLE_F_OWNER)) === undefined)
       return () => close(socket.descriptor, () => undefined);
     // Before Linux 5.12 tables have no owner, and an earlier process may have left one.
-    const removal = nft.tableRemoval({ family: AF.INET, name: 'skein-names' });
-    const refusal = nftCommit(socket, [...removal, ...table('skein-names', 0)]);
-    if (refusal !== undefined)
-      throw new Error(`the kernel refuses the nftables rules: ${refusal.message}`);
+    const removal = nft.tableRemoval(sharedTable);
+    const refusal = nftCommit(socket, [...removal, ...nft.tableRequests(sharedTable, chains)]);
+    if (refusal !== undefined) throw new Error(`${refused}: ${refusal.message}`);
     return () => {
       nftCommit(socket, removal);
       close(socket.descriptor, () => undefined);
@@ -67,37 +84,66 @@ export function redirectQueries(libc: Libc, netns: string): () => void {
   }
 }
 
-function table(name: string, flags: number): Request[] {
-  const resolver = nft.bytesOfAddress(engineResolver);
-  const rules = protocols.flatMap(({ number: protocol, checksumOffset }) => [
-    [
-      ...nft.matchField(fields.destination, resolver),
-      ...nft.matchField(fields.source, nft.bytesOfAddress(exemptSource), '!='),
-      ...nft.matchField(fields.protocol, Buffer.of(protocol)),
-      ...nft.matchField(fields.destinationPort, portOf(resolverPort)),
-      ...setPort(fields.destinationPort, redirectedPort, checksumOffset),
-    ],
-    [
-      ...nft.matchField(fields.source, resolver),
-      ...nft.matchField(fields.protocol, Buffer.of(protocol)),
-      ...nft.matchField(fields.sourcePort, portOf(redirectedPort)),
-      ...setPort(fields.sourcePort, resolverPort, checksumOffset),
-    ],
-  ]);
-  return nft.tableRequests(
-    { family: AF.INET, name },
-    [{ name: 'output', type: 'filter', hook: 'output', priority: NF_IP_PRI_RAW, rules }],
-    flags,
-  );
+/**
+ * Adds the host's table if it is missing, in place of those of earlier processes. It has no owner,
+ * or nft would refuse to load a ruleset that the operator has saved. The host's firewall sees only
+ * port 53. The NAT rules change nothing, but keep those of `-p 53:53` from taking the query.
+ */
+export function redirectHostQueries(socket: NetlinkSocket): void {
+  const names = tablesOf(socket, sharedTable.name).map(({ table }) => table.replace('ip ', ''));
+  if (names.join() === ownTable.name) return;
+  const removals = names.flatMap((name) => nft.tableRemoval({ family: AF.INET, name }));
+  const write = (...chains: nft.NftChain[]) =>
+    nftCommit(socket, [...removals, ...nft.tableRequests(ownTable, chains)]);
+  const queries = setPort(destination, resolverAddress, resolverPort, hostPort);
+  const answers = setPort(source, resolverAddress, hostPort, resolverPort);
+  const input = { ...filters.input, rules: queries };
+  const output = { ...filters.output, rules: answers };
+  // In a user namespace the kernel may refuse to write headers. NAT then changes the port.
+  const refusal = write(input, output, ...natChains(resolverPort)) && write(...natChains(hostPort));
+  if (refusal !== undefined) throw new Error(`${refused}: ${refusal.message}`);
 }
 
-function setPort([base, offset]: nft.HeaderField, port: number, checksumOffset: number): Buffer[] {
-  const position = [be32(2, base), be32(3, offset), be32(4, 2)];
-  const checksum = [be32(6, 1), be32(7, checksumOffset)];
-  return [
+export function removeHostRedirect(socket: NetlinkSocket): void {
+  nftCommit(socket, nft.tableRemoval(ownTable));
+}
+
+function natChains(port: number): nft.NftChain[] {
+  const rules = protocols.map(({ number }) => [
+    ...matchPort(destination, resolverAddress, number, resolverPort),
     nft.load(portOf(port)),
-    nft.expression('payload', be32(5, nft.register), ...position, ...checksum),
-    nft.expression('notrack'),
+    nft.expression('nat', be32(1, NFT_NAT_DNAT), be32(2, AF.INET), be32(5, nft.register)),
+  ]);
+  const hooks = ['prerouting', 'output'] as const;
+  return hooks.map((hook) => ({
+    name: `nat-${hook}`,
+    type: 'nat',
+    hook,
+    priority: beforeDocker,
+    rules,
+  }));
+}
+
+function setPort(side: Side, address: string, from: number, to: number): Buffer[][] {
+  const position = [be32(2, side.port[0]), be32(3, side.port[1]), be32(4, 2)];
+  return protocols.map(({ number, checksumOffset }) => [
+    ...matchPort(side, address, number, from),
+    nft.load(portOf(to)),
+    nft.expression(
+      'payload',
+      be32(5, nft.register),
+      ...position,
+      be32(6, 1),
+      be32(7, checksumOffset),
+    ),
+  ]);
+}
+
+function matchPort(side: Side, address: string, protocol: number, port: number): Buffer[] {
+  return [
+    ...nft.matchField(side.address, nft.bytesOfAddress(address)),
+    ...nft.matchField(protocolField, Buffer.of(protocol)),
+    ...nft.matchField(side.port, portOf(port)),
   ];
 }
 

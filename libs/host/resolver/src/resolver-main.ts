@@ -102,6 +102,7 @@ class ResolverProcess {
     const inode = inodeOfSocket();
     if (inode === undefined) this.#end();
     this.names.check();
+    if (inode === this.#inode) this.names.openHost();
     this.#tellLimited();
     if (!isRolledBack()) this.#installedAt = performance.now();
     if (this.#clients.size > 0) return;
@@ -120,6 +121,7 @@ class ResolverProcess {
   #end(): never {
     const inode = inodeOfSocket();
     if (inode === this.#inode) rmSync(settings.socket, { force: true });
+    this.names.retire();
     // Otherwise the address and the rules belong to the next process.
     if (inode === this.#inode || inode === undefined) this.names.close();
     process.exit(0);
