@@ -31,7 +31,6 @@ const defaultTimeoutMs = 4_500;
 const nextServerPart = 0.4;
 /** An identical query after this time may be a client's retry. Clients wait 250 ms or more. */
 const resendAfterMs = 100;
-const largestAnswerBytes = 65_535;
 
 interface PendingQuery {
   readonly answer: Promise<Buffer | null>;
@@ -76,7 +75,7 @@ export class Forwarder {
 
   /** Resolves with the first answer that is no failure, or else with the first failure. */
   #askServers(question: Buffer, via: Via, senders: Place['senders']): Promise<Buffer | null> {
-    const { port, timeoutMs, servers, open, endsStreams } = this.#options;
+    const { timeoutMs, servers } = this.#options;
     const ask = via === 'datagram' ? askByDatagram : askByStream;
     const left = [...servers()];
     const closers: (() => void)[] = [];
@@ -96,7 +95,7 @@ export class Forwarder {
         if (server === undefined) return asking === 0 ? end(failure) : undefined;
         next = setTimeout(() => void askNext(), timeoutMs * nextServerPart);
         asking += 1;
-        const place = { server, port, closers, senders, open, endsStreams };
+        const place = { ...this.#options, server, closers, senders };
         const answer = await ask(withId(question, randomInt(0x10000)), place).catch(() => null);
         asking -= 1;
         if (isEnded) return;
@@ -110,19 +109,16 @@ export class Forwarder {
   }
 }
 
-interface Place extends Pick<PendingQuery, 'senders'> {
+interface Place extends Pick<ForwarderOptions, 'open' | 'endsStreams'> {
   readonly server: string;
   readonly port: number;
   /** Takes a function that ends the wait. An `AbortSignal` would build an exception for each query. */
   readonly closers: (() => void)[];
-  readonly open: ForwarderOptions['open'];
-  readonly endsStreams: boolean | undefined;
+  readonly senders: PendingQuery['senders'];
 }
 
-function askByDatagram(
-  question: Buffer,
-  { server, port, closers, senders, open }: Place,
-): Promise<Buffer | null> {
+function askByDatagram(question: Buffer, place: Place): Promise<Buffer | null> {
+  const { server, port, closers, senders, open } = place;
   return new Promise((resolve) => {
     const fd = open?.('datagram', server);
     const socket = datagramSocket(server);
@@ -150,10 +146,8 @@ function askByDatagram(
   });
 }
 
-function askByStream(
-  question: Buffer,
-  { server, port, closers, open, endsStreams }: Place,
-): Promise<Buffer | null> {
+function askByStream(question: Buffer, place: Place): Promise<Buffer | null> {
+  const { server, port, closers, open, endsStreams } = place;
   return new Promise((resolve) => {
     const fd = open?.('stream', server);
     const stream = fd === undefined ? connect({ host: server, port }) : new Socket({ fd });
@@ -193,7 +187,7 @@ const headerBytes = 12;
 
 /** Whether it is a response with the same id and the same question, ignoring case, which some servers change. */
 function isAnswerTo(question: Buffer, answer: Buffer): boolean {
-  if (answer.length < headerBytes || answer.length > largestAnswerBytes) return false;
+  if (answer.length < headerBytes) return false;
   if (answer.readUInt16BE(0) !== question.readUInt16BE(0)) return false;
   if ((answer.readUInt16BE(2) & 0x8000) === 0) return false;
   if (answer.readUInt16BE(4) === 0) return isFailure(answer);

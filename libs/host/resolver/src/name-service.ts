@@ -14,15 +14,15 @@ import {
   type ResolverStatus,
   type View,
 } from '@skein/names';
-import { changeLoopbackAddress, NETLINK, NetlinkSocket, type Libc } from '@skein/netlink';
+import { changeLoopbackAddress, NETLINK, NetlinkSocket } from '@skein/netlink';
 import { isUplinkAddress } from '@skein/dataplane';
 import type { BindRequest } from './bind-sockets';
 import { ContainerUpstream, type ServerPlace } from './container-upstream';
 import { EngineNames } from './engine-names';
 import { FormerNames } from './former-names';
-import { Forwarder, type Via } from './forwarder';
+import { Forwarder } from './forwarder';
 import { NameserversFile } from './nameservers-file';
-import { Resolver, resolverPort } from './resolver';
+import { Resolver, resolverPort, type ResolverOptions } from './resolver';
 import type {
   FoundAddress,
   ResolverChange,
@@ -46,10 +46,8 @@ import {
   removeHostRedirect,
 } from './query-redirect';
 
-export interface NameServiceOptions {
+export interface NameServiceOptions extends ResolverOptions {
   readonly settings: ResolverSettings;
-  readonly libc: Libc;
-  readonly warn: (facts: object, message: string) => void;
 }
 
 const ownNetns = '/proc/self/ns/net';
@@ -304,16 +302,13 @@ export class NameService implements ResolverQuestions {
     }
   }
 
-  #resolverAt(place: BindRequest, view: (from: string) => View): Resolver {
-    return new Resolver(this.#options.libc, place, (message, via, from) =>
-      this.#respond(
-        message,
-        via,
-        () => view(from),
-        ({ asker = '' }) =>
-          isUplinkAddress(from) ? this.#beyondResolved : this.#upstreamOf(asker),
-      ),
-    );
+  #resolverAt(place: BindRequest, viewFor: (from: string) => View): Resolver {
+    return new Resolver(this.#options, place, (message, via, from) => {
+      const view = viewFor(from);
+      return this.#responder.respond(message, via, view, () =>
+        isUplinkAddress(from) ? this.#beyondResolved : this.#upstreamOf(view.asker ?? ''),
+      );
+    });
   }
 
   /** For a container that asks the resolver of a network. */
@@ -355,13 +350,11 @@ export class NameService implements ResolverQuestions {
   }
 
   #putSandbox(sandbox: Sandbox, isJoining: boolean): void {
-    const { libc, settings, warn } = this.#options;
     const resolver: SandboxResolver =
       this.#sandboxes.get(sandbox.key) ??
       new SandboxResolver(sandbox, {
-        libc,
-        warn,
-        dockerSocket: settings.dockerSocket,
+        ...this.#options,
+        dockerSocket: this.#options.settings.dockerSocket,
         // The agent reports the sandbox together with the names.
         isNamed: () =>
           this.#attachmentsOf(resolver.sandbox).every(
@@ -369,11 +362,8 @@ export class NameService implements ResolverQuestions {
           ),
         upstreamsIn: (netns, engine) => this.#upstreamsIn(netns, engine, () => resolver.sandbox),
         respond: (message, via, upstreams) =>
-          this.#respond(
-            message,
-            via,
-            () => this.#viewOfSandbox(resolver.sandbox),
-            () => this.#upstreamOfDocker(resolver.sandbox, upstreams),
+          this.#responder.respond(message, via, this.#viewOfSandbox(resolver.sandbox), () =>
+            this.#upstreamOfDocker(resolver.sandbox, upstreams),
           ),
       });
     this.#sandboxes.set(sandbox.key, resolver);
@@ -391,22 +381,6 @@ export class NameService implements ResolverQuestions {
         loopbackPlaceOf(server) ?? placeOf(server, this.#attachmentsOf(sandbox())),
     });
     return { engine, own, engineNames: new EngineNames({ engine, subnets, time: systemTime }) };
-  }
-
-  /** If an internal error occurs, the query gets no answer and the resolver continues. */
-  async #respond(
-    message: Buffer,
-    via: Via,
-    view: () => View,
-    upstreamFor: (view: View) => Upstream,
-  ) {
-    try {
-      return await this.#responder.respond(message, via, view(), upstreamFor);
-    } catch (thrown) {
-      const fault = thrown instanceof Error ? thrown.stack : String(thrown);
-      this.#options.warn({ fault }, 'failed to answer a DNS query');
-      return null;
-    }
   }
 
   /**

@@ -8,7 +8,7 @@ const checkEveryMs = 5_000;
 
 export class NameserversFile {
   #text = '';
-  #servers = { text: '', list: [] as readonly string[] };
+  #servers: readonly string[] = [];
   #changedAt = -1;
   #checkedAt = -Infinity;
 
@@ -16,10 +16,8 @@ export class NameserversFile {
 
   /** Without Skein's own resolver. */
   readonly servers = (): readonly string[] => {
-    const text = this.#read();
-    if (text !== this.#servers.text)
-      this.#servers = { text, list: nameserversOf(text, new Set([resolverAddress])) };
-    return this.#servers.list;
+    this.#read();
+    return this.#servers;
   };
 
   searchDomains(): readonly string[] {
@@ -41,6 +39,7 @@ export class NameserversFile {
       this.#text = '';
       this.#changedAt = -1;
     }
+    this.#servers = nameserversOf(this.#text, new Set([resolverAddress]));
     return this.#text;
   }
 }

@@ -6,7 +6,13 @@ import type { Server, Socket as Stream } from 'node:net';
 import type { Libc } from '@skein/netlink';
 import { bindSocketsWith, closeSockets, type BindRequest, type BoundSockets } from './bind-sockets';
 import { withLength, type Via } from './forwarder';
-import type { Respond } from './responder';
+
+export type Respond = (message: Buffer, via: Via, from: string) => Promise<Buffer | null>;
+
+export interface ResolverOptions {
+  readonly libc: Libc;
+  readonly warn: (facts: object, message: string) => void;
+}
 
 export const resolverPort = 53;
 const streamIdleMs = 10_000;
@@ -21,15 +27,17 @@ const receiveBytes = maxOfClient * 1_024;
 export class Resolver {
   #sockets: BoundSockets;
   readonly #streams = new Set<Stream>();
-  readonly #respond: Respond;
   /** The number of unanswered queries, by the address of their client. */
   readonly #busy = new Map<string, number>();
   #isClosed = false;
 
   /** Throws if the sockets cannot be opened. */
-  constructor(libc: Libc, place: BindRequest, respond: Respond) {
-    this.#respond = respond;
-    this.#sockets = bindSocketsWith(libc, { ...place, isShared: true, receiveBytes });
+  constructor(
+    private readonly options: ResolverOptions,
+    place: BindRequest,
+    private readonly respond: Respond,
+  ) {
+    this.#sockets = bindSocketsWith(options.libc, { ...place, isShared: true, receiveBytes });
     for (const socket of this.#sockets.datagrams) this.#serveDatagrams(socket);
     for (const server of this.#sockets.streams) this.#serveStreams(server);
   }
@@ -58,8 +66,12 @@ export class Resolver {
     if (this.#isClosed || busy >= maxOfClient) return null;
     this.#busy.set(from, busy + 1);
     try {
-      const answer = await this.#respond(message, via, from);
+      const answer = await this.respond(message, via, from);
       return this.#isClosed ? null : answer;
+    } catch (thrown) {
+      const fault = thrown instanceof Error ? thrown.stack : String(thrown);
+      this.options.warn({ fault }, 'failed to answer a DNS query');
+      return null;
     } finally {
       const left = (this.#busy.get(from) ?? 1) - 1;
       if (left === 0) this.#busy.delete(from);

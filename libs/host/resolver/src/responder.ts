@@ -1,20 +1,10 @@
 // Answers a DNS message from the names that the client may see, or through another name server. Independent of sockets.
 
 import { parseAddress } from '@skein/ip';
-import {
-  addressesIn,
-  lookUp,
-  readMessage,
-  replyTo,
-  type Question,
-  type View,
-  type ViewAnswer,
-} from '@skein/names';
+import { addressesIn, lookUp, readMessage, replyTo, type View } from '@skein/names';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import { isFailure, type Via } from './forwarder';
-
-export type Respond = (message: Buffer, via: Via, from: string) => Promise<Buffer | null>;
 
 export interface Upstream {
   /** Never rejects; null: no answer. */
@@ -32,14 +22,14 @@ export class Responder {
     message: Buffer,
     via: Via,
     view: View,
-    upstreamFor: (view: View) => Upstream,
+    upstream: () => Upstream,
   ): Promise<Buffer | null> {
     const read = readMessage(message, via);
     if (read.kind === 'nothing') return null;
     if (read.kind === 'refusal') return read.reply;
     this.#turn = (this.#turn + 1) % 0x10000;
     const answer = lookUp(read.question, view, this.#turn);
-    const ask = () => upstreamFor(view).ask(message, via);
+    const ask = () => upstream().ask(message, via);
     const failure = { code: 'serverFailed', forwards: true } as const;
     if (answer.code === 'forward') {
       return (await ask()) ?? replyTo(read.question, failure);
@@ -53,7 +43,9 @@ export class Responder {
       const forwarded = await ask();
       if (forwarded !== null && !isFailure(forwarded)) return forwarded;
     }
-    return known(read.question, answer, view.forwards);
+    const { forwards } = view;
+    if (answer.code !== 'found') return replyTo(read.question, { code: answer.code, forwards });
+    return replyTo(read.question, { code: 'noError', records: answer.records, forwards });
   }
 }
 
@@ -77,18 +69,4 @@ async function foundElsewhere(
     return parsed.ok && [home, ...others].some((zone) => zone?.contains(parsed.value));
   };
   return addresses.length > 0 && !addresses.some(isOfSkein) ? came.answer : null;
-}
-
-function known(
-  question: Question,
-  answer: Exclude<ViewAnswer, { code: 'forward' }>,
-  forwards: boolean,
-): Buffer {
-  switch (answer.code) {
-    case 'found':
-      return replyTo(question, { code: 'noError', records: answer.records, forwards });
-    case 'nameUnknown':
-    case 'refused':
-      return replyTo(question, { code: answer.code, forwards });
-  }
 }

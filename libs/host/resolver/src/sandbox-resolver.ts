@@ -4,7 +4,7 @@
 
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { systemTime } from '@skein/machine';
-import { inNamespace, type Libc } from '@skein/netlink';
+import { inNamespace } from '@skein/netlink';
 import { clientSocket } from './bind-sockets';
 import type { ContainerUpstream } from './container-upstream';
 import { daemonServers, sandboxMount } from './docker-files';
@@ -12,7 +12,7 @@ import type { EngineNames } from './engine-names';
 import { Forwarder, type Via } from './forwarder';
 import { NamesWait } from './names-wait';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
-import { Resolver, resolverPort } from './resolver';
+import { Resolver, resolverPort, type ResolverOptions } from './resolver';
 import type { Sandbox } from './resolver-protocol';
 import type { Upstream } from './responder';
 
@@ -22,8 +22,7 @@ export interface SandboxUpstreams {
   readonly own: ContainerUpstream;
 }
 
-export interface SandboxResolverOptions {
-  readonly libc: Libc;
+export interface SandboxResolverOptions extends ResolverOptions {
   readonly dockerSocket: string | undefined;
   /** Whether the container's own names are known. */
   readonly isNamed: () => boolean;
@@ -34,7 +33,6 @@ export interface SandboxResolverOptions {
     via: Via,
     upstreams: SandboxUpstreams,
   ) => Promise<Buffer | null>;
-  readonly warn: (facts: object, message: string) => void;
 }
 
 /**
@@ -133,7 +131,7 @@ export class SandboxResolver {
     this.#daemonServers = daemonServers(libc, dockerSocket);
     this.#followServers();
     const place = { netns, addresses: [engineResolver], port: redirectedPort };
-    const resolver = new Resolver(libc, place, async (message, via) => {
+    const resolver = new Resolver(this.#options, place, async (message, via) => {
       await this.#wait.untilNamed();
       return respond(message, via, upstreams);
     });
