@@ -28,6 +28,7 @@ const lastBytes = (number) => `${(number >> 8) & 255}.${number & 255}`;
 
 /** `moving` has another address each second, and `fresh` in each answer. */
 function addressOf(name) {
+  if (name.endsWith('.lost.test')) return fixed['other.test'];
   if (name === 'moving.allowed.test')
     return `198.18.${lastBytes(256 + Math.floor(process.uptime()))}`;
   return name.endsWith('fresh.allowed.test')
@@ -55,9 +56,14 @@ function replyTo({ id, questions }, isDatagram) {
   return reply;
 }
 
-const datagrams = createSocket('udp4', (message, { port, address }) =>
-  datagrams.send(packet.encode(replyTo(packet.decode(message), true)), port, address),
-).bind(53, own);
+/** The first datagram for each name under `lost.test` gets no answer. */
+const lostNames = new Set();
+const datagrams = createSocket('udp4', (message, { port, address }) => {
+  const query = packet.decode(message);
+  const [{ name }] = query.questions;
+  if (name.endsWith('.lost.test') && !lostNames.has(name)) lostNames.add(name);
+  else datagrams.send(packet.encode(replyTo(query, true)), port, address);
+}).bind(53, own);
 const streams = createServer((stream) =>
   stream
     .on('data', (message) =>

@@ -113,7 +113,7 @@ export const trials: readonly Trial[] = [
   {
     name: 'docker-26',
     isMore: true,
-    command: 'test test/docker/bridge',
+    command: 'test test/docker/bridge test/docker/domains',
     env: { SKEIN_DOCKER_RELEASE: 'docker-26' },
     downloads: ['docker-26'],
     lacking: async () => lackingForEngines(process.env['PATH'])?.split('\n') ?? [],
@@ -121,7 +121,7 @@ export const trials: readonly Trial[] = [
   {
     name: 'docker-28',
     command:
-      'test test/docker/docker.test test/docker/projects test/docker/survival test/docker/bridge',
+      'test test/docker/docker.test test/docker/projects test/docker/survival test/docker/bridge test/docker/domains',
     env: { SKEIN_DOCKER_RELEASE: 'docker-28' },
     downloads: ['docker-28', 'current-compose'],
     lacking: async () => lackingForEngines(process.env['PATH'])?.split('\n') ?? [],

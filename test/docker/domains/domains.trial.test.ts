@@ -10,6 +10,7 @@ import {
   lackingProgram,
 } from '../../support/where-possible';
 import { chosenEngine } from '../tested-engine';
+import { compareLookups } from './lookup-paths';
 import { RandomEvents } from './random-events';
 import { Sites } from './sites';
 
@@ -143,6 +144,9 @@ describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain 
     await sites.engine.run('network', 'disconnect', 'earlier', 'mover');
     expect(await sites.reached('mover', api, www)).toEqual([api]);
   });
+
+  it('leave lookups as on a bridge, after a lost datagram and behind a firewall or a VPN', () =>
+    compareLookups(sites));
 
   it('come with a warning if they are suggested for jobs that have ended', async () => {
     await sites.network('jobs', 'audit');

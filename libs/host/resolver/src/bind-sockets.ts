@@ -172,7 +172,7 @@ function boundSocket(
 }
 
 /** `sockaddr_in` or `sockaddr_in6`: port and address in network byte order, the family in host byte order. */
-function socketAddress(family: number, text: string, port: number): Buffer {
+export function socketAddress(family: number, text: string, port: number): Buffer {
   const isVersion6 = family === AF_INET6;
   const bytes = Buffer.alloc(isVersion6 ? 28 : 16);
   bytes.set(new Uint8Array(new Uint16Array([family]).buffer));

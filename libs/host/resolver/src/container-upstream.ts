@@ -28,7 +28,7 @@ export class ContainerUpstream implements Upstream {
     servers: () => this.#otherServers(),
     open: (via, server) => this.#open(via, server),
   });
-  readonly #fromHost = new Forwarder({ servers: () => this.#serversIn('outside') });
+  readonly #fromHost = new Forwarder({ servers: () => this.serversIn('outside') });
 
   constructor(private readonly options: ContainerUpstreamOptions) {
     this.#wait.expectNames();
@@ -41,17 +41,17 @@ export class ContainerUpstream implements Upstream {
   }
 
   get isAskedFromHost(): boolean {
-    return this.#serversIn('network').length === 0;
+    return this.serversIn('network').length === 0;
   }
 
   /** Leaves out the servers that are containers, or whose answers pass through one. */
   async askFromHost(question: Buffer, via: Via): Promise<Buffer | null> {
     await this.#wait.untilNamed();
-    const upstream = this.#serversIn('outside').length === 0 ? this.options.ofHost : this.#fromHost;
+    const upstream = this.serversIn('outside').length === 0 ? this.options.ofHost : this.#fromHost;
     return upstream.ask(question, via);
   }
 
-  #serversIn(place: ServerPlace): string[] {
+  serversIn(place: ServerPlace): string[] {
     return (this.servers ?? []).filter((server) => this.options.placeOf(server) === place);
   }
 

@@ -17,6 +17,7 @@ import {
 import { changeLoopbackAddress, NETLINK, NetlinkSocket } from '@skein/netlink';
 import { isUplinkAddress } from '@skein/dataplane';
 import type { BindRequest } from './bind-sockets';
+import { byOwnPath, pathsTo } from './container-paths';
 import { ContainerUpstream, type ServerPlace } from './container-upstream';
 import { EngineNames } from './engine-names';
 import { FormerNames } from './former-names';
@@ -89,6 +90,7 @@ export class NameService implements ResolverQuestions {
   readonly #formerNames = new FormerNames();
   readonly #domains: HostDomains;
   /** The host's own name servers. */
+  readonly #servers: NameserversFile;
   readonly #upstream: Upstream;
   /** For queries through an uplink. They come from systemd-resolved, which would send them here again. */
   readonly #beyondResolved: Upstream;
@@ -101,7 +103,8 @@ export class NameService implements ResolverQuestions {
       folder: lookupsFolderOf(options.settings),
       networks: () => this.#entries.values(),
     });
-    this.#upstream = new Forwarder(new NameserversFile(options.settings.resolvConf));
+    this.#servers = new NameserversFile(options.settings.resolvConf);
+    this.#upstream = new Forwarder(this.#servers);
     this.#beyondResolved = new Forwarder(new NameserversFile(resolvedServers));
   }
 
@@ -324,7 +327,8 @@ export class NameService implements ResolverQuestions {
     const learners = this.#learnersAmong(this.#attachmentsOf(sandbox));
     if (learners.length === 0) return upstreams.engine;
     const servers = serversOfDocker(sandbox, upstreams);
-    return new PolicyUpstream({ learners, ofHost: this.#upstream, ...servers });
+    const ofHost = new PolicyUpstream({ learners, ofHost: this.#upstream, ...servers });
+    return byOwnPath(upstreams.paths, ofHost, upstreams.engine);
   }
 
   #learnersAmong(attachments: readonly Attachment[]): Learner[] {
@@ -380,7 +384,12 @@ export class NameService implements ResolverQuestions {
       placeOf: (server) =>
         loopbackPlaceOf(server) ?? placeOf(server, this.#attachmentsOf(sandbox())),
     });
-    return { engine, own, engineNames: new EngineNames({ engine, subnets, time: systemTime }) };
+    const paths = () => {
+      const given = own.serversIn('outside');
+      return pathsTo(this.#options.libc, netns, given.length > 0 ? given : this.#servers.servers());
+    };
+    const engineNames = new EngineNames({ engine, subnets, time: systemTime });
+    return { engine, own, engineNames, paths };
   }
 
   /**

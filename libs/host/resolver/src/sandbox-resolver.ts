@@ -6,6 +6,7 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { systemTime } from '@skein/machine';
 import { inNamespace } from '@skein/netlink';
 import { clientSocket } from './bind-sockets';
+import type { Path } from './container-paths';
 import type { ContainerUpstream } from './container-upstream';
 import { daemonServers, sandboxMount } from './docker-files';
 import type { EngineNames } from './engine-names';
@@ -17,6 +18,7 @@ import type { Sandbox } from './resolver-protocol';
 import type { Upstream } from './responder';
 
 export interface SandboxUpstreams {
+  readonly paths: () => Path[];
   readonly engine: Upstream;
   readonly engineNames: EngineNames;
   readonly own: ContainerUpstream;
