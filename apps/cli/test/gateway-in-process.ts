@@ -8,16 +8,11 @@ import { forTerminal } from '@skein/machine';
 import { parseBody } from '@skein/messaging';
 import { apiControllers } from '../../gateway/src/controllers/index';
 import { preconditionOf, refuseUnsupportedPrecondition } from '../../gateway/src/routes/etags';
-import { routesOf } from '../../gateway/src/routes/route.decorator';
+import { routeMatcher } from '../../gateway/src/routes/route-matcher';
 import { context, newId, type World } from '../../../libs/registry/test/world';
 import type { Session } from '../src/framework/session';
 
-const routes = apiControllers.flatMap((controller) =>
-  routesOf(controller).map((route) => {
-    const pattern = new RegExp(`^${route.path.replace(/\{(\w+)\}/g, '(?<$1>[^/:]+)')}$`);
-    return { ...route, controller, pattern };
-  }),
-);
+const match = routeMatcher(apiControllers);
 
 /** Keeps what a command prints, without colors. */
 class KeptOutput extends Output {
@@ -41,6 +36,8 @@ export class GatewayInProcess {
   beforeWrite: () => Promise<void> | void = () => undefined;
   /** The managers, as the leader reports them. */
   members: { id: string; version: string }[] = [];
+  /** The paths that the gateway does not have. */
+  lacks = /^$/;
 
   constructor(private readonly world: World) {}
 
@@ -67,26 +64,26 @@ export class GatewayInProcess {
     }
   }
 
-  async #route({ pathname, searchParams }: URL, request: HttpRequest, role: Role) {
-    const { method, headers, body } = request;
-    const route = routes.find((each) => each.method === method && each.pattern.test(pathname))!;
+  async #route({ pathname, search, searchParams }: URL, request: HttpRequest, role: Role) {
+    const { method, headers } = request;
+    const body: unknown = request.body && JSON.parse(String(request.body));
+    const found = this.lacks.test(pathname)
+      ? undefined
+      : match({ method, path: pathname + search, body });
+    if (found === undefined) throw new SkeinError('route_not_found', 'Path not found');
+    const { route } = found;
     if (roles.indexOf(role) < roles.indexOf(route.role as Role))
       throw new SkeinError('forbidden', `${method} ${pathname} needs the role ${route.role}`);
-    if (method !== 'GET' && !searchParams.has('dryRun')) await this.beforeWrite();
+    if (route.role !== 'viewer' && !searchParams.has('dryRun')) await this.beforeWrite();
     refuseUnsupportedPrecondition(route, request as never);
-    const input = {
-      params: parseBody(route.params, { ...route.pattern.exec(pathname)?.groups }, 'The path'),
-      query: parseBody(route.query, Object.fromEntries(searchParams), 'The query'),
-      body: route.body && parseBody(route.body, JSON.parse(String(body)), 'The body'),
-      precondition: preconditionOf(headers['if-match']),
-    };
+    const input = { ...found.input, precondition: preconditionOf(headers['if-match']) };
     // These routes need one provider: the store, or a messenger for the agents' confirmations.
     const agents = { request: async () => ({}) };
     const provider = pathname.endsWith('/runtimes') ? agents : this.world.store;
-    const controller = Reflect.construct(route.controller, [provider]);
+    const controller = Reflect.construct(found.controller, [provider]);
     const ask = (contract: Contract, sent: unknown) =>
       this.#serve(contract.verb, parseBody(contract.request, sent, contract.verb) as never);
-    return controller[route.operation](input, { ask, newId, caller: { role } });
+    return controller[route.operation](input, { ask, newId, requestId: newId(), caller: { role } });
   }
 
   async #serve(verb: string, request: never): Promise<unknown> {
@@ -101,6 +98,8 @@ export class GatewayInProcess {
       'get-host': async () => queries.host(await view.findHost(request['host'], asked.deadline)),
       'update-host': async () => queries.host(await domain.registry.update(request, asked)),
       'list-networks': () => queries.networks(request),
+      'list-network-settings': () => domain.networkSettings.list(request, asked),
+      'pool-settings': () => ({ ...catalog.listPools(), restMs: 0 }),
       'get-network': async () => {
         await view.demandReached(request['atLeast'] ?? 0, asked.deadline);
         return queries.network(await view.findNetwork(request['network'], asked.deadline));

@@ -22,8 +22,8 @@ import {
   requestTimeoutMs,
   serverOptions,
 } from './http/unreadable';
+import { bodyLimitBytes } from './routes/route';
 
-export const bodyLimitBytes = 1_048_576;
 /** Shorter than `stopLimitMs`, so that the answers can still be stored. */
 const closeGraceMs = 3_500;
 const requestIdPattern = /^[A-Za-z0-9._:-]{1,64}$/;

@@ -1,7 +1,7 @@
 // Requests about networks and their subnets, which need no actor.
 
 import { Controller, Inject } from '@nestjs/common';
-import { AddressRouter, NetworkCatalog } from '@skein/address-service';
+import { AddressRouter, addSubnet, changeNetwork, NetworkCatalog } from '@skein/address-service';
 import {
   addSubnetContract,
   auditContract,
@@ -12,12 +12,12 @@ import {
   includeContract,
   listExclusionsContract,
   networkDefaultsContract,
+  poolSettingsContract,
   usageContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import { Serve } from '@skein/service-boot';
-import { hasServiceAddresses } from '@skein/share';
 import { AuditCollector } from './audit-collector';
 import { UsageReport } from './usage-report';
 
@@ -36,12 +36,8 @@ export class IpamNetworksController {
   }
 
   @Serve(changeNetworkContract)
-  async change(request: ParsedRequestOf<typeof changeNetworkContract>, context: RequestContext) {
-    const changed = await this.catalog.update(request, context);
-    await this.router.renew(changed.network.id);
-    if (request.change.services !== undefined)
-      await this.router.settleServices(changed.network.id, context);
-    return changed;
+  change(request: ParsedRequestOf<typeof changeNetworkContract>, context: RequestContext) {
+    return changeNetwork({ catalog: this.catalog, router: this.router }, request, context);
   }
 
   @Serve(networkDefaultsContract)
@@ -55,12 +51,13 @@ export class IpamNetworksController {
   }
 
   @Serve(addSubnetContract)
-  async addSubnet(request: ParsedRequestOf<typeof addSubnetContract>, context: RequestContext) {
-    const added = await this.catalog.addSubnet(request, context);
-    await this.router.renew(added.network.id);
-    if (hasServiceAddresses(added.network))
-      await this.router.settleServices(added.network.id, context);
-    return added;
+  addSubnet(request: ParsedRequestOf<typeof addSubnetContract>, context: RequestContext) {
+    return addSubnet({ catalog: this.catalog, router: this.router }, request, context);
+  }
+
+  @Serve(poolSettingsContract)
+  poolSettings() {
+    return { ...this.catalog.listPools(), restMs: this.router.restMs };
   }
 
   @Serve(listExclusionsContract)

@@ -36,6 +36,7 @@ import { Roster } from './hosts/roster';
 import { UnregisteredHosts } from './hosts/unregistered-hosts';
 import type { SendCommand } from './network-commands';
 import { DeclaredNetworks, type DeclaredNetworksOptions } from './networks/declared-networks';
+import { NetworkSettings } from './networks/network-settings';
 import { NetworkUpdates } from './networks/network-updates';
 import { PolicyService } from './policy/policies';
 import type { Fence, IdGenerator } from './ports';
@@ -77,6 +78,8 @@ export interface DomainParts {
   readonly view: FreshView;
   readonly send: SendCommand;
   readonly program: Program;
+  /** Default: feeds that send the shares with `program`. */
+  readonly feeds?: Feeds;
   readonly time: Time;
   readonly ids: IdGenerator;
   readonly managers?: HostRemovalOptions['managers'] &
@@ -114,7 +117,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     logger,
   });
   const roster = new Roster(time.monotonicMs());
-  const feeds = new Feeds({ view, program, time, logger });
+  const feeds = parts.feeds ?? new Feeds({ view, program, time, logger });
   const { hostLeaseMs: leaseMs = defaultHostLeaseMs } = config;
   const isActive = parts.isActive ?? (() => true);
   const release = new HostRelease({ view, send, time });
@@ -241,6 +244,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     enrolments,
     sites: new HostSites({ registry, view, time }),
     declaredNetworks,
+    networkSettings: new NetworkSettings({ store, view, feeds }),
     networkUpdates: new NetworkUpdates({ view, feeds, enforcement, stages, spares, messenger }),
     stages,
     hostKeys,

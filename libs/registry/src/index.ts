@@ -8,7 +8,7 @@ export { JoinService, type HostSigner, type StandingToken } from './joining/join
 export { Managers } from './managers/managers';
 export { ActiveReplica } from './active-replica';
 export { referToActive, networkCommands } from './network-commands';
-export { planRules } from './policy/rule-changes';
+export { Rehearsal } from './rehearsal';
 export type { Fence, IdGenerator } from './ports';
 export { changeOf } from './state/entries';
 export { FreshView } from './state/fresh-view';

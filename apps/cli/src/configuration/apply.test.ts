@@ -159,6 +159,17 @@ describe('a protection', () => {
   });
 });
 
+const wiki = (port: number) =>
+  `networks: {office: {declared-services: {wiki: {publish: '${port}:80'}}}}`;
+
+/** Starts a container with the label `skein.publish` in the network `blog`. */
+async function labeledContainer(ports: string): Promise<void> {
+  await applied('networks: {blog: {}}');
+  const labels = { 'skein.publish': ports };
+  await world.attach('blog', 'h1', { name: 'web-1', service: 'web', labels });
+  await world.domain.portLabels.settle();
+}
+
 describe('apply', () => {
   it.each([
     ['networks: {shop: {subnets: 10.2.0.0/24}}', 'has the subnet 10.1.0.0/24, which cannot change'],
@@ -171,6 +182,7 @@ describe('apply', () => {
     ['networks: {shop: {rules: [{from: a, to: b, ports: http}]}}', "Invalid port 'http'"],
     ['networks: {shop: {routes: {0.0.0.0/0: vpn}}}', 'a default route of their own'],
     ['networks: {10: {}}', "'10' is a number"],
+    ['networks: {b: {labels: {skein.docker-network: b}}}', 'Only Skein sets the label'],
     ['hosts: {h9: {labels: {}}}', "Host 'h9' not found"],
   ])('refuses %s before its first change', async (line, reason) => {
     await applied(shop);
@@ -197,18 +209,56 @@ describe('apply', () => {
     expect(await exported()).toContain('name: foreign');
   });
 
-  it('stops at a step for which the hosts lack a feature, and finishes once they have it', async () => {
+  it('refuses a step for which the hosts lack a feature, and takes it once they have it', async () => {
     const withoutPorts = features.filter((feature) => feature !== 'ports');
     for (const id of hostIds) await world.host(id, { features: withoutPorts });
+    const written = await revision();
     const file = 'networks:\n  shop:\n    declared-services:\n      web: {publish: 8080}';
     await expect(applied(file)).rejects.toMatchObject({
       code: 'feature_missing',
-      message: expect.stringMatching(/, line 2: Hosts h1, h2 lack the feature ports/),
-      facts: { progress: expect.stringMatching(/^2 of 3 steps are done/) },
+      message: expect.stringMatching(/, line 4: Hosts h1, h2 lack the feature ports/),
     });
+    expect(await revision()).toBe(written);
     for (const id of hostIds) await world.host(id, { features });
-    expect(await applied(file)).toContain('✔ 1/1 network shop: publish');
+    expect(await applied(file)).toContain('✔ 3/3 network shop: publish');
     expect(await differences(file)).toEqual(matching);
+  });
+
+  it('keeps a port open if a label holds the port that should replace it', async () => {
+    await applied(wiki(9090));
+    await labeledContainer('8080:80');
+    const written = await revision();
+    await expect(applied(wiki(8080))).rejects.toThrow('service web of network blog has 8080');
+    expect(await revision()).toBe(written);
+  });
+
+  it('does not move a port to another service while a label waits for that port', async () => {
+    await applied(wiki(9090));
+    await labeledContainer('9090:80');
+    const moved = wiki(9090).replace('wiki', 'docs');
+    await expect(applied(moved)).rejects.toThrow('service web of network blog has 9090');
+    expect(await differences(wiki(9090))).toEqual(matching);
+  });
+
+  it('judges a step after the stages of encryption that come before it', async () => {
+    await applied('networks: {shop: {encrypted: true}}');
+    await world.attach('shop', 'h1', { name: 'web' });
+    await expect(applied('networks: {shop: {mtu: 1450}}')).rejects.toThrow('is too large');
+    await applied('networks: {shop: {mtu: 1450, encrypted: false}}');
+    expect(world.view.network('shop')).toMatchObject({ mtu: 1_450, encrypted: false });
+  });
+
+  it('refuses before its first change a step that the token does not allow', async () => {
+    const file = [saved('backup-schedule: {keep: 99}')];
+    const failed = apply(gateway.session('operator'), { file, yes: true });
+    await expect(failed).rejects.toThrow("line 1: Permission denied: requires the role 'admin'");
+  });
+
+  it.each([/networks$/, /:check$/])('changes nothing under managers that lack %s', async (path) => {
+    gateway.lacks = new RegExp(`^/v1/configuration.*${path.source}`);
+    const written = await revision();
+    await expect(applied(shop)).rejects.toMatchObject({ code: 'version_unsupported' });
+    expect(await revision()).toBe(written);
   });
 
   it('adds subnets, and gives the pools only what the file does not name', async () => {

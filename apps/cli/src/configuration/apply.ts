@@ -14,10 +14,10 @@ import { coverageNotes, flowTable } from '../policy/flows';
 import { readCluster } from './cluster-state';
 import { readConfiguration } from './file-format';
 import { planCluster } from './plan';
-import { checkPlan } from './plan-checks';
 import { planText, stepJson, titleOf } from './plan-text';
 import { runStep, type Run } from './run-step';
 import { errorIn, isMarked } from './step';
+import { checkSteps } from './step-requests';
 
 interface DiffOptions {
   readonly file: readonly string[];
@@ -41,7 +41,7 @@ export async function apply(session: Session, options: ApplyOptions) {
   const { out } = session;
   const { yes, wait = stagesWaitMs } = options;
   if (wait > maxWaitMs) throw invalidField('wait', `expected at most ${maxWaitMs}`);
-  const plan = await makePlan(session, options);
+  const plan = await makePlan(session, options, true);
   const { steps, progress } = plan;
   if (steps.length === 0) return out.show(jsonOf(plan, 0), () => textOf(session, plan));
   const marked = steps.filter(({ changes }) => changes.some(isMarked)).length;
@@ -71,7 +71,7 @@ export async function apply(session: Session, options: ApplyOptions) {
   out.show(jsonOf(plan, done), () => 'the cluster matches the file');
 }
 
-async function makePlan(session: Session, { file, prune }: DiffOptions) {
+async function makePlan(session: Session, { file, prune }: DiffOptions, checkRole = false) {
   const { api, out } = session;
   const [path = '', second] = file;
   if (second !== undefined) throw invalidOption('file', '--file is given twice: use one file');
@@ -79,7 +79,6 @@ async function makePlan(session: Session, { file, prune }: DiffOptions) {
   if (prune && wanted.networks === undefined)
     throw invalidOption('prune', 'The file has no `networks`; to delete all, write `networks: {}`');
   const cluster = await readCluster(api);
-  const excluded = (await api.list('/v1/exclusions', 'exclusions')).map(({ cidr }) => cidr);
   const progress = new Steps(out);
   const kept = [...cluster.networks].filter(
     ([name, network]) =>
@@ -89,7 +88,7 @@ async function makePlan(session: Session, { file, prune }: DiffOptions) {
     progress.warn(`Not pruned, since they have containers: ${listed(kept.map(([name]) => name))}`);
   try {
     const steps = planCluster(wanted, cluster, prune);
-    checkPlan(wanted, cluster, steps, excluded);
+    await checkSteps(api, steps, checkRole);
     const plan = { wanted, cluster, steps, progress, located };
     return { ...plan, refused: await refusedFlows(session, plan) };
   } catch (thrown) {

@@ -1,12 +1,9 @@
-// Reads what operators have set in a cluster. Rules, services and ports are read as the records of
-// the store: only those tell an operator's settings from a label's, and four requests get them all.
+// Reads what operators have set in a cluster.
 
-import { fromStoredNetwork, keys, networkRecordSchema, policyRecordSchema } from '@skein/contracts';
-import { portsRecordSchema, storedServiceSchema } from '@skein/contracts';
-import type { HostView, KeyValue, NetworkRecord, NetworkView } from '@skein/contracts';
-import type { SubnetRecord } from '@skein/contracts';
+import { SkeinError } from '@skein/contracts';
+import type { HostView, NetworkRecord, NetworkSettingsView, SubnetRecord } from '@skein/contracts';
 import type { GatewayClient } from '@skein/gateway-client';
-import { append, dockerNetworkLabel, optionsOff, sharedOptionsOf } from '@skein/share';
+import { dockerNetworkLabel, optionsOff, sharedOptionsOf } from '@skein/share';
 import type { PolicyRule } from '@skein/share';
 import { flagsOf } from '../service/service';
 import { durationText, type Labels, type ServiceSettings } from './file-format';
@@ -28,14 +25,9 @@ export interface NetworkContent {
   readonly declarations: ReadonlyMap<string, number>;
 }
 
-export interface NetworkState extends NetworkContent {
+export interface NetworkState
+  extends NetworkContent, Omit<NetworkSettingsView, 'network' | 'rules' | 'services'> {
   readonly record: NetworkRecord;
-  readonly revision: number;
-  readonly rulesRevision: number;
-  /** Compose has created it, and no operator has changed it or added to it. */
-  readonly isOnlyOfCompose: boolean;
-  /** Stopped containers count too. */
-  readonly hasContainers: boolean;
 }
 
 export interface ClusterState {
@@ -57,7 +49,7 @@ export async function readCluster(api: GatewayClient): Promise<ClusterState> {
     readDefaults(api),
     readSchedule(api),
     api.list('/v1/hosts', 'hosts'),
-    api.list('/v1/networks', 'networks').then((views) => readNetworks(api, views)),
+    readNetworks(api),
   ]);
   const hostsByName = new Map(hosts.map((host) => [host.name, hostOf(host)]));
   return { defaults, backupSchedule, hosts: hostsByName, networks };
@@ -71,8 +63,7 @@ export async function refresh(api: GatewayClient, cluster: ClusterState, subject
   else if (section === 'hosts')
     cluster.hosts.set(name, hostOf(await api.get('/v1/hosts/{host}', { host: name })));
   else {
-    const view = await api.get('/v1/networks/{network}', { network: name });
-    const network = (await readNetworks(api, [view], view.id)).get(name);
+    const network = (await readNetworks(api, name)).get(name);
     if (network === undefined) cluster.networks.delete(name);
     else cluster.networks.set(name, network);
   }
@@ -92,74 +83,49 @@ function hostOf({ trustedLabels: labels = {}, revision }: HostView) {
   return { labels, revision };
 }
 
-/** Returns the network with this id, or all, by name. */
-async function readNetworks(api: GatewayClient, views: readonly NetworkView[], onlyId = '') {
-  const read = async (prefix: string) => {
-    const byId = new Map<string, KeyValue[]>();
-    for (const kv of await api.list('/v1/kv', 'kvs', { prefix: prefix + onlyId })) {
-      const [id = ''] = kv.key.slice(prefix.length).split('/');
-      append(byId, id, kv);
-    }
-    return byId;
-  };
-  const [networks, policies, services, ports] = await Promise.all([
-    read(keys.networks),
-    read(keys.policies),
-    read(keys.allServices),
-    read(keys.allPorts),
-  ]);
-  const found = views.flatMap((view) =>
-    (networks.get(view.id) ?? []).map((kv) => {
-      const own = servicesOf(services.get(view.id), ports.get(view.id));
-      return [view.name, networkOf(view, kv, policies.get(view.id)?.[0], own)] as const;
-    }),
-  );
-  return new Map(found);
+/** Returns one network or all, by name. */
+async function readNetworks(api: GatewayClient, network?: string) {
+  const listing = api.list('/v1/configuration/networks', 'networks', { network });
+  const all = await listing.catch(explainOlderManager);
+  return new Map(all.map((settings) => [settings.network.name, networkOf(settings)]));
 }
 
-function networkOf(
-  view: NetworkView,
-  { value, modRevision: revision, version }: KeyValue,
-  policy: KeyValue | undefined,
-  { services, declarations }: Pick<NetworkContent, 'services' | 'declarations'>,
-): NetworkState {
-  const record = networkRecordSchema.parse(fromStoredNetwork(JSON.parse(value)));
+/** For `catch`. Without the routes of newer managers, nothing could check a plan. */
+export function explainOlderManager(thrown: unknown): never {
+  if (SkeinError.from(thrown).code !== 'route_not_found') throw thrown;
+  const message = 'The managers run an older release than this command line';
+  const hint = 'Upgrade all managers first. Until then, use the command line of their release.';
+  throw new SkeinError('version_unsupported', message, { facts: { hint } });
+}
+
+function networkOf({ network: record, services, ...rest }: NetworkSettingsView): NetworkState {
   const { subnets, routes = {}, mtu = 'auto', isFencePending, encryptionStage } = record;
-  const { [dockerNetworkLabel]: composeName, ...labels } = record.labels;
-  const rules = policy ? policyRecordSchema.parse(JSON.parse(policy.value)).rules : [];
+  const { [dockerNetworkLabel]: _, ...labels } = record.labels;
   const onHostLoss = isFencePending ? 'fence' : record.onHostLoss;
-  const hasAdditions = version > 1 || rules.length > 0 || services.size > 0;
-  const hasStopped = Object.values(view.hostsWithoutEndpoints ?? {}).includes('stopped');
+  const declarations = services.flatMap(({ name, declaration }) =>
+    declaration ? [[name, declaration.revision] as const] : [],
+  );
   return {
+    ...rest,
     options: { ...optionsOff, ...sharedOptionsOf(record), onHostLoss, mtu },
     pending: [...(isFencePending ? ['onHostLoss'] : []), ...(encryptionStage ? ['encrypted'] : [])],
     subnets,
     labels,
     routes,
-    rules,
-    services,
-    declarations,
+    services: new Map(services.map((service) => [service.name, serviceOf(service)])),
+    declarations: new Map(declarations),
     record,
-    revision,
-    rulesRevision: policy?.modRevision ?? 0,
-    isOnlyOfCompose: composeName !== undefined && !hasAdditions,
-    hasContainers: view.endpoints > 0 || hasStopped,
   };
 }
 
-function servicesOf(serviceKvs: readonly KeyValue[] = [], portKvs: readonly KeyValue[] = []) {
-  const services = new Map<string, ServiceSettings>();
-  const declarations = new Map<string, number>();
-  for (const { value, modRevision } of serviceKvs) {
-    const { name, options, labels, isImplied } = storedServiceSchema.parse(JSON.parse(value));
-    if (isImplied) continue;
-    services.set(name, { ...flagsOf(options), ...(Object.keys(labels).length > 0 && { labels }) });
-    declarations.set(name, modRevision);
-  }
-  for (const { value } of portKvs) {
-    const { name, ports } = portsRecordSchema.parse(JSON.parse(value));
-    const publish = ports.filter(({ fromLabel }) => !fromLabel);
-    if (publish.length > 0) services.set(name, { ...services.get(name), publish });
-  }
-  return { services, declarations };
+function serviceOf({
+  declaration,
+  ports,
+}: NetworkSettingsView['services'][number]): ServiceSettings {
+  const { options, labels = {} } = declaration ?? {};
+  return {
+    ...flagsOf(options),
+    ...(Object.keys(labels).length > 0 && { labels }),
+    ...(ports.length > 0 && { publish: ports }),
+  };
 }

@@ -179,6 +179,16 @@ const servicesOption: typeof options.services = {
   },
 };
 
+/** With this label, a network would be deleted when no project uses it. */
+const networkLabels = converted(
+  labels,
+  (given) => {
+    if (given[share.dockerNetworkLabel] === undefined) return given;
+    throw new Error(`Only Skein sets the label ${share.dockerNetworkLabel}`);
+  },
+  (given) => given,
+);
+
 const spec = contracts.networkSpecSchema.shape;
 const network = record({
   subnets: list(subnet),
@@ -194,7 +204,7 @@ const network = record({
   }),
   ...options,
   services: servicesOption,
-  labels,
+  labels: networkLabels,
   routes,
   rules,
   declaredServices: named(valid(contracts.anyCaseNameSchema), service),

@@ -60,7 +60,7 @@ export function planDeletion(has: NetworkState): Draft[] {
     ...ruleChanges(has, []),
     ...planServices(has, new Map(), true).flatMap((step) => step.changes),
   ];
-  return stepFor('close', changes, { kind: 'delete', revision: has.revision });
+  return stepFor('close', changes, { kind: 'delete' });
 }
 
 /** `admitsNewHosts` tells whether the label `hosts` must change before hosts get their labels. */
@@ -81,7 +81,8 @@ export function planNetwork(
   const rules = wanted.rules ? parseRules(wanted.rules, has.rules) : has.rules;
   const setRules = stepFor('policy', ruleChanges(has, rules), {
     kind: 'set rules',
-    rules: rules.map(ruleText),
+    // In the order of the file, so that an error names the right line.
+    rules: wanted.rules ?? [],
   });
   // A new policy would turn `confined` on unless the request names it.
   const confined = has.options.confined || wanted.confined !== false;

@@ -6,6 +6,7 @@ import { parseDuration } from '@skein/cli-output';
 import { isTrusted, SkeinError } from '@skein/contracts';
 import type { ClusterState, NetworkState, Subject } from './cluster-state';
 import type { Configuration, Labels } from './file-format';
+import { demandSameFixedParts } from './fixed-parts';
 import { planCreation, planDeletion, planNetwork } from './network-plan';
 import { differences, errorIn, optionChanges, patchOf, phases, stepFor } from './step';
 import type { Draft, Step } from './step';
@@ -61,6 +62,7 @@ function draftsOf(wanted: Configuration, cluster: ClusterState, subject: Subject
       const network = cluster.networks.get(name);
       if (settings === undefined) return network ? planDeletion(network) : [];
       if (network === undefined) return planCreation(name, settings);
+      demandSameFixedParts(network, settings);
       return planNetwork(network, settings, () => admitsNewHosts(network, wanted, cluster));
     }
   }

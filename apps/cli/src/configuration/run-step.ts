@@ -1,17 +1,18 @@
 // Carries out one step of a plan. It first reads the step's subject again, and goes on only if a
 // new plan begins with the same step. If-Match closes the gap between that read and the write.
 
-import { SkeinError, type NetworkFault } from '@skein/contracts';
-import { canonicalJson, formatPort } from '@skein/share';
+import { SkeinError } from '@skein/contracts';
+import type { NetworkChange, NetworkFault, ReplyOf, updateNetworkContract } from '@skein/contracts';
+import { canonicalJson } from '@skein/share';
 import type { Session } from '../framework/session';
 import { demandStagesPassed, warnOfPolicy } from '../network/network';
 import { downHostAdvice } from '../output/network-hosts';
-import { optionsOf } from '../service/service';
 import { refresh, type ClusterState } from './cluster-state';
 import type { Configuration } from './file-format';
 import { planSubject } from './plan';
 import { subjectText } from './plan-text';
-import type { Action, Step } from './step';
+import type { Step } from './step';
+import { requestOf } from './step-requests';
 
 export interface Run extends Session {
   readonly wanted: Configuration;
@@ -22,17 +23,25 @@ export interface Run extends Session {
   readonly warn: (text: string) => void;
 }
 
+type Updated = ReplyOf<typeof updateNetworkContract>;
+
+/** The answers of requests that wait for hosts have these fields. */
+interface HostReports {
+  readonly behind?: string[];
+  readonly hostFaults?: NetworkFault[];
+  readonly olderHosts?: string[];
+}
+
 /** Revisions also change by themselves, for example when a host goes down. */
 const maxAttempts = 5;
-const ofNetwork = '/v1/networks/{network}';
-const ofService = `${ofNetwork}/services/{service}` as const;
+const ofService = '/v1/networks/{network}/services/{service}';
 
 /** Returns false if the step is no longer needed. */
 export async function runStep(run: Run, step: Step): Promise<boolean> {
   const { api, wanted, cluster, steps } = run;
   const { section, name, action } = step;
   for (let attempt = 1; ; attempt += 1) {
-    // The ETag of a service also counts its backends, so the store's records do not tell it.
+    // The ETag of a service also counts its backends, so its settings do not tell it.
     const service =
       action.kind === 'change service'
         ? await api.get(ofService, { network: name, service: action.service })
@@ -63,72 +72,36 @@ function isSame(one: Step | undefined, other: Step | undefined): boolean {
   return textOf(one) === textOf(other);
 }
 
-function revisionOf(cluster: ClusterState, { section, name, action }: Step): number {
-  if (section === 'defaults') return cluster.defaults.revision;
-  if (section === 'hosts') return cluster.hosts.get(name)?.revision ?? 0;
+/** Undefined if the step's route has no If-Match. */
+function revisionOf(cluster: ClusterState, { name, action }: Step): number | undefined {
   const network = cluster.networks.get(name);
-  if (action.kind === 'set rules') return network?.rulesRevision ?? 0;
-  if (action.kind === 'delete service') return network?.declarations.get(action.service) ?? 0;
-  return network?.revision ?? 0;
-}
-
-/** The routes for ports and for the schedule have no If-Match. */
-async function send(run: Run, { name: network, action }: Step, revision: number): Promise<unknown> {
-  const { api, wait } = run;
-  const guarded = api.unlessChanged(revision);
   switch (action.kind) {
     case 'change defaults':
-      return guarded.patch('/v1/cluster/defaults', action.change);
-    case 'change schedule':
-      return api.patch('/v1/cluster/backup-schedule', action.change);
+      return cluster.defaults.revision;
     case 'change labels':
-      return guarded.patch('/v1/hosts/{host}', { trustedLabels: action.labels }, { host: network });
-    case 'create':
-      return api.post('/v1/networks', action.spec);
+      return cluster.hosts.get(name)?.revision ?? 0;
     case 'change':
-      return changeNetwork(run, network, action, revision);
     case 'add subnet':
-      return guarded.post(`${ofNetwork}/subnets`, action.subnet, { network });
-    case 'set rules': {
-      const body = { rules: action.rules };
-      return warnOfHosts(run, await guarded.post(`${ofNetwork}/policy`, body, { network, wait }));
-    }
     case 'delete':
-      return guarded.delete(ofNetwork, { network });
-    case 'declare service': {
-      const { service: name, flags, labels } = action;
-      const options = { ...optionsOf(flags), hasAddress: flags.address ?? null };
-      return api.post(`${ofNetwork}/services`, { name, options, labels }, { network });
-    }
-    case 'change service': {
-      const { service, flags, labels } = action;
-      const given = Object.entries(optionsOf(flags)).map(([name, value = null]) => [name, value]);
-      const body = { options: Object.fromEntries(given) as object, labels };
-      return guarded.patch(ofService, body, { network, service });
-    }
+      return network?.revision ?? 0;
+    case 'set rules':
+      return network?.rulesRevision ?? 0;
     case 'delete service':
-      return guarded.delete(ofService, { network, service: action.service, keepBackends: true });
-    case 'publish': {
-      const body = { ports: [formatPort(action.port)], hosts: action.port.hosts };
-      const values = { network, service: action.service, wait };
-      return warnOfHosts(run, await api.post(`${ofService}/ports`, body, values));
-    }
-    case 'unpublish': {
-      const values = { network, service: action.service, ports: formatPort(action.port), wait };
-      return warnOfHosts(run, await api.delete(`${ofService}/ports`, values));
-    }
+      return network?.declarations.get(action.service) ?? 0;
+    default:
+      return undefined;
   }
 }
 
-async function changeNetwork(
-  run: Run,
-  network: string,
-  { change }: Extract<Action, { kind: 'change' }>,
-  revision: number,
-): Promise<void> {
-  const values = { network, wait: run.wait, allowAbsent: change.routes && true };
-  const made = await run.api.unlessChanged(revision).patch(ofNetwork, change, values);
-  warnOfHosts(run, made);
+async function send(run: Run, step: Step, revision: number | undefined): Promise<void> {
+  const api = revision === undefined ? run.api : run.api.unlessChanged(revision);
+  const reply = await api.call(requestOf(step, run.wait));
+  warnOfHosts(run, reply as HostReports);
+  if (step.action.kind === 'change') await checkChange(run, step.action.change, reply as Updated);
+}
+
+async function checkChange(run: Run, change: NetworkChange, made: Updated): Promise<void> {
+  const { name: network } = made;
   // Later steps may open what only the finished change protects.
   if (change.encrypted !== undefined) demandStagesPassed(made);
   if (change.onHostLoss !== undefined && made.isFencePending) {
@@ -142,11 +115,8 @@ async function changeNetwork(
   if (change.policy === 'deny' && made.endpoints > 0) await warnOfPolicy(run, made);
 }
 
-function warnOfHosts(
-  { warn }: Run,
-  reply: { behind: string[]; hostFaults?: NetworkFault[]; olderHosts?: string[] },
-): void {
-  const { behind, hostFaults = [], olderHosts = [] } = reply;
+function warnOfHosts({ warn }: Run, reply: HostReports): void {
+  const { behind = [], hostFaults = [], olderHosts = [] } = reply;
   for (const { host, message } of hostFaults) warn(`${host} failed to program it: ${message}`);
   if (behind.length > 0) warn(`Not confirmed by ${behind.join(', ')}. ${downHostAdvice}`);
   if (olderHosts.length > 0)

@@ -2,7 +2,7 @@
 
 import { SkeinError, type NetworkChange, type NetworkSpec } from '@skein/contracts';
 import type { SubnetSpec } from '@skein/ipam';
-import type { HostOptions, PublishedPort, RuleText } from '@skein/share';
+import type { GivenRule, HostOptions, PublishedPort } from '@skein/share';
 import { networkOptions } from '../network/network-options';
 import type { ServiceFlags } from '../service/service';
 import type { Subject } from './cluster-state';
@@ -46,8 +46,8 @@ export type Action =
   | { readonly kind: 'create'; readonly spec: Omit<NetworkSpec, 'attachable' | 'internal'> }
   | { readonly kind: 'change'; readonly change: NetworkChange }
   | { readonly kind: 'add subnet'; readonly subnet: SubnetSpec }
-  | { readonly kind: 'set rules'; readonly rules: readonly RuleText[] }
-  | { readonly kind: 'delete'; readonly revision: number }
+  | { readonly kind: 'set rules'; readonly rules: readonly GivenRule[] }
+  | { readonly kind: 'delete' }
   | {
       readonly kind: 'declare service' | 'change service';
       readonly service: string;

@@ -6,6 +6,7 @@ import { AddressesController } from './addresses.controller';
 import { BackupScheduleController } from './backup-schedule.controller';
 import { ClusterTestsController } from './cluster-tests.controller';
 import { ClusterController } from './cluster.controller';
+import { ConfigurationController } from './configuration.controller';
 import { EndpointsController } from './endpoints.controller';
 import { EnrolmentsController } from './enrolments.controller';
 import { FlowsController } from './flows.controller';
@@ -33,6 +34,7 @@ export const apiControllers = [
   RuntimesController,
   NetworkDefaultsController,
   BackupScheduleController,
+  ConfigurationController,
   AddressesController,
   EndpointsController,
   ForwardsController,

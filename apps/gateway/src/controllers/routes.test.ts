@@ -74,6 +74,7 @@ describe('route table', () => {
       'GET /v1/cluster/replicas/{replica}/hash',
       'GET /v1/cluster/settings',
       'GET /v1/cluster/tests/{test}',
+      'GET /v1/configuration/networks',
       'GET /v1/events',
       'GET /v1/exclusions',
       'GET /v1/explain',
@@ -123,6 +124,7 @@ describe('route table', () => {
       'POST /v1/cluster/replicas/{replica}:unlock',
       'POST /v1/cluster/settings',
       'POST /v1/cluster/tests',
+      'POST /v1/configuration:check',
       'POST /v1/enrolments',
       'POST /v1/exclusions',
       'POST /v1/explain:connect',
@@ -164,7 +166,8 @@ describe('route table', () => {
   it.each(named)('$name requires a role that fits its method', ({ route }) => {
     // A backup only reads, but it copies the whole store at once: viewers may not do that.
     const isRead = route.method === 'GET' && route.operation !== 'takeBackup';
-    expect(route.role === 'viewer').toBe(isRead);
+    // The check of a plan changes nothing. It is a POST because the plan is its body.
+    expect(route.role === 'viewer').toBe(isRead || route.operation === 'checkPlan');
   });
 
   it('documents for each write that its outcome may be unknown', () => {

@@ -38,6 +38,10 @@ export class HttpHooks {
       done();
     });
     await limitRates(fastify, this.config.requestsPerSecond);
+    fastify.addHook('onRoute', (options) => {
+      const limit = options.config?.route?.bodyLimitBytes;
+      if (limit !== undefined) options.bodyLimit = limit;
+    });
     acceptJson(fastify);
     acceptBytes(fastify);
     fastify.addHook('preHandler', (request, _reply, done) => {

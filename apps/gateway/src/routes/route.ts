@@ -10,6 +10,7 @@ import type { Caller } from '../access/tokens';
 
 export type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE';
 export const bytesType = 'application/octet-stream';
+export const bodyLimitBytes = 1_048_576;
 type Schema = z.ZodType;
 
 /** The first parameter of a route's method: the validated request. Combine `Params`, `Query` and `Body` to name its type. */
@@ -66,6 +67,8 @@ export interface RouteOptions<
   readonly needsBody?: boolean;
   /** The body is `bytesType` instead of JSON. */
   readonly takesBytes?: boolean;
+  /** Default: `bodyLimitBytes`. */
+  readonly bodyLimitBytes?: number;
   readonly bodyExample?: z.input<B>;
   /** Default 200. */
   readonly status?: 200 | 201;

@@ -15,6 +15,7 @@ import {
   listHostsContract,
   listJoinTokensContract,
   listNetworksContract,
+  listNetworkSettingsContract,
   listServicesContract,
   maxListedUnregistered,
   withHiddenLabels,
@@ -45,6 +46,11 @@ export class QueriesController {
   @Serve(listNetworksContract, { role: 'active' })
   networks(request: ParsedRequestOf<typeof listNetworksContract>) {
     return this.current.domain.queries.networks(request);
+  }
+
+  @Serve(listNetworkSettingsContract, { role: 'active' })
+  settings(request: ParsedRequestOf<typeof listNetworkSettingsContract>, context: RequestContext) {
+    return this.current.domain.networkSettings.list(request, context);
   }
 
   @Serve(getNetworkContract, { role: 'active' })

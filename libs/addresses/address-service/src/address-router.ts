@@ -88,6 +88,10 @@ export class AddressRouter {
     });
   }
 
+  get restMs(): number {
+    return this.options.restMs;
+  }
+
   /**
    * Resolves when the command is committed. A cached name may by now belong to another network, so an unknown network is looked up once
    * more.

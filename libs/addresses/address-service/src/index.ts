@@ -2,4 +2,5 @@
 
 export { AddressRouter } from './address-router';
 export { callOptions, NetworkCatalog } from './network-catalog';
+export { addSubnet, changeNetwork } from './network-changes';
 export { addressesOfEachService, sendInParts, unlessRestored } from './network-services';

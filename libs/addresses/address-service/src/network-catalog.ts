@@ -24,6 +24,7 @@ import {
   type includeContract,
   type listExclusionsContract,
   type networkDefaultsContract,
+  type poolSettingsContract,
 } from '@skein/contracts';
 import { cidrText, isCatchAll, parseCidr, type Cidr } from '@skein/ip';
 import {
@@ -226,6 +227,14 @@ export class NetworkCatalog {
       if (reply.succeeded) return { revision: reply.revision, releasedEndpoints };
     }
     throw tooBusy();
+  }
+
+  listPools(): Omit<ReplyOf<typeof poolSettingsContract>, 'restMs'> {
+    const { pools, excluded } = this.pools;
+    return {
+      pools: pools.map((pool) => ({ ...pool, cidr: cidrText(pool.cidr) })),
+      excluded: excluded.map(cidrText),
+    };
   }
 
   async listExclusions(context: RequestContext): Promise<ReplyOf<typeof listExclusionsContract>> {

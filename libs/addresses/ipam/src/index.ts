@@ -10,14 +10,7 @@ export {
   type Transaction,
   type Versioned,
 } from './records';
-export {
-  defaultPools,
-  planSubnets,
-  type BlockedPrefix,
-  type SubnetPools,
-  type SubnetSpec,
-  type TakenSubnet,
-} from './subnet-plan';
+export { defaultPools, planSubnets, type SubnetPools, type SubnetSpec } from './subnet-plan';
 export {
   firstVni,
   planNetwork,

@@ -22,6 +22,7 @@ export * from './state-keys';
 export * from './state';
 export * from './features';
 export * from './manager-features';
+export * from './configuration';
 export * from './flows';
 export * from './ways-out';
 export * from './forwards';

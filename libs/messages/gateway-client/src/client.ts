@@ -2,6 +2,7 @@
 // contracts, and errors are SkeinErrors. A POST has an idempotency key, so that it can be repeated if its outcome is
 // unknown.
 
+import type { PlannedRequest } from '@skein/contracts';
 import { isErrorCode, SkeinError, withRetry } from '@skein/errors';
 import { outageStatuses, sendWithFetch, type HttpReply, type SendHttp } from './http';
 import type { DeleteReplies, GetReplies, PatchReplies, PostBodies, PostReplies } from './replies';
@@ -127,6 +128,12 @@ export class GatewayClient {
     const headers = { 'x-request-id': this.#newRequestId() };
     const answer = this.#once('DELETE', pathOf(route, values), { headers });
     return answer as Promise<DeleteReplies[Route]>;
+  }
+
+  /** Sends a request of a plan, like the method of that name. */
+  call({ method, path, body }: PlannedRequest): Promise<unknown> {
+    if (method !== 'DELETE') return this.#repeat(method, path, { body });
+    return this.#once(method, path, { headers: { 'x-request-id': this.#newRequestId() } });
   }
 
   /** Reads all pages of a list. `field`: the field of the answer that contains the items. */

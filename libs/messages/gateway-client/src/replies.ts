@@ -48,11 +48,13 @@ import type {
   listJoinTokensContract,
   listManagersContract,
   listNetworksContract,
+  listNetworkSettingsContract,
   listServicesContract,
   networkDefaultsContract,
   NetworkFault,
   NetworkInRuntimes,
   NetworkView,
+  PlanVerdict,
   policyContract,
   publishPortsContract,
   rangeContract,
@@ -113,6 +115,7 @@ export interface GetReplies {
   '/v1/cluster/members': Members;
   '/v1/cluster/replicas/{replica}': ClusterStatus;
   '/v1/cluster/settings': ReplyOf<typeof settingsContract>;
+  '/v1/configuration/networks': ReplyOf<typeof listNetworkSettingsContract>;
   '/v1/events': ReplyOf<typeof eventsContract>;
   '/v1/exclusions': Paged<ReplyOf<typeof listExclusionsContract>>;
   '/v1/explain': ReplyOf<typeof explainContract>;
@@ -155,6 +158,7 @@ export interface PostReplies {
   '/v1/cluster/replicas/{replica}:rotate-key': ReplyOf<typeof rotateKeyContract>;
   '/v1/cluster/replicas/{replica}:unlock': ReplyOf<typeof unlockContract>;
   '/v1/cluster/settings': ReplyOf<typeof settingsContract>;
+  '/v1/configuration:check': PlanVerdict;
   '/v1/enrolments': EnrolmentReply;
   '/v1/exclusions': ReplyOf<typeof excludeContract>;
   '/v1/explain:connect': TriedConnection;

@@ -45,7 +45,7 @@ export class EncryptionStages {
       );
       return true;
     };
-    this.#rounds = new Rounds(() => this.#round().catch(retry), options);
+    this.#rounds = new Rounds(() => this.advanceAll().catch(retry), options);
   }
 
   start(): void {
@@ -102,7 +102,8 @@ export class EncryptionStages {
     return this.#options.view.state.networks().filter(({ encryptionStage }) => encryptionStage);
   }
 
-  async #round(): Promise<boolean> {
+  /** Moves each network on by one stage if its hosts allow it. Returns whether stages are left. */
+  async advanceAll(): Promise<boolean> {
     if (!this.#options.view.isRestored)
       await Promise.all(this.#changing().map((network) => this.#advance(network)));
     return this.#changing().length > 0;

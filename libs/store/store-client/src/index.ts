@@ -3,6 +3,7 @@
 export * from './store';
 export { Activation, replicaOf } from './activation';
 export { StoreClient, type StoreMessenger } from './store-client';
+export { createMemoryStore } from './memory-store';
 export { UserRequests } from './user-requests';
 export { WatchReader, type WatchUpdate } from './watch-reader';
 export { parseValue, readAll } from './read-all';

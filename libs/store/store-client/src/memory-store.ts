@@ -1,5 +1,5 @@
-// The store in memory, for unit tests of its users: the same state machine, with immediate commits. It has no clock: a lease expires when
-// the test calls `expireLease`.
+// The store in memory, for rehearsals of plans and for unit tests: the same state machine, with
+// immediate commits. It has no clock: a lease expires only by `expireLease`.
 
 import { maxOperations, SkeinError } from '@skein/contracts';
 import {
@@ -11,7 +11,7 @@ import {
   type Store as StoreCore,
   type StoreRequest,
 } from '@skein/store';
-import type { Store, Watch, WatchRequest } from '../src/store';
+import type { Store, Watch, WatchRequest } from './store';
 
 export interface MemoryStore extends Store {
   /** Expires a lease. */
