@@ -275,6 +275,43 @@ describe('apply', () => {
   });
 });
 
+describe('a host that cannot follow', () => {
+  const denying = 'networks: {office: {policy: deny, declared-services: {wiki: {publish: 80}}}}';
+  const isPublished = async () => (await exported()).includes('publish:');
+  beforeEach(async () => {
+    await applied('networks: {office: {}}');
+    await world.attach('office', 'h1', { name: 'wiki-1', service: 'wiki' });
+  });
+
+  it('fails every apply for as long as a port of the file is in use there', async () => {
+    const serviceId = `${world.view.network('office')!.id}/wiki`;
+    world.agent('h1').faults = [{ vni: 0, serviceId, code: 'port_in_use', message: 'old has 81' }];
+    const message = 'Host h1 cannot follow: old has 81 (network office)';
+    await expect(applied(wiki(81))).rejects.toMatchObject({ code: 'program_failed', message });
+    await expect(applied(wiki(81))).rejects.toMatchObject({ code: 'program_failed', message });
+    expect((await differences(wiki(81))).text).toContain(message);
+    world.agent('h1').faults = [];
+    expect(await applied(wiki(82))).toContain('the cluster matches the file');
+  });
+
+  it('stops apply before a port opens if it fails to program the policy', async () => {
+    const { vni } = world.view.network('office')!;
+    world.agent('h1').faults = [{ vni, code: 'program_failed', message: 'no nftables' }];
+    await expect(applied(denying)).rejects.toThrow('Host h1 cannot follow: no nftables');
+    expect(await isPublished()).toBe(false);
+  });
+
+  it('stops apply if it is up and silent, but not once it is down', async () => {
+    world.agent('h1').isSilent = true;
+    const options = { yes: true, wait: 20 };
+    await expect(applied(denying, options)).rejects.toThrow('Not confirmed within 20 ms by h1');
+    expect(await isPublished()).toBe(false);
+    await world.domain.registry.takeDown([{ host: 'h1', reason: 'silent' }]);
+    const audited = denying.replace('deny', 'audit');
+    expect(await applied(audited)).toContain('Not confirmed by h1');
+  });
+});
+
 describe('a network of Compose', () => {
   const labels = { 'skein.docker-network': 'shop_front' };
   const spec = networkSpecSchema.parse({ name: 'shop-front', labels });

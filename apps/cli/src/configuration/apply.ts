@@ -11,11 +11,11 @@ import { awaitRuntimes, maxWaitMs, stagesWaitMs } from '../network/network';
 import { Steps } from '../output/steps';
 import { listed } from '../output/texts';
 import { coverageNotes, flowTable } from '../policy/flows';
-import { readCluster } from './cluster-state';
-import { readConfiguration } from './file-format';
+import { readCluster, type ClusterState } from './cluster-state';
+import { readConfiguration, type Configuration } from './file-format';
 import { planCluster } from './plan';
 import { planText, stepJson, titleOf } from './plan-text';
-import { runStep, type Run } from './run-step';
+import { demandNoFaults, faultText, runStep, type Run } from './run-step';
 import { errorIn, isMarked } from './step';
 import { checkSteps } from './step-requests';
 
@@ -33,6 +33,7 @@ type Plan = Awaited<ReturnType<typeof makePlan>>;
 
 export async function diff(session: Session, options: DiffOptions) {
   const plan = await makePlan(session, options);
+  for (const fault of hostFaultsOf(plan.wanted, plan.cluster)) plan.progress.warn(fault);
   session.out.show(jsonOf(plan), () => textOf(session, plan));
   if (plan.steps.length > 0) process.exitCode = exitCodes.conflict;
 }
@@ -43,7 +44,10 @@ export async function apply(session: Session, options: ApplyOptions) {
   if (wait > maxWaitMs) throw invalidField('wait', `expected at most ${maxWaitMs}`);
   const plan = await makePlan(session, options, true);
   const { steps, progress } = plan;
-  if (steps.length === 0) return out.show(jsonOf(plan, 0), () => textOf(session, plan));
+  if (steps.length === 0) {
+    demandNoFaults(hostFaultsOf(plan.wanted, plan.cluster));
+    return out.show(jsonOf(plan, 0), () => textOf(session, plan));
+  }
   const marked = steps.filter(({ changes }) => changes.some(isMarked)).length;
   if (!out.json) out.line(textOf(session, plan));
   else if (marked > 0 && !yes && canAsk()) stderr.line(textOf(session, plan));
@@ -138,9 +142,20 @@ async function checkResult(run: Run, { prune }: DiffOptions): Promise<void> {
     for (const { host, reason } of await awaitRuntimes(run, name, wait))
       warn(`${host} has not confirmed the network ${name}: ${reason}`);
   }
-  const [left] = planCluster(wanted, await readCluster(api), prune);
+  const cluster = await readCluster(api);
+  demandNoFaults(hostFaultsOf(wanted, cluster));
+  const [left] = planCluster(wanted, cluster, prune);
   if (left === undefined) return;
   throw new SkeinError('precondition_failed', `The cluster differs again: ${titleOf(left)}`);
+}
+
+/** Returns a sentence for each fault that a host has with a network or a port of the file. */
+function hostFaultsOf(wanted: Configuration, cluster: ClusterState): string[] {
+  return [...(wanted.networks?.keys() ?? [])].flatMap((name) =>
+    (cluster.networks.get(name)?.hostFaults ?? []).map(
+      (fault) => `${faultText(fault)} (network ${name})`,
+    ),
+  );
 }
 
 function stopped(thrown: unknown, done: number, total: number): SkeinError {

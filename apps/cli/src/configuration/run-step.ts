@@ -7,6 +7,7 @@ import { canonicalJson } from '@skein/share';
 import type { Session } from '../framework/session';
 import { demandStagesPassed, warnOfPolicy } from '../network/network';
 import { downHostAdvice } from '../output/network-hosts';
+import { listed } from '../output/texts';
 import { refresh, type ClusterState } from './cluster-state';
 import type { Configuration } from './file-format';
 import { planSubject } from './plan';
@@ -34,6 +35,8 @@ interface HostReports {
 
 /** Revisions also change by themselves, for example when a host goes down. */
 const maxAttempts = 5;
+/** All hosts often have the same fault. */
+const maxFaults = 3;
 const ofService = '/v1/networks/{network}/services/{service}';
 
 /** Returns false if the step is no longer needed. */
@@ -96,8 +99,8 @@ function revisionOf(cluster: ClusterState, { name, action }: Step): number | und
 async function send(run: Run, step: Step, revision: number | undefined): Promise<void> {
   const api = revision === undefined ? run.api : run.api.unlessChanged(revision);
   const reply = await api.call(requestOf(step, run.wait));
-  warnOfHosts(run, reply as HostReports);
   if (step.action.kind === 'change') await checkChange(run, step.action.change, reply as Updated);
+  await demandFollowed(run, reply as HostReports);
 }
 
 async function checkChange(run: Run, change: NetworkChange, made: Updated): Promise<void> {
@@ -115,10 +118,30 @@ async function checkChange(run: Run, change: NetworkChange, made: Updated): Prom
   if (change.policy === 'deny' && made.endpoints > 0) await warnOfPolicy(run, made);
 }
 
-function warnOfHosts({ warn }: Run, reply: HostReports): void {
+/**
+ * Throws if a host that is up has not programmed the step, since later steps may open what this one
+ * protects. A port that is in use on a host protects nothing, and is reported after the last step.
+ */
+async function demandFollowed({ api, wait, warn }: Run, reply: HostReports): Promise<void> {
   const { behind = [], hostFaults = [], olderHosts = [] } = reply;
-  for (const { host, message } of hostFaults) warn(`${host} failed to program it: ${message}`);
-  if (behind.length > 0) warn(`Not confirmed by ${behind.join(', ')}. ${downHostAdvice}`);
   if (olderHosts.length > 0)
     warn(`Domain rules allow nothing on ${olderHosts.join(', ')} until you upgrade Skein there`);
+  demandNoFaults(hostFaults.filter(({ code }) => code !== 'port_in_use').map(faultText));
+  const silent = behind.filter((id) => !hostFaults.some(({ host }) => host === id));
+  if (silent.length === 0) return;
+  // With `--wait 0`, the operator has chosen to go on without the hosts.
+  const hosts = wait === 0 ? [] : await api.list('/v1/hosts', 'hosts');
+  const late = hosts.filter(({ id, state }) => state === 'up' && silent.includes(id));
+  if (late.length === 0) return warn(`Not confirmed by ${silent.join(', ')}. ${downHostAdvice}`);
+  const message = `Not confirmed within ${wait} ms by ${listed(late.map(({ name }) => name))}`;
+  throw new SkeinError('deadline_exceeded', message);
+}
+
+export function faultText({ host, message }: NetworkFault): string {
+  return `Host ${host} cannot follow: ${message}`;
+}
+
+export function demandNoFaults(texts: readonly string[]): void {
+  if (texts.length > 0)
+    throw new SkeinError('program_failed', texts.slice(0, maxFaults).join('. '));
 }
