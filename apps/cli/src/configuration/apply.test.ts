@@ -153,6 +153,19 @@ describe('a protection', () => {
     await expect(applied('{}', everything)).rejects.toThrow('has no `networks`');
   });
 
+  it('is seen to end when a host gets its first trusted label after the export', async () => {
+    const file = await exported();
+    await world.host('h3', { features });
+    expect(await differences(file)).toEqual(matching);
+    await applied('hosts: {h3: {labels: {zone: a}}}');
+    expect(await differences(file)).toEqual({
+      code: 4,
+      text: expect.stringContaining('host h3: change labels\n   - label zone: a'),
+    });
+    await applied(file);
+    expect(await exported()).toBe(file);
+  });
+
   it('is added without a question', async () => {
     const file = 'networks: { blog: { policy: deny, rules: [{ from: a, to: b }] } }';
     expect(await applied(file, {})).toContain('✔ 2/2 network blog: set rules');
@@ -183,6 +196,7 @@ describe('apply', () => {
     ['networks: {shop: {routes: {0.0.0.0/0: vpn}}}', 'a default route of their own'],
     ['networks: {10: {}}', "'10' is a number"],
     ['networks: {b: {labels: {skein.docker-network: b}}}', 'Only Skein sets the label'],
+    ['hosts: {"*": {labels: {zone: a}}}', 'would trust every host that joins'],
     ['hosts: {h9: {labels: {}}}', "Host 'h9' not found"],
   ])('refuses %s before its first change', async (line, reason) => {
     await applied(shop);

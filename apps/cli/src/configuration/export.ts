@@ -7,7 +7,7 @@ import { ruleText } from '@skein/share';
 import type { Session } from '../framework/session';
 import { listed } from '../output/texts';
 import { readCluster, type ClusterState, type NetworkState } from './cluster-state';
-import { fileFormat, type Configuration, type NetworkSettings } from './file-format';
+import { fileFormat, otherHosts, type Configuration, type NetworkSettings } from './file-format';
 import { yamlText } from './yaml-text';
 
 export async function exportFile({ api, out }: Session, { schema }: { schema?: boolean }) {
@@ -29,7 +29,7 @@ function configurationOf(cluster: ClusterState): Configuration {
   return {
     defaults: cluster.defaults.options,
     backupSchedule: cluster.backupSchedule,
-    hosts: new Map(hosts),
+    hosts: new Map([...hosts, [otherHosts, { labels: {} }]]),
     networks: new Map(networks.map(([name, network]) => [name, settingsOf(network)])),
   };
 }

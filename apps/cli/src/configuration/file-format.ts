@@ -222,6 +222,23 @@ export function durationText(ms: number): string {
 const trusted = contracts.trustedLabelSchema;
 const nameOf = (given: string) => valid(contracts.nameSchema)(contracts.networkNameIn(given));
 
+/** Stands for all hosts that the file does not name. */
+export const otherHosts = '*';
+
+const hosts = converted(
+  named(
+    (given) => (given === otherHosts ? given : nameOf(given)),
+    record({
+      labels: textMap(valid(trusted.name), scalar(text('a trusted label'), valid(trusted.value))),
+    }),
+  ),
+  (given) => {
+    if (Object.keys(given.get(otherHosts)?.labels ?? {}).length === 0) return given;
+    throw new Error(`\`${otherHosts}\` would trust every host that joins: name the hosts instead`);
+  },
+  (given) => given,
+);
+
 export const fileFormat = record({
   defaults: record(options),
   backupSchedule: record({
@@ -230,12 +247,7 @@ export const fileFormat = record({
     ),
     keep: integer('how many backups each manager keeps; 0 turns them off', schedule.keep),
   }),
-  hosts: named(
-    nameOf,
-    record({
-      labels: textMap(valid(trusted.name), scalar(text('a trusted label'), valid(trusted.value))),
-    }),
-  ),
+  hosts,
   networks: named(nameOf, network),
 });
 

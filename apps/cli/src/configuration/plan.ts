@@ -5,7 +5,7 @@
 import { parseDuration } from '@skein/cli-output';
 import { isTrusted, SkeinError } from '@skein/contracts';
 import type { ClusterState, NetworkState, Subject } from './cluster-state';
-import type { Configuration, Labels } from './file-format';
+import { otherHosts, type Configuration, type Labels } from './file-format';
 import { demandSameFixedParts } from './fixed-parts';
 import { planCreation, planDeletion, planNetwork } from './network-plan';
 import { differences, errorIn, optionChanges, patchOf, phases, stepFor } from './step';
@@ -16,10 +16,15 @@ export function planCluster(wanted: Configuration, cluster: ClusterState, prune 
     ...(wanted.networks?.keys() ?? []),
     ...(prune ? cluster.networks.keys() : []),
   ]);
+  const hosts = new Set(
+    [...(wanted.hosts?.keys() ?? [])].flatMap((name) =>
+      name === otherHosts ? [...cluster.hosts.keys()] : name,
+    ),
+  );
   const subjects: Subject[] = [
     { section: 'defaults', name: '' },
     { section: 'backupSchedule', name: '' },
-    ...[...(wanted.hosts?.keys() ?? [])].map((name) => ({ section: 'hosts', name }) as const),
+    ...[...hosts].map((name) => ({ section: 'hosts', name }) as const),
     ...[...networks].map((name) => ({ section: 'networks', name }) as const),
   ];
   return inOrder(subjects.flatMap((subject) => planSubject(wanted, cluster, subject)));
@@ -55,7 +60,8 @@ function draftsOf(wanted: Configuration, cluster: ClusterState, subject: Subject
     case 'hosts': {
       const host = cluster.hosts.get(name);
       if (host === undefined) throw new SkeinError('host_not_found', `Host '${name}' not found`);
-      return planHost(host.labels, wanted.hosts?.get(name)?.labels);
+      const settings = wanted.hosts?.get(name) ?? wanted.hosts?.get(otherHosts);
+      return planHost(host.labels, settings?.labels);
     }
     case 'networks': {
       const settings = wanted.networks?.get(name);
