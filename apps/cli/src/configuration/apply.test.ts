@@ -3,8 +3,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { afterAll, afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { networkSpecSchema, SkeinError } from '@skein/contracts';
+import { stderr } from '@skein/machine';
 import fc from 'fast-check';
 import { context, features, World } from '../../../../libs/registry/test/world';
 import { GatewayInProcess } from '../../test/gateway-in-process';
@@ -41,7 +42,8 @@ async function applied(content: string | object, options: object = { yes: true }
 
 async function differences(content: string | object, prune = false) {
   const session = gateway.session('viewer');
-  await diff(session, { file: [saved(content)], prune });
+  const printing = jest.spyOn(stderr, 'line').mockImplementation((text) => session.out.line(text));
+  await diff(session, { file: [saved(content)], prune }).finally(() => printing.mockRestore());
   const code = process.exitCode ?? 0;
   process.exitCode = undefined;
   return { code, text: session.out.text };
@@ -286,6 +288,25 @@ describe('apply', () => {
     await startAnew();
     await applied(text);
     expect(await exported()).toBe(text);
+  });
+});
+
+describe('diff', () => {
+  it('ends with 4 for changes, and with 2 and the code of the refusal for a bad file', async () => {
+    const file = (subnet: string) =>
+      `networks: {a: {subnets: 10.9.0.0/24}, b: {subnets: ${subnet}}}`;
+    expect((await differences(file('10.9.1.0/24'))).code).toBe(4);
+    expect(await differences(file('10.9.0.0/24'))).toEqual({
+      code: 2,
+      text: expect.stringMatching(/overlaps[^]*subnet_overlap/),
+    });
+  });
+
+  it('ends with 4 while --prune leaves a network that the file does not name', async () => {
+    await labeledContainer('80');
+    expect(await differences('networks: {}')).toEqual(matching);
+    expect((await differences('networks: {}', true)).code).toBe(4);
+    expect(await applied('networks: {}', everything)).toContain('still has 1 network that');
   });
 });
 

@@ -1,13 +1,14 @@
 // skein diff and skein apply.
 
 import { counted } from '@skein/cli-output';
-import { exitCodes, SkeinError, type FlowList } from '@skein/contracts';
+import { errorCodes, exitCodes, SkeinError, type FlowList } from '@skein/contracts';
 import { stderr } from '@skein/machine';
 import { ruleText } from '@skein/share';
 import { untilInterrupt } from '../framework/interrupt';
 import { invalidField, invalidOption } from '../framework/invalid-field';
 import { canAsk, demandConsent, type Session } from '../framework/session';
 import { awaitRuntimes, maxWaitMs, stagesWaitMs } from '../network/network';
+import { reportFailure } from '../output/failure';
 import { Steps } from '../output/steps';
 import { listed } from '../output/texts';
 import { coverageNotes, flowTable } from '../policy/flows';
@@ -31,11 +32,22 @@ interface ApplyOptions extends DiffOptions {
 
 type Plan = Awaited<ReturnType<typeof makePlan>>;
 
+/** Only a difference ends with the exit code of a conflict, so that CI can tell it from a refusal. */
 export async function diff(session: Session, options: DiffOptions) {
-  const plan = await makePlan(session, options);
+  const { out } = session;
+  let plan: Plan;
+  try {
+    plan = await makePlan(session, options);
+  } catch (thrown) {
+    if (errorCodes[SkeinError.from(thrown).code].exit !== exitCodes.conflict) throw thrown;
+    reportFailure(thrown, out.json);
+    process.exitCode = exitCodes.usage;
+    return;
+  }
   for (const fault of hostFaultsOf(plan.wanted, plan.cluster)) plan.progress.warn(fault);
-  session.out.show(jsonOf(plan), () => textOf(session, plan));
-  if (plan.steps.length > 0) process.exitCode = exitCodes.conflict;
+  const changed = plan.steps.length > 0 || plan.notPruned.length > 0;
+  out.show({ ...jsonOf(plan), changed }, () => textOf(session, plan));
+  if (changed) process.exitCode = exitCodes.conflict;
 }
 
 export async function apply(session: Session, options: ApplyOptions) {
@@ -72,7 +84,7 @@ export async function apply(session: Session, options: ApplyOptions) {
     if (out.json) out.line(JSON.stringify(jsonOf(plan, done), null, 2));
     throw stopped(thrown, done, steps.length);
   }
-  out.show(jsonOf(plan, done), () => 'the cluster matches the file');
+  out.show(jsonOf(plan, done), () => resultText(plan));
 }
 
 async function makePlan(session: Session, { file, prune }: DiffOptions, checkRole = false) {
@@ -84,16 +96,16 @@ async function makePlan(session: Session, { file, prune }: DiffOptions, checkRol
     throw invalidOption('prune', 'The file has no `networks`; to delete all, write `networks: {}`');
   const cluster = await readCluster(api);
   const progress = new Steps(out);
-  const kept = [...cluster.networks].filter(
-    ([name, network]) =>
-      prune && network.hasContainers && !network.isOnlyOfCompose && !wanted.networks?.has(name),
-  );
-  if (kept.length > 0)
-    progress.warn(`Not pruned, since they have containers: ${listed(kept.map(([name]) => name))}`);
+  const notPruned = [...cluster.networks]
+    .filter(([name]) => prune && !wanted.networks?.has(name))
+    .filter(([, network]) => network.hasContainers && !network.isOnlyOfCompose)
+    .map(([name]) => name);
+  if (notPruned.length > 0)
+    progress.warn(`Not pruned, since they have containers: ${listed(notPruned)}`);
   try {
     const steps = planCluster(wanted, cluster, prune);
     await checkSteps(api, steps, checkRole);
-    const plan = { wanted, cluster, steps, progress, located };
+    const plan = { wanted, cluster, steps, notPruned, progress, located };
     return { ...plan, refused: await refusedFlows(session, plan) };
   } catch (thrown) {
     return located(thrown);
@@ -164,8 +176,14 @@ function stopped(thrown: unknown, done: number, total: number): SkeinError {
   return new SkeinError(code, message, { field, facts: { ...facts, progress }, cause });
 }
 
-function textOf({ out }: Session, { steps, refused }: Plan): string {
-  if (steps.length === 0) return 'nothing to change: the cluster matches the file';
+function resultText({ notPruned }: Plan): string {
+  if (notPruned.length === 0) return 'the cluster matches the file';
+  return `the cluster still has ${counted(notPruned.length, 'network')} that the file does not name`;
+}
+
+function textOf({ out }: Session, plan: Plan): string {
+  const { steps, refused } = plan;
+  if (steps.length === 0) return `nothing to change: ${resultText(plan)}`;
   const tables = [...refused].flatMap(([network, { flows, collected }]) => {
     if (collected === 'none') return [];
     if (flows.length === 0)
@@ -176,11 +194,12 @@ function textOf({ out }: Session, { steps, refused }: Plan): string {
 }
 
 /** `done` is the number of finished steps. Without it, `changed` tells what would happen. */
-function jsonOf({ steps, refused, progress }: Plan, done?: number) {
+function jsonOf({ steps, notPruned, refused, progress }: Plan, done?: number) {
   return {
     changed: (done ?? steps.length) > 0,
     done,
     steps: steps.map(stepJson),
+    notPruned,
     refused: Object.fromEntries(refused),
     warnings: progress.warnings,
   };
