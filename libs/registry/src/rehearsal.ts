@@ -177,9 +177,11 @@ export class Rehearsal {
   #serveRegistry(): void {
     const { registry, networkUpdates, policies, services, ports } = this.#domain;
     this.#serve(contracts.updateHostContract, (...given) => registry.update(...given));
-    this.#serve(contracts.updateNetworkContract, (request, context) =>
-      networkUpdates.update({ ...request, waitMs: 0 }, context),
-    );
+    this.#serve(contracts.updateNetworkContract, async (request, context) => {
+      // Only a plan is refused for this: `skein network update` is the way to change such an option.
+      await this.#domain.declaredNetworks.demandAgrees(request.network, request.change, context);
+      return networkUpdates.update({ ...request, waitMs: 0 }, context);
+    });
     this.#serve(contracts.changePolicyContract, (...given) => policies.change(...given));
     this.#serve(contracts.declareServiceContract, (...given) => services.declare(...given));
     this.#serve(contracts.updateServiceContract, (...given) => services.update(...given));

@@ -21,16 +21,17 @@ const offValues = { ...optionsOff, mtu: 'auto', internal: false };
 /** What to remember after the host has declared a network with these options. */
 export function nextDeclared(before: Declared | undefined, options: Options): Declared {
   const isGiven = (name: string): boolean => options[name as Name] !== undefined;
-  const on = Object.entries(offValues).flatMap(([name, off]) => {
-    const value = options[name as Name];
-    return value === undefined || value === off ? [] : [[name, value] as const];
-  });
-  const earlier = Object.entries({ ...before?.removed, ...before?.given });
+  const given = Object.keys(offValues)
+    .map((name) => [name, options[name as Name]!] as const)
+    .filter(([name]) => isGiven(name) && (name !== 'internal' || options.internal));
+  const earlier = Object.entries({ ...before?.removed, ...before?.given }).filter(
+    ([name, value]) => value !== offValues[name as Name],
+  );
   // Engines always say whether a network is internal.
   const removed = earlier.filter(([name]) =>
     name === 'internal' ? options.internal !== true : !isGiven(name),
   );
-  return { given: Object.fromEntries(on), removed: Object.fromEntries(removed) };
+  return { given: Object.fromEntries(given), removed: Object.fromEntries(removed) };
 }
 
 /** A sentence for each removed option that the network still has, and that a new network would not have. */

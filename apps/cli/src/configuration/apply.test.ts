@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeEach, describe, expect, it, jest } from '@je
 import { networkSpecSchema, SkeinError } from '@skein/contracts';
 import { stderr } from '@skein/machine';
 import fc from 'fast-check';
-import { context, features, World } from '../../../../libs/registry/test/world';
+import { context, features, newId, World } from '../../../../libs/registry/test/world';
 import { GatewayInProcess } from '../../test/gateway-in-process';
 import { configurations, openPaths } from '../../test/random-configuration';
 import { apply, diff } from './apply';
@@ -58,6 +58,11 @@ async function exported(): Promise<string> {
 async function startAnew(): Promise<void> {
   await world.close();
   await openWorld();
+}
+
+function startContainer(network: string, host: string) {
+  const request = { host, network, endpointId: newId(), engine: 'docker', waitMs: 0 } as const;
+  return world.domain.ownEndpoints.attach(request, context());
 }
 
 const everything = { yes: true, prune: true };
@@ -337,7 +342,7 @@ describe('a host that cannot follow', () => {
   });
 
   it('stops apply if it is up and silent, but not once it is down', async () => {
-    world.agent('h1').isSilent = true;
+    world.agent('h1').program = () => new Promise(() => undefined) as never;
     const options = { yes: true, wait: 20 };
     await expect(applied(denying, options)).rejects.toThrow('Not confirmed within 20 ms by h1');
     expect(await isPublished()).toBe(false);
@@ -367,6 +372,37 @@ describe('a network of Compose', () => {
     const { declaredNetworks } = world.domain;
     const { network } = await declaredNetworks.declare({ host: 'h1', network: spec }, context());
     expect(network.policy).toBe('audit');
+  });
+
+  /** Does on h1 what `up` does with these `driver_opts`. */
+  async function upWith(options: object) {
+    const declaration = { host: 'h1', network: { ...spec, ...options } };
+    await world.domain.declaredNetworks.declare(declaration, context());
+    await startContainer('shop-front', 'h1');
+  }
+
+  it.each([
+    ['Compose', { ...spec, multicast: true }],
+    ['an operator', { name: spec.name, multicast: true }],
+  ])('refuses a file that contradicts its driver_opts if %s has created it', async (_, network) => {
+    await gateway.session().api.post('/v1/networks', network);
+    await upWith({ multicast: true, outbound: false });
+    for (const option of ['multicast: false', 'outbound: true']) {
+      const failed = applied(`networks: {shop_front: {${option}}}`);
+      await expect(failed).rejects.toThrow('line 1: The driver_opts of a project on h1 set');
+    }
+    await applied('networks: {shop_front: {multicast: true, flows: true}}');
+    // The error's advice.
+    const { api } = gateway.session();
+    await api.patch('/v1/networks/{network}', { outbound: true }, { network: 'shop-front' });
+    expect(await differences('networks: {shop_front: {outbound: true}}')).toEqual(matching);
+  });
+
+  it('starts after a file that came first only if that has its driver_opts', async () => {
+    await applied(file);
+    await expect(upWith({ multicast: true })).rejects.toThrow('has multicast false, not true');
+    await applied('networks: {shop_front: {multicast: true}}');
+    await upWith({ multicast: true });
   });
 
   it('keeps its containers and the settings of their labels', async () => {

@@ -15,13 +15,14 @@ import {
   needsOf,
   SkeinError,
   type declareNetworkContract,
+  type NetworkChange,
   type NetworkRecord,
   type NetworkSpec,
   type ParsedRequestOf,
   type useNetworksContract,
 } from '@skein/contracts';
 import type { Logger, Messenger, RequestContext } from '@skein/messaging';
-import { declaredOptionsSchema, nextDeclared } from '@skein/share';
+import { declaredOptionsSchema, nextDeclared, updateFlagOf, type HostOptions } from '@skein/share';
 import { parseValue, readAll, type Store } from '@skein/store-client';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { Fence } from '../ports';
@@ -80,14 +81,33 @@ export class DeclaredNetworks {
       const { revision: _, ...network } = await view.findNetwork(spec.name, context.deadline);
       demandEnrolled(network, host);
       demandAsDeclared(network, spec, view.state.hostsOf(network.id).ids(['ports']).length > 0);
+      await this.#noteOptions(host.id, network, spec, context);
       if (!goesWithLastUser(network)) return { network };
       const key = keys.usedNetworks(host.id, engine);
       const list = await store.get(key, { context });
       const used = list === undefined ? [] : parseValue<string[]>(list);
       if (!used.includes(network.id)) await this.#write(key, [...used, network.id], context);
-      await this.#noteOptions(host.id, network.id, spec, context);
       return { network };
     });
+  }
+
+  /**
+   * Throws `network_differs` if the change contradicts the `driver_opts` of a host that has
+   * containers in the network. The project could then not be created again.
+   */
+  async demandAgrees(reference: string, change: NetworkChange, context: RequestContext) {
+    const { view, store } = this.#options;
+    const { id, name } = await view.findNetwork(reference, context.deadline);
+    for (const host of view.state.hostsOf(id).ids(['containers', 'stopped'])) {
+      const stored = await store.get(keys.declaredOptions(host), { context });
+      const { given = {} } = (stored && declaredOptionsSchema.parse(parseValue(stored))[id]) ?? {};
+      for (const [option, asked] of Object.entries(change)) {
+        if (given[option] === undefined || given[option] === asked) continue;
+        const flag = updateFlagOf(option as keyof HostOptions, asked ?? 'auto');
+        const message = `The driver_opts of a project on ${view.state.host(host)?.name ?? host} set ${option} to ${given[option]}. Follow them in the file, or change them and run: skein network update ${name} ${flag}`;
+        throw new SkeinError('network_differs', message, { field: option });
+      }
+    }
   }
 
   /** Replaces the engine's list. */
@@ -136,7 +156,7 @@ export class DeclaredNetworks {
 
   async #noteOptions(
     host: string,
-    networkId: string,
+    network: NetworkRecord,
     spec: NetworkSpec,
     context: RequestContext,
   ): Promise<void> {
@@ -144,7 +164,9 @@ export class DeclaredNetworks {
     const key = keys.declaredOptions(host);
     const stored = await store.get(key, { context });
     const before = declaredOptionsSchema.parse(stored === undefined ? {} : parseValue(stored));
-    const all = Object.entries({ ...before, [networkId]: nextDeclared(before[networkId], spec) });
+    // An operator's network may serve several projects, so an absent option has not been removed.
+    const earlier = goesWithLastUser(network) ? before[network.id] : undefined;
+    const all = Object.entries({ ...before, [network.id]: nextDeclared(earlier, spec) });
     const after = Object.fromEntries(
       all.filter(
         ([id, { given, removed }]) =>

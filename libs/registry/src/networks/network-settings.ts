@@ -3,6 +3,7 @@
 
 import { goesWithLastUser, keys, maxListedFaults, pageOf } from '@skein/contracts';
 import type {
+  AgentFault,
   listNetworkSettingsContract,
   NetworkFault,
   NetworkSettingsView,
@@ -75,10 +76,12 @@ export class NetworkSettings {
   #faultsOf({ id, vni }: NetworkEntry, serviceIds: ReadonlySet<string>): NetworkFault[] {
     const { view, feeds } = this.options;
     const hosts = view.state.hostsOf(id).ids().sort();
+    // A fault without a VNI concerns all networks of its host.
+    const isOwn = ({ serviceId, endpointId, vni: faulty = vni }: AgentFault) =>
+      serviceId ? serviceIds.has(serviceId) : endpointId === undefined && faulty === vni;
     const faults = hosts.flatMap((host) =>
       (feeds.feed(host)?.faults ?? [])
-        .filter((fault) => fault.endpointId === undefined)
-        .filter((fault) => (fault.serviceId ? serviceIds.has(fault.serviceId) : fault.vni === vni))
+        .filter(isOwn)
         .map(({ code, message }) => ({ host, code, message })),
     );
     return faults.slice(0, maxListedFaults);
