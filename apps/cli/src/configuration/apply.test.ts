@@ -289,6 +289,7 @@ describe('apply', () => {
       own: {vni: 7, subnets: {subnet: 10.0.0.0/24, gateway: 10.0.0.9, reserve: {nas: 10.0.0.5}}}`);
     await applied('networks: {own: {subnets: [10.0.0.0/24, 10.7.0.0/24]}}');
     const text = await exported();
+    expect(text).toMatch(/^# An export does not have:\n# - tokens: they are secrets\n/);
     expect(text).toMatch(/gateway: "10.0.0.9"[^]*- 10.7.0.0\/24[^]*vni: 7[^]*\[10.0.1.0\/24, fd53/);
     await startAnew();
     await applied(text);

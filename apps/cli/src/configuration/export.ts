@@ -10,6 +10,23 @@ import { readCluster, type ClusterState, type NetworkState } from './cluster-sta
 import { fileFormat, otherHosts, type Configuration, type NetworkSettings } from './file-format';
 import { yamlText } from './yaml-text';
 
+/** What operators can set besides the file, and why an export does not have it. */
+export const notExported = {
+  tokens: 'they are secrets',
+  'encryption keys': 'they are secrets',
+  'hosts, managers and relays': 'they depend on the machines of this cluster',
+  'excluded prefixes': 'they depend on the site of this cluster',
+  'store settings': "they depend on the managers' disks",
+  drains: 'they last only as long as some maintenance',
+  'endpoints, and what Compose and labels have set': 'they come and go with containers',
+  'keys and leases': 'they are the data of programs',
+};
+
+const header = [
+  '# An export does not have:',
+  ...Object.entries(notExported).map(([what, reason]) => `# - ${what}: ${reason}`),
+].join('\n');
+
 export async function exportFile({ api, out }: Session, { schema }: { schema?: boolean }) {
   if (schema) {
     const head = { $schema: 'http://json-schema.org/draft-07/schema#', title: 'skein.yaml' };
@@ -17,7 +34,7 @@ export async function exportFile({ api, out }: Session, { schema }: { schema?: b
   }
   const cluster = await readCluster(api);
   const data = fileFormat.write(configurationOf(cluster)) as object;
-  await out.showData(data, yamlText(data));
+  await out.showData(data, `${header}\n${yamlText(data)}`);
   const leftOut = [...cluster.networks].filter(([, { isOnlyOfCompose }]) => isOnlyOfCompose);
   if (leftOut.length === 0) return;
   out.note(`left out, since only Compose has set them: ${listed(leftOut.map(([name]) => name))}`);
