@@ -61,6 +61,17 @@ itWithPorts('publishes a port only with --yes, and lets a viewer export it', asy
   expect((await asViewer('diff', '-f', file, '--prune')).code).toBe(0);
 });
 
+it("checks a viewer's plan that is larger than any other request may be", async () => {
+  const labels = Object.fromEntries(
+    Array.from({ length: 90 }, (_, at) => [`l${at}`, 'x'.repeat(250)]),
+  );
+  const networks = Array.from({ length: 60 }, (_, at) => [`large${at}`, { labels }]);
+  const last = { subnets: '169.254.0.0/16' };
+  writeFileSync(file, JSON.stringify({ networks: { ...Object.fromEntries(networks), last } }));
+  const { code, stderr } = await asViewer('diff', '-f', file);
+  expect([code, stderr]).toEqual([2, expect.stringContaining('subnet_excluded')]);
+});
+
 it('says after Ctrl-C how far it has come, and the next apply finishes', async () => {
   const networks = Array.from({ length: 20 }, (_, at) => `n${at}: {}`);
   writeFileSync(file, `networks: { ${networks.join(', ')} }`);

@@ -78,6 +78,27 @@ export const configurations = fc
     return copy as object;
   });
 
+const hostCondition = fc.record({
+  lacks: one(undefined, undefined, 'ports', 'encryption', 'fencing', 'policy', 'routing'),
+  underlayMtu: one(1_500, 1_500, 1_420),
+  isDown: one(false, false, false, true),
+});
+
+/** Containers for a cluster, and what then happens to its hosts. */
+export const populations = fc.record({
+  containers: fc.array(
+    fc.record({
+      network: one('front', 'back'),
+      host: one('h1', 'h2'),
+      service: one(...services, 'proxy'),
+      port: one(undefined, 8080, 8081, 8083),
+    }),
+    { minLength: 1, maxLength: 4 },
+  ),
+  hosts: fc.record({ h1: hostCondition, h2: hostCondition }),
+});
+export type Population = typeof populations extends fc.Arbitrary<infer Value> ? Value : never;
+
 /** Lists what the committed state lets happen. It does not use the code of the plan. */
 export function openPaths({ view: { state } }: World): Set<string> {
   const open = new Set<string>();

@@ -4,12 +4,18 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { networkSpecSchema, SkeinError } from '@skein/contracts';
+import { errorCodes, isChosen, networkSpecSchema, SkeinError } from '@skein/contracts';
 import { stderr } from '@skein/machine';
 import fc from 'fast-check';
+import { settled } from '../../../../libs/registry/test/records';
 import { context, features, newId, World } from '../../../../libs/registry/test/world';
 import { GatewayInProcess } from '../../test/gateway-in-process';
-import { configurations, openPaths } from '../../test/random-configuration';
+import {
+  configurations,
+  openPaths,
+  populations,
+  type Population,
+} from '../../test/random-configuration';
 import { apply, diff } from './apply';
 import { exportFile } from './export';
 
@@ -117,6 +123,50 @@ describe('for pairs of random configurations', () => {
       }),
       { ...settings, numRuns },
     ));
+
+  /** Starts containers where the cluster lets them, and then lets hosts fail. */
+  async function populate({ containers, hosts }: Population): Promise<void> {
+    for (const { network, host, service, port } of containers) {
+      if (!isChosen(world.view.network(network)!, world.view.host(host)!)) continue;
+      await startContainer(network, host);
+      const labels = port === undefined ? {} : { 'skein.publish': `${port}:80` };
+      await world.attach(network, host, { service, labels });
+    }
+    for (const [host, { lacks, underlayMtu, isDown }] of Object.entries(hosts)) {
+      await world.host(host, { features: features.filter((name) => name !== lacks), underlayMtu });
+      if (isDown) await world.domain.registry.takeDown([{ host, reason: 'silent' }]);
+    }
+    await world.domain.portLabels.settle();
+  }
+
+  it('no step is refused that diff has accepted, with containers, labels and failing hosts', async () => {
+    const verdicts = new Set<unknown>();
+    const check = async (first: object, population: Population, second: object) => {
+      await startAnew();
+      world.askAgent = (async () => ({ unreached: [], flows: [], since: 1, missed: 0 })) as never;
+      await applied(first, everything);
+      await populate(population);
+      const written = await revision();
+      const code = await differences(second, true).then(
+        (result) => result.code,
+        (thrown: SkeinError) => errorCodes[thrown.code].exit,
+      );
+      expect(await revision()).toBe(written);
+      verdicts.add(code);
+      gateway.beforeWrite = () => world.domain.portLabels.settle();
+      const isDown = Object.values(population.hosts).some((host) => host.isDown);
+      const outcome = await applied(second, { ...everything, ...(isDown && { wait: 200 }) }).then(
+        () => 'done',
+        (thrown: SkeinError) => `${thrown.code}: ${thrown.message}`,
+      );
+      if (code === 2) return expect(await revision()).toBe(written);
+      // Turning encryption off waits for a host that is down.
+      expect(outcome).toMatch(isDown ? /^(done|deadline_exceeded)/ : /^done/);
+    };
+    const property = fc.asyncProperty(configurations, populations, configurations, check);
+    await fc.assert(property, { ...settings, numRuns: 2 * numRuns });
+    expect(verdicts).toEqual(new Set([2, 4]));
+  });
 });
 
 const shop = `networks:
@@ -269,6 +319,26 @@ describe('apply', () => {
     expect(world.view.network('shop')).toMatchObject({ mtu: 1_450, encrypted: false });
   });
 
+  it('counts on a host to give back its spares, and asks for them only in the real step', async () => {
+    await applied('networks: {shop: {spares: 2}}');
+    await world.host('h1', { features: [...features, 'resume', 'spares'] });
+    const { ownEndpoints, spares } = world.domain;
+    const detach = (endpointId: string) =>
+      ownEndpoints.detach({ host: 'h1', network: 'shop', endpointId, waitMs: 300 }, context());
+    world.askAgent = (async (_: unknown, { endpointId }: { endpointId: string }) => {
+      await detach(endpointId);
+      return { isReleased: true };
+    }) as never;
+    await startContainer('shop', 'h1');
+    while (await spares.settle()) await settled();
+    for (const { id } of [...world.view.state.endpoints()]) await detach(id);
+    const file = 'networks: {shop: {labels: {hosts: role=edge}}}';
+    expect((await differences(file)).code).toBe(4);
+    expect([...world.view.state.allKept()]).toHaveLength(2);
+    await applied(file);
+    expect([...world.view.state.allKept()]).toEqual([]);
+  });
+
   it('refuses before its first change a step that the token does not allow', async () => {
     const file = [saved('backup-schedule: {keep: 99}')];
     const failed = apply(gateway.session('operator'), { file, yes: true });
@@ -313,6 +383,26 @@ describe('diff', () => {
     expect(await differences('networks: {}')).toEqual(matching);
     expect((await differences('networks: {}', true)).code).toBe(4);
     expect(await applied('networks: {}', everything)).toContain('still has 1 network that');
+  });
+});
+
+describe('the check of a plan', () => {
+  it.each([
+    ['DELETE', '/v1/hosts/h1'],
+    ['POST', '/v1/hosts/h1:drain'],
+    ['POST', '/v1/tokens'],
+    ['POST', '/v1/networks?force=true'],
+  ])('refuses %s %s, and keeps nothing of the requests before it', async (method, path) => {
+    const written = await revision();
+    const requests = [
+      { method: 'POST', path: '/v1/networks', body: { name: 'shop' } },
+      { method: 'PATCH', path: '/v1/cluster/backup-schedule', body: { keep: 0 } },
+      { method, path },
+    ];
+    const { api } = gateway.session('viewer');
+    const { refusal } = await api.post('/v1/configuration:check', { requests });
+    expect(refusal).toMatchObject({ request: 2, code: 'invalid_request' });
+    expect(await revision()).toBe(written);
   });
 });
 
