@@ -46,7 +46,7 @@ function configurationOf(cluster: ClusterState): Configuration {
   return {
     defaults: cluster.defaults.options,
     backupSchedule: cluster.backupSchedule,
-    hosts: new Map([...hosts, [otherHosts, { labels: {} }]]),
+    hosts: new Map(hosts).set(otherHosts, { labels: {} }),
     networks: new Map(networks.map(([name, network]) => [name, settingsOf(network)])),
   };
 }
