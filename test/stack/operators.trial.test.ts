@@ -10,6 +10,7 @@ import { type Answer, CommandHost, Stack } from '@skein/harness';
 import { EtcdCluster, lacksEtcd } from '@skein/harness/etcd';
 import { createLayout, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
+import { follow } from '../support/doctor-advice';
 import { home } from '../support/skein-command';
 import { EtcdClient } from '../etcd-api/etcd-client';
 
@@ -214,6 +215,9 @@ describe('an operator', () => {
         expect((await skein('kv put new life', env)).code).toBe(0);
         const early = await skein('kv history kept --from 1', env);
         expect(early.stderr).toContain('revision_compacted');
+        await follow(fresh, 'doctor/restore-checks: skein cluster confirm-restore', {
+          'confirm-restore': 'confirm-restore --yes',
+        });
       } finally {
         await fresh.stop();
       }

@@ -1,8 +1,10 @@
 // Hosts behind NAT on a whole cluster. Each of h2 and h3 translates its own packets, and takes no connection from outside.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { advised } from '@skein/advice';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
+import { printedByDoctor } from '../support/doctor-advice';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
 
@@ -60,10 +62,27 @@ describeWherePossible(await lackingWireguard(), 'two hosts behind NAT', () => {
     expect((await stack.call('GET', '/v1/networks/web')).body.effectiveMtu).toBe(1_390);
   });
 
-  it('use the relay when one gets a new address with random ports', async () => {
-    const { body } = await stack.call('POST', '/v1/hosts/h1:start-relay', {});
-    expect(body.isRelay).toBe(true);
+  it('need a relay when one gets a new address with random ports, as all tools advise', async () => {
     await putBehindNat('h3', '192.0.2.113', 'fully-random');
+    const lineOf = (text: string, part: string) =>
+      text.split('\n').find((line) => line.includes(part));
+    const adviceOf = (step: string, line = '') => advised(step, line, { HOST: 'h1' });
+    const commands = await eventually(async () => {
+      const printed = await printedByDoctor(stack);
+      return [
+        adviceOf('doctor/peer-checks: skein host relay', lineOf(printed, 'no frames pass')),
+        adviceOf('errors/path-remedy: skein host relay', lineOf(printed, 'through the tunnel')),
+      ];
+    }, 120_000);
+    const tested = await stack.skein('cluster test --hosts h2,h3');
+    commands.push(adviceOf('cluster-test/verdicts: skein host relay', tested));
+    expect(new Set(commands).size).toBe(1);
+    await stack.skein(`${commands[0]}`.replace('skein ', ''));
+    await untilPath('relayed');
+  });
+
+  it('use the relay for a further address with random ports', async () => {
+    await putBehindNat('h3', '192.0.2.123', 'fully-random');
     await untilPath('relayed');
   });
 });

@@ -1,6 +1,7 @@
 // A cluster whose hosts are connected as by a VPN: with an MTU of 1280, and with routing rules.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { advised } from '@skein/advice';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible, skipFileIf } from '../support/where-possible';
@@ -115,7 +116,9 @@ describeWherePossible(await lackingWireguard(), 'on a VPN', () => {
       return found;
     });
     for (const { message } of faults)
-      await stack.sh(`ip netns exec host-h1 ${message.split('`')[1]}`);
+      await stack.sh(
+        `ip netns exec host-h1 ${advised('uplink/diverted-uplinks: ip rule', message)}`,
+      );
     const [, address] = await stack.attach('dual', 'h1', 'reached');
     await stack.sh(`ip netns exec host-h1 ping -c 1 -w 20 ${address}`);
   });

@@ -14,6 +14,7 @@ import { registerDockerCommands } from './docker/commands';
 import { registerDoctorCommands } from './doctor/commands';
 import { registerEndpointCommands } from './endpoint/commands';
 import { registerEventCommands } from './events/commands';
+import { registerFirewallCommands } from './firewall/commands';
 import { SkeinCommand } from './framework/skein-command';
 import { groupCommands } from './help/command-groups';
 import { registerHelpCommands } from './help/commands';
@@ -46,6 +47,7 @@ const groups = [
   registerAgentCommands,
   registerCniCommands,
   registerDockerCommands,
+  registerFirewallCommands,
   registerDiscoveryCommands,
   registerAddressCommands,
   registerEventCommands,

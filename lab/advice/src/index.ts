@@ -4,8 +4,8 @@
 // `doctor/underlay-checks: skein network update --mtu`. test/repository/advice sees that a test
 // names every step.
 
-const programs = 'skein|ssh|systemctl|docker|podman|iptables|nft|ufw|firewall-cmd|sed|apt';
-const start = String.raw`(?:${programs}) [-a-z'"]`;
+const programs = 'skein|ssh|systemctl|docker|podman|ip6?tables|nft|ufw|firewall-cmd|sed|apt';
+const start = String.raw`(?:(?:${programs}) [-a-z'"]|ip (?:-6 )?rule)`;
 const quoted = new RegExp(String.raw`\`(${start}[^\`]*)\`|'(${start}[^']*)'`);
 /** Without quotes, a command ends with its sentence. A semicolon before a program goes on. */
 const plain = new RegExp(

@@ -1,6 +1,7 @@
 // Uplinks beside the real iptables of a host, in both variants, and the clean-up after an uninstall. Prints the observations;
 // firewall.test.ts checks them.
 
+import { advised } from '@skein/advice';
 import { HostProcess } from '../support/host-process';
 import { Peer } from './peer';
 import { inside, internet, publishByHand, shareWith, type Options } from './uplink-world';
@@ -38,8 +39,14 @@ const inBoth = (variant: string, ...commands: string[]): string =>
   );
 
 /** Runs the commands that the faults advise. */
-function obey(faults: readonly string[]): void {
-  for (const fault of faults) inside('h1', /run `([^`]+)`/.exec(fault)?.[1] ?? 'false');
+function obey(step: string, faults: readonly string[]): void {
+  // The faults of both families and variants advise the same step.
+  const plain = (fault: string) => fault.replace(/ip6?tables(-\w+)?/g, 'iptables');
+  for (const fault of faults) {
+    const [remedy = ''] = /run `[^`]+`/.exec(fault) ?? [];
+    advised(step, plain(remedy));
+    inside('h1', remedy.slice('run `'.length, -1));
+  }
 }
 
 const observed: Record<string, unknown> = {};
@@ -55,12 +62,12 @@ for (const variant of ['nft', 'legacy']) {
   );
   const closing = keep(web);
   const closed = { faults: closing, passing: (await passing(300)).slice(2) };
-  obey(closing);
+  obey('uplink/iptables-plan: iptables -D', closing);
   const opened = { faults: keep(web), passing: await passing() };
   inBoth(variant, '-A FORWARD -j REJECT');
   const faults = keep(web);
   const rejected = { faults, passing: await passing(300) };
-  obey(faults);
+  obey('uplink/iptables-plan: iptables -I', faults);
   observed[variant] = {
     forbidden,
     docker,
@@ -78,7 +85,7 @@ inside(
 );
 const faults = keep(web);
 const before = await passing(300);
-obey(faults);
+obey('uplink/iptables-plan: nft', faults);
 observed['nftables'] = { faults, before, after: await passing(), left: keep(web) };
 inside(
   'h1',
@@ -88,7 +95,7 @@ inside(
 );
 const closing = keep(web);
 const closed = (await passing(300)).slice(2);
-obey(closing);
+obey('uplink/nftables-rules: nft delete', closing);
 observed['nftables port'] = { closing, closed, after: await passing(), left: keep(web) };
 inside('h1', 'nft delete table inet own; nft delete table inet test');
 

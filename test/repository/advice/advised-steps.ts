@@ -12,6 +12,8 @@ const program = makeProgram();
 
 /** These files print help, or write scripts. */
 const withoutMessages = /\/(commands|program)\.ts$|\/(help|completion|lab)\/|^libs\/host\/kernel\//;
+/** These variables hold the name of a program. */
+const programs: Record<string, string> = { program: 'iptables', runtime: 'docker' };
 /** These fields describe the REST API or the file format. */
 const descriptions = ['description', 'summary', 'example'];
 
@@ -33,21 +35,21 @@ function stringsIn(path: string, text: string): string[] {
     if (ts.isPropertyAssignment(node) && descriptions.includes(node.name.getText(file))) return;
     if (ts.isStringLiteralLike(node)) strings.push(node.text);
     if (ts.isTemplateExpression(node))
-      strings.push([node.head, ...node.templateSpans.map(literalOf)].map(textOf).join('X'));
+      strings.push(node.head.text + node.templateSpans.map(textOf).join(''));
     ts.forEachChild(node, visit);
   };
+  const textOf = ({ expression, literal }: ts.TemplateSpan): string =>
+    (/^ (-I|-D|rm) /.test(literal.text) ? programs[expression.getText(file)] : 'X') + literal.text;
   const file = ts.createSourceFile(path, text, ts.ScriptTarget.Latest);
   visit(file);
   return strings;
 }
 
-const literalOf = ({ literal }: ts.TemplateSpan) => literal;
-const textOf = ({ text }: { text: string }) => text;
-
 /** Returns the words of a command without its arguments, and its first option. */
 function wordsOf(line: string): string[] {
   const [name = '', ...rest] = line.replace(/[;|].*/, '').split(' ');
   const option = rest.filter((word) => /^--?[a-z][a-z-]*$/.test(word)).slice(0, 1);
+  if (name === 'ip') return ['ip', 'rule'];
   if (name !== 'skein')
     return [name, ...rest.slice(0, 1).filter((word) => /^[a-z-]+$/i.test(word))];
   const words = [name];
@@ -67,7 +69,6 @@ export function namedSteps(): string[] {
     ([path]) => /\/src\//.test(path) && !path.includes('.test.') && !withoutMessages.test(path),
   );
   const steps = sources.flatMap(([path, text]) => {
-    if (commandsIn(text).length === 0) return [];
     const file = path.replace('/src/', '/').replace(/^.*?([^/]+\/[^/]+)\.tsx?$/, '$1');
     return stringsIn(path, text)
       .flatMap(commandsIn)

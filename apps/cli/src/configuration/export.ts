@@ -7,7 +7,13 @@ import { ruleText } from '@skein/share';
 import type { Session } from '../framework/session';
 import { listed } from '../output/texts';
 import { readCluster, type ClusterState, type NetworkState } from './cluster-state';
-import { fileFormat, otherHosts, type Configuration, type NetworkSettings } from './file-format';
+import {
+  fileFormat,
+  otherHosts,
+  type Configuration,
+  type Labels,
+  type NetworkSettings,
+} from './file-format';
 import { yamlText } from './yaml-text';
 
 /** What operators can set besides the file, and why an export does not have it. */
@@ -46,7 +52,7 @@ function configurationOf(cluster: ClusterState): Configuration {
   return {
     defaults: cluster.defaults.options,
     backupSchedule: cluster.backupSchedule,
-    hosts: new Map(hosts).set(otherHosts, { labels: {} }),
+    hosts: new Map<string, { labels: Labels }>(hosts).set(otherHosts, { labels: {} }),
     networks: new Map(networks.map(([name, network]) => [name, settingsOf(network)])),
   };
 }

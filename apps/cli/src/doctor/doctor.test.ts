@@ -8,7 +8,7 @@ describe('alarmFinding', () => {
       { bytes: 3 * 2 ** 20, quotaBytes: 2 ** 21 },
     );
     expect({ check, state }).toEqual({ check: 'alarm nospace', state: 'broken' });
-    expect(detail).toContain('skein kv compact');
+    expect(detail).toContain('raise the quota');
     expect(remedy).toMatchObject([
       { command: 'skein cluster quota 6MiB' },
       { command: 'skein cluster alarms clear nospace' },

@@ -158,7 +158,7 @@ function noClusterFinding(): Finding {
   const [detail, command] =
     skein === 'skein'
       ? [
-          "this machine is in no cluster: join one with 'skein join TOKEN', use one with 'skein context add', or create one",
+          "this machine is in no cluster: join one with 'skein join TOKEN', use one with 'skein context add NAME', or create one",
           'skein init',
         ]
       : ['no local cluster is running', `${skein} up`];
@@ -219,7 +219,7 @@ async function token(api: Api): Promise<Finding[]> {
   const context = contextOf(address);
   const hint = context
     ? ''
-    : `; ${String(refusal.facts['hint'] ?? "set SKEIN_TOKEN to a token from 'skein token create'")}`;
+    : `; ${String(refusal.facts['hint'] ?? "set SKEIN_TOKEN to a token from 'skein token create NAME --role ROLE'")}`;
   const manager = hostOfUrl(address.url);
   const remedy = context && [run(contextRenewal(context, manager))];
   const detail = `the gateway refuses it: ${refusal.message} (${refusal.code})${hint}`;
@@ -286,7 +286,7 @@ export function alarmFinding(
 function alarmText(alarm: string, replica: string | undefined, clear: string): string {
   switch (alarm) {
     case 'nospace':
-      return 'the store has reached its quota and refuses writes: delete keys and compact (skein kv compact <revision>), or raise the quota; then clear the alarm';
+      return 'the store has reached its quota and refuses writes: raise the quota, or delete keys and compact the store; then clear the alarm';
     case 'corrupt':
       return `the state of ${replica ?? 'a replica'} differs from the other replicas, the store refuses writes: remove it from the cluster and add it again with an empty data directory; then run ${clear}`;
     default:

@@ -28,7 +28,7 @@ describe("doctor's findings about managers", () => {
     [3, 1_000, {}, /^$/],
     [1, 1_000, {}, /→ skein host promote h2 → skein host promote h3$/],
     [2, 3, {}, /add a third → skein host promote h3$/],
-    [2, 2, {}, /skein host token create --manager$/],
+    [2, 2, {}, /add a third$/],
     [3, 3, { isUp: false }, /skein host remove h1$/],
     [3, 3, { fault: 'disk full' }, /upkeep has failed: disk full$/],
     [3, 3, { fault: 'any text', faultCode: 'not_promoted' }, /skein host promote h1$/],

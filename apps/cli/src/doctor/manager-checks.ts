@@ -32,9 +32,7 @@ export function managerFindings(
     .slice(0, enough - count)
     .map(({ id }) => `skein host promote ${id}`);
   if (count === 1 && commands.length < 2) return findings;
-  const remedy = (commands.length > 0 ? commands : ['skein host token create --manager']).map(
-    (command) => run(command),
-  );
+  const remedy = commands.map((command) => run(command));
   const detail = count === 1 ? advice.one : advice.two;
   return [
     ...findings,

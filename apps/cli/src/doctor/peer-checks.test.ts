@@ -14,13 +14,9 @@ it.each([
   ['a/b a-c b-c', ['a', 'b']],
   ['a/b a/c a-d', ['a', 'b', 'c']],
 ])('with the paths %s, the port must be opened on %j', (paths, hosts) => {
-  const findings = closedPortFindings(
-    pathsOf(paths),
-    4_790,
-    (protocol, ports) => `open ${ports.join()}/${protocol}`,
-  );
+  const findings = closedPortFindings(pathsOf(paths), 4_790);
   expect(findings.flatMap(({ remedy }) => remedy)).toEqual(
-    hosts.map((host) => ({ action: 'run', host, command: 'open 4790/udp' })),
+    hosts.map((host) => ({ action: 'run', host, command: 'skein firewall open 4790/udp' })),
   );
 });
 

@@ -1,9 +1,7 @@
 // What `skein doctor` says about hosts that are down or drained, about their faults, and about ports that are closed between them.
 
-import { existsSync } from 'node:fs';
 import type { HostFault, HostView, Reachability } from '@skein/contracts';
 import { defaultPorts } from '@skein/install';
-import { readText } from '@skein/machine';
 import { defaultTunnelPort } from '@skein/share';
 import { listenerAt } from '../machine/gateway-contact';
 import { finding, run, startSkein, stateOfFault, type Finding } from './finding';
@@ -88,7 +86,6 @@ export interface Path extends Pick<Reachability, 'state' | 'path'> {
 export function closedPortFindings(
   paths: readonly Path[],
   vxlanPort = defaultPorts.vxlan,
-  open = openPorts,
 ): Finding[] {
   const kinds = [
     { path: undefined, name: 'VXLAN', ports: [vxlanPort], more: '' },
@@ -113,25 +110,13 @@ export function closedPortFindings(
     const hosts = common.length > 0 ? common : ends;
     const peers = ends.filter((host) => !hosts.includes(host));
     const between = peers.length === 0 ? listed(hosts) : `${listed(hosts)} and ${listed(peers)}`;
-    const detail = `no frames pass between ${between}, although they run: a firewall on them or between them probably drops ${ports.map((port) => `${port}/udp`).join(' and ')} (${name})${more}`;
-    const command = open('udp', ports);
-    const remedy = hosts.map((host) => run(command, host));
+    const udp = ports.map((port) => `${port}/udp`);
+    const detail = `no frames pass between ${between}, although they run: a firewall on them or between them probably drops ${udp.join(' and ')} (${name})${more}`;
+    const remedy = hosts.map((host) => run(openPorts(...udp), host));
     return [
       { ...finding('overlay', 'broken', detail), problem: 'overlay_port_closed', hosts, remedy },
     ];
   });
 }
 
-const ufwSettings = '/etc/ufw/ufw.conf';
-
-/** Returns the command for the kind of firewall that this machine has, since the hosts of a cluster are usually set up alike. */
-export function openPorts(protocol: 'tcp' | 'udp', ports: readonly number[]): string {
-  if (existsSync(ufwSettings) && /^ENABLED=yes/m.test(readText(ufwSettings)))
-    return ports.map((port) => `ufw allow ${port}/${protocol}`).join('; ');
-  if (!existsSync('/run/firewalld'))
-    return ports
-      .map((port) => `iptables -I INPUT -p ${protocol} --dport ${port} -j ACCEPT`)
-      .join('; ');
-  const added = ports.map((port) => `--add-port=${port}/${protocol}`).join(' ');
-  return `firewall-cmd --permanent ${added}; firewall-cmd --reload`;
-}
+export const openPorts = (...ports: string[]): string => `skein firewall open ${ports.join(' ')}`;

@@ -130,7 +130,7 @@ function troubleOf({
       ...about,
       detail,
       problem: 'nats_port_closed',
-      remedy: [run(openPorts('tcp', [nats.port]), id)],
+      remedy: [run(openPorts(`${nats.port}/tcp`), id)],
     };
   }
   if (states.includes('refused')) {

@@ -19,7 +19,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Look into a problem:': ['explain', 'flows', 'address', 'events', 'nats'],
   'Try Skein on this machine:': ['demo', 'up', 'down', 'container', 'exec'],
   'Connect runtimes and tools:': ['docker', 'cni', 'discovery', 'attach', 'detach', 'completion'],
-  'Advanced set-up and the store:': ['authority', 'agent', 'store', 'kv', 'lease'],
+  'Advanced set-up and the store:': ['firewall', 'authority', 'agent', 'store', 'kv', 'lease'],
   'For developers of Skein:': ['test', 'verify', 'simulate', 'bench', 'sabotage', 'release'],
 };
 

@@ -45,9 +45,9 @@ describe('a fault of a host', () => {
   ])('does not explain a broken path if it is %s', (code) => {
     const pair = { from: 'i1', to: 'i2', network: 'web', state: 'none' as const };
     const hosts = [{ id: 'i2', name: 'h2', faults: [{ code, message: 'about the uplinks' }] }];
-    expect(sentence(pair, hosts)).toContain('--add-port=4789/udp;');
+    expect(sentence(pair, hosts)).toContain('open 4789/udp`');
     expect(sentence({ ...pair, path: 'encrypted' }, hosts)).toContain(
-      `--add-port=${defaultTunnelPort}/udp`,
+      `open ${defaultTunnelPort}/udp`,
     );
   });
 });

@@ -7,7 +7,6 @@ import {
   givenPublicAddress,
   hostIdOf,
 } from './choices';
-import { firewallAdvice } from './machine-checks';
 
 const own = [
   { device: 'eth0', address: '2001:db8::1' },
@@ -59,25 +58,6 @@ describe('the id of a new host', () => {
   it.each(['a b', '-a', 'a.b', 'a"', ''])('is not %j', (given) => {
     expect(() => hostIdOf(given, 'h1')).toThrow("Field 'host-id'");
   });
-});
-
-describe('the advice on a firewall', () => {
-  const ports = ['7946/tcp', '4789/udp'];
-  const dropping = 'type filter hook input priority filter; policy drop;';
-
-  it.each([
-    [{ ufw: 'Status: active\n7946 ALLOW', rules: '' }, 'ufw allow 4789/udp'],
-    [{ firewalld: 'ports: 4789/udp', rules: '' }, '--permanent --add-port=7946/tcp;'],
-    [{ rules: `${dropping}\ntcp dport 17946 accept` }, 'block 7946/tcp, 4789/udp'],
-    [{ rules: ':INPUT DROP [0:0]' }, 'block 7946/tcp, 4789/udp'],
-  ])('for %j names the closed ports', (found, advice) => {
-    expect(firewallAdvice(found, ports)).toContain(advice);
-  });
-
-  it.each([
-    { ufw: 'Status: inactive', rules: ':FORWARD DROP [0:0]\n:INPUT ACCEPT [0:0]' },
-    { rules: `${dropping}\nth dport { 4789, 7946 } accept` },
-  ])('is none for %j', (found) => expect(firewallAdvice(found, ports)).toBeUndefined());
 });
 
 it.each([

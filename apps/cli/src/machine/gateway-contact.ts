@@ -98,7 +98,7 @@ function wrongClock(aheadMs: number, manager: string): SkeinError {
   const amount = minutes < 120 ? `${minutes} minutes` : `${Math.round(minutes / 60)} hours`;
   return checkFailed(
     `The clock of this machine is ${amount} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${manager}`,
-    'Correct the wrong one: timedatectl set-ntp true',
+    'Correct the wrong one, and let both follow a time server.',
   );
 }
 

@@ -90,7 +90,7 @@ export async function checkClock(steps: Steps): Promise<void> {
   const answer = await outputOf('timedatectl', 'show', '--property=NTPSynchronized', '--value');
   if (answer?.trim() !== 'no') return;
   steps.warn(
-    'The clock is not synchronized, and credentials depend on it: timedatectl set-ntp true',
+    'The clock is not synchronized, and credentials depend on it: let it follow a time server',
   );
 }
 
@@ -125,39 +125,6 @@ export function demandFreePorts(address: string, ports: Ports, isManager: boolea
   const hint = 'A manager needs this port: stop that program.';
   for (const port of [ports.nats, ports.routes, ports.gateway]) demandFreePort(address, port, hint);
   demandFreePort('127.0.0.1', ports.gateway, hint);
-}
-
-/** Only warns: rules can allow a port in more ways than this can read. */
-export async function checkFirewall(steps: Steps, ports: readonly string[]): Promise<void> {
-  const [ufw, firewalld, nftables, iptables] = await Promise.all([
-    outputOf('ufw', 'status'),
-    outputOf('firewall-cmd', '--list-all'),
-    outputOf('nft', 'list', 'ruleset'),
-    outputOf('iptables-save'),
-  ]);
-  const advice = firewallAdvice({ ufw, firewalld, rules: `${nftables}\n${iptables}` }, ports);
-  if (advice !== undefined) steps.warn(advice);
-}
-
-export function firewallAdvice(
-  {
-    ufw,
-    firewalld,
-    rules,
-  }: { ufw?: string | undefined; firewalld?: string | undefined; rules: string },
-  ports: readonly string[],
-): string | undefined {
-  const isUfw = ufw?.includes('Status: active') === true;
-  const drops = /hook input[^\n]*policy drop|^:INPUT DROP|^-A INPUT -j (DROP|REJECT)/m.test(rules);
-  if (!isUfw && firewalld === undefined && !drops) return undefined;
-  const text = isUfw ? ufw : (firewalld ?? rules);
-  const closed = ports.filter((port) => !new RegExp(`\\b${parseInt(port, 10)}\\b`).test(text));
-  if (closed.length === 0) return undefined;
-  const start = `The firewall may block ${closed.join(', ')}. Open them for the other hosts`;
-  if (isUfw) return `${start}: ${closed.map((port) => `ufw allow ${port}`).join('; ')}`;
-  if (firewalld === undefined) return start;
-  const added = closed.map((port) => `--add-port=${port}`).join(' ');
-  return `${start}: firewall-cmd --permanent ${added}; firewall-cmd --reload`;
 }
 
 /** The prefixes that this machine routes, without default routes. */

@@ -47,7 +47,6 @@ import { firstToken, firstTokenClient, replaceFirstToken } from './first-token';
 import { hostNeeds } from './host-needs';
 import {
   checkClock,
-  checkFirewall,
   checkKernel,
   chooseGossipPort,
   demandFreePorts,
@@ -55,6 +54,7 @@ import {
   portsToOpen,
   routedPrefixes,
 } from '../machine/machine-checks';
+import { checkFirewall } from '../machine/firewall';
 import { checkManagerPrograms } from '../machine/manager-programs';
 import { checkDnsName, checkMove, dnsNameOf, untilListed } from './move';
 import { isPublic, setDefaults } from './network-defaults';

@@ -36,7 +36,6 @@ import {
 import { hostNeeds } from './host-needs';
 import {
   checkFailed,
-  checkFirewall,
   checkKernel,
   chooseGossipPort,
   demandFreePorts,
@@ -44,6 +43,7 @@ import {
   portsToOpen,
   routedPrefixes,
 } from '../machine/machine-checks';
+import { checkFirewall } from '../machine/firewall';
 import { checkManagerPrograms } from '../machine/manager-programs';
 import { checkDnsName, checkMove, dnsNameOf, untilListed } from './move';
 import { promoteOwnHost } from './own-promotion';

@@ -31,7 +31,7 @@ export async function divertedUplinks(
   return targets.flatMap(({ hostDevice, address, prefix, traffic }) => {
     const detour = detours.get(address);
     if (detour === undefined || detour.device === hostDevice) return [];
-    const command = `ip ${prefix.includes(':') ? '-6 ' : ''}rule add to ${prefix} lookup main priority 83`;
+    const command = `${prefix.includes(':') ? 'ip -6 rule' : 'ip rule'} add to ${prefix} lookup main priority 83`;
     const message = `routing table ${detour.table} sends ${traffic} to ${detour.device}: run \`${command}\`, also after each boot`;
     return { code: 'uplink_diverted', message };
   });

@@ -130,7 +130,7 @@ export function iptablesFindings(
     // ufw would write the rule again.
     remedy: rule.startsWith('-A ufw')
       ? 'find it with `ufw status numbered`, and delete it'
-      : `run \`${program} ${rule.replace('-A', '-D')}\``,
+      : `run \`${program} -D ${rule.slice('-A '.length)}\``,
   }));
   const sides = [
     { side: '-i', way: 'in', traffic: 'outbound traffic', isUsed: use.hasOutbound },

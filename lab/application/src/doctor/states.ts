@@ -1,9 +1,11 @@
 // The broken states of the step `doctor`. h1, h2 and h3 are managers. The first state brings h4, which is then a worker.
 
+import { advised } from '@skein/advice';
 import { demand, soon } from '../checks';
 import { joinCommandIn } from '../host-setup';
 import { addressOf, hostIds, internetAddress, type HostId } from '../hosts';
 import type { Operator } from '../step';
+import { advisedStates, lostManager, type AdvisedState } from './warnings';
 
 export const worker = 'h4';
 /** A network with one container on each host. */
@@ -25,6 +27,8 @@ export interface BrokenState {
   readonly problem: string;
   /** What the first line must mention. A host may be named by its address. */
   readonly names?: readonly string[];
+  /** The steps that its remedy must have. */
+  readonly steps?: readonly string[];
   /** The cluster still works, so the exit code is 0. */
   readonly isWarning?: true;
   readonly tidy?: (operator: Operator) => Promise<unknown>;
@@ -46,10 +50,26 @@ const powerOff =
   ({ hosts }: Operator): Promise<void> =>
     hosts.cutPower(...off);
 
-const drop = (protocol: string, port: number): string =>
-  `INPUT -p ${protocol} --dport ${port} -j DROP`;
-const forget = (protocol: string, port: number): string =>
-  `iptables -D ${drop(protocol, port)}; iptables -D ${drop(protocol, port).replace('DROP', 'ACCEPT')}`;
+const ofVxlan = 'INPUT -p udp --dport 4789 -j';
+const dropInOwnChain = (match: string): string =>
+  `nft 'table inet own { chain input { type filter hook input priority 0; ${match} drop; }; }'`;
+
+/** The laptop's token has no more rights than before, and still expires. */
+async function demandViewer(operator: Operator): Promise<void> {
+  await operator.hosts.on(
+    worker,
+    `${asLaptop}skein host list; ! ${asLaptop}skein network create x`,
+  );
+  const lasting = (await tokensOfLaptop(operator)).filter(({ expiresAt }) => !expiresAt);
+  demand(lasting.length === 0, 'a token of the laptop never expires');
+}
+
+async function tokensOfLaptop(operator: Operator) {
+  const { tokens } = JSON.parse(await operator.skein('token list --json')) as {
+    tokens: { id: string; name: string; expiresAt?: number }[];
+  };
+  return tokens.filter(({ name }) => ['laptop', 'prod'].includes(name));
+}
 
 async function startContainer(operator: Operator, host: HostId): Promise<void> {
   await operator.untilEngineHas(host, network);
@@ -59,11 +79,14 @@ async function startContainer(operator: Operator, host: HostId): Promise<void> {
 async function addWorker(operator: Operator): Promise<void> {
   const { hosts } = operator;
   await hosts.on(worker, 'skein leave --force --yes');
-  await hosts.on(worker, joinCommandIn(await operator.skein('host token create')));
+  const { stdout: printed } = await hosts.try(worker, 'skein doctor');
+  const [TOKEN = ''] = /skein1-\S+/.exec(await operator.skein('host token create')) ?? [];
+  await hosts.on(worker, advised('doctor/doctor: skein join', printed, { TOKEN }));
   await operator.skein(`network create ${network}`);
   for (const host of [...hostIds, worker] as const) await startContainer(operator, host);
-  const login = await operator.skein('context export laptop');
-  await hosts.on(worker, `${asLaptop}skein context add prod <<'END'\n${login}\nEND`);
+  const login = await operator.skein('context export laptop --role viewer --ttl 30d');
+  const add = advised('doctor/doctor: skein context add', printed, { NAME: 'prod' });
+  await hosts.on(worker, `${asLaptop}${add} <<'END'\n${login}\nEND`);
 }
 
 export async function removeWorker(operator: Operator): Promise<void> {
@@ -86,7 +109,7 @@ async function untilPathsTested({ hosts }: Operator): Promise<void> {
   });
 }
 
-export const brokenStates: readonly BrokenState[] = [
+export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
   {
     title: 'a host is in no cluster',
     cause: async (operator) => {
@@ -98,19 +121,23 @@ export const brokenStates: readonly BrokenState[] = [
     askedOn: [worker],
     problem: 'no_cluster',
     names: ['skein join'],
+    steps: ['doctor/doctor: skein init'],
     tidy: addWorker,
   },
+  ...advisedStates(network),
   {
     title: "a worker's agent is stopped",
     cause: on(worker, 'systemctl stop skein-agent'),
     askedOn: [worker],
     problem: 'agent_stopped',
+    steps: ['doctor/finding: systemctl start'],
   },
   {
     title: "a worker's agent is masked",
     cause: on(worker, 'systemctl mask --now skein-agent'),
     askedOn: [worker],
     problem: 'agent_stopped',
+    steps: ['doctor/unit-checks: systemctl unmask'],
   },
   {
     title: "a worker's agent is frozen",
@@ -118,6 +145,14 @@ export const brokenStates: readonly BrokenState[] = [
     askedOn: [worker],
     problem: 'agent_silent',
     names: ['frozen'],
+    steps: ['doctor/agent-checks: systemctl restart'],
+  },
+  {
+    title: "a worker's resolver is frozen",
+    cause: on(worker, "kill -STOP $(pgrep -f 'skein.*[r]esolver')"),
+    askedOn: [worker],
+    problem: 'resolver_silent',
+    steps: ['doctor/name-checks: systemctl restart'],
   },
   {
     title: 'Docker is stopped',
@@ -130,6 +165,7 @@ export const brokenStates: readonly BrokenState[] = [
     cause: on(worker, freeze('docker')),
     askedOn: [worker],
     problem: 'engine_silent',
+    steps: ['doctor/engine-checks: systemctl restart'],
   },
   {
     title: 'a container waits on a drained worker',
@@ -145,6 +181,7 @@ export const brokenStates: readonly BrokenState[] = [
     askedOn: [worker, 'h1'],
     problem: 'host_drained',
     names: ['waiting'],
+    steps: ['doctor/peer-checks: skein host undrain'],
     isWarning: true,
     tidy: on(worker, 'docker exec waiting true; docker rm -f waiting'),
   },
@@ -152,12 +189,21 @@ export const brokenStates: readonly BrokenState[] = [
     title: "a worker's firewall drops VXLAN",
     cause: async (operator) => {
       await untilPathsTested(operator);
-      await operator.hosts.on(worker, `iptables -I ${drop('udp', 4_789)}`);
+      await operator.hosts.on(worker, `iptables -I ${ofVxlan} DROP`);
     },
     askedOn: ['h1', worker],
     problem: 'overlay_port_closed',
     names: [worker, '4789/udp'],
-    tidy: on(worker, forget('udp', 4_789)),
+    steps: ['doctor/peer-checks: skein firewall open'],
+    tidy: on(worker, `iptables -D ${ofVxlan} DROP; iptables -D ${ofVxlan} ACCEPT`),
+  },
+  {
+    title: "a worker's own chain of nftables drops VXLAN",
+    cause: on(worker, dropInOwnChain('udp dport 4789')),
+    host: 'h1',
+    advice: ['errors/path-remedy: skein firewall open'],
+    follow: ({ hosts }, command) => Promise.all([hosts.onAll(command), hosts.on(worker, command)]),
+    tidy: on(worker, 'nft delete table inet own'),
   },
   {
     title: "a network's MTU is too high for a worker",
@@ -168,6 +214,7 @@ export const brokenStates: readonly BrokenState[] = [
     askedOn: ['h1'],
     problem: 'mtu_too_high',
     names: [worker],
+    steps: ['doctor/underlay-checks: skein network update --mtu'],
     tidy: on(worker, 'ip link set eth0 mtu 1500'),
   },
   {
@@ -175,20 +222,19 @@ export const brokenStates: readonly BrokenState[] = [
     cause: on('h1', 'skein cluster quota 1KiB; ! skein kv put full yes'),
     askedOn: ['h1', 'laptop'],
     problem: 'store_full',
+    steps: ['doctor/doctor: skein cluster quota', 'doctor/doctor: skein cluster alarms clear'],
     tidy: on('h1', 'skein cluster quota none'),
   },
   {
     title: "a laptop's token is revoked",
     cause: async (operator) => {
-      const { tokens } = JSON.parse(await operator.skein('token list --json')) as {
-        tokens: { id: string; name: string }[];
-      };
-      await operator.skein(
-        `token revoke ${tokens.findLast(({ name }) => name === 'laptop')?.id} --yes`,
-      );
+      for (const { id } of await tokensOfLaptop(operator))
+        await operator.skein(`token revoke ${id} --yes`);
     },
     askedOn: ['laptop'],
     problem: 'token_refused',
+    steps: ['client/contexts: ssh'],
+    tidy: demandViewer,
   },
   {
     title: "a manager's gateway is stopped",
@@ -201,6 +247,7 @@ export const brokenStates: readonly BrokenState[] = [
     cause: on('h1', freeze(unitOf('gateway'))),
     askedOn: ['h1'],
     problem: 'service_frozen',
+    steps: ['doctor/unit-checks: systemctl restart'],
   },
   {
     title: "another manager's NATS server is frozen",
@@ -212,12 +259,12 @@ export const brokenStates: readonly BrokenState[] = [
   },
   {
     title: "a manager's firewall drops NATS",
-    cause: on('h3', `iptables -I ${drop('tcp', 4_222)}`),
+    cause: on('h3', dropInOwnChain('tcp dport 4222')),
     askedOn: [worker],
     problem: 'nats_port_closed',
     names: ['h3', '4222/tcp'],
     isWarning: true,
-    tidy: on('h3', forget('tcp', 4_222)),
+    tidy: on('h3', 'nft delete table inet own'),
   },
   {
     title: 'Skein is stopped on another manager',
@@ -283,6 +330,7 @@ export const brokenStates: readonly BrokenState[] = [
     cause: (operator) => operator.untilHealthy(),
     askedOn: ['h1'],
     problem: 'too_few_managers',
+    steps: ['doctor/manager-checks: skein host promote'],
     isWarning: true,
   },
   {
@@ -295,12 +343,14 @@ export const brokenStates: readonly BrokenState[] = [
     },
     askedOn: [worker],
     problem: 'certificate_unknown',
+    steps: ['doctor/doctor: ssh'],
   },
   {
     title: 'a laptop has missed that rotation',
     cause: ({ hosts }) => hosts.on(worker, `! ${asLaptop}skein host list`),
     askedOn: ['laptop'],
     problem: 'certificate_unknown',
+    tidy: demandViewer,
   },
   {
     title: 'a worker has another interface with another address',
@@ -328,6 +378,15 @@ export const brokenStates: readonly BrokenState[] = [
     problem: 'not_promoted',
     names: [worker],
     isWarning: true,
-    tidy: (operator) => operator.skein(`host demote ${worker}`),
+  },
+  lostManager,
+  {
+    title: 'that manager still has the secrets',
+    cause: () => Promise.resolve(),
+    askedOn: ['h1'],
+    problem: 'secrets_on_removed_host',
+    names: [worker],
+    isWarning: true,
+    steps: ['doctor/manager-checks: skein cluster rotate-secrets --all'],
   },
 ];

@@ -1,6 +1,7 @@
 // Puts the hosts into one broken state after the other. Each time, `skein doctor` must name the
 // cause, and must be content after the commands that it has printed.
 
+import { advised, commandsIn, isStep } from '@skein/advice';
 import { demand, demandEqual, soon } from '../checks';
 import { addressOf, hostIds, type HostId } from '../hosts';
 import type { Findings, Operator, Step } from '../step';
@@ -12,6 +13,7 @@ import {
   type BrokenState,
   type Place,
 } from './states';
+import type { AdvisedState } from './warnings';
 
 /** Idle hosts probe their paths twice a minute, and a host that was down several times is held back. */
 const noticeMs = 180_000;
@@ -24,6 +26,7 @@ interface Cause {
 interface Report {
   readonly ok: boolean;
   readonly causes: readonly Cause[];
+  readonly findings: readonly { readonly detail: string }[];
 }
 
 /** One broken state, with the slowest answer of `doctor` in it. */
@@ -122,6 +125,7 @@ async function visit(operator: Operator, state: BrokenState, { saw }: Findings):
   const seconds = doctor.slowestSeconds;
   // From here on, hosts may boot on the processors that the machine of `doctor` shares with them.
   await doctor.follow(places[0], printed);
+  for (const step of state.steps ?? []) advised(step, doctor.done.join('\n'));
   for (const place of places) await untilFound(place, '', true);
   await state.tidy?.(operator);
   const later =
@@ -129,7 +133,32 @@ async function visit(operator: Operator, state: BrokenState, { saw }: Findings):
   saw(`${title}: ${problem} within ${seconds} s${later}; ${doctor.done.join('; ')}`);
 }
 
-export const doctorStep = (states: readonly BrokenState[]): Step => ({
+async function heed(operator: Operator, state: AdvisedState, { saw }: Findings): Promise<void> {
+  const { title, host, env = '', advice, values, follow } = state;
+  const [first] = advice;
+  const printed = async (): Promise<string> => {
+    const { stdout } = await operator.hosts.try(host, `${env} skein doctor --json`);
+    return (JSON.parse(stdout) as Report).findings.map(({ detail }) => detail).join('\n');
+  };
+  const commandsOf = (text: string) => commandsIn(text).filter((line) => isStep(first, line));
+  await state.cause(operator);
+  const command = await soon(async () => {
+    const text = await printed();
+    const commands = commandsOf(text);
+    demand(commands.length >= advice.length, `doctor prints: ${text}`);
+    if (advice.length > 1) demandEqual('the commands', String(new Set(commands).size), '1');
+    return advised(first, text, values);
+  }, noticeMs);
+  await (follow?.(operator, command) ?? operator.hosts.on(host, command));
+  await soon(
+    async () => demandEqual('the advice', commandsOf(await printed()).join(), ''),
+    noticeMs,
+  );
+  await state.tidy?.(operator);
+  saw(`${title}: ${command}`);
+}
+
+const doctorStep = (states: typeof brokenStates): Step => ({
   name: 'doctor',
   title: 'break the cluster in many ways, and do what doctor says',
   // Its remedies are for the hosts of `skein init`, and a Swarm would not outlive the states.
@@ -139,7 +168,9 @@ export const doctorStep = (states: readonly BrokenState[]): Step => ({
   run: async (operator, findings) => {
     // Each state begins with the healthy cluster that the one before has left.
     for (const state of states) {
-      await visit(operator, state, findings).catch((thrown: unknown) => {
+      const visiting =
+        'advice' in state ? heed(operator, state, findings) : visit(operator, state, findings);
+      await visiting.catch((thrown: unknown) => {
         if (thrown instanceof Error) thrown.message = `${state.title}: ${thrown.message}`;
         throw thrown;
       });

@@ -1,9 +1,11 @@
 // The checks of one host, in their order.
 
+import { advised, commandsIn, isStep } from '@skein/advice';
 import { demand, demandEqual, soon } from '../checks';
 import { busyboxArchive } from '../host-setup';
 import { explainCells } from './explained';
 import { followManual } from './manual';
+import { openOwnPorts } from './own-ports';
 import {
   namespaceCommand,
   places,
@@ -52,6 +54,7 @@ export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
   const { named = [], untilMended = [] } = row;
   let control: Cell[] = [];
   let found: Cell[] = [];
+  let printedByInit = '';
 
   const doctor = async (): Promise<string> => (await hosts.try(host, 'skein doctor')).stdout;
 
@@ -99,13 +102,24 @@ export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
     return countOpen(control);
   };
 
+  const followAdvice = async (step: string): Promise<void> => {
+    const advice = async () => commandsIn(await doctor()).filter((line) => isStep(step, line));
+    await soon(async () => advised(step, await doctor()));
+    await soon(async () => {
+      const commands = new Set(await advice());
+      for (const command of commands) await site.on(command);
+      demand(commands.size === 0, `doctor still advises ${[...commands].join('; ')}`);
+    });
+  };
+
   const install = async (): Promise<string> => {
-    await site.on(
-      `apt-get -qq install --no-install-recommends /root/skein.deb
+    printedByInit = await site.on(
+      `exec 2>&1; apt-get -qq install --no-install-recommends /root/skein.deb
        ${replaceBridges}
        ${startVault}
-       ${row.advice ?? ''}`,
+       ${row.afterSkein ?? ''}`,
     );
+    if (row.advice !== undefined) await followAdvice(row.advice);
     // The saved copy of this port would take the clients of the host's own server.
     const stale = `${privatePort}:80`;
     if (row.save !== undefined) await site.on(`skein service publish shop app ${stale}`);
@@ -120,6 +134,7 @@ export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
         ([, command = '']) => command,
       ),
     );
+    if (row.remedy !== undefined) advised(row.remedy, [...commands].join('\n'));
     for (const command of commands) await site.on(command);
     await soon(async () => {
       const printed = await doctor();
@@ -169,6 +184,7 @@ export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
     ...(untilMended.length > 0 ? [{ name: 'remedy', run: mend }] : []),
     { name: 'outside', run: countAsOutside },
     { name: 'manual', run: () => followManual(site, row) },
+    { name: 'own-ports', run: () => openOwnPorts(site, row, printedByInit) },
     ...(row.save?.includes('nft list') ? [{ name: 'uninstall', run: uninstall }] : []),
   ];
 }

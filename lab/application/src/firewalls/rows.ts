@@ -17,13 +17,20 @@ export interface Row {
   /** Sets up the host's firewall before Docker starts. */
   readonly setUp?: string;
   readonly afterDocker?: string;
-  /** The commands of the manual, once Skein is installed. */
+  readonly afterSkein?: string;
+  /** The step of `doctor` that lets containers pass the firewall. */
   readonly advice?: string;
+  /** The firewall closes Skein's own ports, so `skein init` must advise this step. */
+  readonly adviceOfInit?: string;
+  /** Closes Skein's own ports in the way of this firewall. Default: an own chain of nftables. */
+  readonly closePort?: string;
   /** Saves the rules. The host then reboots, first with bridges and later with Skein. */
   readonly save?: string;
   readonly named?: readonly NamedCells[];
   /** These cells must end when the operator runs the commands that `doctor` prints. */
   readonly untilMended?: readonly NamedCells[];
+  /** A step that these commands must have. */
+  readonly remedy?: string;
   /** Commands of the manual, each with the cell that it opens. */
   readonly openings?: Readonly<Record<string, string>>;
 }
@@ -32,7 +39,7 @@ const inBoth = (...changes: string[]): string =>
   changes.map((change) => `iptables ${change}; ip6tables ${change}`).join('\n');
 
 const enableUfw = 'systemctl start ufw; ufw --force enable';
-const ufwAdvice = 'ufw route allow in on skup+; ufw route allow out on skup+';
+const openPorts = 'machine/firewall: skein firewall open';
 
 /** The rules of ufw-docker: new connections to private addresses must come from such addresses. */
 function ufwDockerRules(file: string, prefix: string, ranges: readonly string[]): string {
@@ -75,13 +82,16 @@ export const rows: readonly Row[] = [
     title: 'a router with the policy ACCEPT in FORWARD',
     setUp: 'sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1',
     afterDocker: inBoth('-P FORWARD ACCEPT'),
+    closePort: 'iptables -A INPUT -i lan0 -j REJECT',
   },
   {
     name: 'ufw',
     title: 'ufw',
     needsFirewalls: true,
     setUp: enableUfw,
-    advice: ufwAdvice,
+    advice: 'uplink/iptables-plan: ufw route',
+    adviceOfInit: openPorts,
+    closePort: 'ufw deny 8480/tcp; ufw prepend deny from 192.168.7.2',
     named: [pastInput, throughInput],
   },
   {
@@ -89,7 +99,9 @@ export const rows: readonly Row[] = [
     title: 'firewalld',
     needsFirewalls: true,
     setUp: 'systemctl unmask firewalld; systemctl start firewalld',
-    advice: 'firewall-cmd --permanent --zone=trusted --add-interface=skup+; firewall-cmd --reload',
+    advice: 'uplink/iptables-plan: firewall-cmd --permanent',
+    adviceOfInit: openPorts,
+    closePort: 'firewall-cmd --zone=work --change-interface=lan0',
     named: [throughInput],
   },
   {
@@ -100,9 +112,11 @@ export const rows: readonly Row[] = [
       ${ufwDockerRules('after.rules', 'ufw', ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'])}
       ${ufwDockerRules('after6.rules', 'ufw6', ['fd00::/8'])}
       ${enableUfw}`,
-    advice: ufwAdvice,
+    afterSkein: 'ufw route allow in on skup+; ufw route allow out on skup+',
+    adviceOfInit: openPorts,
     named: [pastInput, throughInput],
     untilMended: [{ says: 'know containers as', covers: isOfSkein }],
+    remedy: 'uplink/address-rules: sed -i',
     openings: {
       'ufw route allow proto tcp to any port 80': 'internet → api, published, ipv4',
       'ufw allow in on skup+ to any port 81': 'app → host, private, ipv4',
@@ -115,6 +129,7 @@ export const rows: readonly Row[] = [
     setUp: `iptables -N DOCKER-USER
       iptables -A DOCKER-USER -s 172.16.0.0/12 -d 192.168.0.0/16 -m conntrack --ctstate NEW -j DROP`,
     untilMended: [{ says: 'know containers as', covers: isOfSkein }],
+    remedy: 'uplink/address-rules: iptables -I',
   },
   {
     name: 'saved-nftables',
@@ -129,6 +144,7 @@ export const rows: readonly Row[] = [
     name: 'saved-iptables',
     title: 'rules of iptables that were saved before a reboot',
     setUp: inBoth('-A INPUT -i wan0 -p tcp --dport 81 -j DROP'),
+    closePort: 'iptables -A INPUT -i lo -j ACCEPT; iptables -P INPUT DROP',
     save: `for program in iptables ip6tables; do
       $program-save >/etc/$program.rules; echo "$program-restore /etc/$program.rules" >>/etc/at-boot
     done`,

@@ -1,19 +1,14 @@
 // What is wrong with a path between two hosts and what to do, in the same words for every command.
 
-/** For ufw and firewalld. A cluster may have other ports than the default ones. */
-function openPorts(...ports: readonly number[]): string {
-  const ufw = ports.map((port) => `ufw allow ${port}/udp`).join('; ');
-  const added = ports.map((port) => `--add-port=${port}/udp`).join(' ');
-  return `by default, run on both hosts \`${ufw}\` or \`firewall-cmd --permanent ${added}; firewall-cmd --reload\``;
-}
-const openTunnelPorts = openPorts(51_830, 51_831);
+/** A cluster may have other ports than the default ones. */
+const openPorts = (ports: string): string =>
+  `by default, run \`skein firewall open ${ports}\` on both hosts`;
 
 const remedies = {
   ok: 'frames of all sizes arrive',
   damaged: 'frames arrive damaged: check checksum offloading on the path',
-  small:
-    'only small frames arrive: the MTU of the underlay is lower than configured; set a lower one with `skein network update --mtu`',
-  none: `no frames arrive: check the underlay and its firewalls for the VXLAN port (UDP); ${openPorts(4_789)}`,
+  small: 'only small frames arrive: the MTU of the underlay is lower than that of the network',
+  none: `no frames arrive: check the underlay and its firewalls for the VXLAN port (UDP); ${openPorts('4789/udp')}`,
 };
 
 interface ProbedPath {
@@ -27,7 +22,7 @@ interface ProbedPath {
 }
 
 const silentTunnel = {
-  encrypted: `no frames arrive through the tunnel: check the firewalls for its two ports (UDP); ${openTunnelPorts}; hosts behind NAT may need a relay: \`skein host relay HOST\``,
+  encrypted: `no frames arrive through the tunnel: check the firewalls for its two ports (UDP); ${openPorts('51830/udp 51831/udp')}; hosts behind NAT may need a relay: \`skein host relay HOST\``,
   relayed: 'no frames arrive through the relay: both hosts must reach its two tunnel ports (UDP)',
 };
 
@@ -40,7 +35,7 @@ export function pathRemedy({ state, mtu, network, path }: ProbedPath): string {
 
 /** For frames that a source filter has dropped. */
 export const spoofingRemedy =
-  'a container that routes or shares an address needs `skein endpoint update --allow-address`';
+  'a container that routes or shares an address needs `skein endpoint update NETWORK NAME --allow-address ADDRESS`';
 
 /** Shown with a path that was traced without a connection. */
 export const notCheckedText =

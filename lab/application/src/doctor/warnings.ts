@@ -1,0 +1,126 @@
+// The states in which `doctor` names a command within its sentence, and not behind an arrow.
+
+import { soon } from '../checks';
+import type { HostId } from '../hosts';
+import type { Operator } from '../step';
+
+export interface AdvisedState {
+  readonly title: string;
+  readonly cause: (operator: Operator) => Promise<unknown>;
+  readonly host: HostId;
+  /** The settings with which the operator calls `doctor`. */
+  readonly env?: string;
+  /** The findings must advise each of these steps, and with the same command. */
+  readonly advice: readonly [string, ...string[]];
+  /** What the operator fills in. */
+  readonly values?: Readonly<Record<string, string>>;
+  /** Default: runs the command on `host`. */
+  readonly follow?: (operator: Operator, command: string) => Promise<unknown>;
+  /** Throws if the command has not done what the operator needs. */
+  readonly tidy?: (operator: Operator) => Promise<unknown>;
+}
+
+const on =
+  (host: HostId, script: string) =>
+  ({ hosts }: Operator): Promise<string> =>
+    hosts.on(host, script);
+
+const url = 'https://192.0.2.1:8480';
+const gateway = `SKEIN_URL=${url} SKEIN_CA=/etc/skein/ca.pem`;
+
+/** `network` has a container on each host, and h4 is a worker. */
+export const advisedStates = (network: string): readonly AdvisedState[] => [
+  {
+    title: 'a script has a wrong token',
+    cause: on('h1', 'echo skein-no-such-token-0123456789abcdef >/root/token'),
+    host: 'h1',
+    env: `${gateway} SKEIN_TOKEN=$(head -n 1 /root/token)`,
+    advice: ['doctor/doctor: skein token create --role'],
+    values: { NAME: 'script', ROLE: 'viewer' },
+    follow: ({ hosts }, command) => hosts.on('h1', `${command} >/root/token`),
+    tidy: on('h1', `! ${gateway} SKEIN_TOKEN=$(head -n 1 /root/token) skein network create more`),
+  },
+  {
+    title: 'Podman lacks the plugin',
+    cause: on('h4', 'rm $(find /usr -path "*/netavark/skein")'),
+    host: 'h4',
+    advice: ['doctor/engine-checks: skein cni install --network'],
+    values: { NAME: network },
+  },
+  {
+    title: "a CNI configuration has lost Skein's plugin",
+    cause: on('h4', 'rm $(find /opt/cni/bin /usr/lib/cni -name skein 2>/dev/null)'),
+    host: 'h4',
+    advice: ['doctor/engine-checks: skein cni install'],
+  },
+  {
+    title: 'Docker has become a swarm',
+    cause: on('h4', 'docker swarm init --advertise-addr 192.0.2.4 --data-path-port 4790'),
+    host: 'h4',
+    advice: ['doctor/engine-checks: skein docker enable-swarm'],
+    tidy: on('h4', 'skein docker disable-swarm; docker swarm leave --force'),
+  },
+  {
+    title: 'a container with -p is in a network that is not confined',
+    cause: async (operator) => {
+      await operator.skein(`network update ${network} --no-confined --no-outbound`);
+      await operator.run('h4', 'mapping', `--network ${network} -p 8099:80`);
+    },
+    host: 'h1',
+    advice: ['doctor/mapped-port-checks: skein network update'],
+    tidy: on(
+      'h4',
+      `nsenter -t $(docker inspect -f '{{.State.Pid}}' mapping) -n ip route get 1.1.1.1 | grep eth0
+       docker rm -f mapping`,
+    ),
+  },
+  {
+    title: 'a container has come back beside its replacement',
+    cause: async (operator) => {
+      const options = `--restart always --network ${network}`;
+      await operator.run('h4', 'twin', options);
+      await soon(() => operator.skein(`endpoint show ${network} twin`));
+      await operator.hosts.cutPower('h4');
+      await soon(() => operator.hosts.on('h1', "skein host list | grep 'h4.*down'"));
+      await operator.run('h2', 'twin', options);
+      await soon(() => operator.hosts.on('h1', `skein endpoint list ${network} | grep 'twin.*h2'`));
+      await operator.hosts.boot('h4');
+    },
+    host: 'h1',
+    advice: ['doctor/project-checks: docker rm'],
+    follow: ({ hosts }, command) => hosts.on('h4', command),
+    tidy: on('h2', 'docker exec twin true; docker rm -f twin'),
+  },
+  {
+    title: 'a change of the layout was interrupted',
+    cause: async ({ hosts, variant }) => {
+      const token = await hosts.on(
+        'h1',
+        'skein token create once --role admin --ttl 10m | head -n 1',
+      );
+      const body = JSON.stringify({
+        host: 'h3',
+        layout: variant.separate ? 'combined' : 'separate',
+      });
+      const post = [process.execPath, hosts.file('post-each.mjs'), `${url}/v1/managers:set-layout`];
+      const trusting = 'NODE_EXTRA_CA_CERTS=$world/h1/root/etc/skein/ca.pem "$@"';
+      await hosts.outside(trusting, ...post, token, body);
+    },
+    host: 'h1',
+    advice: ['doctor/layout-checks: skein cluster layout'],
+    values: { LAYOUT: '$([ -e /etc/skein/combined-layout ] && echo combined || echo separate)' },
+  },
+];
+
+/** h4 is a manager. It leaves the cluster without that host, and with a warning of its secrets. */
+export const lostManager: AdvisedState = {
+  title: 'a manager is lost for good',
+  cause: ({ hosts }) => hosts.cutPower('h4'),
+  host: 'h1',
+  advice: [
+    'doctor/quorum-checks: skein host remove',
+    'doctor/peer-checks: skein host remove',
+    'doctor/manager-checks: skein host remove',
+  ],
+  follow: ({ hosts }, command) => hosts.on('h1', `${command} --yes`),
+};
