@@ -188,7 +188,7 @@ export class DockerCluster {
     return [...findings.map(({ message }) => message), ...this.checkers.policies.differences()];
   }
 
-  private differencesOf({ id, engine, names, runtimes }: DockerHost): string[] {
+  private differencesOf({ id, engine, names }: DockerHost): string[] {
     if (!engine.isIdle) return [`the engine of ${id} is busy`];
     const { state } = this.committed;
     const running = engine.containers.flatMap(({ run, spec }) =>
@@ -215,13 +215,12 @@ export class DockerCluster {
       );
       return stock.length > spares;
     });
-    // All hosts use the same names. The agent leaves a container down whose name is new elsewhere.
-    const hasMoved = (name: string): boolean =>
-      runtimes.faults().some(({ message }) => message.includes(` ${name} (it was started on `));
-    const down = engine.containers.filter(
-      ({ isWanted, run, error, spec }) =>
-        isWanted && !run && !/address_taken|pool_exhausted/.test(error) && !hasMoved(spec.name),
-    );
+    const down = engine.containers
+      .filter(
+        ({ isWanted, run, error }) =>
+          isWanted && !run && !/address_taken|pool_exhausted/.test(error),
+      )
+      .filter((container) => !this.checkers.moves.mayHaveMoved(container));
     return [
       ...without(running, attached).map((text) => `the store lacks ${text}`),
       ...without(attached, running).map((text) => `${id} does not run ${text}`),

@@ -150,6 +150,24 @@ it('starts a replica after a drain, but no container that has moved to another h
   expect(worker.runtimes.faults()).toMatchObject([{ code: 'start_failed', containers: ['db'] }]);
 });
 
+it('starts a replica whose namesake on another host was stopped at the refusal', async () => {
+  const { engine } = cluster.host('h1');
+  const namesake = await cluster.run(cluster.host('h1'), { name: 'db' });
+  await cluster.ask(drainHostContract, { host: worker.id, isDraining: true });
+  await cluster.wait();
+  await cluster.finish(engine.stop(namesake));
+  await cluster.wait();
+  cluster.turnOff(worker);
+  await cluster.boot(worker);
+  await cluster.wait();
+  expect(db.run).toBeUndefined();
+  await cluster.finish(engine.start(namesake));
+  await cluster.wait();
+  await cluster.ask(drainHostContract, { host: worker.id, isDraining: false });
+  await cluster.wait();
+  expect([db.run !== undefined, worker.runtimes.faults()]).toEqual([true, []]);
+});
+
 it('keeps the address of a restarting container from a stopped one that the host has forgotten', async () => {
   const { engine } = worker;
   const forgotten = engine.create({ name: 'forgotten', networkId: 'n1', service: 'api' });

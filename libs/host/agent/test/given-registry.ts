@@ -47,7 +47,7 @@ export function withGivenRegistry(given: GivenRegistry): {
     ...state,
     own,
     reports: new UseReports({ ...state, own, older: new OlderRegistry({ ...state, own }) }),
-    committed: { isKnown: given.saved === undefined, revision: 1 },
+    committed: { isKnown: given.saved === undefined, revision: 1, share: committed.share },
     current: {
       get share() {
         return share() as Share;

@@ -1,17 +1,15 @@
 // Decides whether the agent may repeat a start that got no network, and reports those that it has
 // repeated. A stop of a container that does not run leaves no trace. So the only sign that its user
-// has moved it is a container of its name on a host that had none when the start failed.
+// has moved it is a container of its name on a host that had no replica when the start failed.
 
-import type { HostEndpoints } from '@skein/agent';
 import { reportStartContract, type Share } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import * as z from 'zod';
+import { KnownReplicas, namesOf, type KnownReplicasOptions } from './known-replicas';
 import type { NoteFile } from './note-file';
 
-export interface RefusedStartsOptions {
-  readonly hostId: string;
-  readonly endpoints: HostEndpoints;
-  readonly file: NoteFile;
+export interface RefusedStartsOptions extends KnownReplicasOptions {
+  readonly replicasFile: NoteFile;
   readonly logger: Logger;
 }
 
@@ -31,9 +29,11 @@ export class RefusedStarts {
   #shareAtRefusal: Share | undefined;
   /** The names of the started containers that the history lacks. */
   readonly #unreported = new Set<string>();
+  readonly #replicas: KnownReplicas;
 
   constructor(options: RefusedStartsOptions) {
     this.#options = options;
+    this.#replicas = new KnownReplicas({ ...options, file: options.replicasFile });
     const saved = z.array(z.tuple([z.string(), refusalSchema])).safeParse(options.file.read());
     this.#refusals = new Map(saved.data);
   }
@@ -69,11 +69,16 @@ export class RefusedStarts {
   started(container: string): void {
     this.#options.logger.info({ container }, 'started a container that had waited for the cluster');
     this.#unreported.add(container);
-    this.report();
+    this.#report();
   }
 
-  /** To be called when the share has changed, as it does after an outage. */
-  report(): void {
+  /** The share also changes after an outage, when the history can take the reports. */
+  shareChanged(): void {
+    this.#replicas.shareChanged();
+    this.#report();
+  }
+
+  #report(): void {
     const { hostId: host, endpoints } = this.#options;
     if (!endpoints.cluster.hasManager) return;
     for (const name of this.#unreported) {
@@ -90,15 +95,15 @@ export class RefusedStarts {
     const networkIds = share.networks
       .map(({ id }) => id)
       .filter((id) => endpoints.idleContainers(id).some((container) => container.name === name));
-    return { networkIds, replicaHosts: this.#hostsWith(name, networkIds, share) };
+    const running = this.#hostsWith(name, networkIds, share);
+    return { networkIds, replicaHosts: [...running, ...this.#replicas.hostsOf(name, networkIds)] };
   }
 
-  /** A name that another endpoint holds is among the aliases. */
   #hostsWith(name: string, networkIds: readonly string[], { endpoints }: Share): string[] {
     return endpoints.flatMap((endpoint) => {
-      const { host, networkId, given = endpoint } = endpoint;
+      const { host, networkId } = endpoint;
       if (host === this.#options.hostId || !networkIds.includes(networkId)) return [];
-      return [given.name, ...given.aliases].includes(name.toLowerCase()) ? host : [];
+      return namesOf(endpoint).includes(name.toLowerCase()) ? host : [];
     });
   }
 }

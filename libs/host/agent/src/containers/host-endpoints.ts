@@ -39,6 +39,7 @@ import {
 } from '../managers/describe-endpoint';
 import { merged, type OwnEndpoint } from '../share/own-endpoint';
 import type { OwnUses } from '../share/own-uses';
+import type { ShareIntake } from '../share/share-intake';
 import { lastTryMs, RegistryAttaches } from './registry-attaches';
 import type { AttachRequest, CommittedEndpoint } from './registry-attaches';
 import { overdueMs, type UseReports } from '../managers/use-reports';
@@ -48,7 +49,7 @@ export type DetachRequest = Omit<RequestOf<typeof detachOwnContract>, 'host' | '
 
 export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly messenger: Pick<Messenger, 'request'>;
-  readonly committed: { readonly isKnown: boolean; readonly revision: number };
+  readonly committed: Pick<ShareIntake, 'isKnown' | 'revision' | 'share'>;
   readonly current: Pick<CurrentShare, 'share' | 'endpoint'>;
   readonly status: Pick<HostStatus, 'faults'>;
   readonly ledger: { release(endpointId: string): void };
@@ -96,6 +97,20 @@ export class HostEndpoints {
   /** The endpoints that this host keeps for stopped containers, the last to stop first. */
   get stopped(): readonly OwnEndpoint[] {
     return this.options.own.stopped.filter((use) => keptAs(use) !== 'spare');
+  }
+
+  /** The endpoints of all hosts as the store has them, with those of stopped containers. */
+  get stored(): readonly ShareEndpoint[] {
+    return this.options.committed.share.endpoints;
+  }
+
+  /** The containers that have addresses on this host, or have had them. */
+  get containers(): { networkId: string; name: string; isRunning: boolean }[] {
+    return this.options.own.records.flatMap((own) =>
+      own.container
+        ? { ...own.container, networkId: own.networkId, isRunning: isRunning(own) }
+        : [],
+    );
   }
 
   /** Whether this host has had a container of this name in the network, and may have it again. */

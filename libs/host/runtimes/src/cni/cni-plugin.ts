@@ -86,7 +86,8 @@ export class CniPlugin implements RuntimePlugin {
       endpoints.side.isShareKnown() && endpoints.cluster.untilOutageMs > 0;
     const isDrained = (): boolean => endpoints.cluster.isDrained;
     const file = noteFile(options.stateDir, 'podman-refusals', logger);
-    const refused = new RefusedStarts({ ...options, file });
+    const replicasFile = noteFile(options.stateDir, 'podman-replicas', logger);
+    const refused = new RefusedStarts({ ...options, file, replicasFile });
     this.#refusedStarts = refused;
     this.#restarts = new PodmanRestarts({ ...options, refused, isClusterUp, isDrained });
     this.#folder = new CallFolder({
@@ -106,7 +107,7 @@ export class CniPlugin implements RuntimePlugin {
   }
 
   shareChanged(): void {
-    this.#refusedStarts.report();
+    this.#refusedStarts.shareChanged();
   }
 
   start(): void {

@@ -88,7 +88,11 @@ export class DockerPlugin implements RuntimePlugin {
     this.#file = options.file;
     this.#plugin = new PluginCore(this.#file.read(logger));
     this.#plugin.pluginState.enterBoot(options.bootId);
-    const refused = new RefusedStarts({ ...options, file: options.noteFile('docker-refusals') });
+    const refused = new RefusedStarts({
+      ...options,
+      file: options.noteFile('docker-refusals'),
+      replicasFile: options.noteFile('docker-replicas'),
+    });
     this.#refused = refused;
     this.#failedStarts =
       connectToEngine && new FailedStarts({ connectToEngine, endpoints, refused, time, logger });
@@ -152,7 +156,7 @@ export class DockerPlugin implements RuntimePlugin {
   /** Running containers are reported at once when a network turns discovery on or off, or names other variables. */
   shareChanged(changes?: ShareChanges | null): void {
     this.#cluster?.engine?.noteActivity();
-    this.#refused.report();
+    this.#refused.shareChanged();
     if (changes) return;
     const listed = (this.#cluster?.share().networks ?? []).filter(({ discovery }) => discovery);
     const options = listed.map(({ id, discoveryEnv }) => `${id} ${discoveryEnv}`).join();
