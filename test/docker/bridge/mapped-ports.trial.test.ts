@@ -122,6 +122,22 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
     await inside.remove('tunnel');
   });
 
+  it('keeps no default route if the tunnel has ended before the agent looks', async () => {
+    await inside.start('brief', 'shop');
+    await docker.stack.signal('agent-h2', 'SIGSTOP');
+    await inside
+      .sh(
+        'brief',
+        `ip tuntap add tun0 mode tun; ip link set tun0 up
+         ip route replace default dev tun0; ip link delete tun0`,
+      )
+      .finally(() => docker.stack.signal('agent-h2', 'SIGCONT'));
+    await eventually(async () =>
+      expect(await inside.sh('brief', 'ip route')).not.toContain('default'),
+    );
+    await inside.remove('brief');
+  });
+
   it('is named by doctor if it hides IPv6 clients, unless it maps only IPv4', async () => {
     await inside.startWithoutPorts('mail', 'shop', '-p=0.0.0.0:2525:80');
     const hiding = /-p of (\w+) on h2 shows all IPv6 clients/g;

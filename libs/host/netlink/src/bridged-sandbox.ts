@@ -21,7 +21,7 @@ import { ownNamespace, type Libc } from './libc';
 import { setLink, type FoundLink } from './link-messages';
 import type { NetlinkSocket } from './netlink-socket';
 import { OpenNamespace } from './open-namespace';
-import { getRoutes, parseRouteOfAnyTable, type FoundRoute } from './route-messages';
+import { getRoutes, parseRouteOfAnyTable, RTM, type FoundRoute } from './route-messages';
 import { deleteNeighbor } from './row-messages';
 import { linksOfSandbox } from './sandbox-links';
 import { writeSysctl } from './sysctls';
@@ -76,6 +76,8 @@ export class BridgedSandbox {
   readonly #namespace: OpenNamespace;
   readonly #bridge: string;
   readonly #changes: ChangeSocket;
+  /** By prefix: the default route that was added last. A tunnel may have ended with it since. */
+  readonly #added = new Map<string, FoundRoute>();
 
   /** Takes the namespace over. `onMessages` is called once after each call of `takeChanges`. */
   constructor(libc: Libc, namespace: OpenNamespace, bridge: string, onMessages: () => void) {
@@ -97,7 +99,10 @@ export class BridgedSandbox {
 
   /** Returns whether anything has changed since the last call. */
   takeChanges(): boolean {
-    return this.#changes.takeChanges();
+    return this.#changes.takeChanges(({ type, body }) => {
+      const found = type === RTM.NEWROUTE ? parseRouteOfAnyTable(body) : undefined;
+      if (found && isDefaultRoute(found)) this.#added.set(found.route.prefix, found);
+    });
   }
 
   /** Returns the indexes of the container's ports on the bridge. */
@@ -138,10 +143,14 @@ export class BridgedSandbox {
     const alias = noteOf(wanted.map(({ gateway }) => gateway));
     const isGivenBack = noted.length > 0 && !isReplaced;
     const hops = link?.isUp || isGivenBack ? docker : [];
+    const added = [...this.#added.values()].filter(
+      (found) => link?.isUp === false && !docker.some((hop) => leadsTo(found, hop)),
+    );
+    this.#added.clear();
     // The routes come first, since a starting program may read them at any moment.
     socket.run(
       ...(link?.isUp === false && isGivenBack ? [setLink(link.index, { isUp: true })] : []),
-      ...routeRequests(routes, { docker: hops, wanted, noted, known }),
+      ...routeRequests([...routes, ...added], { docker: hops, wanted, noted, known }),
       ...(link && alias !== noteOf(noted) ? [setLink(link.index, { alias })] : []),
     );
     if (link === undefined || !isReplaced) return [];

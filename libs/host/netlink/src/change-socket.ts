@@ -68,15 +68,17 @@ export class ChangeSocket {
   }
 
   /** Empties the socket. Returns whether a message has mattered, or some were lost. */
-  takeChanges(): boolean {
+  takeChanges(see?: (message: Message) => void): boolean {
     const libc = this.#libc;
     this.#poll.start(this.#wake);
     let hasChanged = false;
     for (let taken = 0; taken < maxDatagramsPerRead; taken += 1) {
       const size = libc.recv(this.#descriptor, received, received.length, 0);
       if (size < 0 && libc.errno() === constants.errno.EAGAIN) return hasChanged;
-      hasChanged ||=
-        size < 0 || [...messagesIn(received.subarray(0, size))].some(this.#topic.matters);
+      const messages = size < 0 ? [] : [...messagesIn(received.subarray(0, size))];
+      const mattering = messages.filter(this.#topic.matters);
+      for (const message of mattering) see?.(message);
+      hasChanged ||= size < 0 || mattering.length > 0;
     }
     return true;
   }
