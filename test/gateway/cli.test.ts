@@ -147,6 +147,13 @@ describe('skein', () => {
     expect(await skein('kv txn --yes', { stdin })).toMatchObject({ code: 0, stderr: '' });
   });
 
+  it('waits for standard input that comes in parts, as from ssh', async () => {
+    // The pipe holds only a part of this, so the command finds it empty several times.
+    const stdin = `${' '.repeat(900_000)}no login`;
+    const { stderr } = await skein('context add late', { stdin });
+    expect(stderr).toContain("expected the output of 'skein context export'");
+  });
+
   it('reports the wrong part of a transaction, with examples', async () => {
     const stdin = JSON.stringify({ success: [{ type: 'get', key: 'k' }] });
     const { code, stderr } = await skein('kv txn', { stdin });
