@@ -140,7 +140,8 @@ async function cni({ cniPlugins, cniConfigurations: folder }: EnginePlaces): Pro
   const check = 'CNI';
   const program = fileIn(cniPlugins, 'skein');
   if (program === undefined) {
-    const detail = `${configuration.path} names a plugin that is in none of ${cniPlugins.join(', ')}: run skein cni install`;
+    const [, network = 'NAME'] = /"network" *: *"([\w.-]+)"/.exec(configuration.text) ?? [];
+    const detail = `${configuration.path} names a plugin that is in none of ${cniPlugins.join(', ')}: run skein cni install --network ${network}`;
     return [{ check, state: 'broken', detail }];
   }
   return checkPlugin(check, program, pluginConfiguration(configuration.text));

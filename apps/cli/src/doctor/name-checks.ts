@@ -47,9 +47,9 @@ export async function checkNames(resolver: string, docker: string): Promise<Find
   const status = await statusOf(resolver);
   if (status === null) {
     const detail = `no resolver answers at ${resolver}`;
-    const remedy = [
-      run(process.getuid?.() === 0 ? `systemctl restart ${agentUnit}` : 'sudo skein doctor'),
-    ];
+    // A resolver that hangs would outlive a restart of the agent, and keep a part of the queries.
+    const restart = `systemctl kill --signal=KILL ${agentUnit}`;
+    const remedy = [run(process.getuid?.() === 0 ? restart : 'sudo skein doctor')];
     return [{ check, state: 'broken', detail, problem: 'resolver_silent', remedy }];
   }
   const after = before.size === 0 ? before : await engineEndpoints(docker);

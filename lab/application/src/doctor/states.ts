@@ -152,7 +152,11 @@ export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
     cause: on(worker, "kill -STOP $(pgrep -f 'skein.*[r]esolver')"),
     askedOn: [worker],
     problem: 'resolver_silent',
-    steps: ['doctor/name-checks: systemctl restart'],
+    steps: ['doctor/name-checks: systemctl kill'],
+    tidy: on(
+      worker,
+      `for time in $(seq 10); do timeout 4 docker exec checked-${worker} getent hosts checked-h1; done`,
+    ),
   },
   {
     title: 'Docker is stopped',

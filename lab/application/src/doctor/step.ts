@@ -2,6 +2,7 @@
 // cause, and must be content after the commands that it has printed.
 
 import { advised, commandsIn, isStep } from '@skein/advice';
+import { SkeinError } from '@skein/contracts';
 import { demand, demandEqual, soon } from '../checks';
 import { addressOf, hostIds, type HostId } from '../hosts';
 import type { Findings, Operator, Step } from '../step';
@@ -172,7 +173,9 @@ const doctorStep = (states: typeof brokenStates): Step => ({
         'advice' in state ? heed(operator, state, findings) : visit(operator, state, findings);
       await visiting.catch((thrown: unknown) => {
         if (thrown instanceof Error) thrown.message = `${state.title}: ${thrown.message}`;
-        throw thrown;
+        // A warning that stays does not disturb the later states.
+        if (!('advice' in state) || thrown instanceof SkeinError) throw thrown;
+        findings.failed(String(thrown));
       });
     }
     return [];

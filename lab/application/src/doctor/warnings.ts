@@ -51,7 +51,7 @@ export const advisedStates = (network: string): readonly AdvisedState[] => [
     title: "a CNI configuration has lost Skein's plugin",
     cause: on('h4', 'rm $(find /opt/cni/bin /usr/lib/cni -name skein 2>/dev/null)'),
     host: 'h4',
-    advice: ['doctor/engine-checks: skein cni install'],
+    advice: ['doctor/engine-checks: skein cni install --network'],
   },
   {
     title: 'Docker has become a swarm',
