@@ -3,9 +3,12 @@
 
 import { rmSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
-import { recoverContract, replicaRepairedEvent, type ClusterStatus } from '@skein/contracts';
+import { advised } from '@skein/advice';
+import { replicaRepairedEvent, type ClusterStatus } from '@skein/contracts';
+import { inherited, startCommand } from '@skein/harness';
 import type { StoreClient } from '@skein/store-client';
 import { eventually } from '@skein/waiting';
+import { startGateway, tokens } from '../gateway/gateway-process';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 import {
   damageEntry,
@@ -137,11 +140,13 @@ describe('two damaged replicas of three', () => {
     await eventually(() =>
       victims.every((id) => cluster.output(id).includes('skein cluster recover')),
     );
-    const ask = (body: { action: 'preview' | 'confirm'; token?: string }) =>
-      cluster.messenger.request(recoverContract, body, { instance: whole });
-    const { token } = await ask({ action: 'preview' });
-    const reply = await ask({ action: 'confirm', ...(token === undefined ? {} : { token }) });
-    expect(reply).toMatchObject({ confirmed: true, configuration: { voters: [whole] } });
+    const log = cluster.output(victims[0] ?? '');
+    const line = advised('consensus/stuck-recovery: skein cluster recover', log, { REPLICA: whole });
+    const { url } = await startGateway(cluster);
+    const env = { ...inherited, SKEIN_URL: url, SKEIN_TOKEN: tokens.admin };
+    const recovery = startCommand([...line.split(' ').slice(1), '--yes'], cluster.folder, env);
+    expect(await recovery.ended).toMatchObject({ code: 0 });
+    expect((await cluster.leader()).configuration?.voters).toEqual([whole]);
     await store.put({ key: 'after', value: 'recovery' });
     await nothingIsLost();
     // The others have no usable data, so they join as new replicas.

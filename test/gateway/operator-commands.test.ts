@@ -4,6 +4,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { advised } from '@skein/advice';
 import { backupContract, SkeinError } from '@skein/contracts';
 import {
   builtProgram,
@@ -51,6 +52,9 @@ function skein(
 }
 
 const json = async (args: string) => JSON.parse((await skein(`${args} --json`)).stdout);
+
+/** The command that a message advises, without the program's name. */
+const advice = (...given: Parameters<typeof advised>) => advised(...given).replace('skein ', '');
 
 const currentRevision = async (): Promise<number> =>
   (await json('kv get none --count-only')).revision;
@@ -109,7 +113,8 @@ describe('skein cluster', () => {
   });
 
   it('waits until a learner has caught up, and demotes a voter', async () => {
-    const promoting = follow(['cluster', 'promote', 'm4', '--wait', '120']);
+    const { stderr } = await skein('cluster promote m4 --wait 0');
+    const promoting = follow(advice('cluster/members: skein cluster promote', stderr).split(' '));
     await startManager(nats, 'm4', { SKEIN_JOIN: '1', SKEIN_VOTERS: 'm4' });
     expect((await promoting.ended).stdout).toBe('m4 is a voter; voters: m1, m2, m3, m4\n');
     expect((await skein('cluster demote m4')).stdout).toContain('m4 is a learner');
@@ -456,12 +461,19 @@ describe('without a leader', () => {
     expect((await skein('cluster recover m3')).code).toBe(2);
     const behind = await skein('cluster recover m2 --yes');
     expect(behind.code).toBe(4);
-    expect(behind.stderr).toContain('skein cluster recover m3');
-    const done = await skein('cluster recover m3 --yes');
+    const recover = advice('cluster/recover: skein cluster recover', behind.stderr);
+    const done = await skein(`${recover} --yes`);
     expect(done.code).toBe(0);
     expect(done.stdout).toMatch(/m3 is the leader and only voter in epoch \d+, term /);
     expect((await json('cluster members')).configuration.voters).toEqual(['m3']);
     const again = await skein('cluster recover m3 --yes');
     expect(again.stderr).toContain('quorum_present');
+
+    const add = advice('cluster/recover: skein cluster add', done.stdout, { '<name>': 'm5' });
+    const { stdout } = await skein(add);
+    const settings = [...stdout.matchAll(/(SKEIN_(?:JOIN|VOTERS))=(\S+)/g)];
+    await startManager(nats, 'm5', Object.fromEntries(settings.map((found) => found.slice(1))));
+    await skein(advice('cluster/members: skein cluster promote', stdout));
+    expect((await json('cluster members')).configuration.voters).toEqual(['m3', 'm5']);
   });
 });

@@ -39,10 +39,13 @@ export class GatewayInProcess {
   /** The paths that the gateway does not have. */
   lacks = /^$/;
 
+  /** Handlers for further requests to the services, by their verb. */
+  moreHandlers: Record<string, (request: never) => unknown> = {};
+
   constructor(private readonly world: World) {}
 
   session(role: Role = 'admin', json = false): Session & { out: KeptOutput } {
-    const send = (url: string, request: HttpRequest) => this.#answer(new URL(url), request, role);
+    const send = (url: string, request: HttpRequest) => this.answer(new URL(url), request, role);
     const api = new GatewayClient({
       url: 'http://test',
       token: '',
@@ -53,7 +56,7 @@ export class GatewayInProcess {
     return { api: api as Session['api'], out: new KeptOutput(json) };
   }
 
-  async #answer(url: URL, request: HttpRequest, role: Role): Promise<HttpReply> {
+  async answer(url: URL, request: HttpRequest, role: Role): Promise<HttpReply> {
     const reply = (status: number, body: unknown) =>
       ({ status, header: () => undefined, text: async () => JSON.stringify(body) }) as never;
     try {
@@ -91,7 +94,7 @@ export class GatewayInProcess {
     const { queries, services, ports } = domain;
     const { catalog } = this.world.ipam;
     const asked = context(60_000);
-    const handlers: Record<string, () => unknown> = {
+    const handlers: Record<string, (request: never) => unknown> = {
       range: () => store.range(request),
       'cluster-status': () => ({ members: this.members }),
       'list-hosts': () => queries.hosts(request),
@@ -121,8 +124,8 @@ export class GatewayInProcess {
       'publish-ports': () => ports.publish(request, asked),
       'unpublish-ports': () => ports.unpublish(request, asked),
     };
-    const handler = handlers[verb];
+    const handler = handlers[verb] ?? this.moreHandlers[verb];
     if (handler === undefined) throw new SkeinError('unavailable', `Nothing serves ${verb}`);
-    return handler();
+    return handler(request);
   }
 }

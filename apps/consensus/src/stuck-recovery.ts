@@ -19,7 +19,7 @@ export class StuckRecovery {
     if (this.checksWithoutLeader !== 2) return;
     this.logger.error(
       { voters: configuration.incoming },
-      'the log is damaged and there is no leader: start the other members; if most of them are damaged or lost, run `skein cluster recover` for an intact one',
+      'the log is damaged and there is no leader: start the other members; if most of them are damaged or lost, run `skein cluster recover REPLICA` for an intact one',
     );
   }
 }

@@ -70,7 +70,7 @@ export function findContext({ contexts }: Contexts, typed: string): Context {
   if (found !== undefined) return found;
   const hint =
     contexts.length === 0
-      ? "Add one with 'skein context add'."
+      ? `Add it with 'skein context add ${contextName(typed)} FILE'.`
       : `The contexts are ${contexts.map(({ name }) => name).join(', ')}.`;
   throw new SkeinError('invalid_request', `Context '${typed}' not found`, { facts: { hint } });
 }

@@ -172,7 +172,7 @@ function hostFaultsOf(wanted: Configuration, cluster: ClusterState): string[] {
 
 function stopped(thrown: unknown, done: number, total: number): SkeinError {
   const { code, message, field, facts, cause } = SkeinError.from(thrown);
-  const progress = `${done} of ${total} steps are done, and the next \`skein apply\` plans the rest`;
+  const progress = `${done} of ${total} steps are done; the same command plans the rest`;
   return new SkeinError(code, message, { field, facts: { ...facts, progress }, cause });
 }
 

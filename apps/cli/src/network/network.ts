@@ -248,8 +248,8 @@ export async function addresses({ api, out }: Session, network: string) {
   });
 }
 
-const pendingFence =
-  'not all hosts have confirmed; repeat `skein network update --on-host-loss fence`';
+const pendingFence = ({ name }: NetworkView): string =>
+  `not all hosts have confirmed; repeat \`skein network update ${name} --on-host-loss fence\``;
 
 function describe(
   network: NetworkView,
@@ -266,7 +266,7 @@ function describe(
     ['internal', network.internal],
     ...optionLines(network).filter(([name]) => name !== 'encrypted'),
     ['encrypted', encryptionText(network)],
-    ['fence pending', network.isFencePending && pendingFence],
+    ['fence pending', network.isFencePending && pendingFence(network)],
     ['labels', labelsText(network.labels)],
     ['endpoints', network.endpoints],
     ...pools.map((text) => ['addresses', text] as const),

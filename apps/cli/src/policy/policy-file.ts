@@ -35,7 +35,7 @@ function listOf(file: YamlFile, root: Node, network: string): Node[] {
   const fields = file.fields(root, ['rules', 'network', 'policy', 'revision', 'unmatched']);
   const [list, policy] = [fields.get('rules'), fields.get('policy')];
   if (policy !== undefined && !fields.has('revision')) {
-    const reason = `A file has only rules: use \`skein network update ${network} --policy\``;
+    const reason = `A file has only rules: remove \`policy\`, apply the file, and then run \`skein network update ${network} --policy ${file.text(policy)}\``;
     throw file.error(policy, reason);
   }
   return ruleItems(file, list ?? root);

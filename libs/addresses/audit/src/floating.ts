@@ -9,17 +9,21 @@ export function floatingFindings(network: AuditedNetwork): Finding[] {
   return [...notHeld(network), ...withoutEndpoint(network)];
 }
 
-function notHeld({ networkId, endpoints, addresses }: AuditedNetwork): Finding[] {
+function notHeld({ networkId, record, endpoints, addresses }: AuditedNetwork): Finding[] {
   return [...endpoints.values()].flatMap((endpoint) =>
     floatingAddressesOf(endpoint.record).flatMap((subject): Finding[] => {
-      const { id, name } = endpoint.record;
+      const { id, name, allowedAddresses = [] } = endpoint.record;
       const row = parseAddress(subject).ok
         ? addresses.get(sortableAddress(address(subject)))
         : undefined;
       if (row?.record.floating?.includes(id) === true) return [];
       const isTaken = row?.record.state === 'held' && row.record.floating === undefined;
       const kind = isTaken ? 'address_held_by_other' : 'endpoint_without_address';
-      const message = `endpoint ${name} is allowed ${subject}, which is not held for it: withdraw it with \`skein endpoint update\``;
+      // The command replaces the whole list.
+      const others = allowedAddresses.filter((allowed) => allowed !== subject);
+      const flags = others.map((allowed) => `--allow-address ${allowed}`).join(' ');
+      const command = `skein endpoint update ${record?.record.name ?? networkId} ${name} ${flags || '--no-allow-address'}`;
+      const message = `endpoint ${name} is allowed ${subject}, which is not held for it: withdraw it with \`${command}\``;
       return [{ kind, networkId, subject, message, evidence: evidenceOf(endpoint, row) }];
     }),
   );

@@ -73,7 +73,7 @@ export class ClusterTests {
     if (known !== undefined) return known;
     const hosts = [...new Set(chosen === undefined ? view.state.hosts() : found)].sort(byName);
     if (hosts.length === 0)
-      throw new SkeinError('host_not_found', 'The cluster has no hosts: add one with `skein join`');
+      throw new SkeinError('host_not_found', 'The cluster has no hosts to test');
     if ([...this.#reports.values()].filter(({ state }) => state !== 'done').length >= maxUnfinished)
       throw new SkeinError('overloaded', 'Other tests are still running: try again in a minute');
     const run = new TestRun(ids.id().slice(0, 8), hosts, outside, this.#options);

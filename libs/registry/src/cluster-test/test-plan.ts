@@ -94,7 +94,7 @@ function obstacleOf(host: TestHost, { feature }: Kind) {
     return { result: 'failed', detail } as const;
   }
   if (host.isDraining === true) {
-    const detail = 'the host is draining, so it takes no endpoints: see `skein host undrain`';
+    const detail = `the host is draining, so it takes no endpoints: when its maintenance is over, run \`skein host undrain ${host.name}\``;
     return { result: 'skipped', detail } as const;
   }
   if (feature === undefined || featuresOf(host).includes(feature)) return undefined;

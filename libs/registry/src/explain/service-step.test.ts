@@ -59,7 +59,7 @@ describe('the steps about published ports', () => {
     [{}, undefined],
     [
       { ports: [] },
-      'Service api has no published port: run `skein service publish web api 8080:80`',
+      'Service api has no published port: run `skein service publish web api PORT:TARGET`',
     ],
     [
       { ports: [], labelFaults: ['its label is wrong'] },

@@ -50,7 +50,7 @@ export function portSteps({ network, name, publishing }: ServiceView, client: st
   const facts = { service: name, ports: ports.map(formatPort), hostCount };
   if (ports.length === 0) {
     const remedy =
-      publishing?.labelFaults[0] ?? `run \`skein service publish ${network} ${name} 8080:80\``;
+      publishing?.labelFaults[0] ?? `run \`skein service publish ${network} ${name} PORT:TARGET\``;
     return [step('port', false, `Service ${name} has no published port: ${remedy}`, facts)];
   }
   const published = `Service ${name} has ${listed(facts.ports)}`;

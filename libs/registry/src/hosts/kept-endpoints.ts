@@ -196,6 +196,6 @@ function stillKept({ code, message, field, facts }: SkeinError, kept: readonly E
   const holder = kept.every(({ keptAs }) => keptAs === 'spare')
     ? 'A stock of spares'
     : 'A stopped container';
-  const reason = `${holder} keeps an address, and its host has not released it (${hosts}): start the agent there, or remove the host with 'skein host remove'`;
+  const reason = `${holder} keeps an address, and its host has not released it (${hosts}): start the agent there, or if the host is lost for good, run 'skein host remove HOST'`;
   return new SkeinError(code, `${message}. ${reason}`, { facts, ...(field && { field }) });
 }

@@ -239,7 +239,7 @@ export class JoinService {
     if (this.#options.signer === undefined) return;
     const identity = await this.#identity(host, context);
     if (identity?.record.declares === true) return;
-    const message = `The Docker engine of host ${host} is not allowed to create networks: use 'skein network create', or let the host join with a token created with --declares-networks`;
+    const message = `The Docker engine of host ${host} is not allowed to create networks: run 'skein network create NAME' with the declared subnets and options, or let the host join with a token created with --declares-networks`;
     throw new SkeinError('forbidden', message, { field: 'host', facts: { host } });
   }
 

@@ -11,7 +11,7 @@ const details = {
   floating_address:
     'the endpoints of that floating address have no service or alias in common; give them one, or allow it by a label that all have',
   no_route:
-    "the address is allowed for an endpoint, and under deny other hosts reach it only by a route of the network; add one with 'skein network route add'",
+    "the address is allowed for an endpoint, and under deny other hosts reach it only by a route of the network; add one with 'skein network route add NETWORK PREFIX --via ENDPOINT'",
 } as const;
 
 /** A VPN has wider prefixes in place of a default route. With `--outbound` they don't tell where a connection went. */

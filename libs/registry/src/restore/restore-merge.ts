@@ -98,13 +98,13 @@ export class RestoreMerge {
     const message =
       names.length === 0
         ? 'The store was restored, and the endpoints of the hosts are being added: try again'
-        : `The store was restored, and not all hosts have reported their endpoints (${hosts}): start their agents, or remove them with 'skein host remove'`;
+        : `The store was restored, and not all hosts have reported their endpoints (${hosts}): start their agents, or run 'skein host remove HOST' for each that is lost for good`;
     throw new SkeinError('unavailable', message, { facts: { hosts } });
   }
 
   faultsOf({ id, name, bootId }: HostEntry): AgentFault[] {
     if (!this.#options.view.isRestored || this.#reports.get(id)?.bootId === bootId) return [];
-    const message = `has not reported its endpoints since the restore, so no host can attach: start its agent, or run 'skein host remove ${name}'`;
+    const message = `has not reported its endpoints since the restore, so no host can attach: start its agent, or if it is lost for good, run 'skein host remove ${name}'`;
     return [{ code: 'report_missing', message }];
   }
 

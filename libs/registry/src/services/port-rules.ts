@@ -119,7 +119,7 @@ function demandPossible({ name, internal, subnets }: NetworkEntry, port: SharedP
   demandOutsideReserved({ name, subnets }, 'network');
   const isIpv6 = port.address?.includes(':');
   if (isIpv6 === undefined || subnets.some(({ cidr }) => cidr.includes(':') === isIpv6)) return;
-  const message = `Network ${name} has no ${isIpv6 ? 'IPv6' : 'IPv4'} subnet for ${formatPort(port)}: add one with \`skein network add-subnet\``;
+  const message = `Network ${name} has no ${isIpv6 ? 'IPv6' : 'IPv4'} subnet for ${formatPort(port)}: add one with \`skein network add-subnet ${name} SUBNET\``;
   throw new SkeinError('invalid_request', message, { field });
 }
 

@@ -3,11 +3,11 @@
 
 export const ignoredOptionsLabel = 'skein.ignored-options';
 
-const published = "or use a published port ('skein service publish') in its place";
+const published = "or use a published port ('skein service publish NETWORK SERVICE PORT:TARGET') in its place";
 /** The part before a slash is the option. */
 const faults = {
   '--link-local-ip':
-    "has no effect: other containers do not reach that address. Give it a further address with 'skein endpoint update --allow-address'",
+    "has no effect: other containers do not reach that address. Leave the option out, and allow it a further address of the network with 'skein endpoint update NETWORK ENDPOINT --allow-address ADDRESS'",
   // Only agents of earlier releases report it.
   '--dns': 'has no effect: upgrade the agent of its host, and restart the container',
   '-p': `has no effect, since Docker has made a macvlan or ipvlan its gateway. Create that network with --internal, ${published}`,

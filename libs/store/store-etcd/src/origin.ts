@@ -34,6 +34,6 @@ export function demandComplete(kv: KeyValue | undefined): void {
   if (decodeOrigin(kv)?.isComplete !== false) return;
   throw new SkeinError(
     'unavailable',
-    'The cluster was copied into this etcd only in part: run `skein store copy` again',
+    'The cluster was copied into this etcd only in part: keep the services on the managers, and run `skein store copy --from managers --to ETCD` again',
   );
 }

@@ -98,18 +98,18 @@ const configSchema = z.looseObject({
 });
 
 /** Fields that other plugins honour, and what to do instead. Any other field may be meant for the runtime. */
-const unsupportedFields: Readonly<Record<string, string>> = {
-  ipam: 'Skein allocates the addresses: set the subnets with skein network create',
-  mtu: 'set it with skein network update --mtu',
-  ipMasq: 'use skein network create --outbound',
+const unsupportedFields = (network: string) => ({
+  ipam: `Skein allocates the addresses, so remove it. A new network gets its subnet with \`skein network create ${network} --subnet SUBNET\``,
+  mtu: `remove it, and run \`skein network update ${network} --mtu MTU\``,
+  ipMasq: `remove it, and run \`skein network update ${network} --outbound\``,
   routes: 'Skein adds routes only to the subnets of its network',
   dns: "containers use Skein's resolver, which forwards other names",
-};
-const unsupportedCapabilities: Readonly<Record<string, string>> = {
-  ipRanges: 'set the range with skein network create',
+});
+const unsupportedCapabilities = (network: string) => ({
+  ipRanges: `remove it. A new network gets its range with \`skein network create ${network} --subnet SUBNET --range RANGE\``,
   bandwidth: 'Skein does not limit bandwidth',
   dns: "containers use Skein's resolver, which forwards other names",
-};
+});
 
 export interface CniCall extends InterfaceSpec {
   readonly command: (typeof commands)[number];
@@ -142,10 +142,11 @@ export function readCall(text: string): CniCall {
     if (!interfaceName.test(ifname)) throw badEnvironment('CNI_IFNAME');
     if (known !== 'DEL' && !netns.startsWith('/')) throw badEnvironment('CNI_NETNS');
   }
+  const network = config.network ?? name;
   // Containers that are attached already can still be checked and detached.
   if (known === 'ADD' || (known === 'STATUS' && config.type !== undefined)) {
-    refuseUnsupported(config, unsupportedFields, '');
-    refuseUnsupported(runtimeConfig, unsupportedCapabilities, 'runtimeConfig.');
+    refuseUnsupported(config, unsupportedFields(network), '');
+    refuseUnsupported(runtimeConfig, unsupportedCapabilities(network), 'runtimeConfig.');
   }
   const given = new Map(
     args.split(';').map((pair) => {
@@ -168,7 +169,7 @@ export function readCall(text: string): CniCall {
     ifname: config.interface ?? ifname,
     // The runtime's list for GC is the same for all plugins of a chain, so each must have its own endpoints.
     configName: config.interface === undefined ? name : `${name}/${config.interface}`,
-    network: config.network ?? name,
+    network,
     // `ctr` passes no name, but its id is the containerd namespace and the name.
     name: given.get('K8S_POD_NAME') ?? containerId.replace(/^default-/, ''),
     service: nomadServiceOf(given),

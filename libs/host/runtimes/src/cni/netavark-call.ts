@@ -131,8 +131,10 @@ function refuseUnsupported(network: NewNetwork): void {
   if (!['', 'none', 'host-local'].includes(driver)) {
     throw unsupported(`--ipam-driver ${driver}`, allocates);
   }
-  if (network.subnets?.some(({ lease_range }) => lease_range)) {
-    throw unsupported('--ip-range', 'set the range with skein network create');
+  const ranged = network.subnets?.find(({ lease_range }) => lease_range);
+  if (ranged !== undefined) {
+    const command = `skein network create ${skeinNetworkOf(network)} --subnet ${ranged.subnet} --range RANGE`;
+    throw unsupported('--ip-range', `leave it out. A new network gets its range with \`${command}\``);
   }
   if (network.routes?.length) {
     throw unsupported('--route', 'Skein adds routes only to the subnets of its network');

@@ -1,12 +1,13 @@
 // The engine's call for a new network object, which represents an existing network, declares a new one, is late-bound, or is a
 // placeholder. The engine sends it only once for each object.
 
+import { updateFlagOf } from '@skein/share';
 import { reply, type Action } from './actions';
 import { notKnown } from './address-calls';
 import type { CallContext } from './call-context';
 import { isNeutral } from './late-binding';
 import { refuse } from './plugin-state';
-import { differingOption, readOptions } from './network-options';
+import { differingOption, flagOf, readOptions } from './network-options';
 import {
   differenceOf,
   genericOptions,
@@ -58,9 +59,10 @@ export function createNetwork(body: Create, known: CallContext): Action {
     return { kind: 'declare', network: declared };
   }
   if (difference !== null) return refuse('network_differs', difference.message);
-  const flag = differingOption(network, options);
-  if (flag !== undefined) {
-    const message = `Network ${network.name} has another value of ${flag}: leave out -o ${flag}, or change it with \`skein network update ${network.name}\``;
+  const option = differingOption(network, options);
+  if (option !== undefined) {
+    const flag = flagOf(option);
+    const message = `Network ${network.name} has another value of ${flag}: leave out -o ${flag}, or change it on all hosts with \`skein network update ${network.name} ${updateFlagOf(option, options[option])}\``;
     return refuse('network_differs', message);
   }
   // Only the registry knows these.

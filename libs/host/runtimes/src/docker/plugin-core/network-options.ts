@@ -71,7 +71,7 @@ const aliases = new Map([
   ['secure', 'encrypted'],
   ['iprange', 'range'],
 ]);
-const flagOf = (name: string): string => name.replace(/[A-Z]/g, '-$&').toLowerCase();
+export const flagOf = (name: string): string => name.replace(/[A-Z]/g, '-$&').toLowerCase();
 /** `host-access`, `host_access` and `skein.hostAccess` are the same. */
 const lettersOf = (text: string): string => text.toLowerCase().replace(/^skein\.|[^a-z0-9]/g, '');
 
@@ -107,12 +107,11 @@ export function readOptions(
 export function differingOption(
   network: HostOptions & { readonly hasAutoServices?: true | undefined },
   asked: HostOptions,
-): string | undefined {
+): keyof HostOptions | undefined {
   const [has, wanted] = [sharedOptionsOf(network), sharedOptionsOf(asked)];
   // A network of the share has that value in another form.
   if (network.hasAutoServices) has.services = 'auto';
-  const name = hostNames.find((each) => asked[each] !== undefined && has[each] !== wanted[each]);
-  return name && flagOf(name);
+  return hostNames.find((name) => asked[name] !== undefined && has[name] !== wanted[name]);
 }
 
 function hostReader(name: keyof HostOptions): Reader {
