@@ -141,7 +141,9 @@ describe('two damaged replicas of three', () => {
       victims.every((id) => cluster.output(id).includes('skein cluster recover')),
     );
     const log = cluster.output(victims[0] ?? '');
-    const line = advised('consensus/stuck-recovery: skein cluster recover', log, { REPLICA: whole });
+    const line = advised('consensus/stuck-recovery: skein cluster recover', log, {
+      REPLICA: whole,
+    });
     const { url } = await startGateway(cluster);
     const env = { ...inherited, SKEIN_URL: url, SKEIN_TOKEN: tokens.admin };
     const recovery = startCommand([...line.split(' ').slice(1), '--yes'], cluster.folder, env);

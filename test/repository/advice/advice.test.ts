@@ -8,7 +8,8 @@ const named = namedSteps();
 const steps = named.filter((step) => !onlyReads.test(step) && !notAdvice.includes(step));
 
 const tests = sourcesBelow('apps', 'libs', 'lab', 'test').filter(
-  ([path]) => /^(lab|test)\/|\.test\./.test(path) && !/^(lab|test\/repository)\/advice\//.test(path),
+  ([path]) =>
+    /^(lab|test)\/|\.test\./.test(path) && !/^(lab|test\/repository)\/advice\//.test(path),
 );
 const stepName = /(?<=')[\w-]+\/[\w.-]+: [a-z][\w -]*(?=')/g;
 const followed = new Set(

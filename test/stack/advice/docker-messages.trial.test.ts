@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { DockerStack } from '@skein/harness';
-import { lackingForEngines } from '@skein/local-cluster';
+import { lackingForEngines } from '@skein/docker-engines';
 import { eventually } from '@skein/waiting';
 import { skipFileIf } from '../../support/where-possible';
 import { TypingUser } from './typing-user';
@@ -29,15 +29,17 @@ const untilShown = (line: string, text: string) =>
 
 async function createNetwork(name: string, options: string): Promise<void> {
   await user.does(`network create ${name} ${options}`);
-  expect((await docker.object('h1', name, /--subnet (\S+)/.exec(options)?.[1] ?? '')).code).toBe(0);
+  await docker.hasObjects(name);
 }
 
 it('an option of a Docker network is accepted after the network has got it', async () => {
-  await user.does('network create web --subnet 10.61.0.0/24');
-  const create = () => docker.object('h1', 'web', '10.61.0.0/24', '-o', 'host-access=true');
+  await createNetwork('web', '--subnet 10.61.0.0/24');
+  const ipam = '--ipam-driver skein --ipam-opt net=web --subnet 10.61.0.0/24';
+  const options = `-d skein ${ipam} -o net=web -o host-access=true`;
+  const create = () => docker.engines.h1.try(...`network create ${options} mine`.split(' '));
   const step = 'plugin-core/network-calls: skein network update';
   await user.changes('web', { hostAccess: true }, step, (await create()).stderr);
-  expect(await create()).toMatchObject({ code: 0 });
+  expect(await create()).toMatchObject({ code: 0, stderr: '' });
 });
 
 it('a further address takes the place of --link-local-ip', async () => {
@@ -55,21 +57,25 @@ it('a further address takes the place of --link-local-ip', async () => {
   expect(await user.does('endpoint show linked new')).not.toContain('no effect');
 });
 
-it('a published port takes the place of a -p that has no effect', async () => {
-  await createNetwork('mail', '--subnet 10.63.0.0/24');
-  await onH1('network create -d macvlan --subnet 10.64.0.0/24 lan');
-  const options = '--network lan --network mail --label skein.service=smtp';
+it('a published port takes the place of a -p that hides the IPv6 clients', async () => {
+  await createNetwork('mail', '--subnet 10.63.0.0/24 --subnet fd00:63::/64');
+  const options = '--network mail --network-alias smtp --label com.docker.compose.service=smtp';
   await start('mapped', `${options} -p 2525:25`);
   const printed = await untilShown('endpoint show mail mapped', 'The option -p');
+  const values = { NETWORK: 'mail', SERVICE: 'smtp', 'PORT:TARGET': '2525:25' };
+  const outbound = 'services/ignored-options: skein network update --outbound';
+  await user.changes('mail', { outbound: true }, outbound, printed, values);
   await onH1('rm -f mapped');
   await start('smtp-1', options);
-  await onH1('exec -d smtp-1 nc -ll -p 25 -e echo hello');
+  await onH1('exec -d smtp-1 nc -ll -p 25 -e cat /proc/net/tcp6');
   await untilShown('service show mail smtp', 'smtp-1');
-  const values = { NETWORK: 'mail', SERVICE: 'smtp', 'PORT:TARGET': '2525:25' };
   await user.follows('services/ignored-options: skein service publish', printed, values);
-  const { vtep } = await user.json('host show h1');
-  const connect = ['bash', '-c', `timeout 3 head -1 </dev/tcp/${vtep}/2525`];
-  await eventually(async () => expect(await docker.stack.output(connect)).toBe('hello\n'), 30_000);
+  await docker.stack.sh(`ip link add client type veth peer name outside netns host-h1
+    ip address add 2001:db8::9/64 dev client nodad; ip link set client up
+    ip -n host-h1 address add 2001:db8::1/64 dev outside nodad; ip -n host-h1 link set outside up`);
+  const connect = () => docker.stack.output(['bash', '-c', 'cat </dev/tcp/2001:db8::1/2525']);
+  // The server answers with its connections, in the kernel's notation.
+  expect(await eventually(connect, 30_000)).toContain('B80D0120000000000000000009000000');
   expect(await user.does('endpoint show mail smtp-1')).not.toContain('The option -p');
 });
 

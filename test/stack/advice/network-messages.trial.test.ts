@@ -91,7 +91,11 @@ describe('explain', () => {
     await attach('shop', 'api-1', '--host h1 --service api');
     const line = 'explain shop 203.0.113.9 api';
     const values = { 'PORT:TARGET': '8081:81' };
-    await user.follows('explain/service-step: skein service publish', await user.sees(line), values);
+    await user.follows(
+      'explain/service-step: skein service publish',
+      await user.sees(line),
+      values,
+    );
     expect(await untilShown(line, 'Service api has 8081:81/tcp')).not.toContain('no published');
   });
 
@@ -126,7 +130,11 @@ describe('a port that cannot be published', () => {
     await user.does('service create ports six');
     const line = 'service publish ports six [2001:db8::1]:8083:80';
     const values = { SUBNET: 'fd00:83::/64' };
-    await user.follows('services/port-rules: skein network add-subnet', await user.sees(line), values);
+    await user.follows(
+      'services/port-rules: skein network add-subnet',
+      await user.sees(line),
+      values,
+    );
     await user.does(line);
   });
 });

@@ -95,6 +95,7 @@ describe('after a lost host is removed', () => {
     if (state === 'stopped') await stop(true);
     await loseH3();
     await user.follows(step, await messageOf(start('h1', fixed)), { HOST: 'h3' });
+    await world.domain.addressRelease.releaseDue();
     await start('h1', fixed);
   });
 
@@ -135,7 +136,12 @@ it('a pending fence is confirmed by the repeated command', async () => {
   const printed = await user.does('network update web --on-host-loss fence --wait 100');
   world.agent('h3').isSilent = false;
   const fields = { onHostLoss: 'fence', isFencePending: undefined };
-  await user.changes('web', fields, 'network/network: skein network update --on-host-loss', printed);
+  await user.changes(
+    'web',
+    fields,
+    'network/network: skein network update --on-host-loss',
+    printed,
+  );
 });
 
 describe('a host with a small MTU', () => {
@@ -194,20 +200,19 @@ describe('a network that Compose declares', () => {
   }
 
   beforeEach(() => {
-    world.askAgent = (_contract, body) => world.ipam.catalog.create(body as never, context()) as never;
+    world.askAgent = (_contract, body) =>
+      world.ipam.catalog.create(body as never, context()) as never;
   });
 
-  it.each([
-    [{ outbound: true }],
-    [{ services: 'vip' }],
-    [{ mtu: 1_300 }],
-    [{ multicast: false }],
-  ])('is accepted with %j after an update', async (options) => {
-    await up({ multicast: true });
-    const step = 'contracts/declared-difference: skein network update';
-    await user.changes('web', options, step, await messageOf(up(options)));
-    await up(options);
-  });
+  it.each([[{ outbound: true }], [{ services: 'vip' }], [{ mtu: 1_300 }], [{ multicast: false }]])(
+    'is accepted with %j after an update',
+    async (options) => {
+      await up({ multicast: true });
+      const step = 'contracts/declared-difference: skein network update';
+      await user.changes('web', options, step, await messageOf(up(options)));
+      await up(options);
+    },
+  );
 
   it('gets another subnet after it is deleted', async () => {
     await up({ subnets: [{ cidr: '10.8.0.0/24' }] });

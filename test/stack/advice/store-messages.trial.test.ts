@@ -53,13 +53,16 @@ it('a store above its quota takes writes after a compaction, and keeps its quota
 it.each([
   ['none', 0],
   ['1500001', 1_500_001],
-])('the managers continue after a copy with the quota %s that they had', async (size, quotaBytes) => {
-  await user.does(`cluster quota ${size}`);
-  const printed = await user.does(`store copy --from managers --to ${placeOf(size)}`);
-  await user.follows('store/to-etcd: skein cluster quota', printed);
-  await user.does('kv put after copy');
-  expect(await user.json('cluster quota')).toMatchObject({ quotaBytes });
-});
+])(
+  'the managers continue after a copy with the quota %s that they had',
+  async (size, quotaBytes) => {
+    await user.does(`cluster quota ${size}`);
+    const printed = await user.does(`store copy --from managers --to ${placeOf(size)}`);
+    await user.follows('store/to-etcd: skein cluster quota', printed);
+    await user.does('kv put after copy');
+    expect(await user.json('cluster quota')).toMatchObject({ quotaBytes });
+  },
+);
 
 it('an interrupted copy is completed, and a new manager is restored from it', async () => {
   const copy = new EtcdCopy({ members: etcd.addresses, prefix: 'part' });

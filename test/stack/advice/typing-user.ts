@@ -49,7 +49,11 @@ export class TypingUser {
     };
     const before = await settings();
     const printed = await this.follows(...advice);
-    expect({ ...optionsOff, ...(await settings()) }).toEqual({ ...optionsOff, ...before, ...fields });
+    expect({ ...optionsOff, ...(await settings()) }).toEqual({
+      ...optionsOff,
+      ...before,
+      ...fields,
+    });
     return printed;
   }
 

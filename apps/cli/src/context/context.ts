@@ -63,7 +63,8 @@ export async function add(typed: string, file: string | undefined, options: Opti
 }
 
 function readLogin(file = '-'): ClusterLogin {
-  const expected = "expected the output of 'skein context export NAME --role ROLE', run on a manager";
+  const expected =
+    "expected the output of 'skein context export NAME --role ROLE', run on a manager";
   if (file === '-' && process.stdin.isTTY) throw invalidField('file', expected);
   const text = readText(file, 'file');
   let login: unknown;

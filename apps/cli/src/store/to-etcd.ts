@@ -58,7 +58,7 @@ class Move {
     process.once('SIGINT', () => this.#canceled.abort(new SkeinError('unavailable', 'Canceled')));
     await this.#write(first, false);
     const pausedAt = performance.now();
-    const resume = await this.#pause();
+    const { quotaBytes, resume } = await this.#pause();
     let last: StoreContent;
     try {
       last = await this.#copyRest();
@@ -73,7 +73,7 @@ class Move {
     const pausedMs = Math.round(performance.now() - pausedAt);
     const done = { ...plan, ...countsOf(last), copied: true, pausedMs };
     const next = `The managers refuse changes now. Set SKEIN_STORE=${address} for ipam, registry and gateway (with systemd: in /etc/skein/store.env), and restart them. Then stop the managers.
-To continue with the managers instead: skein cluster quota none`;
+To continue with the managers instead: skein cluster quota ${quotaBytes || 'none'}`;
     out.show(done, () => copiedText(done, local === undefined ? next : undefined));
   }
 
@@ -100,15 +100,16 @@ To continue with the managers instead: skein cluster quota none`;
       .finally(() => bar.end());
   }
 
-  /** The managers refuse writes until the returned function is called. */
-  async #pause(): Promise<() => Promise<void>> {
+  /** The managers refuse writes until `resume` is called. Also returns their quota. */
+  async #pause() {
     const { api } = this.session;
-    const before = withoutPause(await api.get('/v1/cluster/settings'));
+    const { quotaBytes } = withoutPause(await api.get('/v1/cluster/settings'));
     await api.post('/v1/cluster/settings', { quotaBytes: pausedQuotaBytes });
-    return async () => {
-      await api.post('/v1/cluster/settings', { quotaBytes: before.quotaBytes });
+    const resume = async (): Promise<void> => {
+      await api.post('/v1/cluster/settings', { quotaBytes });
       await api.delete('/v1/cluster/alarms', { alarm: 'nospace' });
     };
+    return { quotaBytes, resume };
   }
 }
 

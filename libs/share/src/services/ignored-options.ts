@@ -3,7 +3,8 @@
 
 export const ignoredOptionsLabel = 'skein.ignored-options';
 
-const published = "or use a published port ('skein service publish NETWORK SERVICE PORT:TARGET') in its place";
+const published =
+  "or use a published port ('skein service publish NETWORK SERVICE PORT:TARGET') in its place";
 /** The part before a slash is the option. */
 const faults = {
   '--link-local-ip':
@@ -11,7 +12,7 @@ const faults = {
   // Only agents of earlier releases report it.
   '--dns': 'has no effect: upgrade the agent of its host, and restart the container',
   '-p': `has no effect, since Docker has made a macvlan or ipvlan its gateway. Create that network with --internal, ${published}`,
-  '-p/ipv6-sources': `shows all IPv6 clients as one private address, since docker_gwbridge has no IPv6. Map the port for IPv4 only, as in -p 0.0.0.0:25:25, ${published}`,
+  '-p/ipv6-sources': `shows all IPv6 clients as one private address, since docker_gwbridge has no IPv6. Map the port for IPv4 only, as in -p 0.0.0.0:25:25, ${published}. That shows the clients only in a network with outbound traffic: first run 'skein network update NETWORK --outbound'`,
   '-p/ipv6':
     'does not answer IPv6 clients, since docker_gwbridge has IPv6 and this network does not. Map the port for IPv4 only, as in -p 0.0.0.0:25:25, or use a network with IPv6',
 };

@@ -134,7 +134,10 @@ function refuseUnsupported(network: NewNetwork): void {
   const ranged = network.subnets?.find(({ lease_range }) => lease_range);
   if (ranged !== undefined) {
     const command = `skein network create ${skeinNetworkOf(network)} --subnet ${ranged.subnet} --range RANGE`;
-    throw unsupported('--ip-range', `leave it out. A new network gets its range with \`${command}\``);
+    throw unsupported(
+      '--ip-range',
+      `leave it out. A new network gets its range with \`${command}\``,
+    );
   }
   if (network.routes?.length) {
     throw unsupported('--route', 'Skein adds routes only to the subnets of its network');
