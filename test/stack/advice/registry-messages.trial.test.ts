@@ -118,7 +118,7 @@ describe('after a lost host is removed', () => {
       if (agent.isSilent || verb !== 'status') throw new SkeinError('unavailable', 'no receiver');
       return { bootId: agent.bootId } as never;
     };
-    await world.store.txn({ success: restoredMark.failure });
+    await world.store.txn({ success: [...restoredMark.failure] });
     const printed = await eventually(async () => {
       const refusal = await messageOf(world.domain.restore.demandMerged(context(300)));
       expect(refusal).toContain('(h3)');

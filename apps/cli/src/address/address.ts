@@ -71,8 +71,9 @@ export async function audit(
       'no differences found',
     );
     const left = found.findings.some((each) => each.outcome === 'repairable');
+    const command = 'skein address audit --repair';
     const scope = network === undefined ? '' : ` --network ${network}`;
-    const hint = left ? `\nto repair them, run \`skein address audit --repair${scope}\`` : '';
+    const hint = left ? `\nto repair them, run \`${command}${scope}\`` : '';
     return `${head}${silent}\n\n${table}${hint}`;
   });
   if (!found.ok) process.exitCode = 4;

@@ -61,6 +61,8 @@ export function createNetwork(body: Create, known: CallContext): Action {
   if (difference !== null) return refuse('network_differs', difference.message);
   const option = differingOption(network, options);
   if (option !== undefined) {
+    // An update does not wait for a host that has no endpoints in the network.
+    if (!known.isFresh) return { kind: 'ask' };
     const flag = flagOf(option);
     const message = `Network ${network.name} has another value of ${flag}: leave out -o ${flag}, or change it on all hosts with \`skein network update ${network.name} ${updateFlagOf(option, options[option])}\``;
     return refuse('network_differs', message);
