@@ -64,6 +64,9 @@ describeWherePossible(await lackingWireguard(), 'two hosts behind NAT', () => {
 
   it('need a relay when one gets a new address with random ports, as all tools advise', async () => {
     await putBehindNat('h3', '192.0.2.113', 'fully-random');
+    // Unlike an installed one, this server takes minutes to drop the hosts' former connections.
+    await stack.kill('nats');
+    await stack.start('nats');
     const lineOf = (text: string, part: string) =>
       text.split('\n').find((line) => line.includes(part));
     const adviceOf = (step: string, line = '') => advised(step, line, { HOST: 'h1' });

@@ -69,6 +69,12 @@ it.each([
   expect(networks()).toEqual([]);
 });
 
+it('does not judge the policy of the only host that answers', async () => {
+  unanswered = /^h[23] /;
+  const [own] = (await runTest()).hosts;
+  expect(own?.checks).toMatchObject({ names: 'passed', policy: 'skipped' });
+});
+
 it('refuses an unknown host before it creates anything', async () => {
   const begun = world.domain.clusterTests.begin({ command: 'first', hosts: ['h9'] }, context());
   await expect(begun).rejects.toMatchObject({ code: 'host_not_found' });

@@ -248,11 +248,8 @@ export class TestRun {
       }));
     const judged = new Set(paths.map(({ from }) => from.name));
     const alone = members.filter(({ host }) => !judged.has(host.name));
-    const detail = 'no other host could take part';
-    this.#outcomes.push(
-      ...judgePaths(check, paths),
-      ...alone.map(({ host }): Outcome => ({ check, host: host.name, result: 'skipped', detail })),
-    );
+    this.#outcomes.push(...judgePaths(check, paths));
+    this.#skip(check, alone);
     if (check !== 'clear') return;
     this.#hasLostPaths = paths.some((path) => path.isLost);
     this.#testedPairs = paths.filter(({ from, to }) => from.name < to.name).length;
@@ -321,21 +318,22 @@ export class TestRun {
     const { open: port } = testPorts;
     const request = { network, allow: { from: 'any', to: 'any', ports: [port] }, waitMs };
     const reply = await this.parts.policies.change(request, testContext(this.id));
-    const trials = withNext(this.#confirmed('policy', members, reply)).flatMap(
-      ([{ name: from, host }, { address }]): Trial[] => [
-        {
-          host,
-          probe: { kind: 'request', from, address, port },
-          explain: (fault) => `a connection that a rule allows has failed (${fault}): ${agentLog}`,
-        },
-        {
-          host,
-          probe: { kind: 'refusal', from, address },
-          explain: () =>
-            `a connection that no rule allows was accepted, so do not rely on policies: check the module br_netfilter, and ${agentLog}`,
-        },
-      ],
-    );
+    const confirmed = this.#confirmed('policy', members, reply);
+    // No rule applies to the connections of an endpoint to itself.
+    if (confirmed.length === 1) return this.#skip('policy', confirmed);
+    const trials = withNext(confirmed).flatMap(([{ name: from, host }, { address }]): Trial[] => [
+      {
+        host,
+        probe: { kind: 'request', from, address, port },
+        explain: (fault) => `a connection that a rule allows has failed (${fault}): ${agentLog}`,
+      },
+      {
+        host,
+        probe: { kind: 'refusal', from, address },
+        explain: () =>
+          `a connection that no rule allows was accepted, so do not rely on policies: check the module br_netfilter, and ${agentLog}`,
+      },
+    ]);
     return this.#try('policy', trials);
   }
 
@@ -358,6 +356,12 @@ export class TestRun {
         list.push({ ...place, result: 'failed', detail: explain(fault) });
       }
     }
+  }
+
+  #skip(check: TestCheck, alone: readonly Member[]): void {
+    const detail = 'no other host could take part';
+    for (const { host } of alone)
+      this.#outcomes.push({ check, host: host.name, result: 'skipped', detail });
   }
 
   #fail(kind: NetworkKind, { name: host }: TestHost, detail: string): void {
