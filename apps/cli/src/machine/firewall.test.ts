@@ -27,7 +27,7 @@ it.each<[Firewalls, string[]]>([
       nftables:
         table('ip filter', 'INPUT', 'policy drop;') +
         table('inet skein-host', 'input', 'policy accept; drop') +
-        table('inet counts', 'input', 'policy accept; counter') +
+        table('inet netavark', 'INPUT', 'policy accept;\n\t}\n\tchain FORWARD { drop') +
         table('inet filter', 'input', 'policy drop;'),
     },
     ['the nftables chain inet filter input'],

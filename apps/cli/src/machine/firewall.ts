@@ -39,10 +39,11 @@ export function openingsOf(found: Firewalls, ports: readonly string[]): Opening[
     isSaved,
     commands: ports.flatMap((port) => open(port, ...(port.split('/') as [string, string]))),
   });
-  // `prepend` gets before a broader denial, but leaves a denial of the same port to `allow`.
+  // The rule must come first, but ufw prepends none for a port that has an allowance or a denial.
   const inUfw: Open = (port) => [
-    ['ufw', 'prepend', 'allow', port],
     ['ufw', 'allow', port],
+    ['ufw', 'delete', 'allow', port],
+    ['ufw', 'prepend', 'allow', port],
   ];
   const inZone = (zone: string): Opening =>
     inEach(`the zone ${zone} of firewalld`, true, (port) => [
@@ -83,11 +84,12 @@ function filtersInput(listing = ''): boolean {
 
 const chainOfIptables = /^ip6? (filter|mangle|security) INPUT$/;
 
-/** Returns `FAMILY TABLE CHAIN` for each input chain of the operator whose table can drop. */
+/** Returns `FAMILY TABLE CHAIN` for each input chain of the operator that may drop. */
 function filteringChains(ruleset = ''): string[] {
   return [...ruleset.matchAll(/^table (\w+ \S+) \{[^]*?^\}/gm)].flatMap(([text, table = '']) => {
-    if (/ (firewalld|skein.*)$/.test(table) || !/\b(drop|reject)\b/.test(text)) return [];
-    return [...text.matchAll(/chain (\S+) \{\s+type filter hook input /g)]
+    if (/ (firewalld|skein.*)$/.test(table)) return [];
+    return [...text.matchAll(/chain (\S+) \{\s+type filter hook input [^]*?^\t\}/gm)]
+      .filter(([rules]) => /\b(drop|reject|jump|goto|vmap)\b/.test(rules))
       .map(([, chain]) => `${table} ${chain}`)
       .filter((chain) => !chainOfIptables.test(chain));
   });

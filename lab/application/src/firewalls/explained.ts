@@ -29,10 +29,12 @@ export async function explainCells(site: Site, table: readonly Cell[]): Promise<
 }
 
 function isTrue(cell: Cell, { outcome, backend, rule, lastSeen, gaps }: Attempt): boolean {
-  const { to, kind, isConnected } = cell;
+  const { from, to, kind, isConnected } = cell;
   const isDirect = to.kind === 'skein' && kind !== 'mapped';
   if (isConnected) return outcome === 'connected' && (!isDirect || backend?.endpoint === to.name);
   if (outcome === 'connected') return false;
+  // The network's namespace has the second addresses of its containers.
+  if (kind === 'second' && from.network === to.network) return outcome === 'nothing-listens';
   // The host has no route into another network of Skein, so the request goes to its router.
   if (to.kind === 'skein' && kind === 'private') return lastSeen?.device === 'wan0';
   if (rule === undefined)
