@@ -152,7 +152,7 @@ export class Hosts {
 
   /** Its disk is lost too, so the next boot is that of a new machine. */
   async destroy(host: HostId): Promise<void> {
-    await this.cutPower(host);
+    if (!this.#off.has(host)) await this.cutPower(host);
     await this.outside('umount "$world/$1/root"; rm -r "$world/$1"', host);
   }
 
