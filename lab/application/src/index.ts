@@ -1,6 +1,7 @@
 // Booted hosts with systemd, Docker and the Debian package: an ordinary application through restarts, a restore and a power cut, a
 // worker on each of Debian's kernels, projects that change beside a bridge, and the installation of a release.
 
+export { runAdvice, storyNames } from './advice/run';
 export { changesPartNames, runChanges, type ChangesReport } from './changes/run';
 export { runSequence } from './changes/sequence';
 export type { Machines } from './changes/side';

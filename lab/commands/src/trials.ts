@@ -160,6 +160,7 @@ export const trials: readonly Trial[] = [
   more(booted('more-fresh', `fresh --only ${otherThan(firstMachine, freshNames)}`, 'git')),
   more(booted('underlays', 'underlays', ...programsForUnderlays)),
   more(booted('firewalls', 'firewalls')),
+  more(booted('advice', 'advice', 'openssl')),
   more(booted('oldest-kernel', 'kernels --kernel 5.10', ...programsForKernels)),
   optional(booted('newer-kernels', 'kernels --kernel 6.1,6.12', ...programsForKernels)),
   ...variants.map((option) => {

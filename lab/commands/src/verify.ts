@@ -72,6 +72,7 @@ export type Verifiable =
   | 'kernels'
   | 'underlays'
   | 'firewalls'
+  | 'advice'
   | 'fresh'
   | 'release';
 
@@ -89,6 +90,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   kernels: ['only', 'package', 'kernel'],
   underlays: ['only', 'package'],
   firewalls: ['only', 'package'],
+  advice: ['only', 'package'],
   fresh: ['only'],
   release: ['only'],
 };
@@ -139,6 +141,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   if (what === 'firewalls') {
     const { verifyFirewalls } = await import('./verify-firewalls');
     return verifyFirewalls({ ...options, json });
+  }
+  if (what === 'advice') {
+    const { verifyAdvice } = await import('./verify-advice');
+    return verifyAdvice({ ...options, json });
   }
   if (what === 'system') {
     const { verifySystem } = await import('./verify-system');

@@ -83,6 +83,8 @@ function demandUsualManager(root: string, own: Manager, list: readonly Manager[]
   if (replaced !== undefined)
     throw unfit(`${replaced} in gateway.env would be replaced; remove it first`);
   if ((JSON.parse(gateway['SKEIN_TOKENS'] ?? '[]') as unknown[]).length > 1) {
-    throw unfit("gateway.env has further tokens; replace them with those of 'skein token create'");
+    throw unfit(
+      "gateway.env has further tokens; replace each with one of 'skein token create NAME --role ROLE', and delete it from SKEIN_TOKENS",
+    );
   }
 }

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { readText, settingsIn } from '@skein/machine';
-import { joinTokenPath, settingsPath, stateDir } from './agent-files';
+import { joinTokenPath, manifestPath, settingsPath, stateDir } from './agent-files';
 import { rootKeysName, type RootKeys } from './cluster-keys';
 import { ensureHost, readDescription } from './ensure-host';
 import { configFolder } from './host-description';
@@ -56,9 +56,11 @@ export function demandUnused(isManager: boolean, root = '/'): void {
   const hasAgent =
     has(settingsPath) && 'SKEIN_HOST_ID' in settingsIn(readText(join(root, settingsPath)));
   if (hasAgent || has(`${configFolder}/registry.creds`)) {
-    const hint = hasAgent
-      ? "Keep it, or start again after 'skein agent uninstall --purge' or 'apt purge skein'."
-      : `Keep it, or stop skein.target and empty ${configFolder}.`;
+    // Only an agent with a manifest can be uninstalled. A manager's files were copied.
+    const ofAgent = has(manifestPath)
+      ? "Keep it, or start again after 'skein agent uninstall --purge'."
+      : "Keep it, or delete its keys and data with 'apt purge skein', and install Skein again.";
+    const hint = hasAgent ? ofAgent : `Keep it, or stop skein.target and empty ${configFolder}.`;
     throw refusal('This machine was set up by hand', hint);
   }
   const folder = [`${stateDir}/host.nk`, consensusFolder].find(has)?.replace('/host.nk', '');
@@ -132,7 +134,7 @@ export async function setUpHost(
       .then(
         () => 'All changes to this machine were undone.',
         (cause: unknown) =>
-          `The changes could not be undone: ${SkeinError.from(cause).message}. Run 'skein leave --force'.`,
+          `The changes could not be undone: ${SkeinError.from(cause).message}. Remove the cause, and run 'skein leave --force'.`,
       );
     throw new SkeinError(code, message, { facts: { hint: `${outcome} ${logHint}` } });
   }
@@ -183,7 +185,7 @@ async function depart(
     await needs.steps.run('telling the cluster', tell(), () => 'Removed the host from the cluster');
     return true;
   } catch (thrown) {
-    const { code, message } = SkeinError.from(thrown);
+    const { code, message, facts } = SkeinError.from(thrown);
     if (force) {
       needs.steps.warn(message);
       return false;
@@ -193,6 +195,6 @@ async function depart(
       code === 'host_conflict'
         ? 'Add --force to clean only this machine. The host stays in the cluster.'
         : `${first}, or add --force.`;
-    throw new SkeinError(code, message, { facts: { hint } });
+    throw new SkeinError(code, message, { facts: { hint: facts['hint'] ?? hint } });
   }
 }

@@ -188,6 +188,8 @@ function filesOf(options: InstallOptions): InstalledFile[] {
     throw invalidField('host-id', 'expected A–Z a–z 0–9 _ -');
   if (!parseAddress(vtep).ok) throw invalidField('vtep', 'expected an IPv4 or IPv6 address');
   if (!/^(nats|tls):\/\/\S+$/.test(nats)) throw invalidField('nats', 'expected nats://NAME:4222');
+  if (token?.includes('skein1-') === true)
+    throw invalidField('token', 'with a token of this cluster, run `skein join TOKEN` instead');
   if (token !== undefined && !joinTokenPattern.test(token)) {
     throw invalidField('token', 'expected a join token from `skein host token create`');
   }

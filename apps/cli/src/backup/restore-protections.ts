@@ -110,7 +110,7 @@ function unknownSince(takenAt: number, backup: Records, hasOldSecrets: boolean):
   );
   const warning = (text: string, names: readonly string[]): string[] =>
     names.length === 0 ? [] : [`${text}: ${listed(names, maxNames)}`];
-  const secrets = `If the secrets were replaced ${since}, the old ones work again: skein cluster rotate-secrets --all`;
+  const secrets = `If the secrets were replaced ${since}, the old ones work again. When each host is back or removed, run: skein cluster rotate-secrets --all`;
   return [
     ...warning(`These tokens work, even if they were revoked ${since}`, tokens),
     ...warning(

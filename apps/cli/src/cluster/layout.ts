@@ -41,7 +41,7 @@ export async function layout(
   if (listed.managers.length === 0) {
     throw new SkeinError('joining_disabled', 'The managers of this cluster were set up by hand', {
       facts: {
-        hint: "They run a process for each service. To change that, run 'skein cluster adopt' first.",
+        hint: "They run a process for each service. To change that, first run 'skein cluster adopt FOLDER' on one of them, with the folder that has keys.json.",
       },
     });
   }

@@ -152,7 +152,7 @@ function doneText(
     old === ''
       ? ''
       : isManaged
-        ? `\nThe other managers (${old}) follow when they run. Remove those that are lost for good: skein host remove HOST`
+        ? `\nThe other managers (${old}) follow when they run. Remove those that are lost for good, once they are listed as down: skein host remove HOST`
         : `
 The other replicas (${old}) belong to the old epoch and are ignored. Stop them, delete their data
 directories, and add new managers with: skein cluster add <name>`;

@@ -47,7 +47,8 @@ export async function replaceAllSecrets(steps: Steps, without: readonly string[]
   });
   revoked += await endJoining(steps);
   if (revoked > 0) steps.done(`Revoked ${counted(revoked, 'join token')}`);
-  for (const id of without) steps.warn(`${id} is locked out until you run 'skein join' there`);
+  for (const id of without)
+    steps.warn(`${id} is locked out until you run 'skein join TOKEN' there, with a new token`);
   const result = {
     generation: generationOf(readManagerSetup()),
     revoked,
@@ -81,7 +82,7 @@ async function demandAllHosts(
   if (down.length === 0) return;
   const ids = down.map(({ id }) => id);
   const leaveOut = `, or leave them out with --without ${[...without, ...ids].join(',')}`;
-  const hint = `Start them, or remove them with 'skein host remove'${ids.some(isManager) ? '' : leaveOut}.`;
+  const hint = `Start them, or remove each with 'skein host remove HOST'${ids.some(isManager) ? '' : leaveOut}.`;
   const message = `These hosts are down, and would be locked out: ${ids.join(', ')}`;
   throw new SkeinError('host_not_up', message, { facts: { hint } });
 }

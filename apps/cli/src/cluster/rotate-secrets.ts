@@ -38,7 +38,7 @@ export async function rotateSecrets(options: RotateOptions): Promise<void> {
   if (setup?.manager === undefined) {
     throw new SkeinError('invalid_request', 'This machine is not a manager', {
       facts: {
-        hint: "In a cluster that was set up by hand, use 'skein authority create --renew'.",
+        hint: "Run it on a manager. If the cluster was set up by hand, run 'skein authority create FOLDER --renew admin-token' with the options of its first run, copy the new gateway.env to each manager, and restart the gateways.",
       },
     });
   }

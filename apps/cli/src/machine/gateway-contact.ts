@@ -45,7 +45,8 @@ export async function contactCluster(token: ClusterToken, from?: string): Promis
     const refusal = errors.find((each) => each instanceof SkeinError);
     if (refusal !== undefined) throw refusal;
     const tried = token.addresses.map((address, at) => `${address} (${reasonOf(errors[at])})`);
-    const ofNat = " A first manager behind NAT needs 'skein init --public-address'.";
+    const ofNat =
+      " If it is behind NAT, run 'skein init --public-address ADDRESS' there, and use the token that this prints.";
     throw blocked(`${token.port}/tcp`, tried.join(', '), ofNat);
   } finally {
     others.abort();

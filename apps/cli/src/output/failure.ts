@@ -58,7 +58,7 @@ function hostRemedyOf({ message }: SkeinError): string | undefined {
   if (!message.endsWith(` at ${defaultUrl}`) || !existsSync('/etc/skein/host.json'))
     return undefined;
   if (existsSync(managerFile)) return 'Run it again with sudo.';
-  return "This host is a worker. Run it on a manager ('skein status' lists them), or use 'skein context'.";
+  return "This host is a worker. Run it on a manager ('skein status' lists them). Or run 'skein context export NAME --role ROLE' there, and give its output to 'skein context add NAME' here.";
 }
 
 /** Reads the hint from the reference page of errors. Returns undefined if that page is missing. */

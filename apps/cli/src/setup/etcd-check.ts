@@ -34,7 +34,7 @@ export async function checkEtcd(address: string): Promise<void> {
   if (kvs.length === 0) return;
   throw checkFailed(
     `${address} already holds the state of a cluster`,
-    'Add this machine to it with skein join, or give the new one a prefix: etcd://HOST:2379/PREFIX',
+    "Add this machine to it with 'skein join TOKEN', or give the new one a prefix: etcd://HOST:2379/PREFIX",
   );
 }
 

@@ -193,7 +193,10 @@ const toReturn = 'To add a host, or to bring back one that finds no manager';
 async function planNew(steps: Steps, options: InitOptions, docker?: Docker): Promise<Plan> {
   demandUnused(true);
   if (options.manager !== undefined)
-    throw invalidField('manager', 'only on a manager; add others with: skein host promote HOST');
+    throw invalidField(
+      'manager',
+      'only on a manager; to add one, let it join, and run on a manager: skein host promote HOST',
+    );
   if (options.restore === undefined) {
     const place = await check(steps, options, defaultPorts, docker);
     await checkDnsName(steps, { ...place, managers: [], isBehindNat: true }, true);

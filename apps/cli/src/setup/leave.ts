@@ -14,6 +14,7 @@ import {
 } from '@skein/install';
 import { demandConsent } from '../framework/session';
 import { hostNeeds } from './host-needs';
+import { isCopyOfManager } from './move';
 import { demandRootAndSystemd } from '../machine/machine-checks';
 import { Steps } from '../output/steps';
 
@@ -54,19 +55,22 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
       facts: { hint: `Move ${rootKeys} to a safe place, or add --force to delete it.` },
     });
   }
-  const question = isLast
+  const isCopy = await isCopyOfManager(setup);
+  const ofOriginal = isLast
     ? `Delete the cluster, with its keys and all its networks?`
     : `Remove manager ${hostId} without a demotion?`;
+  const question = isCopy ? `Delete this copy of manager ${hostId}?` : ofOriginal;
   if (role === 'manager' && !(await demandConsent(question, yes))) return;
 
   const { isRemoved, left } = await thisMachine.locked(() => leaveHost(setup, force, needs));
   for (const { path, reason } of left) steps.warn(`Left ${path}: ${reason}`);
   steps.out.show({ hostId, isRemoved, left, warnings: steps.warnings }, () => {
+    if (isCopy) return `\nThis machine was a copy of manager ${hostId}. The cluster is unchanged.`;
     if (isLast && setup.host.store !== undefined)
       return `\nThe cluster has no manager now. Its state stays in ${setup.host.store}.`;
     if (isLast) return "\nThe cluster is deleted. On its other hosts, run 'skein leave --force'.";
     if (isRemoved) return `\nHost ${hostId} has left the cluster.`;
-    return `\nThe cluster still lists ${hostId}. Unless another machine has that id, wait until its containers have ended, and run on a manager: skein host remove ${hostId}`;
+    return `\nNo manager has removed ${hostId}. Unless the cluster is deleted or another machine has that id, wait until its containers have ended, and run on a manager: skein host remove ${hostId}`;
   });
 }
 

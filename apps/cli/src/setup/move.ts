@@ -39,10 +39,11 @@ export const dnsNameOf = ({ dnsName }: HostOptions): Move['dnsName'] =>
 /** Returns the host as the options want it. Changes nothing. */
 export async function checkMove(
   steps: Steps,
-  { host, access }: HostSetup,
+  setup: HostSetup,
   options: HostOptions & Pick<Move, 'publicAddress'>,
   others: readonly string[] = [],
 ): Promise<HostDescription> {
+  const { host } = setup;
   demandSameChoices(host, options);
   const own = ownAddresses();
   const kept = own.filter((each) => each.address === host.address);
@@ -60,14 +61,20 @@ export async function checkMove(
   for (const port of [nats, routes, gateway])
     demandFreePort(moved.address, port, 'A manager needs this port: stop that program.');
   // Two machines would vote as one member.
-  const old = { id: host.hostId, address: host.address };
-  if (kept.length === 0 && (await managerAt(old, gateway, access.ca)) === 'verified') {
+  if (await isCopyOfManager(setup)) {
     throw checkFailed(
-      `Manager ${old.id} still runs at ${old.address}, so this machine is a clone`,
+      `Manager ${host.hostId} still runs at ${host.address}, so this machine is a clone`,
       "Run 'skein leave --force' here, and join with another --host-id.",
     );
   }
   return moved;
+}
+
+/** Whether this machine has the files of a manager that answers on another machine. */
+export async function isCopyOfManager({ host, access }: HostSetup): Promise<boolean> {
+  const { hostId: id, address, role, ports } = host;
+  if (role !== 'manager' || ownAddresses().some((own) => own.address === address)) return false;
+  return (await managerAt({ id, address }, ports.gateway, access.ca)) === 'verified';
 }
 
 /** `given`: `h2=192.0.2.12`. */

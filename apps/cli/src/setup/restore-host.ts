@@ -80,7 +80,7 @@ export async function openBackup(
   const { sealedKeys, sha256 } = loaded.trailer;
   if (sealedKeys === undefined) {
     const hint =
-      "Backups have them only if the cluster had a recovery key. Restore this one with 'skein cluster restore' on a manager.";
+      "Backups have them only if the cluster had a recovery key. Restore this one with 'skein cluster restore FILE' on a manager.";
     const message = 'This backup does not contain the keys of its cluster';
     throw new SkeinError('invalid_request', message, { field: 'restore', facts: { hint } });
   }
@@ -118,7 +118,7 @@ export async function demandLost(
       answers[at] === 'verified'
         ? `Manager ${id} of this cluster still runs at ${address}`
         : `A manager ${id} runs at ${address} with another certificate, as it does after the secrets were replaced`,
-      "Run 'skein cluster recover' or 'skein cluster restore' there, or turn it off.",
+      `Run 'skein cluster recover ${id}' or 'skein cluster restore FILE' there, or turn it off.`,
     );
   }
   const isManager = (id: string): boolean => managers.some((each) => each.id === id);

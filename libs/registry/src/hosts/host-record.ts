@@ -122,8 +122,8 @@ export function copyRefusal({ id, vtep, state }: HostRecord): SkeinError {
   const message =
     `Host ${id} ${reason} on another machine, at ${vtep}. If this machine is a copy, run ` +
     "'skein leave --force' here, and join with another --host-id. If it replaces the other " +
-    "machine, shut that down and repeat 'skein join'. If the other machine is lost, run " +
-    `'skein host remove ${id}' on a manager, and join with a new token`;
+    `machine, shut that down, wait until ${id} is down, and repeat 'skein join'. If the other ` +
+    `machine is lost, run 'skein host remove ${id}' on a manager, and join with a new token`;
   return new SkeinError('host_conflict', message, { field: 'machine', facts: { host: id, vtep } });
 }
 
@@ -135,7 +135,7 @@ export function refuseRemoved(
   if (removed === undefined || removed.isReadmitted === true || removed.bootId !== bootId) return;
   const message =
     `Host ${id} was removed, and its endpoints were released: restart the machine, or stop its ` +
-    `containers and run 'skein host readmit ${id}'`;
+    `containers and run 'skein host readmit ${id}' on a manager. Then let it join again`;
   const { epoch } = removed;
   const { at: removedAt } = removed.removed;
   throw new SkeinError('host_removed', message, {

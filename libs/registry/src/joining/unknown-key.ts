@@ -34,7 +34,7 @@ export async function unknownKeyRefusal(
   if (isListed || (tombstone === undefined && !wasManager)) return notJoined(host);
   const message =
     `Host ${host} was removed from the cluster. To clean this machine, run 'skein leave' on it. ` +
-    "To bring it back, run 'skein join' with a new token";
+    "To bring it back, restart it, and run 'skein join TOKEN' with a new token";
   // Earlier agents try their join tokens only after this code.
   return new SkeinError('host_not_joined', message, {
     field: 'host',

@@ -401,7 +401,9 @@ export class Managers {
     const { managers, revision } = await this.#read();
     if (revision > 0) return managers;
     throw new SkeinError('joining_disabled', 'The managers of this cluster were set up by hand', {
-      facts: { hint: "Run 'skein cluster adopt' on one of them first." },
+      facts: {
+        hint: "First run 'skein cluster adopt FOLDER' on one of them, with the folder that has keys.json.",
+      },
     });
   }
 

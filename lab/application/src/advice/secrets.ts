@@ -1,0 +1,67 @@
+// The certificate authority expires, and a worker misses a replacement of the secrets.
+
+import { demand } from '../checks';
+import { joinCommandIn } from '../host-setup';
+import type { Reader, Story } from './reader';
+
+/** Arguments: the old text, the new text and the files. Some files have the text in JSON. */
+const replaceText = `
+  const [old, fresh, ...paths] = process.argv.slice(1).map((text) => text.trim());
+  const escaped = (text) => JSON.stringify(text).slice(1, -1);
+  for (const path of paths) {
+    const text = fs.readFileSync(path, 'utf8');
+    fs.writeFileSync(path, text.replaceAll(old, fresh).replaceAll(escaped(old), escaped(fresh)));
+  }`;
+
+/** The hosts share the clock of this machine, so the root certificate gets an earlier end. */
+async function expireAuthority({ hosts }: Reader): Promise<void> {
+  await hosts.outside(
+    `cd "$world/h1/root/etc/skein"
+     "$1" -p 'require("./root-keys.json").certificates.key' >"$world/key"
+     expired=$(openssl x509 -in ca.pem -signkey "$world/key" -days 0)
+     "$1" -e "$2" -- "$(cat ca.pem)" "$expired" $(find "$world"/h?/root/etc/skein -type f)`,
+    process.execPath,
+    replaceText,
+  );
+  await hosts.on('h1', 'systemctl restart --no-block skein.target');
+  await hosts.on('h2', 'systemctl restart --no-block skein.target');
+}
+
+const authorityOf = (reader: Reader): Promise<string> => reader.run('h1', 'cat /etc/skein/ca.pem');
+
+export const secrets: Story = {
+  async init(reader) {
+    await reader.addMachines('h1', 'h2');
+    await reader.skein('init');
+    await reader.join('h2');
+  },
+
+  async expired(reader) {
+    await expireAuthority(reader);
+    await reader.untilPrints('h1', 'skein doctor', 'renew-authority');
+    const next = await reader.skein('cluster renew-authority');
+    const step = 'cluster/renew-authority: skein host token create';
+    await reader.run('h2', joinCommandIn(await reader.follow('h1', { [step]: next })));
+    await reader.demandNewAdminToken(() =>
+      reader.follow('h1', { 'cluster/renew-authority: skein cluster rotate-secrets --all': next }),
+    );
+    await reader.untilHosts('h1 up manager, h2 up');
+  },
+
+  async 'not-expired'(reader) {
+    const before = await authorityOf(reader);
+    const refusal = await reader.refused('h1', 'skein cluster renew-authority');
+    await reader.follow('h1', { 'install/renewal: skein cluster rotate-secrets --all': refusal });
+    demand(!(await authorityOf(reader)).includes(before.trim()), 'the old authority is trusted');
+  },
+
+  async 'locked-out'(reader) {
+    await reader.setLink('h2', 'down');
+    await reader.untilHosts('h1 up manager, h2 down');
+    const warning = await reader.skein('cluster rotate-secrets --all --without h2');
+    await reader.setLink('h2', 'up');
+    const TOKEN = await reader.newToken();
+    await reader.follow('h2', { 'cluster/replace-secrets: skein join': warning }, { TOKEN });
+    await reader.untilHosts('h1 up manager, h2 up');
+  },
+};
