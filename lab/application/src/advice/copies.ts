@@ -1,4 +1,4 @@
-// Machines boot with a copy of the disk of a worker, or of the only manager.
+// The advice for machines that boot with a copy of the disk of a worker, or of the only manager.
 
 import { demandEqual, soon } from '../checks';
 import { addressOf, type HostId } from '../hosts';

@@ -1,4 +1,4 @@
-// Hosts are promoted, demoted and lost, until the last manager deletes the cluster.
+// The advice while hosts are promoted, demoted and lost, until the last manager leaves.
 
 import { joinCommandIn } from '../host-setup';
 import { demandWithout, type Reader, type Story } from './reader';

@@ -1,4 +1,4 @@
-// The certificate authority expires, and a worker misses a replacement of the secrets.
+// The advice after the certificate authority has expired, and for a worker that missed new secrets.
 
 import { demand } from '../checks';
 import { joinCommandIn } from '../host-setup';
