@@ -4,7 +4,6 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { advised } from '@skein/advice';
 import { enginePaths } from '@skein/local-cluster';
 import { imageName, lackingForCni, type Podman } from '@skein/docker-engines';
 import { DockerStack, type HostId, hostIds } from '@skein/harness';
@@ -180,13 +179,6 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
   it('lose the networks when the plugin is removed', async () => {
     const refused = await swarmCommand(docker, 'disable-swarm', 'h1');
     expect([refused.code, refused.stderr]).toEqual([4, expect.stringContaining('network_in_use')]);
-    const { hint } = JSON.parse(refused.stderr).error.facts;
-    const NODE = await docker.engines.h1.run('info', '--format', '{{.Swarm.NodeID}}');
-    const [, ...drain] = advised('docker/docker-swarm: docker node', hint, { NODE }).split(' ');
-    await docker.engines.h1.run(...drain);
-    await eventually(async () =>
-      expect(await swarmCommand(docker, 'disable-swarm', 'h1')).toMatchObject({ code: 0 }),
-    );
     await docker.engines.h1.run('service', 'rm', 'api', 'pinned');
     // The engine needs some seconds to stop the containers.
     await eventually(async () => {

@@ -103,14 +103,6 @@ export const joining: Story = {
     await reader.refused('h2', 'skein network create third', 'forbidden');
   },
 
-  async 'stopped-agent'(reader) {
-    await reader.run('h2', 'systemctl start docker; systemctl stop skein-agent skein-plugin-proxy');
-    const refusal = await reader.refused('h2', 'skein docker enable-swarm');
-    await reader.follow('h2', { 'docker/docker-swarm: systemctl start': refusal });
-    await reader.run('h2', 'skein docker enable-swarm; skein docker disable-swarm');
-    await reader.run('h2', 'systemctl stop docker.socket docker containerd');
-  },
-
   async readmit(reader) {
     await removeWorker(reader);
     const join = `skein join ${await reader.newToken()}`;

@@ -11,9 +11,20 @@ import { managers } from './managers';
 import { nat } from './nat';
 import { Reader, type Story } from './reader';
 import { secrets } from './secrets';
+import { swarm } from './swarm';
 import { trying } from './trying';
 
-const stories = { trying, joining, copies, managers, secrets, backups, 'by-hand': byHand, nat };
+const stories = {
+  trying,
+  joining,
+  copies,
+  managers,
+  secrets,
+  backups,
+  'by-hand': byHand,
+  nat,
+  swarm,
+};
 export const storyNames = Object.keys(stories);
 
 export interface AdviceReport {
