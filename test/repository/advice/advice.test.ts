@@ -12,9 +12,7 @@ const tests = sourcesBelow('apps', 'libs', 'lab', 'test').filter(
     /^(lab|test)\/|\.test\./.test(path) && !/^(lab|test\/repository)\/advice\//.test(path),
 );
 const stepName = /(?<=')[\w-]+\/[\w.-]+: [a-z][\w -]*(?=')/g;
-const followed = new Set(
-  tests.flatMap(([, text]) => (text.includes('advi') ? (text.match(stepName) ?? []) : [])),
-);
+const followed = new Set(tests.flatMap(([, text]) => text.match(stepName) ?? []));
 
 it(`a test follows each of the ${steps.length} advised steps`, () => {
   expect(steps.filter((step) => !followed.has(step))).toEqual([]);

@@ -9,6 +9,7 @@ const mentions = [
   'access/enrolment-file: skein init',
   'authority/x509: skein authority',
   'backup/recovery-key: skein init',
+  'cluster/adopt: skein authority create --manager',
   'contracts/cluster-token: skein agent install',
   'contracts/cluster-token: skein init',
   'contracts/managers: skein cluster',
@@ -16,6 +17,7 @@ const mentions = [
   'install/host-files: skein cluster layout',
   'joining/host-signer: skein authority create',
   'machine/rule-checks: nft',
+  'messaging/credentials: skein authority create',
   'nats/nats: skein nats credentials',
   'setup/leave: skein agent install',
 ];

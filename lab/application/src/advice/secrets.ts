@@ -38,8 +38,9 @@ export const secrets: Story = {
 
   async expired(reader) {
     await expireAuthority(reader);
-    await reader.untilPrints('h1', 'skein doctor', 'renew-authority');
-    const next = await reader.skein('cluster renew-authority');
+    const found = await reader.untilPrints('h1', 'skein doctor', 'renew-authority');
+    const renewal = 'doctor/manager-checks: skein cluster renew-authority';
+    const next = await reader.follow('h1', { [renewal]: found });
     const step = 'cluster/renew-authority: skein host token create';
     await reader.run('h2', joinCommandIn(await reader.follow('h1', { [step]: next })));
     await reader.demandNewAdminToken(() =>

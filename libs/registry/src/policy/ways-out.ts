@@ -142,7 +142,9 @@ export class WaysOut {
     if (link.isClosed === true) return undefined;
     if (link.bridge === dockerBridge) return throughDockerBridge(network);
     const through = link.bridge ?? link.interface;
-    const advice = `the ${link.bridge ? 'bridge' : 'interface'} ${through}, which is not Skein's. Disconnect them from that network`;
+    const advice = link.bridge
+      ? `the bridge ${through}, which is not Skein's. Disconnect them from that network`
+      : `the interface ${through}, which is not Skein's. Unless it is their own tunnel, which runs through Skein, disconnect them from that network`;
     return { kind: 'link', through, advice };
   }
 
