@@ -11,7 +11,7 @@ const tests = sourcesBelow('apps', 'libs', 'lab', 'test').filter(
   ([path]) =>
     /^(lab|test)\/|\.test\./.test(path) && !/^(lab|test\/repository)\/advice\//.test(path),
 );
-const stepName = /(?<=')[\w-]+\/[\w.-]+: [a-z][\w -]*(?=')/g;
+const stepName = /(?<=')[a-z-]+\/[\w.-]+: [a-z][\w -]*(?=')/g;
 const followed = new Set(tests.flatMap(([, text]) => text.match(stepName) ?? []));
 
 it(`a test follows each of the ${steps.length} advised steps`, () => {
