@@ -428,7 +428,10 @@ describe('a host that cannot follow', () => {
   it('stops apply before a port opens if it fails to program the policy', async () => {
     const { vni } = world.view.network('office')!;
     world.agent('h1').faults = [{ vni, code: 'program_failed', message: 'no nftables' }];
-    await expect(applied(denying)).rejects.toThrow('Host h1 cannot follow: no nftables');
+    await expect(applied(denying)).rejects.toMatchObject({
+      message: expect.stringContaining('Host h1 cannot follow: no nftables'),
+      facts: { progress: expect.stringMatching(/^1 of 2 steps are done/) },
+    });
     expect(await isPublished()).toBe(false);
   });
 
@@ -440,6 +443,7 @@ describe('a host that cannot follow', () => {
     await world.domain.registry.takeDown([{ host: 'h1', reason: 'silent' }]);
     const audited = denying.replace('deny', 'audit');
     expect(await applied(audited)).toContain('Not confirmed by h1');
+    expect((await differences(audited)).text).toContain('may still follow older rules: h1');
   });
 });
 

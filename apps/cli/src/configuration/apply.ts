@@ -70,14 +70,15 @@ export async function apply(session: Session, options: ApplyOptions) {
   const interrupt = untilInterrupt();
   let done = 0;
   try {
-    for (const step of steps) {
+    for (const [at, step] of steps.entries()) {
       if (interrupt.aborted) throw new SkeinError('unavailable', 'Interrupted');
-      const title = `${done + 1}/${steps.length} ${titleOf(step)}`;
-      const running = runStep(run, step).catch((thrown: unknown) =>
+      const title = `${at + 1}/${steps.length} ${titleOf(step)}`;
+      const count = (): void => void (done = at + 1);
+      const running = runStep(run, step, count).catch((thrown: unknown) =>
         plan.located(errorIn(step, thrown)),
       );
       await progress.run(title, running, (isSent) => (isSent ? title : `${title}: not needed`));
-      done += 1;
+      count();
     }
     await checkResult(run, options);
   } catch (thrown) {
@@ -96,6 +97,9 @@ async function makePlan(session: Session, { file, prune }: DiffOptions, checkRol
     throw invalidOption('prune', 'The file has no `networks`; to delete all, write `networks: {}`');
   const cluster = await readCluster(api);
   const progress = new Steps(out);
+  const down = [...cluster.hosts].flatMap(([name, { isUp }]) => (isUp ? [] : name));
+  if (down.length > 0)
+    progress.warn(`These hosts are down, and may still follow older rules: ${listed(down)}`);
   const notPruned = [...cluster.networks]
     .filter(([name]) => prune && !wanted.networks?.has(name))
     .filter(([, network]) => network.hasContainers && !network.isOnlyOfCompose)

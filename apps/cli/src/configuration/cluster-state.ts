@@ -33,7 +33,10 @@ export interface NetworkState
 export interface ClusterState {
   defaults: { readonly options: Options; readonly revision: number };
   backupSchedule: { readonly every: string; readonly keep: number };
-  readonly hosts: Map<string, { readonly labels: Labels; readonly revision: number }>;
+  readonly hosts: Map<
+    string,
+    { readonly labels: Labels; readonly revision: number; readonly isUp: boolean }
+  >;
   readonly networks: Map<string, NetworkState>;
 }
 
@@ -79,8 +82,8 @@ async function readSchedule(api: GatewayClient): Promise<ClusterState['backupSch
   return { every: durationText(everyMs), keep };
 }
 
-function hostOf({ trustedLabels: labels = {}, revision }: HostView) {
-  return { labels, revision };
+function hostOf({ trustedLabels: labels = {}, revision, state }: HostView) {
+  return { labels, revision, isUp: state === 'up' };
 }
 
 /** Returns one network or all, by name. */

@@ -39,8 +39,8 @@ const maxAttempts = 5;
 const maxFaults = 3;
 const ofService = '/v1/networks/{network}/services/{service}';
 
-/** Returns false if the step is no longer needed. */
-export async function runStep(run: Run, step: Step): Promise<boolean> {
+/** Returns false if the step is no longer needed. It may still fail at a host after `onStored`. */
+export async function runStep(run: Run, step: Step, onStored: () => void): Promise<boolean> {
   const { api, wanted, cluster, steps } = run;
   const { section, name, action } = step;
   for (let attempt = 1; ; attempt += 1) {
@@ -60,7 +60,12 @@ export async function runStep(run: Run, step: Step): Promise<boolean> {
       throw new SkeinError('precondition_failed', message);
     }
     try {
-      await send(run, step, service?.revision ?? revisionOf(cluster, step));
+      const revision = service?.revision ?? revisionOf(cluster, step);
+      const guarded = revision === undefined ? api : api.unlessChanged(revision);
+      const reply = await guarded.call(requestOf(step, run.wait));
+      onStored();
+      if (action.kind === 'change') await checkChange(run, action.change, reply as Updated);
+      await demandFollowed(run, reply as HostReports);
       return true;
     } catch (thrown) {
       const isOutdated = SkeinError.from(thrown).code === 'precondition_failed';
@@ -94,13 +99,6 @@ function revisionOf(cluster: ClusterState, { name, action }: Step): number | und
     default:
       return undefined;
   }
-}
-
-async function send(run: Run, step: Step, revision: number | undefined): Promise<void> {
-  const api = revision === undefined ? run.api : run.api.unlessChanged(revision);
-  const reply = await api.call(requestOf(step, run.wait));
-  if (step.action.kind === 'change') await checkChange(run, step.action.change, reply as Updated);
-  await demandFollowed(run, reply as HostReports);
 }
 
 async function checkChange(run: Run, change: NetworkChange, made: Updated): Promise<void> {

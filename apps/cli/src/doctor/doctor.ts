@@ -351,8 +351,13 @@ async function hosts(
     ...known.flatMap(({ id, name, faults = [], isDraining: isDrained = false }) =>
       faultFindings(`host ${name}`, { id, faults, isDrained }),
     ),
-    ...known.flatMap(({ name, udpBlockedFrom: from }) => {
-      const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;
+    ...known.flatMap(({ name, silentMs }) => {
+      if (silentMs === undefined) return [];
+      const detail = `runs, but has not reached the managers for ${Math.round(silentMs / 1_000)} s, so it gets no changes: run 'skein doctor' there`;
+      return finding(`host ${name}`, 'warning', detail);
+    }),
+    ...known.flatMap(({ name, gossip, udpBlockedFrom: from }) => {
+      const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port ${gossip.split(':').at(-1)}/udp`;
       return from === undefined ? [] : [finding(`host ${name}`, 'warning', detail)];
     }),
     ...versionFindings(known),

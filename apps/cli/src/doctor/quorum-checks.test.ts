@@ -48,6 +48,13 @@ it('a lost quorum has the remedy of each missing manager', () => {
   ]);
 });
 
+it('a manager whose machine answers on another port is not started, but gets its ports', () => {
+  const behind = managersOf(['off']).map((manager) => ({ ...manager, runsBehind: 8_480 }));
+  expect(quorumFindings(behind, onWorker)[0]?.remedy).toEqual([
+    { action: 'run', host: 'h1', command: 'skein firewall open 4222/tcp 8480/tcp' },
+  ]);
+});
+
 it('one manager is enough with an external etcd', () => {
   const findings = quorumFindings(managersOf(['waiting', 'off', 'off']), { hasEtcd: true });
   expect(findings.map(({ problem }) => problem)).toEqual(['host_off', 'host_off']);

@@ -17,9 +17,14 @@ export interface ProbedManager {
   readonly gateway: GatewayState;
   /** Absent on a machine outside the cluster, which need not reach it. */
   readonly nats?: { readonly port: number; readonly state: PortState };
+  /** Its machine answers on another port. The number is that of its gateway. */
+  readonly runsBehind?: number | undefined;
   /** Its copy of the store does not answer. */
   readonly isStoreSilent?: boolean;
 }
+
+/** A machine that runs refuses connections there, unless its firewall drops them. */
+const unusedPort = 9;
 
 const silentCodes: readonly string[] = ['unavailable', 'deadline_exceeded', 'member_not_found'];
 
@@ -46,7 +51,10 @@ export async function probeManagers(
         probePort({ address, port: ports.nats, greets: true }),
         isSilent(id),
       ]);
-      return { id, address, gateway, nats: { port: ports.nats, state }, isStoreSilent };
+      const further = state === 'unreachable' ? [ports.gossip, unusedPort] : [];
+      const others = await Promise.all(further.map((port) => probePort({ address, port })));
+      const runsBehind = others.some((each) => each !== 'unreachable') ? ports.gateway : undefined;
+      return { id, address, gateway, nats: { port: ports.nats, state }, isStoreSilent, runsBehind };
     }),
   );
   // If not even this host's own copy answers, the silence of the others says nothing about them.
@@ -117,20 +125,23 @@ function troubleOf({
   gateway,
   nats,
   isStoreSilent,
+  runsBehind,
 }: ProbedManager): Finding | undefined {
   const about = { check: `manager ${id}`, state: 'warning', hosts: [id] } as const;
   const states = [gateway, nats?.state];
-  if (gateway === 'unreachable' && (nats?.state ?? gateway) === 'unreachable') {
+  const isClosed = gateway === 'unreachable';
+  if (isClosed && (nats?.state ?? gateway) === 'unreachable' && runsBehind === undefined) {
     const detail = `nothing answers at ${address}: the machine is off or cut off; if it is lost for good: skein host remove ${nats === undefined ? 'HOST' : id}`;
     return { ...about, detail, problem: 'host_off', remedy: [{ action: 'boot', host: id }] };
   }
   if (nats?.state === 'unreachable') {
-    const detail = `runs, but a firewall on it or before it drops port ${nats.port}/tcp of ${address}`;
+    const ports = [nats.port, ...(isClosed ? [runsBehind] : [])].map((port) => `${port}/tcp`);
+    const detail = `runs, but a firewall on it or before it drops port ${ports.join(' and ')} of ${address}`;
     return {
       ...about,
       detail,
       problem: 'nats_port_closed',
-      remedy: [run(openPorts(`${nats.port}/tcp`), id)],
+      remedy: [run(openPorts(...ports), id)],
     };
   }
   if (states.includes('refused')) {

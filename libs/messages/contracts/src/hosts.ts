@@ -70,6 +70,8 @@ export const hostViewSchema = hostRecordSchema.omit({ soleContainers: true }).ex
       fences: z.array(nameSchema),
     })
     .optional(),
+  /** Set if it is up by the word of other hosts: how long its own heartbeat is overdue. */
+  silentMs: z.int().optional(),
   /** While it is down: how long it must still wait before it can come back, because it is flapping. */
   heldBackMs: z.int().optional(),
 });

@@ -21,7 +21,15 @@ import {
   withoutPrefix,
 } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { formatPort, hasPolicy, networkMtu, parseDomain, withTraffic } from '@skein/share';
+import { resolverAddress } from '@skein/names';
+import {
+  formatPort,
+  hasPolicy,
+  networkMtu,
+  parseDomain,
+  runtimePortsOf,
+  withTraffic,
+} from '@skein/share';
 import type { Store } from '@skein/store-client';
 import { entriesOf, familyOfAddress, slotsOf } from '@skein/dataplane';
 import type { Feeds } from '../feeds/feeds';
@@ -29,6 +37,7 @@ import type { WaysOut } from '../policy/ways-out';
 import type { ServiceCatalog } from '../services/service-catalog';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import { backendsOf } from './attempt-targets';
 import { entrySteps, rowKeysOf, stepsOf, verdictOf } from './explain-steps';
 import { askedPort, publishedAt, targetPorts, type AskedPort } from './policy-step';
 import {
@@ -40,7 +49,7 @@ import {
   tracedBackends,
   type Balanced,
 } from './service-step';
-import type { End, HostEnd, Step } from './step';
+import { step, type End, type HostEnd, type Step } from './step';
 import { OtherLinks, type Containers, type Question } from './other-links';
 
 export interface ExplainerOptions {
@@ -65,6 +74,9 @@ interface Side {
 }
 
 const agentTimeoutMs = 2_000;
+const dnsPort = 53;
+/** Where the containers of Docker ask. */
+const engineResolver = '127.0.0.11';
 
 export class Explainer {
   readonly #options: ExplainerOptions;
@@ -83,7 +95,7 @@ export class Explainer {
     const network = await view.findNetwork(request.network, context.deadline);
     const all = await this.#steps(network, request, context);
     // Paths to the backends of a service have steps in common.
-    const hasService = all.some(({ step }) => step === 'service');
+    const hasService = all.some((each) => each.step === 'service');
     const steps = hasService ? [...new Map(all.map((each) => [each.detail, each])).values()] : all;
     return { revision: view.revision, ...verdictOf(steps), steps };
   }
@@ -94,16 +106,56 @@ export class Explainer {
     if (client !== undefined) return this.#fromOutside(question, client, request);
     const sideAt = (field: 'from' | 'to') => this.#side(network.id, field, request, context);
     if (this.#isHost(network, request.from))
-      return this.#links.withHost(question, this.#containers(await sideAt('to')), true);
+      return this.#links.fromHost(question, this.#containers(await sideAt('to')));
     const sources = await sideAt('from');
     const own = this.#containers(sources);
-    if (this.#isHost(network, request.to)) return this.#links.withHost(question, own, false);
-    const outside = outsideAddress(network, request.to);
-    if (outside !== undefined) return this.#links.toOutside(question, own, { outside });
+    if (question.port?.port === dnsPort && isNameServer(network, request.to)) {
+      const detail = `${request.to} is the name server of the containers, which needs no rule`;
+      return [step('policy', true, detail, { isAllowed: true })];
+    }
+    const { state } = this.#options.view;
+    const home = state.host(own.endpoints[0]?.host ?? '')?.vtep;
+    // A container calls the programs of its host at an address outside of the network.
+    const isHost = this.#isHost(network, request.to);
+    const outside = isHost ? (home ?? state.hosts()[0]?.vtep) : outsideAddress(network, request.to);
+    if (outside !== undefined) {
+      const leaving = await this.#links.toOutside(question, own, { outside });
+      return [...leaving, ...(await this.#entering(question, home ?? outside, outside))];
+    }
     const targets = await sideAt('to').catch((thrown: unknown) => domainIn(request.to, thrown));
     if (typeof targets === 'string')
       return this.#links.toOutside(question, own, { domain: targets });
     return this.#inside(question, sources, targets);
+  }
+
+  /** A connection to a host's published or mapped port enters a network again, from outside. */
+  async #entering(question: Question, client: string, address: string): Promise<Step[]> {
+    const { state } = this.#options.view;
+    const { port: asked } = question;
+    const host = state.hosts().find(({ vtep }) => vtep === address);
+    if (asked === undefined || host === undefined) return [];
+    for (const service of state.publishedServices()) {
+      const { networkId = '', ports = [] } = service.published ?? {};
+      const network = state.network(networkId);
+      if (!network || !service.accepted.has(host.id) || !publishedAt(ports, asked)) continue;
+      const { name } = service;
+      const backends = backendsOf(service);
+      const endpoints = backends.length > 0 ? backends : [{ name, aliases: [], service: name }];
+      const detail = `Host ${host.name} passes that port on to service ${name} in network ${network.name}, where the client counts as outside`;
+      const inside = { ...question, network, port: targetPorts(ports, asked)[0] };
+      return [
+        step('port', true, detail, { host: host.id, port: asked.port }),
+        ...this.#links.rules(inside, { outside: client }, { service: name, endpoints }),
+      ];
+    }
+    const mapping = [...state.endpoints()].find(
+      (endpoint) =>
+        endpoint.host === host.id && publishedAt(runtimePortsOf(endpoint.labels), asked),
+    );
+    const network = state.network(mapping?.networkId ?? '');
+    if (mapping === undefined || network === undefined) return [];
+    const target = this.#containers({ endpoints: [mapping] });
+    return this.#links.toMappedPort({ ...question, network }, client, target);
   }
 
   #isHost({ id }: NetworkEntry, text: string): boolean {
@@ -339,6 +391,10 @@ export class Explainer {
 
 function portOf({ port }: Request): AskedPort | undefined {
   return port === undefined ? undefined : askedPort(port);
+}
+
+function isNameServer({ subnets }: NetworkEntry, text: string): boolean {
+  return [resolverAddress, engineResolver, ...subnets.map(({ gateway }) => gateway)].includes(text);
 }
 
 /** A text with a dot is a domain name if the network has no such endpoint or service. */

@@ -83,19 +83,13 @@ export class OtherLinks {
   }
 
   /** Any bridge of the host connects its containers with the host's programs. */
-  async withHost(question: Question, own: Containers, isFromHost: boolean): Promise<Step[]> {
+  async fromHost(question: Question, own: Containers): Promise<Step[]> {
     const { network, context } = question;
-    const host = { host: true } as const;
-    const rules = isFromHost
-      ? this.rules(question, host, own.party)
-      : this.rules(question, own.party, host);
-    const steps = [uplinkStep(network, isFromHost), ...rules];
+    const steps = [uplinkStep(network, true), ...this.rules(question, { host: true }, own.party)];
     if (areOk(steps)) return steps;
     const inspections = await this.waysOut.inspect(own.endpoints, context);
     const { bridge } =
-      [...inspections.values()]
-        .flatMap(({ links }) => links)
-        .find((link) => link.bridge && (isFromHost || !link.isClosed)) ?? {};
+      [...inspections.values()].flatMap(({ links }) => links).find((link) => link.bridge) ?? {};
     if (bridge === undefined) return this.#withWays(network, steps, own.endpoints, inspections);
     const detail = `The bridge ${bridge} also connects the container with its host. No rule applies to the addresses there`;
     return [...inDoubt(steps), unknownStep('other way', detail, { through: bridge })];

@@ -59,8 +59,23 @@ it.each([
   ['web 2001:db8::1 443', /^true .* rule out/],
   ['db API.Stripe.com. 443', /^false .*--to domain=api.stripe.com --port 443`$/],
   ['host db ping', /^false .*--from host --to name=db --port icmp`$/],
+  ['db host 9300', /^false .*--from name=db --to outside=[\d.]+\/32 --port 9300`$/],
+  ['db 169.254.83.107 53/udp', /^true .* needs no rule/],
+  ['db 127.0.0.11 53', /^true .* needs no rule/],
 ])('answers %s', async (question, expected) => {
   expect(await explained(question)).toEqual([expect.stringMatching(expected)]);
+});
+
+it("judges a call of a host's published or mapped port where it leaves and where it enters", async () => {
+  expect(await explained('db host 8080')).toEqual([
+    expect.stringMatching(/^false .*--from name=db --to outside=.* --port 8080`$/),
+    expect.stringMatching(/^false .*--from outside=.* --to service=web --port 80`$/),
+  ]);
+  const labels = { 'skein.ports': '9001:80/tcp', 'skein.local-ports': '9001' };
+  await world.attach('shop', 'h1', { name: 'local', labels });
+  const question = { network: 'shop', from: 'db', to: 'host', port: '9001' };
+  const { steps } = await world.domain.explainer.explain(question, context());
+  expect(steps.at(-1)?.detail).toContain('local has port 9001/tcp of host h1');
 });
 
 it('finds no way from outside to a port that is mapped to a loopback address', async () => {

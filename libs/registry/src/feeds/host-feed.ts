@@ -49,6 +49,7 @@ const maxOriginLookups = 64;
 const largeShare = 1_000;
 /** Two heartbeat intervals. */
 const firstHeartbeatMs = 1_000;
+const silentText = "its agent does not answer the managers: run 'skein doctor' on that host";
 /** Number of consecutive heartbeats that must differ, since one may have been sent before an acknowledgement and arrive after it. */
 const disagreementsNeeded = 2;
 
@@ -307,7 +308,8 @@ export class HostFeed {
     if (this.#stopped || this.#sent?.request !== request) return;
     const { hostId, logger } = this.#options;
     const facts = { host: hostId, code, error: message };
-    this.#failure = { code, message };
+    const isSilent = code === 'unavailable' || code === 'deadline_exceeded';
+    this.#failure = { code, message: isSilent ? silentText : message };
     if (retryable) logger.debug(facts, 'the agent did not answer');
     else logger.warn(facts, 'failed to send the state to the agent');
     this.#restorePending();

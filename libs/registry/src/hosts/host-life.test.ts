@@ -20,6 +20,13 @@ async function check(): Promise<string[]> {
   return taken;
 }
 
+it('a host that is up shows how long its heartbeat is overdue', () => {
+  const silentMs = (id: string) => world.domain.queries.host(world.view.state.host(id)!).silentMs;
+  world.now += 60_000;
+  world.heartbeat('h1');
+  expect([silentMs('h1'), silentMs('h2')]).toEqual([undefined, 60_000]);
+});
+
 describe('a new boot', () => {
   beforeEach(async () => {
     for (const name of ['a', 'b']) await world.attach('web', 'h1', { name });

@@ -39,6 +39,9 @@ export interface QueriesOptions {
 /** Reports of hosts without a heartbeat for this long are outdated. */
 const opinionMs = 3_000;
 
+/** Longer than a restart of an agent, or a change of the managers' leader. */
+const longSilenceMs = 20_000;
+
 export class Queries {
   readonly #options: QueriesOptions;
   readonly #view: FreshView;
@@ -91,6 +94,8 @@ export class Queries {
     let endpoints = 0;
     for (const networkId of networks) endpoints += state.endpointsOn(networkId, host.id);
     const heldBackMs = this.#options.registry.heldBackMs(host);
+    const nowMs = this.#options.time.monotonicMs();
+    const silentMs = Math.round(nowMs - (this.#roster.silentFrom(host.id) ?? nowMs));
     const thought = opinions.get(host.id);
     const lease = this.#lease(host);
     const udpBlockedFrom = [...(blocked.get(host.id) ?? [])].sort();
@@ -106,6 +111,7 @@ export class Queries {
       ...shown,
       features: [...featuresOf(host)],
       ...(host.features === undefined ? { areFeaturesAssumed: true } : {}),
+      ...(host.state === 'up' && silentMs >= longSilenceMs && { silentMs }),
       programmed: this.#programmed(host.id),
       networks: networks.length,
       endpoints,
