@@ -430,7 +430,7 @@ describe('a host that cannot follow', () => {
     world.agent('h1').faults = [{ vni, code: 'program_failed', message: 'no nftables' }];
     await expect(applied(denying)).rejects.toMatchObject({
       message: expect.stringContaining('Host h1 cannot follow: no nftables'),
-      facts: { progress: expect.stringMatching(/^1 of 2 steps are done/) },
+      facts: { progress: expect.stringMatching(/^1 of 4 steps are done/) },
     });
     expect(await isPublished()).toBe(false);
   });

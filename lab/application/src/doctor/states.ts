@@ -271,6 +271,15 @@ export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
     tidy: on('h3', 'nft delete table inet own'),
   },
   {
+    title: "a manager's firewall drops NATS and its gateway",
+    cause: on('h3', dropInOwnChain('tcp dport { 4222, 8480 }')),
+    askedOn: [worker],
+    problem: 'nats_port_closed',
+    names: ['h3', '4222/tcp', '8480/tcp'],
+    isWarning: true,
+    tidy: on('h3', 'nft delete table inet own'),
+  },
+  {
     title: 'Skein is stopped on another manager',
     cause: on('h2', 'systemctl stop skein.target'),
     askedOn: ['h1'],
