@@ -3,7 +3,7 @@
 import { expect, it } from '@jest/globals';
 import { plannedOperations } from '../../../gateway/src/controllers/configuration.controller';
 import { routes } from '../../../gateway/src/controllers/index';
-import { notExported } from './export';
+import { type notExported } from './export';
 
 /** The paths of the routes whose settings each line of the header stands for. */
 const pathsLeftOut: Record<keyof typeof notExported, string[]> = {
