@@ -1,9 +1,14 @@
 // skein cluster renew-authority: gives this manager a valid certificate authority after the cluster's has expired. Uses no network, since
 // no connection works then.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import { Output } from '@skein/cli-output';
 import { changeManager, ensureHost, withRenewedAuthority } from '@skein/install';
+import { managerAt } from '../machine/gateway-contact';
 import { demandRootAndSystemd } from '../machine/machine-checks';
+
+const startLimitMs = 60_000;
+const lookEveryMs = 250;
 
 export async function renewAuthority(options: { readonly json?: boolean }): Promise<void> {
   demandRootAndSystemd();
@@ -12,6 +17,12 @@ export async function renewAuthority(options: { readonly json?: boolean }): Prom
     await ensureHost(setup);
     return setup;
   });
+  // The next step needs the gateway, which has just been restarted.
+  const { hostId: id, address, ports } = renewed.host;
+  const endMs = performance.now() + startLimitMs;
+  const isBack = async (): Promise<boolean> =>
+    (await managerAt({ id, address }, ports.gateway, renewed.access.ca)) === 'verified';
+  while (!(await isBack()) && performance.now() < endMs) await pause(lookEveryMs);
   new Output(options.json === true).show({ ca: renewed.access.ca }, () =>
     [
       'This manager has a valid certificate authority again. Next:',
