@@ -19,7 +19,7 @@ describeWherePossible(lacking, 'a booted host with Docker and Podman', () => {
       checks.map(({ name, passed, text }) => (passed ? name : `${name}: ${text}`)),
     );
     expect(results).toEqual(
-      only.map(() => ['bridges', 'install', 'table', 'explain', 'outside', 'manual']),
+      only.map(() => ['bridges', 'install', 'table', 'explain', 'outside', 'manual', 'own-ports']),
     );
   });
 });

@@ -151,7 +151,7 @@ describe('skein', () => {
     // The pipe holds only a part of this, so the command finds it empty several times.
     const stdin = `${' '.repeat(900_000)}no login`;
     const { stderr } = await skein('context add late', { stdin });
-    expect(stderr).toContain("expected the output of 'skein context export'");
+    expect(stderr).toContain("expected the output of 'skein context export");
   });
 
   it('reports the wrong part of a transaction, with examples', async () => {

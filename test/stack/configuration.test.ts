@@ -66,10 +66,11 @@ it("checks a viewer's plan that is larger than any other request may be", async 
     Array.from({ length: 90 }, (_, at) => [`l${at}`, 'x'.repeat(250)]),
   );
   const networks = Array.from({ length: 60 }, (_, at) => [`large${at}`, { labels }]);
-  const last = { subnets: '169.254.0.0/16' };
-  writeFileSync(file, JSON.stringify({ networks: { ...Object.fromEntries(networks), last } }));
+  const overlapping = ['one', 'other'].map((name) => [name, { subnets: '10.201.0.0/24' }]);
+  const all = Object.fromEntries([...networks, ...overlapping]);
+  writeFileSync(file, JSON.stringify({ networks: all }));
   const { code, stderr } = await asViewer('diff', '-f', file);
-  expect([code, stderr]).toEqual([2, expect.stringContaining('subnet_excluded')]);
+  expect([code, stderr]).toEqual([2, expect.stringContaining('subnet_overlap')]);
 });
 
 it('says after Ctrl-C how far it has come, and the next apply finishes', async () => {

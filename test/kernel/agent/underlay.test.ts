@@ -5,7 +5,11 @@ import { lackingBigTcp } from '../../support/big-tcp';
 import { describeWherePossible } from '../../support/where-possible';
 import { lackingNamespaces, runScenario } from '../support/run-scenario';
 
-const lacking = (await lackingNamespaces()) ?? lackingBigTcp();
+const lacking = (await lackingNamespaces()) ?? (process.getuid?.() === 0 ? null : 'needs root');
+/** On a kernel without it, the agent must report no BIG TCP, and must leave the card alone. */
+const hasBigTcp = lackingBigTcp() === null;
+/** The agent sets no size on its devices if the kernel knows only its default. */
+const usualBytes = hasBigTcp ? 65_536 : undefined;
 const { kind } = await wireguardSupport();
 const usual = [
   'discovery',
@@ -19,7 +23,9 @@ const usual = [
   ...(kind === 'module' ? ['wireguard-module'] : []),
 ].sort();
 
-describeWherePossible(lacking, 'an agent’s underlay on a kernel with BIG TCP', () => {
+const title = `an agent’s underlay on a kernel ${hasBigTcp ? 'with' : 'without'} BIG TCP`;
+
+describeWherePossible(lacking, title, () => {
   let observed: Record<string, unknown>;
 
   beforeAll(async () => {
@@ -29,22 +35,28 @@ describeWherePossible(lacking, 'an agent’s underlay on a kernel with BIG TCP',
   it('stays as it is without the setting', () => {
     expect(observed['untouched']).toEqual({
       mtu: 9_000,
-      features: ['big-tcp-capable', ...usual].sort(),
-      gsoMaxBytes: 65_536,
+      features: hasBigTcp ? ['big-tcp-capable', ...usual].sort() : usual,
+      gsoMaxBytes: usualBytes,
       limits: ['card 65536', 'joined 65536'],
     });
   });
 
-  it('is tuned with the setting, together with the cards below it', () => {
-    expect(observed['tuned']).toMatchObject({
-      features: ['big-tcp', 'big-tcp-capable', ...usual].sort(),
-      gsoMaxBytes: 196_608,
-      limits: ['card 196608', 'joined 196608'],
+  if (hasBigTcp)
+    it('is tuned with the setting, together with the cards below it', () => {
+      expect(observed['tuned']).toMatchObject({
+        features: ['big-tcp', 'big-tcp-capable', ...usual].sort(),
+        gsoMaxBytes: 196_608,
+        limits: ['card 196608', 'joined 196608'],
+      });
     });
-  });
+  else
+    it('stays as it is with the setting too', () => {
+      expect(observed['tuned']).toEqual(observed['untouched']);
+    });
 
   it('has no BIG TCP on lo, where the card is unknown', () => {
-    expect(observed['loopback']).toMatchObject({ features: usual, gsoMaxBytes: 65_536 });
+    const { features, gsoMaxBytes } = observed['loopback'] as Record<string, unknown>;
+    expect([features, gsoMaxBytes]).toEqual([usual, usualBytes]);
   });
 
   it('leaves nothing of its trials', () => {
