@@ -20,7 +20,9 @@ export interface SnapshotTransfer {
 /** Recovery of a peer whose log was damaged, until it counts again. */
 export interface PeerRecovery {
   readonly token: number;
-  readonly isVoteLost: boolean;
+  isVoteLost: boolean;
+  /** The peer has answered without the mark since this recovery began. */
+  isUnmarked?: boolean;
   /** The peer has acknowledged nothing beyond this index to the current leader. */
   readonly floor: number;
   /** The heartbeat round that a quorum must confirm without this peer, and the commit index when it started. */

@@ -92,6 +92,7 @@ function hearEnd(node: RaftNode, peer: Progress, answer: PeerAnswer): boolean {
     answer.kind === 'heartbeatResponse' &&
     answer.round >= recovery.endRound;
   if (!hasEnded) {
+    if (recovery?.isEnding === false && hasLostMark(recovery, answer)) return true;
     node.drop(answer, 'recovering');
     return false;
   }
@@ -99,6 +100,18 @@ function hearEnd(node: RaftNode, peer: Progress, answer: PeerAnswer): boolean {
   peer.recovery = null;
   node.out.trace({ kind: 'peerRecovered', peer: peer.id });
   return true;
+}
+
+/**
+ * A mark may arrive after the peer has restarted, and has recovered with another token. An unmarked
+ * response to a later round shows that. The peer's responses must then be heard, or it would never
+ * catch up. It still counts only after the usual end, and as if it had lost its disk meanwhile.
+ */
+function hasLostMark(recovery: PeerRecovery, answer: PeerAnswer): boolean {
+  const isLater =
+    answer.kind === 'heartbeatResponse' && answer.round >= (recovery.round ?? Infinity);
+  if (isLater) recovery.isVoteLost = recovery.isUnmarked = true;
+  return recovery.isUnmarked === true;
 }
 
 /** On the leader, at each heartbeat: returns true if a recovery needs a new round. */

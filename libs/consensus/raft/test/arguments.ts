@@ -102,8 +102,11 @@ export function injected(kind: string, options: Options): { from: string; messag
       } as const;
       return { from, message };
     }
-    case 'heartbeatResponse':
-      return { from, message: { kind, from, term, round: Number(options.get('round') ?? 0) } };
+    case 'heartbeatResponse': {
+      const round = Number(options.get('round') ?? 0);
+      const mark = options.has('recovery') && { recovery: Number(options.get('recovery')) };
+      return { from, message: { kind, from, term, round, ...mark } };
+    }
     case 'installSnapshot': {
       const { lastIndex: index, lastTerm } = placeOf(options.get('at') ?? '0@0');
       const configuration = { incoming: namesOf(options, 'voters'), outgoing: [], learners: [] };
