@@ -178,7 +178,8 @@ export class Rehearsal {
     const { registry, networkUpdates, policies, services, ports } = this.#domain;
     this.#serve(contracts.updateHostContract, (...given) => registry.update(...given));
     this.#serve(contracts.updateNetworkContract, async (request, context) => {
-      // Only a plan is refused for this: `skein network update` is the way to change such an option.
+      // Only a plan is refused for this: `skein network update` is the way to change such an
+      // option.
       await this.#domain.declaredNetworks.demandAgrees(request.network, request.change, context);
       return networkUpdates.update({ ...request, waitMs: 0 }, context);
     });

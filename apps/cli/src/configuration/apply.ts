@@ -32,7 +32,9 @@ interface ApplyOptions extends DiffOptions {
 
 type Plan = Awaited<ReturnType<typeof makePlan>>;
 
-/** Only a difference ends with the exit code of a conflict, so that CI can tell it from a refusal. */
+/**
+ * Only a difference ends with the exit code of a conflict, so that CI can tell it from a refusal.
+ */
 export async function diff(session: Session, options: DiffOptions) {
   const { out } = session;
   let plan: Plan;

@@ -42,7 +42,8 @@ export function portVerdicts(
     if (name === '' || name === skipped) continue;
     if (!chains.has(name)) chains.set(name, []);
     const found = conditionsOf(conditions);
-    // An operator's rule that drops all but some clients concerns each port. One that bans some does not.
+    // An operator's rule that drops all but some clients concerns each port. One that bans some
+    // does not.
     const isAllowList =
       name === 'DOCKER-USER' &&
       /^(DROP|REJECT)$/.test(target) &&

@@ -1,6 +1,7 @@
-// Tracks when each member was last heard, who leads, and whether this replica is still a member. It reports to the
-// leader once a second, and tells removed replicas that ask for votes that they were removed. A removed replica starts
-// no election until a leader contacts it. If the leader is silent, it asks the transport whether the leader is still connected.
+// Tracks when each member was last heard, who leads, and whether this replica is still a member. It
+// reports to the leader once a second, and tells removed replicas that ask for votes that they were
+// removed. A removed replica starts no election until a leader contacts it. If the leader is
+// silent, it asks the transport whether the leader is still connected.
 
 import {
   decodeConfiguration,

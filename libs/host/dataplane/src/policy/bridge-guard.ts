@@ -7,7 +7,9 @@ import { priorities } from '../marks';
 import { tags } from '../overlay/underlay-rules';
 import { tableWith } from '../tables';
 
-/** The name of Docker's network. Its device has that name too, unless an operator has created it. */
+/**
+ * The name of Docker's network. Its device has that name too, unless an operator has created it.
+ */
 export const dockerBridge = 'docker_gwbridge';
 export const bridgeGuardPurpose = 'confinement';
 

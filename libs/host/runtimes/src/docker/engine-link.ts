@@ -195,7 +195,9 @@ export class EngineLink {
     return this.#creatingBridge;
   }
 
-  /** Also notes the engine's own bridge, whose device has another name if an operator has made it. */
+  /**
+   * Also notes the engine's own bridge, whose device has another name if an operator has made it.
+   */
   async #listNetworks(api: EngineApi): Promise<EngineNetwork[]> {
     const networks = await api.networks();
     this.#bridge = networks.find(({ name }) => name === dockerBridge);
