@@ -5,9 +5,11 @@ import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { itWherePossible, lackingProgram } from '../support/where-possible';
 
 const root = new URL('../..', import.meta.url).pathname;
 const succeeded = { status: 0, stderr: '' };
+const lackingCompiler = lackingProgram('clang-14', 'clang-14 llvm-14 libbpf-dev');
 let folder: string;
 
 beforeEach(() => {
@@ -24,6 +26,13 @@ it("etcd's protocol is current", () => {
   const generated = 'libs/store/etcd-protocol/src/generated';
   expect(run(root, 'npm', 'run', 'protocol', '--', '--output', folder).status).toBe(0);
   expect(run(root, 'diff', '-rq', generated, join(folder, generated)).stdout).toBe('');
+});
+
+itWherePossible(lackingCompiler)('the compiled programs of the fast path are current', () => {
+  const compiled = join(folder, 'compiled.ts');
+  const committed = 'libs/host/netlink/src/fast-path/generated/compiled-cache.ts';
+  expect(run(root, process.execPath, 'tools/fast-path.mjs', compiled)).toMatchObject(succeeded);
+  expect(run(root, 'diff', '-q', committed, compiled)).toMatchObject({ status: 0, stdout: '' });
 });
 
 describe("the history's schema, migrations and client", () => {

@@ -55,6 +55,12 @@ export const hostAgentConfigSchema = z.object({
   underlayMtu: wholeNumber({ min: 576, max: 65_535 }).optional(),
   /** Sets the network card with the tunnel endpoint to take packets above 64 KiB, if it and the kernel can. */
   tuneUnderlay: z.stringbool().default(false),
+  /** Lets networks with `--fast-path` use it on this host. */
+  fastPath: z.stringbool().default(true),
+  /** Lets the fast path run on the network card too. `auto`: only on virtio and veth. */
+  fastPathCard: z
+    .union([oneOf(['auto']), z.stringbool()], 'expected auto, true or false')
+    .default('auto'),
   /** Lets outbound traffic and published ports pass the DROP policy of iptables' FORWARD chain. */
   iptables: z.stringbool().default(true),
   /** File with the host's own name servers, which get the queries for external names. */

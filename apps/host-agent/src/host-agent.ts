@@ -94,6 +94,9 @@ export class HostAgent {
       mtu: config.underlayMtu,
       mayTune: config.tuneUnderlay,
       tryKernel: () => tryKernel(kernel, settings),
+      fastPath: config.fastPath
+        ? { card: config.fastPathCard, use: (card) => kernel.useFastPath({ vxlanPort, card }) }
+        : undefined,
       onChange: renew,
       logger,
     }));
@@ -281,10 +284,12 @@ export class HostAgent {
     await Promise.all([runtimes.stop(), traces.stop(), agent.heartbeats.announceStop()]);
     // The package leaves this file before it goes back to an earlier release.
     const goingBack = join(this.config.stateDir, 'going-back');
-    if (existsSync(goingBack)) await this.#dockerBridge.giveBack().then(() => rmSync(goingBack));
+    const isGoingBack = existsSync(goingBack);
+    if (isGoingBack) await this.#dockerBridge.giveBack().then(() => rmSync(goingBack));
     const parts = [agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.#names]) part.stop();
     for (const part of [this.#openBridges, this.#dockerBridge, this.#discovery]) part?.stop();
+    if (isGoingBack) await this.#kernel.removeFastPath();
     this.#sites.sockets.close();
     this.#files.tunnel.flush();
     await Promise.all([this.#gossip.stop(), this.#files.state?.close(), this.#kernel.close()]);

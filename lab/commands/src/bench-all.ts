@@ -59,10 +59,13 @@ export function withTable(page: string, report: AllReport): string {
   const [before, after] = aroundTable(page);
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
-  const rows = report.rows.map((row) => {
-    const [title, skein, peer, ratio] = figuresOf(row);
-    return line([title, skein, peer || missingOf(row), ratio]);
-  });
+  // The page has its own section about traffic.
+  const rows = report.rows
+    .filter(({ figure, group }) => !figure.startsWith('tcp-') && group !== 'swarm')
+    .map((row) => {
+      const [title, skein, peer, ratio] = figuresOf(row);
+      return line([title, skein, peer || missingOf(row), ratio]);
+    });
   const table = [line(figuresHead), '|---|---:|---:|---:|', ...rows].join('\n');
   return [before, table, footOf(report), after].join('\n\n');
 }

@@ -1,4 +1,4 @@
-// skein bench installed: the package with the defaults of `skein init`, beside Docker's bridge.
+// skein bench installed: the package with the defaults of `skein init`, beside a bridge and Swarm.
 
 import { benchInstalled, installedGroups } from '@skein/bench';
 import { figureTable, measurements, type BenchOptions } from './bench';
@@ -11,6 +11,6 @@ export async function benchInstalledCommand(options: BenchOptions): Promise<void
     'steps',
     { ...run, json, seconds: 0 },
     ({ signal }) => benchInstalled({ ...run, only, rounds, seconds, signal }),
-    (out, { rows, versions }) => `${figureTable(rows, 'bridge', out)}\n\n${versions}`,
+    (out, { rows, versions }) => `${figureTable(rows, 'peer', out)}\n\n${versions}`,
   );
 }

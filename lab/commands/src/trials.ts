@@ -66,7 +66,7 @@ const sabotageLists = {
   store: ['store', 'store-client'],
   addresses: ['ipam', 'leases', 'networks', 'system'],
   hosts: ['discovery', 'docker', 'flows', 'outages', 'policies', 'sites', 'swim', 'uses'],
-  kernel: ['enforcement', 'overlay', 'ports', 'services', 'tunnel'],
+  kernel: ['enforcement', 'fast-path', 'overlay', 'ports', 'services', 'tunnel'],
   access: ['authority', 'gateway', 'install', 'managers', 'protections'],
 };
 const variants = [

@@ -32,6 +32,8 @@ export function damagesOf(object: KernelObject): Damages {
         [object.family]: `echo 0 >/proc/sys/net/${object.family}/conf/${device}/forwarding`,
       };
     }
+    case 'fastPath':
+      return { deleted: `${inside}tc qdisc del dev ${object.device} clsact` };
     case 'link':
       return ofLink(object, ip);
     case 'port': {

@@ -2,7 +2,7 @@
 
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { Peer } from '@skein/kernel';
+import type { FastCount, Peer } from '@skein/kernel';
 import type { OverlayShare, TunnelPlan } from '@skein/dataplane';
 import type { Outcome } from './reconciled-host';
 
@@ -12,7 +12,11 @@ export interface Tunnel {
   readonly privateKeys: Readonly<Record<string, string>>;
 }
 
-export type HostRequest = { share: OverlayShare; tunnel: Tunnel | undefined } | 'check' | 'peers';
+export type HostRequest =
+  | { share: OverlayShare; tunnel: Tunnel | undefined }
+  | 'check'
+  | 'peers'
+  | 'fastCounts';
 
 export class HostProcess {
   readonly #child: ChildProcess;
@@ -39,6 +43,10 @@ export class HostProcess {
 
   peers(): Promise<Peer[]> {
     return this.#ask('peers');
+  }
+
+  fastCounts(): Promise<FastCount[]> {
+    return this.#ask('fastCounts');
   }
 
   stop(): void {

@@ -25,9 +25,11 @@ function kernelLimits(): KernelLimits {
   return String(stderr).includes('not permitted') ? { lacksHeaderWrites: true } : {};
 }
 
-function answer(request: HostRequest): Promise<unknown> {
+async function answer(request: HostRequest): Promise<unknown> {
   if (request === 'check') return host.check();
   if (request === 'peers') return host.kernel.peers(tunnelNetns(netnsPrefix));
+  if (request === 'fastCounts') return kernel.fastCounts();
+  if (request.share.networks.some(({ fastPath }) => fastPath)) await host.useFastPath();
   tunnel = request.tunnel;
   host.reconciler.tunnelPlan = tunnel?.plan;
   return host.program(request.share);

@@ -5,7 +5,7 @@ import type { Share } from '@skein/contracts';
 import { keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
-import { NetlinkKernel } from '@skein/netlink';
+import { NetlinkKernel, underlayLinkOf } from '@skein/netlink';
 import { guardRenewal, type OverlaySettings, type OverlayShare } from '@skein/dataplane';
 import { namespacesPerCheck } from '../../../libs/host/agent/src/kernel/drift-schedule';
 
@@ -35,11 +35,12 @@ const noNames: Names = {
 
 export class ReconciledHost {
   readonly reconciler: Reconciler;
+  readonly #underlay: { hasFastPath?: true } = {};
   #made: Change[] = [];
   #networks: readonly string[] = [];
 
   constructor(
-    settings: OverlaySettings,
+    private readonly settings: OverlaySettings,
     readonly kernel = new NetlinkKernel({ netnsDir: '/run/netns', ...settings }),
   ) {
     const recording: Kernel = {
@@ -53,10 +54,18 @@ export class ReconciledHost {
       },
     };
     const ports = { kernel: recording, names: noNames, time: systemTime, logger: silentLogger };
-    this.reconciler = new Reconciler({ settings, ...ports });
+    this.reconciler = new Reconciler({ settings, underlay: this.#underlay, ...ports });
     // With a lease, the reconciler opens the guards that it takes over from an earlier release.
     const now = { monotonicMs: systemTime.monotonicMs(), wallMs: systemTime.wallMs() };
     void this.reconciler.guard.granted(now, 600_000);
+  }
+
+  /** Takes effect with the next share. */
+  async useFastPath(): Promise<void> {
+    if (this.#underlay.hasFastPath) return;
+    const { vtep, vxlanPort } = this.settings;
+    await this.kernel.useFastPath({ vxlanPort, card: (await underlayLinkOf(vtep))?.index });
+    this.#underlay.hasFastPath = true;
   }
 
   /** For ten minutes. */

@@ -53,6 +53,7 @@ import { storedRecoveryKey, withoutRecoveryKey } from '../backup/recovery-key';
 import { limitMs } from './time-limits';
 import {
   bigTcpFindings,
+  fastPathFindings,
   featureFindings,
   mtuFindings,
   stageFindings,
@@ -425,7 +426,7 @@ async function networks(api: Api, listing: Promise<HostView[]>): Promise<Finding
   }
   hints.push(...(await removedOptionFindings(api, known)));
   hints.push(...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost));
-  hints.push(...stageFindings(known, everyHost));
+  hints.push(...stageFindings(known, everyHost), ...fastPathFindings(known, everyHost));
   // The check of the hosts has named these errors.
   const hasErrors = everyHost.some(({ faults = [] }) => faults.some(isProgrammingError));
   if (hasErrors || findings.length > 0) return [...findings, ...hints];

@@ -1,5 +1,6 @@
 // The checks of `skein doctor` about the underlay of hosts: whether it limits the MTU of a network,
-// whether it could use BIG TCP, what runs WireGuard, and which hosts keep a network from using it.
+// whether it could use BIG TCP and the fast path, what runs WireGuard, and which hosts keep a
+// network from using it.
 
 import type { Feature, HostView, NetworkView } from '@skein/contracts';
 import {
@@ -113,6 +114,25 @@ export function bigTcpFindings(hosts: readonly Pick<HostView, 'name' | 'features
     `possible but off on ${named(untuned)}: with SKEIN_TUNE_UNDERLAY=true the agent tunes the network card, ` +
     'and TCP between such hosts is about 1.5 times as fast where the processor limits it';
   return [{ check: 'BIG TCP', state: 'ok', detail }];
+}
+
+/** Tells where the fast path runs. `featureFindings` has the reasons of hosts. */
+export function fastPathFindings(
+  networks: readonly Pick<NetworkView, 'name' | 'fastPath' | 'onHostLoss'>[],
+  hosts: readonly Pick<HostView, 'name' | 'features'>[],
+): Finding[] {
+  if (networks.length === 0) return [];
+  const off = networks.filter(({ fastPath }) => fastPath !== true);
+  const fenced = networks.filter(({ fastPath, onHostLoss }) => fastPath && onHostLoss === 'fence');
+  const used = networks.filter((network) => !off.includes(network) && !fenced.includes(network));
+  const able = hosts.filter(({ features }) => features?.includes('fast-path'));
+  const parts = [
+    used.length > 0 &&
+      `is on in ${named(used)}, and runs on ${able.length} of ${hosts.length} hosts`,
+    off.length > 0 && `is off in ${named(off)} (the option --fast-path)`,
+    fenced.length > 0 && `does not run in ${named(fenced)}, because of fencing`,
+  ];
+  return [{ check: 'fast path', state: 'ok', detail: parts.filter(Boolean).join('; ') }];
 }
 
 /** A missing feature is no problem by itself. If a network needs it, the host has a fault. */

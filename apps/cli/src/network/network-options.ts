@@ -87,6 +87,10 @@ export const networkOptions: Record<keyof HostOptions, NetworkOption> = {
     },
     effect: 'opens',
   },
+  fastPath: {
+    flag: 'fast-path',
+    help: 'forward busy connections faster, with a cache in eBPF on the hosts that can run it',
+  },
   spares: {
     flag: 'spares',
     help: 'addresses that each host gets in advance, to start new containers without a manager',

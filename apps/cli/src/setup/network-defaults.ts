@@ -18,7 +18,13 @@ export function isPublic(address: string): boolean {
   return !notPublic.some((each) => containsCidr(cidr(each), own));
 }
 
-const firstDefaults = { services: 'auto', outbound: true, confined: true, spares: 4 } as const;
+const firstDefaults = {
+  services: 'auto',
+  outbound: true,
+  confined: true,
+  fastPath: true,
+  spares: 4,
+} as const;
 
 interface Choice {
   readonly hostId: string;

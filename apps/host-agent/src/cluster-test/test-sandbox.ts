@@ -3,7 +3,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { isIPv4, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { testPorts, type ProbeResult, type TestProbe } from '@skein/contracts';
+import { cachedAfterMs, testPorts, type ProbeResult, type TestProbe } from '@skein/contracts';
 import { resolverAddress } from '@skein/names';
 import type { Libc } from '@skein/netlink';
 import { bindSocketsWith, closeSockets, resolverPort, type BoundSockets } from '@skein/resolver';
@@ -19,6 +19,7 @@ const searchStepMs = 700;
 /** Of IPv4 and UDP. */
 const headerBytes = 28;
 const smallBytes = 68;
+const flowDatagrams = 12;
 /** The published port is open to everyone while the test runs. */
 const maxConnections = 256;
 
@@ -86,7 +87,8 @@ export class TestSandbox {
       return (await this.#exchange(sent, to, withinMs))?.equals(sent) === true;
     };
     if (!(await comesBack(smallBytes, patienceMs))) return { fault: 'no answer' };
-    if (await comesBack(mtu, patienceMs)) return {};
+    if (await comesBack(mtu, patienceMs))
+      return (await this.#carriesFlow(address, mtu)) ? {} : { isFlowLost: true };
     let [carriedMtu, lost] = [smallBytes, mtu];
     while (lost - carriedMtu > 1) {
       const bytes = Math.floor((carriedMtu + lost) / 2);
@@ -94,6 +96,23 @@ export class TestSandbox {
       else lost = bytes;
     }
     return { fault: 'large packets are lost', carriedMtu };
+  }
+
+  /** Sends several datagrams from one socket, since only the later ones take the fast path. */
+  async #carriesFlow(address: string, mtu: number): Promise<boolean> {
+    const bound = this.#bind(0, false);
+    const [socket] = bound.datagrams;
+    let answered = 0;
+    socket?.on('message', () => (answered += 1));
+    for (let sent = 1; sent <= flowDatagrams; sent += 1) {
+      socket?.send(randomBytes(mtu - headerBytes), testPorts.open, address, () => undefined);
+      await delay(cachedAfterMs);
+    }
+    const isCarried = (): boolean => answered > flowDatagrams / 2;
+    for (let left = patienceMs / repeatMs; left > 0 && !isCarried(); left -= 1)
+      await delay(repeatMs);
+    closeSockets(bound);
+    return isCarried();
   }
 
   /** The first IPv4 address of the name, or the fault. */

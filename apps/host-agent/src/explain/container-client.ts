@@ -2,8 +2,10 @@
 // a TCP connection. Its sockets are in the container's namespace, so every rule applies to them.
 
 import { once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
 import {
   attemptLimits,
+  cachedAfterMs,
   SkeinError,
   type connectTracedContract,
   type Dialed,
@@ -12,6 +14,7 @@ import {
   type resolveNameContract,
   type Share,
 } from '@skein/contracts';
+import { address as ipAddress, cidr, contains } from '@skein/ip';
 import { sequenceOfTrace } from '@skein/kernel';
 import { readForeignFile } from '@skein/machine';
 import { addressesIn, nameserversOf, queryFor, resolverOf } from '@skein/names';
@@ -21,6 +24,7 @@ import {
   outgoingLinkOf,
   tracedSocket,
   type OpenNamespace,
+  type TracedSocket,
 } from '@skein/netlink';
 import { clientSocket, Forwarder, isFailure, resolverPort } from '@skein/resolver';
 import { containerProcesses } from './container-processes';
@@ -30,6 +34,8 @@ type Resolved = ReplyOf<typeof resolveNameContract>;
 
 /** How long the server may take to close its side. */
 const closeMs = 200;
+/** Linux answers one probe in half a second, and the fast path keeps a flow for a whole one. */
+const probeGapMs = 600;
 const maxAddresses = 64;
 
 export class ContainerClient {
@@ -60,7 +66,8 @@ export class ContainerClient {
   connect(request: ParsedRequestOf<typeof connectTracedContract>): Promise<Dialed> {
     const { trace, endpointId, address, port } = request;
     return this.#inSandbox(endpointId, async (sandbox) => {
-      const socket = tracedSocket(await loadLibc(), sandbox, address, sequenceOfTrace(trace));
+      const traced = tracedSocket(await loadLibc(), sandbox, address, sequenceOfTrace(trace));
+      const { socket } = traced;
       socket.on('error', () => undefined);
       const startMs = performance.now();
       const signal = AbortSignal.timeout(attemptLimits.connectMs);
@@ -69,13 +76,23 @@ export class ContainerClient {
         ({ code }: NodeJS.ErrnoException) => (signal.aborted ? 'ETIMEDOUT' : (code ?? 'EIO')),
       );
       const elapsedMs = Math.round((performance.now() - startMs) * 10) / 10;
-      if (error === undefined) {
+      const isFlowLost =
+        error === undefined && this.#isCached(address) && !(await answersProbes(traced));
+      if (error === undefined && !socket.destroyed) {
         const closing = { signal: AbortSignal.timeout(closeMs) };
         await once(socket.end().resume(), 'close', closing).catch(() => undefined);
       }
       socket.destroy();
-      return { elapsedMs, error };
+      return { elapsedMs, error, ...(isFlowLost && { isFlowLost }) };
     });
+  }
+
+  /** Only containers count, since a server elsewhere need not answer probes. */
+  #isCached(target: string): boolean {
+    const subnets = this.share().networks.flatMap((network) =>
+      network.fastPath ? network.subnets : [],
+    );
+    return subnets.some((subnet) => contains(cidr(subnet.cidr), ipAddress(target)));
   }
 
   async #inSandbox<T>(
@@ -89,6 +106,24 @@ export class ContainerClient {
     const message = 'The source does not run: its host finds no network namespace for it';
     throw new SkeinError('sandbox_not_found', message, { field: 'from' });
   }
+}
+
+/** The first answer teaches the fast path the way back, and the second probe takes it both ways. */
+async function answersProbes({ socket, probe, receivedSegments }: TracedSocket): Promise<boolean> {
+  // A server that closes the connection has answered too. The descriptor is gone then.
+  const isOver = (): boolean => socket.destroyed || socket.readableEnded;
+  socket.resume();
+  await delay(cachedAfterMs);
+  if (!isOver()) probe();
+  await delay(probeGapMs);
+  if (isOver()) return true;
+  const before = receivedSegments();
+  probe();
+  for (let waitedMs = 0; waitedMs < probeGapMs; waitedMs += cachedAfterMs) {
+    await delay(cachedAfterMs);
+    if (isOver() || receivedSegments() > before) return true;
+  }
+  return false;
 }
 
 async function askServers(sandbox: OpenNamespace, resolvConf: string, name: string) {

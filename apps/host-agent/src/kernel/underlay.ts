@@ -19,10 +19,12 @@ import type { Logger } from '@skein/messaging';
 import { every, type Time } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import {
+  cardRefusal,
   hostRoutes,
   setGsoMaxBytes,
   underlayLinkOf,
   wireguardSupport,
+  type CardSetting,
   type UnderlayLink,
 } from '@skein/netlink';
 import { tunnelMtuOf } from '@skein/share';
@@ -36,8 +38,16 @@ export interface UnderlayOptions {
   /** Whether the link and its network cards may be set for BIG TCP. */
   readonly mayTune: boolean;
   readonly tryKernel: () => Promise<KernelAbilities>;
+  /** Absent: the host's setting turns the fast path off. */
+  readonly fastPath?: FastPathOptions | undefined;
   readonly onChange: () => void;
   readonly logger: Logger;
+}
+
+interface FastPathOptions {
+  readonly card: CardSetting;
+  /** Gets the index of the card, if that may be used. Rejects with the reason if it can't run. */
+  readonly use: (card: number | undefined) => Promise<void>;
 }
 
 /** The MTU of Ethernet, used if that of the link is unknown. */
@@ -63,6 +73,7 @@ export class Underlay {
     devices: [],
   };
   #hasTuningFailed = false;
+  #fastCard: number | undefined;
   #routes: string[] | null = null;
   #stops: (() => void)[] = [];
 
@@ -100,6 +111,10 @@ export class Underlay {
     return [{ code: 'program_failed', message }];
   }
 
+  get hasFastPath(): boolean {
+    return this.features.includes('fast-path');
+  }
+
   /** The largest packet for the devices of networks. */
   get gsoMaxBytes(): number | undefined {
     return gsoMaxBytesOf(this.#facts);
@@ -114,9 +129,9 @@ export class Underlay {
     const { vtep, mayTune, tryKernel, logger } = this.#options;
     this.#facts = { ...this.#facts, ...(await tryKernel()) };
     await this.#checkWireguard();
+    await this.#checkLink();
     for (const [feature, reason] of Object.entries(missingFeatures(this.#facts)))
       logger.info({ feature, reason }, 'the host lacks a feature');
-    await this.#checkLink();
     for (const { message } of this.faults)
       logger.error({ fault: message }, 'the kernel lacks a part');
     if (this.#linkMtu === undefined) logger.warn({ vtep }, 'no link carries the tunnel endpoint');
@@ -148,10 +163,31 @@ export class Underlay {
     let link = await underlayLinkOf(vtep);
     if (link !== null && mayTune && (await this.#tune(link))) link = await underlayLinkOf(vtep);
     if (link !== null) this.#facts = { ...this.#facts, link, devices: link.devices };
+    await this.#checkFastPath(link);
     const found = mtu ?? link?.mtu;
     if (found === undefined || found === this.#linkMtu) return;
     this.#linkMtu = found;
     onChange();
+  }
+
+  async #checkFastPath(link: UnderlayLink | null): Promise<void> {
+    const { vtep, fastPath, onChange } = this.#options;
+    const before = this.#facts.fastPath;
+    if (before?.refusal !== undefined) return;
+    let now: HostFacts['fastPath'];
+    try {
+      if (fastPath === undefined) throw new Error('SKEIN_FAST_PATH is false');
+      now = { cardRefusal: await cardRefusal(link, vtep, fastPath.card) };
+      const card = now.cardRefusal === undefined ? link?.index : undefined;
+      if (before === undefined || card !== this.#fastCard) await fastPath.use(card);
+      this.#fastCard = card;
+    } catch (thrown) {
+      const { message } = thrown as Error;
+      // Once the programs are loaded, only the card can fail, and it is tried again.
+      now = before === undefined ? { refusal: message } : { cardRefusal: message };
+    }
+    this.#facts = { ...this.#facts, fastPath: now };
+    if (before !== undefined && before.cardRefusal !== now.cardRefusal) onChange();
   }
 
   /** Returns whether it has changed the devices. They are set again if another program or their driver resets them. */

@@ -16,6 +16,12 @@ export function measureAgent(
     status.spoofed.map(([network, count]) => [{ network }, count] as const),
   );
   meter.gauge('strangers', () => reconciler.dropped.strangers);
+  meter.gauge('fastPackets', async () =>
+    (await report.fastTraffic()).map(({ network, packets }) => [{ network }, packets] as const),
+  );
+  meter.gauge('fastBytes', async () =>
+    (await report.fastTraffic()).map(({ network, bytes }) => [{ network }, bytes] as const),
+  );
   meter.gauge('policyRefusals', () =>
     flows.tables.flatMap(([network, { refused }]) =>
       Object.entries(refused).map(([verdict, count]) => [{ network, verdict }, count] as const),

@@ -11,11 +11,13 @@ import {
   type ShareNetwork,
 } from '@skein/contracts';
 import { receivedIn, spoofedIn, strangersIn } from '@skein/dataplane';
+import type { NetlinkKernel } from '@skein/netlink';
 import type { Gossip } from '../membership/gossip';
 
 interface ReportedParts extends Pick<HostState, 'hostId' | 'netnsPrefix' | 'current'> {
   readonly status: Agent['status'];
   readonly reconciler: Reconciler;
+  readonly kernel: Pick<NetlinkKernel, 'fastCounts'>;
   readonly gossip: Gossip;
   readonly prober: Prober;
 }
@@ -67,12 +69,25 @@ export class AgentReport {
     const hosts = new Map(share.hosts.map(({ id, vtep }) => [vtep, id]));
     const networks = new Map(share.networks.map(({ id, vni }) => [vni, id]));
     const found = (await this.parts.reconciler.readUnderlays()).flat();
-    const from = receivedIn(found).flatMap(({ vni, vtep, ...received }) => {
-      const [host, networkId] = [hosts.get(vtep), networks.get(vni)];
-      if (host === undefined || networkId === undefined) return [];
-      return [{ host, networkId, ...received }];
-    });
+    const from = receivedIn(found, await this.parts.kernel.fastCounts()).flatMap(
+      ({ vni, vtep, ...received }) => {
+        const [host, networkId] = [hosts.get(vtep), networks.get(vni)];
+        if (host === undefined || networkId === undefined) return [];
+        return [{ host, networkId, ...received }];
+      },
+    );
     return { host: this.parts.hostId, from };
+  }
+
+  /** What the fast path has forwarded, for each network that it has served. */
+  async fastTraffic(): Promise<{ network: string; packets: number; bytes: number }[]> {
+    const counts = await this.parts.kernel.fastCounts();
+    return this.parts.current.share.networks.flatMap(({ name, vni }) => {
+      const own = counts.filter((count) => count.vni === vni);
+      const sum = (field: 'packets' | 'bytes'): number =>
+        own.reduce((total, count) => total + count[field], 0);
+      return own.length > 0 ? { network: name, packets: sum('packets'), bytes: sum('bytes') } : [];
+    });
   }
 
   async #kernelStatus(

@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { demand, demandEqual, soon } from '../checks';
 import { busyboxArchive, joinCommandIn } from '../host-setup';
 import { addressOf, internetAddress } from '../hosts';
+import { fastPath } from './fast-path';
 import { modules } from './modules';
 import { guest, manager, patiently, type Check, type Container, type Pair } from './pair';
 import { wireguardSpeed } from './wireguard-speed';
@@ -128,6 +129,8 @@ const speed: Check = {
   name: 'wireguard-speed',
   run: (pair) => wireguardSpeed(pair, secretOnGuest, secretOnManager),
 };
+
+const fast: Check = { name: 'fast-path', run: (pair) => fastPath(pair, onGuest, onManager) };
 
 /** A script that prints which backends answer. One of two is left out by chance once in 30,000 times. */
 const askOften = (target: string, busybox = ''): string =>
@@ -346,6 +349,7 @@ export const checks = [
   clear,
   encrypted,
   speed,
+  fast,
   service,
   port,
   outbound,

@@ -30,10 +30,10 @@ const ratioAtLeast = (atLeast: number): Goal => ({ of: 'ratio', atLeast });
 const valueAtMost = (atMost: number): Goal => ({ of: 'value', atMost });
 
 export const goals: Readonly<Record<GoalGroup, readonly GoalEntry[]>> = {
-  installed: installedFigures.flatMap(({ figure, title, measures }) =>
+  installed: installedFigures.flatMap(({ figure, title, peerName = 'bridge', measures }) =>
     measures.map(({ name, unit, goal }): GoalEntry => {
       const rowTitle = measures.length > 1 ? `${title}, ${name}` : title;
-      return [figure, name, rowTitle, unit, 'bridge', goal];
+      return [figure, name, rowTitle, unit, peerName, goal];
     }),
   ),
   store: [

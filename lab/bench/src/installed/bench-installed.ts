@@ -1,4 +1,4 @@
-// `bench installed`: what users run, beside a host that has only Docker and a user-defined bridge.
+// `bench installed`: what users run, beside Docker's user-defined bridge and Swarm's overlay.
 
 import { Hosts, system, versionsOf, withPackage } from '@skein/application';
 import { seededRandom } from '@skein/swim';
@@ -6,7 +6,8 @@ import type { BenchRun } from '../bench-run';
 import { inAnyOrder } from '../dataplane/turns';
 import { rowsOf, type FigureRow, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
-import { figures, type Figure } from './figures';
+import { figures, installedGroups, type Figure } from './figures';
+import { preparePaths } from './paths';
 import { bootSides, sides } from './sides';
 
 export interface InstalledOptions extends BenchRun {
@@ -35,15 +36,19 @@ export async function benchInstalled(options: InstalledOptions): Promise<Install
     await bootSides(hosts, debianPackage);
     const versions = await versionsOf(hosts, 'h2');
     const rows: FigureRow[] = [];
-    for (const figure of figures.filter(({ group }) => only.includes(group)))
-      rows.push(...(await inTurns(hosts, figure, options)));
+    for (const group of installedGroups.filter((name) => only.includes(name))) {
+      const removePaths = group === 'tcp' ? await preparePaths(hosts, home) : undefined;
+      for (const figure of figures.filter((other) => other.group === group))
+        rows.push(...(await inTurns(hosts, figure, options)));
+      await removePaths?.();
+    }
     return { what: 'installed', passed: rows.every(({ met }) => met !== false), versions, rows };
   }).finally(() => hosts.stop());
 }
 
 async function inTurns(
   hosts: Hosts,
-  { figure, title, group, measures, measure }: Figure,
+  { figure, title, peerName = 'bridge', group, measures, measure }: Figure,
   { rounds, seconds, progress }: InstalledOptions,
 ): Promise<FigureRow[]> {
   const samples = { skein: [] as Sample[], peer: [] as Sample[] };
@@ -56,5 +61,5 @@ async function inTurns(
       samples[side.name].push(await measure(hosts, side, seconds));
     progress(`${title}, round ${round}`);
   }
-  return rowsOf({ figure, title }, measures, samples, ofPairs);
+  return rowsOf({ figure, title: `${title} (${peerName})` }, measures, samples, ofPairs);
 }

@@ -1,7 +1,8 @@
 // What `bench installed` measures on each side. A figure returns one sample.
 
-import { addressOf, type HostId, type Hosts } from '@skein/application';
+import { addressOf, type Hosts } from '@skein/application';
 import type { Measure, Sample } from '../figure';
+import { betweenHosts, gigabitsIn, measurePath, onHost, toOutside, type Path } from './paths';
 import { inNetworkOf, outside, outsideName, ports, type Side } from './sides';
 
 export const installedGroups = ['lookups', 'tcp', 'compose', 'boot'] as const;
@@ -9,6 +10,8 @@ export const installedGroups = ['lookups', 'tcp', 'compose', 'boot'] as const;
 export interface Figure {
   readonly figure: string;
   readonly title: string;
+  /** Default: the bridge. */
+  readonly peerName?: string;
   readonly group: (typeof installedGroups)[number];
   readonly measures: readonly Measure[];
   readonly measure: (hosts: Hosts, side: Side, seconds: number) => Promise<Sample>;
@@ -39,26 +42,40 @@ function lookups(figure: string, title: string, name: string, time: number, rate
   };
 }
 
-type Client = (side: Side, iperf: string) => readonly [HostId, string];
+/** Small packets have the goal of TCP. `iperf3` has a process at each end, as applications do. */
+function path(
+  [figure, title, peerName]: readonly [string, string, string],
+  pathOf: (side: Side) => Path,
+  goals?: { readonly rate: number; readonly time: number },
+): Figure {
+  const rate = goals && { goal: atLeast(goals.rate) };
+  return {
+    figure,
+    title,
+    peerName,
+    group: 'tcp',
+    measures: [
+      { name: 'TCP', unit: 'Gbit/s', ...rate },
+      { name: 'packets', unit: 'per second', ...rate },
+      { name: 'request', unit: 'µs', ...(goals && { goal: atMost(goals.time) }) },
+      { name: 'iperf3', unit: 'Gbit/s' },
+    ],
+    measure: (hosts, side, seconds) => measurePath(hosts, pathOf(side), seconds),
+  };
+}
 
-function tcp(figure: string, title: string, goal: number, client: Client): Figure {
+function toPort(figure: string, title: string, port: number): Figure {
   return {
     figure,
     title,
     group: 'tcp',
-    measures: [{ name: 'throughput', unit: 'Gbit/s', goal: atLeast(goal) }],
-    measure: async (hosts, side, seconds) => {
-      const printed = await hosts.on(...client(side, `iperf3 --json -t ${seconds} -c`));
-      const { end } = JSON.parse(printed) as { end: { sum_received: { bits_per_second: number } } };
-      return { throughput: end.sum_received.bits_per_second / 1e9 };
+    measures: [{ name: 'iperf3', unit: 'Gbit/s', goal: atLeast(0.85) }],
+    measure: async (hosts, { host }, seconds) => {
+      const iperf = `iperf3 --json -t ${seconds} -c ${addressOf(host)} -p ${port}`;
+      return { iperf3: gigabitsIn(await hosts.on(outside, iperf)) };
     },
   };
 }
-
-const serverAddress = `"$(docker inspect -f '{{.NetworkSettings.Networks.bench.IPAddress}}' server)"`;
-const toPort =
-  (port: number): Client =>
-  ({ host }, iperf) => [outside, `${iperf} ${addressOf(host)} -p ${port}`];
 
 async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   const startMs = performance.now();
@@ -106,16 +123,17 @@ const boot: Figure = {
 export const figures: readonly Figure[] = [
   lookups('own-name', "lookup of a container's name", 'server', 1, 1),
   lookups('outside-name', 'lookup of an outside name', outsideName, 1.2, 0.8),
-  tcp('tcp-host', 'TCP on one host', 1, ({ host }, iperf) => [
-    host,
-    inNetworkOf('client', `${iperf} ${serverAddress}`),
-  ]),
-  tcp('tcp-outside', 'TCP to the outside', 0.85, ({ host }, iperf) => [
-    host,
-    inNetworkOf('client', `${iperf} ${addressOf(outside)}`),
-  ]),
-  tcp('tcp-mapped', 'TCP to a port of -p', 0.85, toPort(ports.mapped)),
-  tcp('tcp-published', 'TCP to a published port', 0.85, toPort(ports.published)),
+  path(['tcp-hosts', 'between hosts', 'Swarm'], betweenHosts('open'), { rate: 1.3, time: 0.8 }),
+  path(
+    ['tcp-service', 'through a service address, under deny', 'Swarm'],
+    betweenHosts('denied', 'denied-servers'),
+    { rate: 1.3, time: 0.8 },
+  ),
+  path(['tcp-ordinary', 'between hosts, without the fast path', 'Swarm'], betweenHosts('ordinary')),
+  path(['tcp-host', 'on one host', 'bridge'], onHost, { rate: 1.25, time: 0.85 }),
+  path(['tcp-outside', 'to the outside', 'bridge'], toOutside, { rate: 0.9, time: 1.1 }),
+  toPort('tcp-mapped', 'to a port of -p', ports.mapped),
+  toPort('tcp-published', 'to a published port', ports.published),
   compose,
   boot,
 ];

@@ -4,6 +4,7 @@
 import { KernelState, type KernelObject } from '@skein/kernel';
 import { usesTunnel } from '@skein/share';
 import { canonical, isIpv6 } from './address-text';
+import { onDevice } from './fast-path';
 import { features } from './features';
 import { uplinkHost } from './uplink/uplink-host';
 import { Policies } from './policy/policies';
@@ -26,7 +27,7 @@ import type { TunnelPlan } from './tunnel/tunnel-plan';
 import { TunnelState } from './tunnel/tunnel-state';
 import { hasUplink } from './uplink-plan';
 import { bridgeGuardObjects, dockerBridge, type BridgeGuard } from './policy/bridge-guard';
-import { mappedPortObjects } from './services/mapped-ports';
+import { mappedPortObjects, mappedPortsLink } from './services/mapped-ports';
 
 /** An endpoint before and after a change. Absent where it did not exist. */
 export interface EndpointChange {
@@ -50,7 +51,7 @@ interface KnownNetwork extends HostedNetwork {
 }
 
 type ChangingSettings = KernelLimits &
-  Pick<OverlaySettings, 'gsoMaxBytes' | 'arePortsClosed' | 'openBridges'>;
+  Pick<OverlaySettings, 'gsoMaxBytes' | 'hasFastPath' | 'arePortsClosed' | 'openBridges'>;
 type Verb = 'want' | 'drop';
 
 export class DesiredState {
@@ -167,13 +168,12 @@ export class DesiredState {
     for (const object of this.#ofBridge) this.kernel.drop(object);
     this.#ofBridge = [
       ...bridgeGuardObjects(guard, this.#settings.netnsPrefix),
-      ...this.networks.flatMap((part) =>
-        mappedPortObjects(
-          part,
-          device,
-          mapped.filter(({ networkId }) => networkId === part.network.id),
-        ),
-      ),
+      ...this.networks.flatMap((part) => {
+        const own = mapped.filter(({ networkId }) => networkId === part.network.id);
+        if (own.length === 0) return [];
+        const cached = onDevice(part, mappedPortsLink, 'port', this.#settings);
+        return [...mappedPortObjects(part, device, own), ...cached];
+      }),
     ];
     for (const object of this.#ofBridge) this.kernel.want(object);
   }

@@ -3,6 +3,7 @@
 import type { Feature } from './share';
 import { balancer } from './services/balancer';
 import { containerPorts } from './services/container-ports';
+import { fastPath } from './fast-path';
 import { fencing } from './overlay/fencing';
 import { floating } from './overlay/floating';
 import { hopLimit } from './uplink/hop-limit';
@@ -33,4 +34,5 @@ export const features: readonly Feature[] = [
   hopLimit,
   returnPath,
   policy,
+  fastPath,
 ];

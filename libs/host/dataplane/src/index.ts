@@ -11,6 +11,7 @@ export {
   isFormerGuard,
   type GuardedNetwork,
 } from './overlay/fencing';
+export { fastPathPurpose } from './fast-path';
 export { receivedIn, strangersIn } from './overlay/member-filter';
 export { policyPurpose, policyTable } from './policy/policy';
 export {
@@ -34,6 +35,7 @@ export {
   bridgeName,
   nestedDevice,
   outerDevice,
+  gatewayMac,
   serviceMac,
   sourceName,
   tunnelVxlanName,

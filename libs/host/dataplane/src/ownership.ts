@@ -1,6 +1,7 @@
 // Which objects are Skein's to remove when no feature wants them. Links and tables of other programs stay.
 
 import { hostNetns, isMarked, isTunnelNetns, type Ownership } from '@skein/kernel';
+import { fastPathPurpose } from './fast-path';
 import { memberTable } from './overlay/member-filter';
 import { probeDevice, probePurpose } from './overlay/probes';
 import { mappedPortsLink } from './services/mapped-ports';
@@ -49,6 +50,8 @@ export function ownershipOf(netnsPrefix: string): Ownership {
       case 'neighbor':
         if (object.device === probeDevice) return probePurpose;
         return [bridgeName, mappedPortsLink].includes(object.device) ? object.kind : null;
+      case 'fastPath':
+        return object.state === 'foreign' ? null : fastPathPurpose;
       case 'peer':
         return 'tunnel';
       case 'namespace':

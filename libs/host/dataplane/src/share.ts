@@ -138,6 +138,8 @@ export interface OverlaySettings extends KernelLimits {
   readonly anycast?: readonly string[];
   /** The largest packet on the devices between endpoints and the underlay (BIG TCP). Default: left as it is. */
   readonly gsoMaxBytes?: number | undefined;
+  /** The programs of the fast path are loaded. Default: false. */
+  readonly hasFastPath?: boolean | undefined;
   /** The host shuts down, so its published ports take no new connections from other machines. */
   readonly arePortsClosed?: true | undefined;
   /** The host's bridges that belong to no container runtime. Default: none. */

@@ -56,6 +56,8 @@ export function commandOf(change: Change): string {
       const bits = `0x${mark.toString(16)}`;
       return `${ip} -${family.at(-1)} rule ${isPut ? 'add' : 'del'} priority ${priority} fwmark ${bits}${object.isExact ? '' : `/${bits}`} table ${routeTable} protocol ${routeProtocol}`;
     }
+    case 'fastPath':
+      return `tc -n ${netns} qdisc ${isPut ? 'add' : 'del'} dev ${object.device} clsact # the fast path`;
     case 'claim':
       return `# ${isPut ? 'check' : 'give up'} the ${keyOf(object)}`;
     case 'translation':

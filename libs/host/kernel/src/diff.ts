@@ -16,6 +16,7 @@ const steps: readonly Step[] = [
   'put namespace',
   // First, because an endpoint's address or interface name may go to another one.
   'remove link',
+  'remove fastPath',
   'remove rule',
   'remove route',
   'remove address',
@@ -38,6 +39,8 @@ const steps: readonly Step[] = [
   'put sysctl',
   'put late chain',
   'put forwarding',
+  // Before a device is up, since it drops packets for a moment.
+  'put fastPath',
   'put interface',
   'put route',
   'put rule',

@@ -51,6 +51,8 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
       return inFields(wanted, like(wanted), ['mac']);
     case 'fdb':
       return ofRow(wanted, like(wanted));
+    case 'fastPath':
+      return like(wanted).state === 'outdated' ? { reason: 'its filters are outdated' } : null;
     case 'translation':
       return ofTranslation(wanted, like(wanted));
     case 'table':

@@ -15,6 +15,8 @@ export function keyOf(object: KernelObject): string {
     case 'port':
     case 'interface':
       return `${object.kind} ${object.device}`;
+    case 'fastPath':
+      return `fast path on ${object.device}`;
     case 'peer':
       return `peer ${object.publicKey} on ${object.device}`;
     case 'address':
@@ -78,6 +80,7 @@ export function needsOf(object: KernelObject): string[] {
     case 'interface':
     case 'address':
     case 'flood':
+    case 'fastPath':
       return [`link ${object.device}`];
     case 'route': {
       const { device, source, address = source && `${source}/32` } = object;

@@ -277,6 +277,32 @@ export interface FloodRow extends Base, TunnelRow {
   readonly kind: 'flood';
 }
 
+/**
+ * The cache of the fast path watches what arrives at this device and leaves by it, and forwards
+ * between such devices. It is put only after the sysctls of its namespace.
+ */
+export interface FastDevice extends Base {
+  readonly kind: 'fastPath';
+  readonly device: string;
+  /** `clear` and `tunnel` are VXLAN devices. A `port` is any other veth. Not read, like `vni`. */
+  readonly role: 'port' | 'clear' | 'tunnel' | 'uplink';
+  readonly vni: number;
+  /**
+   * Only in found state. `outdated`: it lacks a filter, or is that of an earlier process.
+   * `foreign`: another program filters the device with tc, so the device does without the cache.
+   */
+  readonly state?: 'outdated' | 'foreign';
+}
+
+/** What the fast path has forwarded in a network since it was loaded. */
+export interface FastCount {
+  readonly vni: number;
+  /** The sender of packets that came straight from the card. The host's filter never saw them. */
+  readonly vtep?: string;
+  readonly packets: number;
+  readonly bytes: number;
+}
+
 export type Protocol = 'tcp' | 'udp';
 
 export interface PortRange {
@@ -410,6 +436,7 @@ export type KernelObject =
   | Neighbor
   | ForwardingRow
   | FloodRow
+  | FastDevice
   | Claim
   | Translation
   | FirewallObject;

@@ -12,6 +12,7 @@ import {
 } from '@skein/kernel';
 import { refusedClaims } from './claims';
 import type { Request } from './codec';
+import type { FastPath } from './fast-path/fast-path';
 import type { Firewalls } from './firewalls';
 import { changeForwarding } from './forwarding';
 import type { Libc } from './libc';
@@ -40,6 +41,7 @@ export interface Machine {
   readonly files: NamespaceFiles;
   readonly firewalls: Firewalls;
   readonly translations: Translations;
+  readonly fastPath: FastPath;
   readonly open: Open;
   readonly wireguard: (netns: string) => Promise<WireguardDevices>;
 }
@@ -105,6 +107,7 @@ export class ChangeRun {
       } catch (thrown) {
         for (const change of tried) this.#fail(change, thrown);
       }
+      this.#machine.fastPath.forgetFlows();
       await pause();
     }
     this.#leave();
@@ -183,6 +186,7 @@ export class ChangeRun {
   async #put(namespace: OpenNamespace, change: Change): Promise<void> {
     const { action, object, found, replaces } = change;
     if (object.kind === 'forwarding') return changeForwarding(namespace, object, action === 'put');
+    if (object.kind === 'fastPath') return this.#machine.fastPath.write(namespace, change);
     if (action === 'remove') throw new Error(`A ${object.kind} can't be removed`);
     const { open, wireguard } = this.#machine;
     switch (object.kind) {
@@ -243,7 +247,7 @@ export class ChangeRun {
   }
 
   async #changeNamespace({ action, object: { netns }, replaces }: Change): Promise<void> {
-    const { libc, files, firewalls, translations, wireguard } = this.#machine;
+    const { libc, files, firewalls, translations, fastPath, wireguard } = this.#machine;
     // Throws for the host's namespace and for sandboxes, before anything in them is deleted.
     const path = files.pathOf(netns);
     this.#leave();
@@ -256,6 +260,7 @@ export class ChangeRun {
       this.#leave();
       firewalls.forget(netns);
       translations.forget(netns);
+      fastPath.forget(netns);
       files.remove(libc, netns);
     }
     if (action === 'remove') return;

@@ -3,6 +3,7 @@
 export { ChangeSocket } from './change-socket';
 export { AF, be32, type Request } from './codec';
 export { defaultRoutesOf } from './default-routes';
+export { cardRefusal, type CardSetting } from './fast-path/card';
 export { detoursOf, hostRoutes } from './host-routes';
 export {
   acceptedConnections,
@@ -32,7 +33,7 @@ export { nftCommit, tablesOf } from './nftables-messages';
 export { LearnedMaps, pairKey, type LearnedChange } from './learned-maps';
 export { PacketTrace, removeTraceTables, type Drop, type SeenRequest } from './packet-trace';
 export type { TraceTarget } from './trace-rules';
-export { listenersOf, tracedSocket } from './traced-socket';
+export { listenersOf, tracedSocket, type TracedSocket } from './traced-socket';
 export { OpenNamespace } from './open-namespace';
 export {
   bridgePortsOf,

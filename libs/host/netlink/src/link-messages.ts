@@ -34,6 +34,7 @@ const IFLA = {
   EXT_MASK: 29,
   LINK_NETNSID: 37,
   GSO_MAX_SEGS: 40,
+  PARENT_DEV_BUS_NAME: 57,
   TSO_MAX_SIZE: 59,
 };
 /** IFLA_GSO_MAX_SIZE, IFLA_GRO_MAX_SIZE and their twins for IPv4. Kernels ignore those that they don't know. */
@@ -59,6 +60,8 @@ export interface FoundLink {
   readonly name: string;
   readonly alias: string;
   readonly type: string | undefined;
+  /** Of a network card, such as `pci` or `virtio`. */
+  readonly bus: string | undefined;
   readonly mac: string;
   readonly mtu: number;
   readonly gsoMaxBytes: number;
@@ -217,6 +220,7 @@ export function parseLink(body: Buffer): FoundLink {
     name: found.text(IFLA.IFNAME) ?? '',
     alias: found.text(IFLA.IFALIAS) ?? '',
     type,
+    bus: found.text(IFLA.PARENT_DEV_BUS_NAME),
     mac: found.mac(IFLA.ADDRESS) ?? '',
     mtu: found.number(IFLA.MTU) ?? 0,
     gsoMaxBytes: Math.min(...packetLimits.flatMap((limit) => found.number(limit) ?? [])),

@@ -7,6 +7,7 @@ import type {
   Change,
   Connections,
   ConnectionScope,
+  FastCount,
   FlowReader,
   FlowReading,
   FlowRequest,
@@ -17,6 +18,7 @@ import type {
   Peer,
   ReadRequest,
 } from '@skein/kernel';
+import type { FastPathSettings } from './fast-path/fast-path';
 import { NamespaceFiles, type KernelSettings } from './namespace-files';
 
 /** Lists of changes and results travel as JSON. */
@@ -26,7 +28,13 @@ export type Call =
   | { readonly verb: 'apply'; readonly changes: string; readonly privateKeys: PrivateKeys }
   | { readonly verb: 'flows'; readonly request: FlowRequest }
   | { readonly verb: 'end'; readonly scope: ConnectionScope }
+  | { readonly verb: 'useFastPath'; readonly settings: FastPathSettings }
+  | { readonly verb: 'fastCounts' | 'removeFastPath' }
   | { readonly verb: 'close' };
+
+export interface WorkerSettings extends KernelSettings {
+  readonly fastPath?: FastPathSettings;
+}
 
 /** By public key. */
 export type PrivateKeys = ReadonlyMap<string, string | undefined>;
@@ -54,7 +62,7 @@ export class NetlinkKernel implements Kernel, FlowReader {
   readonly connections: Connections = {
     endRefused: (scope, refusedAmong) => this.#call({ verb: 'end', scope }, refusedAmong),
   };
-  readonly #settings: KernelSettings;
+  #settings: WorkerSettings;
   readonly #files: NamespaceFiles;
   readonly #privateKeyOf: NetlinkSettings['privateKeyOf'];
   readonly #waiting = new Map<number, (answer: Answer) => void>();
@@ -87,6 +95,20 @@ export class NetlinkKernel implements Kernel, FlowReader {
 
   readFlows(request: FlowRequest): Promise<FlowReading> {
     return this.#call({ verb: 'flows', request });
+  }
+
+  /** Rejects with the reason if the host can have no fast path. */
+  async useFastPath(settings: FastPathSettings): Promise<void> {
+    await this.#call({ verb: 'useFastPath', settings });
+    this.#settings = { ...this.#settings, fastPath: settings };
+  }
+
+  removeFastPath(): Promise<void> {
+    return this.#call({ verb: 'removeFastPath' });
+  }
+
+  fastCounts(): Promise<FastCount[]> {
+    return this.#call({ verb: 'fastCounts' });
   }
 
   async apply(changes: readonly Change[]): Promise<KernelFault[]> {

@@ -10,12 +10,13 @@ import {
 } from '@skein/kernel';
 import { ChangeRun, type Machine } from './change-run';
 import { refusedClaims } from './claims';
+import { FastPath } from './fast-path/fast-path';
 import { Firewalls } from './firewalls';
 import { readForwarding } from './forwarding';
 import { loadLibc } from './libc';
 import { reserveDescriptors } from './libnftables';
-import { NamespaceFiles, type KernelSettings } from './namespace-files';
-import type { Answer, Call, Judged } from './netlink-kernel';
+import { NamespaceFiles } from './namespace-files';
+import type { Answer, Call, Judged, WorkerSettings } from './netlink-kernel';
 import { endRefused, type AskJudge } from './open-connections';
 import { OpenNamespace, type Open } from './open-namespace';
 import { beginTurn } from './pause';
@@ -26,16 +27,21 @@ import { Translations } from './translations';
 async function start(): Promise<Machine> {
   reserveDescriptors();
   const libc = await loadLibc();
-  const files = new NamespaceFiles(workerData as KernelSettings);
+  const settings = workerData as WorkerSettings;
+  const files = new NamespaceFiles(settings);
   const firewalls = new Firewalls(libc);
-  // Its sockets would outlive the thread.
-  process.on('exit', () => firewalls.close());
   const open: Open = (netns) => OpenNamespace.at(libc, files.pathOfAny(netns));
+  const fastPath = new FastPath(libc, open);
+  // Their sockets and programs would outlive the thread.
+  process.on('exit', () => [firewalls, fastPath].forEach((part) => part.close()));
+  // Only a thread that replaces a dead one has these settings from its start.
+  if (settings.fastPath !== undefined) await fastPath.use(settings.fastPath).catch(() => undefined);
   return {
     libc,
     files,
     firewalls,
-    translations: new Translations(libc, open),
+    translations: new Translations(libc, open, () => fastPath.forgetFlows()),
+    fastPath,
     open,
     wireguard: async (netns) => {
       // Loaded on demand, with the parts of Node that only it needs.
@@ -46,7 +52,7 @@ async function start(): Promise<Machine> {
 }
 
 async function read(
-  { open, firewalls, translations, wireguard }: Machine,
+  { open, firewalls, translations, fastPath, wireguard }: Machine,
   request: ReadRequest,
 ): Promise<KernelObject[]> {
   const { netns, tablePrefix, claims = [] } = request;
@@ -54,6 +60,7 @@ async function read(
   if (namespace === undefined) {
     firewalls.forget(netns);
     translations.forget(netns);
+    fastPath.forget(netns);
     return [];
   }
   try {
@@ -69,6 +76,7 @@ async function read(
     const refused = await refusedClaims(namespace, claims);
     return devices.concat(
       await firewalls.read(netns, namespace, tablePrefix),
+      netns === hostNetns ? [] : fastPath.read(netns, namespace),
       claims.filter((claim) => !refused.has(claim)),
       await translations.read(netns),
     );
@@ -116,6 +124,13 @@ async function answer(id: number, call: Call): Promise<unknown> {
       return new ChangeRun(machine, call.privateKeys).apply(JSON.parse(call.changes) as Change[]);
     case 'end':
       return endRefused(machine, call.scope, judgeOf(id)).then(() => null);
+    case 'useFastPath':
+      return machine.fastPath.use(call.settings).then(() => null);
+    case 'removeFastPath':
+      machine.fastPath.removeAll();
+      return null;
+    case 'fastCounts':
+      return machine.fastPath.counts();
     case 'close':
       return process.exit();
   }

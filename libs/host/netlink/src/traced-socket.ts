@@ -3,7 +3,7 @@
 
 import { closeSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { familyOf, struct } from './codec';
+import { familyOf, numberAt, struct } from './codec';
 import { check, openSocket, type Libc } from './libc';
 import type { OpenNamespace } from './open-namespace';
 import { socketsOf, TCP } from './socket-messages';
@@ -11,8 +11,17 @@ import { socketsOf, TCP } from './socket-messages';
 const SOCK_STREAM = 1;
 const SOL = { SOCKET: 1, TCP: 6 };
 const SO_LINGER = 13;
-const TCP_OPTION = { REPAIR: 19, REPAIR_QUEUE: 20, QUEUE_SEQ: 21 };
+const TCP_OPTION = { INFO: 11, REPAIR: 19, REPAIR_QUEUE: 20, QUEUE_SEQ: 21 };
 const TCP_SEND_QUEUE = 2;
+/** Of `tcpi_segs_in` in `tcp_info`. */
+const segmentsInOffset = 140;
+
+export interface TracedSocket {
+  readonly socket: Socket;
+  /** Sends a segment without data, which the server's kernel answers. Its program sees nothing. */
+  probe(): void;
+  receivedSegments(): number;
+}
 
 /**
  * Returns a socket for this address whose connection will begin with this sequence number. It is
@@ -23,11 +32,19 @@ export function tracedSocket(
   namespace: OpenNamespace,
   address: string,
   sequence: number,
-): Socket {
+): TracedSocket {
   const fd = namespace.inside(() => openSocket(libc, familyOf(address), SOCK_STREAM));
   const set = (level: number, option: number, ...numbers: number[]): void => {
     const value = struct(...numbers.map((number) => [4, number] as const));
     check(libc, 'setsockopt', libc.setsockopt(fd, level, option, value, value.length));
+  };
+  // The kernel sends a window probe when the repair of a connected socket ends.
+  const probe = (): void => [1, 0].forEach((isOn) => set(SOL.TCP, TCP_OPTION.REPAIR, isOn));
+  const receivedSegments = (): number => {
+    const info = Buffer.alloc(segmentsInOffset + 4);
+    const size = struct([4, info.length]);
+    check(libc, 'getsockopt', libc.getsockopt(fd, SOL.TCP, TCP_OPTION.INFO, info, size));
+    return numberAt(info, segmentsInOffset, 4);
   };
   try {
     set(SOL.TCP, TCP_OPTION.REPAIR, 1);
@@ -35,7 +52,7 @@ export function tracedSocket(
     set(SOL.TCP, TCP_OPTION.QUEUE_SEQ, sequence);
     set(SOL.TCP, TCP_OPTION.REPAIR, 0);
     set(SOL.SOCKET, SO_LINGER, 1, 0);
-    return new Socket({ fd });
+    return { socket: new Socket({ fd }), probe, receivedSegments };
   } catch (thrown) {
     closeSync(fd);
     throw thrown;

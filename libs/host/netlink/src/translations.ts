@@ -51,6 +51,7 @@ export class Translations {
   constructor(
     private readonly libc: Libc,
     private readonly open: Open,
+    private readonly onDeleted: () => void,
   ) {}
 
   /** Leaves out those that a UDP flow violates, for example after drift of the firewall. Such a flow would never end by itself. */
@@ -121,6 +122,7 @@ export class Translations {
     await namespace.withSocket(NETLINK.NETFILTER, async (socket) =>
       socket.run(...stale.map(removalOf)),
     );
+    this.onDeleted();
     await wakeClients(
       this.libc,
       namespace,

@@ -8,7 +8,10 @@ import { ownNamespace } from './libc';
 import { loopbackIndex, setLink, type FoundLink } from './link-messages';
 import type { OpenNamespace } from './open-namespace';
 
-export interface UnderlayLink extends Pick<FoundLink, 'name' | 'type' | 'mtu'> {
+export interface UnderlayLink extends Pick<
+  FoundLink,
+  'index' | 'name' | 'type' | 'bus' | 'mac' | 'mtu'
+> {
   /** The devices that its packets pass, the network cards first. Empty if the routes decide that, as for an address on `lo`. */
   readonly devices: readonly UnderlayDevice[];
 }
@@ -24,8 +27,7 @@ export function underlayLinkOf(ip: string): Promise<UnderlayLink | null> {
     const link = found && host.link(found.index);
     if (link === undefined) return null;
     const sends = link.index !== loopbackIndex && link.type !== 'dummy';
-    const { name, type, mtu } = link;
-    return { name, type, mtu, devices: sends ? await withLowerDevices(host, link) : [] };
+    return { ...link, devices: sends ? await withLowerDevices(host, link) : [] };
   }).catch(() => null);
 }
 

@@ -146,6 +146,8 @@ const probeResultSchema = z.object({
   fault: z.string().optional(),
   /** If only the large packet was lost: the largest that came back. */
   carriedMtu: z.int().optional(),
+  /** Single packets came back, but not those of a flow. It has no `fault`. */
+  isFlowLost: z.boolean().optional(),
 });
 export type ProbeResult = z.output<typeof probeResultSchema>;
 

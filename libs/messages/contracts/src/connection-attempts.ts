@@ -169,10 +169,15 @@ export const connectTracedContract = defineContract({
     address: addressSchema,
     port: portSchema,
   }),
-  /** `error` is a code such as `ECONNREFUSED`, or `ETIMEDOUT` if nothing has come back. */
-  reply: z.object({ elapsedMs: z.number(), error: z.string().optional() }),
+  reply: z.object({
+    elapsedMs: z.number(),
+    /** A code such as `ECONNREFUSED`, or `ETIMEDOUT` if nothing has come back. */
+    error: z.string().optional(),
+    /** The connection was opened, but the packets that took the fast path got no answer. */
+    isFlowLost: z.boolean().optional(),
+  }),
   idempotent: false,
-  timeoutMs: attemptLimits.connectMs + 2_000,
+  timeoutMs: attemptLimits.connectMs + 4_000,
 });
 export type Dialed = ReplyOf<typeof connectTracedContract>;
 

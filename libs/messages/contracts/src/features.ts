@@ -113,17 +113,26 @@ export type NeededFeature = (typeof featureNeeds)[number]['feature'];
  * `discovery` can use such a network, but its containers are not listed. One with `rest` can pause its heartbeats. One with
  * `resume` starts its containers again without a manager, and one with `spares` new ones too.
  * One with `small-mtu` can program an MTU below 1280, and measures the MTU of each path.
+ * One with `fast-path` caches flows, and with `fast-path-card` those skip the VXLAN device.
  */
 export type Feature =
   | NeededFeature
   | 'big-tcp'
   | 'big-tcp-capable'
   | 'discovery'
+  | 'fast-path'
+  | 'fast-path-card'
   | 'rest'
   | 'resume'
   | 'small-mtu'
   | 'spares'
   | 'wireguard-module';
+
+/** After this time, the fast path has the flow of a packet on any kernel. */
+export const cachedAfterMs = 15;
+
+export const fastPathRemedy =
+  "the network card's driver may drop the packets of the fast path: set SKEIN_FAST_PATH_CARD=false in /etc/skein/agent.env on both hosts, and restart their agents";
 
 export function needOf(feature: NeededFeature): FeatureNeed {
   return featureNeeds.find((need) => need.feature === feature) as FeatureNeed;
@@ -149,6 +158,7 @@ export function needsOf(options: GivenOptions): ManagersNeed[] {
     ...featureNeeds.filter(({ isNeededBy }) => isNeededBy(network)),
     // An older registry would empty the lists of all proxies.
     ...(network.discovery === true ? [{ feature: 'discovery', option: '--discovery' }] : []),
+    ...(network.fastPath === true ? [{ feature: 'fast-path', option: '--fast-path' }] : []),
     ...(network.spares ? [{ feature: 'spares', option: '--spares' }] : []),
   ];
 }

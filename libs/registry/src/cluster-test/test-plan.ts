@@ -103,16 +103,28 @@ function obstacleOf(host: TestHost, { feature }: Kind) {
 }
 
 /** Every option is given, so the cluster's defaults change nothing. No container runtime sees the network. */
-export function networkSpecOf(test: string, kind: NetworkKind): NetworkSpec {
+export function networkSpecOf(test: string, kind: NetworkKind, more?: HostOptions): NetworkSpec {
   return {
     ...testNetworkMarks(test, kind),
     ...optionsOff,
+    ...more,
     ...kinds[kind].options,
     subnets: [{ cidr: subnet }],
     allowOverlap: true,
     attachable: false,
     internal: false,
   };
+}
+
+/** Returns the options with which a test takes the fast path, if the cluster's networks do. */
+export function fastPathOptions(
+  networks: readonly HostOptions[],
+  hosts: readonly TestHost[],
+): HostOptions {
+  if (!networks.some(({ fastPath }) => fastPath)) return {};
+  // Packets get to the card through the uplink.
+  const outbound = hosts.every((host) => featuresOf(host).includes('outbound'));
+  return { fastPath: true, outbound };
 }
 
 /** Each pair in both directions. In a sample, the peers of a host are spread over the whole list. */

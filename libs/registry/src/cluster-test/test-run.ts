@@ -3,6 +3,7 @@
 
 import {
   createNetworkContract,
+  fastPathRemedy,
   creationOf,
   maxBatch,
   SkeinError,
@@ -31,6 +32,7 @@ import type { FreshView } from '../state/fresh-view';
 import { TestAgents } from './test-agents';
 import {
   checksOf,
+  fastPathOptions,
   kindsOf,
   networkSpecOf,
   pairsOf,
@@ -135,7 +137,8 @@ export class TestRun {
   async #create(kind: NetworkKind): Promise<NetworkEntry> {
     const { view, messenger } = this.parts;
     const context = testContext(this.id);
-    const spec = creationOf(networkSpecOf(this.id, kind));
+    const more = fastPathOptions(view.state.networks(), this.hosts);
+    const spec = creationOf(networkSpecOf(this.id, kind, more));
     const options = { context, retryUnavailable: true };
     const { network } = await messenger.request(createNetworkContract, spec, options);
     return view.findNetwork(network.id, context.deadline);
@@ -208,7 +211,7 @@ export class TestRun {
     return this.#try('names', trials);
   }
 
-  async #paths(check: TestCheck, network: NetworkEntry, members: readonly Attached[]) {
+  async #paths(check: NetworkKind, network: NetworkEntry, members: readonly Attached[]) {
     const { state } = this.parts.view;
     const records = members.flatMap(({ host }) => state.host(host.id) ?? []);
     const mtu = fullSizeOf(networkSizes(network, records));
@@ -250,6 +253,11 @@ export class TestRun {
     const alone = members.filter(({ host }) => !judged.has(host.name));
     this.#outcomes.push(...judgePaths(check, paths));
     this.#skip(check, alone);
+    for (const { from, to } of echoes.filter(({ isFlowLost }) => isFlowLost)) {
+      const hosts = [from, to].map(({ host }) => host.name).sort();
+      const fault = `only the first packets of a flow pass between ${hosts.join(' and ')}`;
+      this.#fail(check, from.host, `${fault}; ${fastPathRemedy}`);
+    }
     if (check !== 'clear') return;
     this.#hasLostPaths = paths.some((path) => path.isLost);
     this.#testedPairs = paths.filter(({ from, to }) => from.name < to.name).length;

@@ -1,6 +1,12 @@
 // What has happened to a connection, from its result and from what the hosts have traced. Pure.
 
-import { attemptLimits, type Attempt, type Dialed, type TracedPlace } from '@skein/contracts';
+import {
+  attemptLimits,
+  fastPathRemedy,
+  type Attempt,
+  type Dialed,
+  type TracedPlace,
+} from '@skein/contracts';
 
 export type HostPlace = TracedPlace & { readonly host: string };
 
@@ -56,12 +62,16 @@ export function attemptOf(findings: AttemptFindings): Attempt {
 }
 
 function verdictOf(
-  { source, address, port, dialed: { error, elapsedMs } }: AttemptFindings,
+  { source, address, port, dialed: { error, elapsedMs, isFlowLost } }: AttemptFindings,
   path: readonly HostPlace[],
   last: HostPlace | undefined,
 ): Verdict {
   const to = socketText({ address, port });
   const whereabouts = last === undefined ? 'No trace has seen the request' : sightingText(last);
+  if (isFlowLost === true) {
+    const detail = `${to} has accepted the connection, but later packets got no answer`;
+    return { outcome: 'no-answer', detail: `${detail}; ${fastPathRemedy}` };
+  }
   if (error === undefined)
     return {
       outcome: 'connected',

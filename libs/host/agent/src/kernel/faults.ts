@@ -2,7 +2,7 @@
 
 import { noNetwork, type AgentFault } from '@skein/contracts';
 import { hostNetns, isTunnelNetns, type Change, type KernelFault } from '@skein/kernel';
-import { probePurpose, type OverlaySettings } from '@skein/dataplane';
+import { fastPathPurpose, probePurpose, type OverlaySettings } from '@skein/dataplane';
 
 export interface FailedChange extends Omit<KernelFault, 'at'> {
   readonly change: Change;
@@ -46,6 +46,12 @@ export function agentFaults(
         code: 'probe_failed',
         message: `${effect}: ${message}`,
       });
+      continue;
+    }
+    if (change.object.purpose === fastPathPurpose) {
+      const effect = `containers work, but ${netns} lacks a part of the fast path`;
+      const fault = { vni: noNetwork, code: reason, message: `${effect}: ${message}` };
+      keepFirst(`${netns} fast path`, fault);
       continue;
     }
     if (isTunnelNetns(netns)) {

@@ -44,6 +44,16 @@ it.each<[string, Partial<HostFacts>, number | undefined, number | null, string[]
   expect(hostFeatures(facts).filter((name) => name.startsWith('big-tcp'))).toEqual(features);
 });
 
+it.each<[HostFacts['fastPath'], string[], Record<string, string>]>([
+  [{}, ['fast-path', 'fast-path-card'], {}],
+  [{ cardRefusal: 'its driver' }, ['fast-path'], { 'fast-path-card': 'its driver' }],
+  [{ refusal: 'its kernel' }, [], { 'fast-path': 'its kernel' }],
+])('tells how far the fast path runs, and why not: %j', (fastPath, features, reasons) => {
+  const facts = { ...all, devices: [], ...(fastPath && { fastPath }) };
+  expect(hostFeatures(facts).filter((name) => name.startsWith('fast'))).toEqual(features);
+  expect(missingFeatures(facts)).toEqual(reasons);
+});
+
 /** Tries a kernel that refuses the objects whose JSON matches. */
 async function tryRefusing(refused: RegExp, message = 'No such file or directory') {
   const applied: Change[] = [];

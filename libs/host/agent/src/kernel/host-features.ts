@@ -21,6 +21,8 @@ export interface HostFacts extends KernelAbilities {
   readonly wireguard?: 'module' | 'program' | undefined;
   /** The link with the tunnel address. Absent: not found yet. */
   readonly link?: { readonly name: string; readonly type?: string | undefined };
+  /** Why the host lacks the fast path, and why that can't use the card. Absent: not tried yet. */
+  readonly fastPath?: { readonly refusal?: string; readonly cardRefusal?: string | undefined };
   /** Empty: unknown. */
   readonly devices: readonly DeviceLimits[];
 }
@@ -82,7 +84,12 @@ function reasonsOf(facts: HostFacts): Record<NeededFeature, string | undefined> 
 
 /** Returns the reason for each feature that the host lacks. */
 export function missingFeatures(facts: HostFacts): Record<string, string> {
-  const reasons = { ...reasonsOf(facts), 'header-writes': facts.refusals['header-writes'] };
+  const reasons = {
+    ...reasonsOf(facts),
+    'header-writes': facts.refusals['header-writes'],
+    'fast-path': facts.fastPath?.refusal,
+    'fast-path-card': facts.fastPath?.cardRefusal,
+  };
   return Object.fromEntries(
     Object.entries(reasons).flatMap(([feature, reason]) =>
       reason === undefined ? [] : [[feature, reason.slice(0, maxReasonLength)]],
@@ -92,10 +99,13 @@ export function missingFeatures(facts: HostFacts): Record<string, string> {
 
 /** In alphabetical order. A feature that needs nothing from the kernel is listed from the release on that implements it. */
 export function hostFeatures(facts: HostFacts): Feature[] {
+  const hasFastPath = facts.fastPath !== undefined && facts.fastPath.refusal === undefined;
   const others: Record<Exclude<Feature, NeededFeature>, boolean> = {
     'big-tcp': limitOf(facts, 'gsoMaxBytes') !== null,
     'big-tcp-capable': limitOf(facts, 'tsoMaxBytes') !== null,
     discovery: true,
+    'fast-path': hasFastPath,
+    'fast-path-card': hasFastPath && facts.fastPath.cardRefusal === undefined,
     rest: true,
     resume: true,
     'small-mtu': true,

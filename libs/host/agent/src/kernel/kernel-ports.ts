@@ -8,6 +8,7 @@ import type { ServiceChange } from '../share/share-intake';
 export interface UnderlayFacts {
   readonly tunnelMtu: number;
   readonly gsoMaxBytes?: number | undefined;
+  readonly hasFastPath?: boolean;
   readonly kernelLimits?: KernelLimits;
 }
 

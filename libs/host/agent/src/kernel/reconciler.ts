@@ -258,6 +258,7 @@ export class Reconciler {
     return this.#desired.setSettings({
       ...underlay?.kernelLimits,
       gsoMaxBytes: underlay?.gsoMaxBytes,
+      hasFastPath: underlay?.hasFastPath,
       openBridges: openBridges?.names,
       arePortsClosed: this.arePortsClosed,
     });

@@ -2,7 +2,14 @@
 // on the same port pass. The tunnel namespace has the same filter for tunnel addresses.
 // The rules that all networks share are in underlay-rules.ts.
 
-import { countersIn, hostNetns, tunnelNetns, type Chain, type KernelObject } from '@skein/kernel';
+import {
+  countersIn,
+  hostNetns,
+  tunnelNetns,
+  type Chain,
+  type FastCount,
+  type KernelObject,
+} from '@skein/kernel';
 import { addressOfHex, hexOf } from '../address-text';
 import { acceptsClear, acceptsTunnel } from './paths';
 import type { Feature, OverlayNetwork, OverlaySettings, RemoteHost } from '../share';
@@ -71,21 +78,26 @@ export interface Received {
   readonly bytes: number;
 }
 
-/** From the objects that were found in the host's and the tunnel's namespace. */
-export function receivedIn(found: readonly KernelObject[]): Received[] {
+/**
+ * Adds up the counters that were found in the host's and the tunnel's namespace, and what the fast
+ * path has taken from the card before the filter.
+ */
+export function receivedIn(
+  found: readonly KernelObject[],
+  fast: readonly FastCount[] = [],
+): Received[] {
   const sums = new Map<string, Received>();
+  const add = (vni: number, vtep: string, { packets = 0, bytes = 0 } = {}): void => {
+    const sum = sums.get(`${vni} ${vtep}`) ?? { vni, vtep, frames: 0, bytes: 0 };
+    sums.set(`${vni} ${vtep}`, { ...sum, frames: sum.frames + packets, bytes: sum.bytes + bytes });
+  };
   for (const object of found) {
     if (object.kind !== 'counter') continue;
     const [, vni, hex] = /^sk-from-(\d+)-(\w+)$/.exec(object.name) ?? [];
-    if (hex === undefined) continue;
-    const { packets = 0, bytes = 0 } = object.counted ?? {};
-    const sum = sums.get(object.name) ?? {
-      vni: Number(vni),
-      vtep: addressOfHex(hex),
-      frames: 0,
-      bytes: 0,
-    };
-    sums.set(object.name, { ...sum, frames: sum.frames + packets, bytes: sum.bytes + bytes });
+    if (hex !== undefined) add(Number(vni), addressOfHex(hex), object.counted);
+  }
+  for (const { vni, vtep, ...counted } of fast) {
+    if (vtep !== undefined && sums.has(`${vni} ${vtep}`)) add(vni, vtep, counted);
   }
   return [...sums.values()];
 }

@@ -206,6 +206,18 @@ export const catalog = {
     ['network'],
     'Dropped frames that an endpoint sent with a foreign source address.',
   ),
+  fastPackets: gauge(
+    'skein_fast_path_packets',
+    ['host-agent'],
+    ['network'],
+    'Packets that the fast path has forwarded since the agent started.',
+  ),
+  fastBytes: gauge(
+    'skein_fast_path_bytes',
+    ['host-agent'],
+    ['network'],
+    'Bytes that the fast path has forwarded since the agent started.',
+  ),
   policyRefusals: gauge(
     'skein_policy_refusals',
     ['host-agent'],

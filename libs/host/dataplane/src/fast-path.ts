@@ -1,0 +1,64 @@
+// The devices on which a network's fast path runs: a cache in eBPF that repeats for one second how
+// the rules and devices of the other features have forwarded a flow (ADR 36).
+
+import type { FastDevice, KernelObject } from '@skein/kernel';
+import { tunnelVxlanName, vethName, vxlanName } from './names';
+import { hasClearDevice } from './overlay/paths';
+import type { InNetwork, NetworkPart, OverlayNetwork, OverlaySettings, SharePart } from './share';
+import { hasUplink, uplinkName } from './uplink-plan';
+
+export const fastPathPurpose = 'fast path';
+
+/**
+ * Connection tracking sees few packets of a cached connection, and so loses its place in the
+ * stream. It then takes data for unacknowledged, and would forget an idle connection after five
+ * minutes. A longer time than this would let connections whose peers have vanished fill its table.
+ */
+const idleSeconds = 86_400;
+
+const trackingSettings = {
+  tcp_timeout_unacknowledged: idleSeconds,
+  tcp_timeout_max_retrans: idleSeconds,
+  tcp_be_liberal: 1,
+  tcp_ignore_invalid_rst: 1,
+  // A damaged packet would pass without NAT, and the cache would repeat that for sound ones.
+  checksum: 0,
+};
+
+export function fastPath(part: SharePart, settings: OverlaySettings): KernelObject[] {
+  if (part.type === 'local') return onDevice(part, vethName(part.endpoint.id), 'port', settings);
+  return part.type === 'network' ? ofNetwork(part, settings) : [];
+}
+
+/** The guard of a fenced network closes by itself, and nothing would tell the cache of that. */
+function isCached(network: OverlayNetwork, { hasFastPath }: OverlaySettings): boolean {
+  return hasFastPath === true && network.fastPath === true && network.onHostLoss !== 'fence';
+}
+
+function ofNetwork(part: NetworkPart, settings: OverlaySettings): KernelObject[] {
+  const { netns, network, hasTunnel } = part;
+  if (!isCached(network, settings)) return [];
+  return [
+    ...Object.entries(trackingSettings).map(([name, value]): KernelObject => ({
+      kind: 'sysctl',
+      netns,
+      purpose: fastPathPurpose,
+      name: `net/netfilter/nf_conntrack_${name}`,
+      value: String(value),
+    })),
+    ...(hasClearDevice(network) ? onDevice(part, vxlanName, 'clear', settings) : []),
+    ...(hasTunnel ? onDevice(part, tunnelVxlanName, 'tunnel', settings) : []),
+    ...(hasUplink(network) ? onDevice(part, uplinkName, 'uplink', settings) : []),
+  ];
+}
+
+/** Returns nothing unless the network has the fast path on this host. */
+export function onDevice(
+  { netns, network }: InNetwork,
+  device: string,
+  role: FastDevice['role'],
+  settings: OverlaySettings,
+): FastDevice[] {
+  if (!isCached(network, settings)) return [];
+  return [{ kind: 'fastPath', netns, purpose: fastPathPurpose, device, role, vni: network.vni }];
+}

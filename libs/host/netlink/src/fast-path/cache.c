@@ -1,0 +1,358 @@
+// The fast path: a cache that watches how the ordinary path forwards a flow, and repeats that for
+// one second. It knows no policy, service or NAT, and never learns a packet that was dropped.
+//
+//   container ─► arrive ┄┄ bridge, rules, NAT ┄┄► leave ─► vxlan0 ┄┄ the host ┄┄► leave_card ─►
+//                   ╚═══════════ over the uplink ═══════════► to_card ═══════════════════════►
+//   container ◄─ leave ◄┄┄ bridge, rules, NAT ┄┄ arrive ◄─ vxlan0 ◄┄┄ the host ┄┄ arrive_card ◄─
+//             ◄═════════════════════════════════ arrive ◄════ over the uplink ════════╝
+//
+// A packet on the ordinary path (┄) carries a ticket in `tc_index`, by which the next program
+// recognizes it. Run `npm run fast-path` after a change.
+
+#include "packet.h"
+#include <linux/if_packet.h>
+#include <linux/pkt_cls.h>
+
+// The packet goes on as without this program. TC_ACT_OK would overwrite its ticket.
+#define ORDINARY TC_ACT_UNSPEC
+#define LIFETIME_NS 1000000000
+enum { SLOT_BITS = 13, MAX_NETWORKS = 4096, MAX_SENDERS = 65536, ARRIVALS = 64 };
+// In a flow, this stands for the network's clear VXLAN device, whose index the card does not know.
+enum { CLEAR_DEVICE = 0 };
+// The priority of a packet that crosses the uplink. A veth clears the priority of all others.
+enum { HANDED_OVER = 0x534b0070 };
+
+// The agent writes `settings` and `networks`. A new generation ends all entries.
+struct settings { __u32 generation, card, vxlan_port, is_uplink_broken; };
+// The indexes of devices, or 0. A filter's class is the number of its network.
+struct network { __u32 vni, clear, tunnel, uplink, host_uplink; };
+
+struct entry {
+  struct head before, after;
+  // The headers with which the flow arrives at the card, or leaves it.
+  struct outer outer;
+  __u64 learned_ns;
+  // `largest` is the size of the packet that was watched, so no larger one passes an MTU unseen.
+  __u32 generation, largest, priority, card_mark, card_priority;
+  __u16 network, has_outer;
+};
+// The kernel's hash maps reuse an element while it is read, which could misdirect a packet.
+struct slot { struct bpf_spin_lock lock; struct entry entry; };
+
+// A packet goes from `arrive` to `leave` and `leave_card` without a pause, on one processor.
+struct processor {
+  // `found` would not fit on the stack.
+  struct entry watched, found;
+  __u32 watched_length;
+  __u16 last_ticket, leaving_ticket, card_ticket, ip_id;
+  struct { __u32 generation, device, mark, priority; } handover;
+};
+// Packets wait in a queue between the card and the VXLAN device, so several are on their way.
+struct arrival { struct flow flow; struct outer outer; __u32 generation, ticket; };
+// `vtep` is 0 for packets that did not come straight from the card.
+struct sender { __u32 vni; __be32 vtep; };
+struct count { __u64 packets, bytes; };
+
+#define MAP(name, kind, key_type, value_type, size, flags) struct { \
+    __uint(type, kind); __type(key, key_type); __type(value, value_type); \
+    __uint(max_entries, size); __uint(map_flags, flags); } name SEC(".maps")
+MAP(settings, BPF_MAP_TYPE_ARRAY, __u32, struct settings, 1, 0);
+MAP(networks, BPF_MAP_TYPE_ARRAY, __u32, struct network, MAX_NETWORKS, 0);
+MAP(slots, BPF_MAP_TYPE_ARRAY, __u32, struct slot, 1 << SLOT_BITS, 0);
+MAP(processors, BPF_MAP_TYPE_PERCPU_ARRAY, __u32, struct processor, 1, 0);
+MAP(arrivals, BPF_MAP_TYPE_PERCPU_ARRAY, __u32, struct arrival, ARRIVALS, 0);
+MAP(counts, BPF_MAP_TYPE_PERCPU_HASH, struct sender, struct count, MAX_SENDERS, BPF_F_NO_PREALLOC);
+MAP(programs, BPF_MAP_TYPE_PROG_ARRAY, __u32, __u32, 3, 0);
+
+INLINE void *element(void *array, __u32 index) { return bpf_map_lookup_elem(array, &index); }
+
+// The verifier refuses a pointer to a field of the context, which clang would keep in a register.
+#define SET(field, value) asm volatile("*(u32 *)(%0 + %2) = %1" : \
+    : "r"(skb), "r"((__u64)(value)), "i"(offsetof(struct __sk_buff, field)) : "memory")
+
+// The cache.
+
+INLINE struct slot *slot_of(const struct flow *flow) {
+  __u64 hash = 0;
+  for (int at = 0; at < sizeof *flow / 8; at++)
+    hash = (hash ^ hash >> 32 ^ ((__u64 *)flow)[at]) * 0x9e3779b97f4a7c15;
+  return element(&slots, hash >> (64 - SLOT_BITS));
+}
+
+INLINE bool is_alive(const struct entry *entry, __u32 generation, __u64 now_ns) {
+  return entry->generation == generation && now_ns - entry->learned_ns < LIFETIME_NS;
+}
+
+enum advice { WATCH, PASS, REPEAT };
+
+// Copies the entry of the packet's slot, and returns what to do with the packet.
+INLINE enum advice look_up(const struct packet *packet, __u32 generation, struct entry *entry) {
+  struct slot *slot = slot_of(&packet->head.flow);
+  if (!slot) return PASS;
+  bpf_spin_lock(&slot->lock);
+  *entry = slot->entry;
+  bpf_spin_unlock(&slot->lock);
+  __u64 now_ns = bpf_ktime_get_coarse_ns();
+  if (!is_alive(entry, generation, now_ns)) return WATCH;
+  // A flow keeps its slot, so a flood of new flows can't push it out.
+  if (!IS_EQUAL(entry->before.flow, packet->head.flow)) return PASS;
+  if (!IS_EQUAL(entry->before, packet->head) || packet->size > entry->largest) return WATCH;
+  // Until the clock ticks, the packet may be in one burst with the watched one, and overtake it.
+  return now_ns == entry->learned_ns ? PASS : REPEAT;
+}
+
+INLINE void remember(const struct entry *entry) {
+  struct slot *slot = slot_of(&entry->before.flow);
+  if (!slot) return;
+  bpf_spin_lock(&slot->lock);
+  slot->entry = *entry;
+  bpf_spin_unlock(&slot->lock);
+}
+
+// Ends the entry of a flow, unless it turns that flow into `kept`.
+INLINE void forget(const struct flow *flow, const struct flow *kept) {
+  struct slot *slot = slot_of(flow);
+  if (!slot) return;
+  bpf_spin_lock(&slot->lock);
+  bool is_kept = kept && IS_EQUAL(slot->entry.after.flow, *kept);
+  if (IS_EQUAL(slot->entry.before.flow, *flow) && !is_kept) slot->entry.generation = 0;
+  bpf_spin_unlock(&slot->lock);
+}
+
+INLINE __u16 give_ticket(struct __sk_buff *skb, struct processor *own) {
+  own->last_ticket = own->last_ticket % 0xffff + 1;
+  SET(tc_index, own->last_ticket);
+  return own->last_ticket;
+}
+
+// Forwarding.
+
+INLINE void count(struct __sk_buff *skb, __u32 vni, __be32 vtep) {
+  struct sender sender = { vni, vtep };
+  struct count first = { 1, skb->len - ETH_HLEN }, *sum = bpf_map_lookup_elem(&counts, &sender);
+  if (!sum) bpf_map_update_elem(&counts, &sender, &first, BPF_NOEXIST);
+  else sum->packets += 1, sum->bytes += first.bytes;
+}
+
+// Puts the packet straight into the other end of a veth, as clean as the veth would leave it.
+INLINE int deliver(struct __sk_buff *skb, __u32 veth, __u32 priority) {
+  SET(priority, priority);
+  SET(mark, 0);
+  bpf_skb_change_type(skb, PACKET_HOST);
+  return bpf_redirect_peer(veth, 0);
+}
+
+// A program reaches only the devices of its own namespace, so another one at the other end of the
+// uplink takes the packet on. If one never did, the uplink is avoided until the next generation.
+INLINE bool can_hand_over(struct settings *host, struct processor *own, struct network *network) {
+  if (own->handover.generation == host->generation) host->is_uplink_broken = true;
+  return network->uplink && !host->is_uplink_broken;
+}
+
+INLINE bool take_over(struct __sk_buff *skb, struct processor *own) {
+  if (skb->priority != HANDED_OVER || own->handover.generation == 0) return false;
+  own->handover.generation = 0;
+  return true;
+}
+
+// BIG TCP and batches of UDP datagrams need the VXLAN device.
+INLINE bool fits_card(struct __sk_buff *skb, const struct packet *packet, __u32 outer_length) {
+  bool is_batch = skb->gso_size && packet->head.flow.protocol == IPPROTO_UDP;
+  return !is_batch && outer_length <= LARGEST_IP_PACKET;
+}
+
+// Returns false, and leaves the packet as it is, if the kernel refuses.
+INLINE bool make_room(struct __sk_buff *skb) {
+  return !bpf_skb_adjust_room(skb, OUTER_BYTES, BPF_ADJ_ROOM_MAC, BPF_F_ADJ_ROOM_FIXED_GSO |
+      BPF_F_ADJ_ROOM_ENCAP_L3_IPV4 | BPF_F_ADJ_ROOM_ENCAP_L4_UDP |
+      BPF_F_ADJ_ROOM_ENCAP_L2(ETH_HLEN) | BPF_F_ADJ_ROOM_ENCAP_L2_ETH);
+}
+
+// Writes the Ethernet header of a frame that begins at this offset.
+INLINE long write_ethernet(struct __sk_buff *skb, __u32 at, const struct head *head) {
+  struct ethhdr ethernet ALIGNED;
+  __builtin_memcpy(&ethernet, head->macs, sizeof head->macs);
+  ethernet.h_proto = bpf_htons(head->flow.is_ipv6 ? ETH_P_IPV6 : ETH_P_IP);
+  return bpf_skb_store_bytes(skb, at, &ethernet, ETH_HLEN, 0);
+}
+
+INLINE bool write_outer(struct __sk_buff *skb, struct entry *entry, __u8 ecn, __u16 id) {
+  struct ipv4 *ip = &entry->outer.ip;
+  ip->tos |= ecn == ECN_CONGESTED ? ECN_CAPABLE : ecn;
+  ip->tot_len = bpf_htons(skb->len - ETH_HLEN);
+  ip->id = bpf_htons(id);
+  entry->outer.udp.len = bpf_htons(skb->len - ETH_HLEN - sizeof *ip);
+  __u32 sum = 0;
+  for (int at = 0; at < sizeof *ip / 2; at++) sum += ((__u16 *)ip)[at];
+  sum = (sum & 0xffff) + (sum >> 16);
+  ip->check = ~(sum + (sum >> 16));
+  return !(bpf_skb_store_bytes(skb, 0, &entry->outer.ethernet, OUTER_BYTES, 0) |
+           write_ethernet(skb, OUTER_BYTES, &entry->after));
+}
+
+// The programs in a network's namespace.
+
+SEC("tc") int arrive(struct __sk_buff *skb) {
+  const __u32 number = skb->tc_classid, device = skb->ifindex, ticket = skb->tc_index;
+  struct settings *host = element(&settings, 0);
+  struct processor *own = element(&processors, 0);
+  struct network *network = element(&networks, number);
+  // A container can set any ticket.
+  SET(tc_index, 0);
+  if (!host || !own || !network) return ORDINARY;
+  if (device == network->uplink && take_over(skb, own))
+    return deliver(skb, own->handover.device, 0);
+  own->leaving_ticket = own->card_ticket = 0;
+
+  const __u32 generation = host->generation;
+  struct packet packet = {};
+  struct flow *flow = &packet.head.flow;
+  if (!read_packet(skb, 0, &packet)) return ORDINARY;
+  flow->vni = network->vni;
+  flow->device = device == network->clear ? CLEAR_DEVICE : device;
+  if (packet.is_signal) return forget(flow, NULL), ORDINARY;
+
+  struct entry *entry = &own->found;
+  enum advice advice = look_up(&packet, generation, entry);
+  if (advice == PASS) return ORDINARY;
+  // The host's filter tells the network's filter in the priority whether it has accepted a frame.
+  if (advice == WATCH || entry->priority != skb->priority) {
+    struct arrival *arrival = element(&arrivals, ticket % ARRIVALS);
+    if (!arrival) return ORDINARY;
+    own->watched = (struct entry){
+      .before = packet.head, .outer = arrival->outer, .learned_ns = bpf_ktime_get_coarse_ns(),
+      .generation = generation, .largest = packet.size, .priority = skb->priority,
+      .network = number,
+    };
+    own->watched.has_outer = arrival->ticket == ticket && arrival->generation == generation &&
+                             IS_EQUAL(arrival->flow, *flow);
+    own->watched_length = skb->len;
+    own->leaving_ticket = give_ticket(skb, own);
+    return ORDINARY;
+  }
+
+  if (!rewrite(skb, &entry->before, &entry->after)) return TC_ACT_SHOT;
+  count(skb, flow->vni, 0);
+  const __u32 exit = entry->after.flow.device;
+  if (exit != CLEAR_DEVICE)
+    return exit == network->tunnel ? bpf_redirect(exit, 0) : deliver(skb, exit, 0);
+  if (!entry->has_outer || !fits_card(skb, &packet, skb->len - ETH_HLEN + OUTER_BYTES) ||
+      !can_hand_over(host, own, network) || !make_room(skb))
+    return bpf_redirect(network->clear, 0);
+  if (!write_outer(skb, entry, packet.ecn, own->ip_id)) return TC_ACT_SHOT;
+  own->ip_id += skb->gso_size ? skb->len / skb->gso_size + 1 : 1;
+  own->handover = (typeof(own->handover)){
+    generation, host->card, entry->card_mark, entry->card_priority };
+  return deliver(skb, network->uplink, HANDED_OVER);
+}
+
+SEC("tc") int leave(struct __sk_buff *skb) {
+  const __u32 device = skb->ifindex, ticket = skb->tc_index;
+  struct processor *own = element(&processors, 0);
+  struct network *network = element(&networks, skb->tc_classid);
+  struct packet packet = {};
+  SET(tc_index, 0);
+  if (!own || !network || !read_packet(skb, 0, &packet)) return ORDINARY;
+  packet.head.flow.vni = network->vni;
+  packet.head.flow.device = device == network->clear ? CLEAR_DEVICE : device;
+  struct flow reply = reversed(&packet.head.flow);
+  // Connection tracking must see the answer too, or it would choose the wrong timeout.
+  if (packet.is_signal) return forget(&reply, NULL), ORDINARY;
+
+  struct entry *entry = &own->watched;
+  if (ticket == 0 || ticket != own->leaving_ticket) return ORDINARY;
+  own->leaving_ticket = 0;
+  if (skb->len != own->watched_length || packet.head.dscp != entry->before.dscp) return ORDINARY;
+  entry->after = packet.head;
+  // The packet may have begun a tracked connection, which changes where its replies go.
+  struct flow translated_reply = reversed(&entry->before.flow);
+  forget(&reply, &translated_reply);
+  // The card can't clear the marks of tunnel offload, which must not reach another card.
+  if (device == network->clear || device == network->tunnel || device == network->uplink)
+    entry->has_outer = false;
+  remember(entry);
+  if (device == network->clear && entry->before.flow.device != CLEAR_DEVICE)
+    own->card_ticket = give_ticket(skb, own);
+  return ORDINARY;
+}
+
+// The programs in the host's namespace.
+
+SEC("tc") int to_card(struct __sk_buff *skb) {
+  struct processor *own = element(&processors, 0);
+  if (!own || !take_over(skb, own)) return ORDINARY;
+  SET(mark, own->handover.mark);
+  SET(priority, own->handover.priority);
+  return bpf_redirect(own->handover.device, 0);
+}
+
+SEC("tc") int leave_card(struct __sk_buff *skb) {
+  if (skb->tc_index == 0) return ORDINARY;
+  struct settings *host = element(&settings, 0);
+  struct processor *own = element(&processors, 0);
+  if (!host || !own || skb->tc_index != own->card_ticket) return ORDINARY;
+  own->card_ticket = 0;
+  SET(tc_index, 0);
+  struct entry *entry = &own->watched;
+  bool is_forwarded = skb->ingress_ifindex != 0;
+  if (is_forwarded || skb->len != own->watched_length + OUTER_BYTES) return ORDINARY;
+  if (skb->vlan_present || !read_outer(skb, host->vxlan_port, &entry->outer)) return ORDINARY;
+  if (bpf_ntohl(entry->outer.vni) >> 8 != entry->after.flow.vni) return ORDINARY;
+  generalize(&entry->outer);
+  entry->card_mark = skb->mark;
+  entry->card_priority = skb->priority;
+  entry->has_outer = true;
+  remember(entry);
+  return ORDINARY;
+}
+
+// BPF_F_ADJ_ROOM_DECAP_L3_IPV6, which the headers of Linux 6.1 lack.
+#define INNER_IS_IPV6 (1 << 8)
+
+SEC("tc") int arrive_card(struct __sk_buff *skb) {
+  struct settings *host = element(&settings, 0);
+  struct processor *own = element(&processors, 0);
+  struct outer outer = {};
+  struct packet packet = {};
+  struct flow *flow = &packet.head.flow;
+  if (!host || !own || !read_outer(skb, host->vxlan_port, &outer)) return ORDINARY;
+  if (!read_packet(skb, OUTER_BYTES, &packet) || packet.is_signal) return ORDINARY;
+  flow->vni = bpf_ntohl(outer.vni) >> 8;
+  const __u32 generation = host->generation, ecn = outer.ip.tos & ECN_BITS;
+  bool is_plain = fits_card(skb, &packet, skb->len - ETH_HLEN) && (ecn == 0 || ecn == packet.ecn);
+  generalize(&outer);
+
+  struct entry *entry = &own->found;
+  enum advice advice = look_up(&packet, generation, entry);
+  if (advice == WATCH && is_plain) {
+    // If the host has decrypted the packet with IPsec, a clear copy must not pass in its place.
+    struct bpf_xfrm_state ipsec;
+    if (bpf_skb_get_xfrm_state(skb, 0, &ipsec, sizeof ipsec, 0) == 0) return ORDINARY;
+    __u32 ticket = give_ticket(skb, own);
+    struct arrival *arrival = element(&arrivals, ticket % ARRIVALS);
+    if (arrival) *arrival = (struct arrival){ *flow, outer, generation, ticket };
+  }
+  if (advice != REPEAT || !entry->has_outer || !IS_EQUAL(entry->outer, outer)) return ORDINARY;
+  // The flow's next packets would overtake this one, so they take the VXLAN device too.
+  if (!is_plain) return forget(flow, NULL), ORDINARY;
+  struct network *network = element(&networks, entry->network);
+  if (!network || !can_hand_over(host, own, network)) return ORDINARY;
+
+  count(skb, flow->vni, outer.ip.saddr);
+  const __u64 flags = BPF_F_ADJ_ROOM_FIXED_GSO | (flow->is_ipv6 ? INNER_IS_IPV6 : 0);
+  if (bpf_skb_adjust_room(skb, -OUTER_BYTES, BPF_ADJ_ROOM_MAC, flags) ||
+      write_ethernet(skb, 0, &entry->before) || !rewrite(skb, &entry->before, &entry->after))
+    return TC_ACT_SHOT;
+  own->handover = (typeof(own->handover)){ generation, entry->after.flow.device };
+  return deliver(skb, network->host_uplink, HANDED_OVER);
+}
+
+// Filters outlive the agent, so they only call the programs above through `programs`. The kernel
+// empties that map when the agent ends. So no cache runs without an agent that can end its entries.
+#define FILTER(name, index) SEC("tc") int name##_filter(struct __sk_buff *skb) { \
+    bpf_tail_call(skb, &programs, index); return ORDINARY; }
+FILTER(arrive, 0)
+FILTER(leave, 1)
+FILTER(to_card, 2)
+
+char _license[] SEC("license") = "Apache-2.0";

@@ -1,0 +1,30 @@
+// Decides whether the fast path may run on the host's card. Asked in the calling thread.
+
+import { inspect } from '../inspect';
+import { ownNamespace } from '../libc';
+import type { UnderlayLink } from '../underlay-link';
+import { isFiltered } from './traffic-control';
+
+/** `auto`: only on the kinds of cards on which it is tested. */
+export type CardSetting = 'auto' | boolean;
+
+const macLength = '00:00:00:00:00:00'.length;
+
+/** Returns why packets of other hosts must pass the VXLAN device, or undefined if they need not. */
+export async function cardRefusal(
+  link: UnderlayLink | null,
+  vtep: string,
+  setting: CardSetting,
+): Promise<string | undefined> {
+  if (setting === false) return 'SKEIN_FAST_PATH_CARD is false';
+  // The cache sends no UDP checksum, which VXLAN over IPv6 demands.
+  if (vtep.includes(':')) return 'the hosts talk to each other over IPv6';
+  if (link === null || link.devices.length === 0 || link.mac.length !== macLength)
+    return 'the tunnel address is not on an Ethernet device';
+  // Some drivers drop packets that eBPF has encapsulated.
+  if (setting === 'auto' && link.type !== 'veth' && link.bus !== 'virtio')
+    return `it is tested only on virtio and veth. To try it on ${link.name}, set SKEIN_FAST_PATH_CARD=true`;
+  // The cache runs before those filters, so they would miss its packets.
+  const isFree = await inspect(ownNamespace, async (host) => !isFiltered(host, link.index));
+  return isFree ? undefined : `another program filters ${link.name} with tc`;
+}

@@ -1,0 +1,213 @@
+// Puts the cache of cache.c on the devices of networks and on the host's card, and ends its entries
+// when the kernel changes (ADR 36). It runs in the thread that makes those changes.
+
+import { hostNetns, type Change, type FastCount, type FastDevice } from '@skein/kernel';
+import type { Libc } from '../libc';
+import type { FoundLink } from '../link-messages';
+import type { Open, OpenNamespace } from '../open-namespace';
+import { existingLink } from '../write-links';
+import { CacheProgram, maxNetworks } from './cache-program';
+import {
+  addClsact,
+  deleteClsact,
+  hasFilter,
+  ingressQdiscs,
+  isFiltered,
+  putFilter,
+} from './traffic-control';
+
+export interface FastPathSettings {
+  /** Only the first value counts. */
+  readonly vxlanPort: number;
+  /** The index of the host's card, if the cache may use it. */
+  readonly card?: number | undefined;
+}
+
+/** `deploy/skein-cleanup` knows these numbers too. The host's end of an uplink has its own block. */
+const blocks = { arrive: 0x5400_0001, leave: 0x5400_0002 };
+const blockOfUplink = (vni: number): number => 0x5300_0000 + vni;
+const isBlockOfUplink = (block = 0): boolean => block >>> 24 === blockOfUplink(0) >>> 24;
+
+interface Network {
+  readonly number: number;
+  readonly vni: number;
+  /** The indexes of the devices that this process has put the cache on, by name. */
+  readonly devices: Map<string, { readonly role: FastDevice['role']; readonly index: number }>;
+  /** The index of the host's end of the uplink, if that has its filter. Otherwise 0. */
+  hostUplink: number;
+}
+
+export class FastPath {
+  /** By namespace. */
+  readonly #networks = new Map<string, Network>();
+  #program: CacheProgram | undefined;
+  #card = 0;
+
+  constructor(
+    private readonly libc: Libc,
+    private readonly open: Open,
+  ) {}
+
+  /** Throws if the host can have no fast path. */
+  async use({ vxlanPort, card = 0 }: FastPathSettings): Promise<void> {
+    this.#program ??= await CacheProgram.load(this.libc, vxlanPort);
+    this.#card = card;
+    this.#followCard();
+  }
+
+  /** Invariant (P6, P9, P10): call after each change of the kernel, before anything relies on it. */
+  forgetFlows(): void {
+    this.#program?.forgetFlows();
+  }
+
+  counts(): FastCount[] {
+    return this.#program?.counts() ?? [];
+  }
+
+  /** Also finds what an earlier process has left, and needs no eBPF for that. */
+  read(netns: string, namespace: OpenNamespace): FastDevice[] {
+    const qdiscs = ingressQdiscs(namespace);
+    if (qdiscs.length === 0) return [];
+    const network = this.#networks.get(netns);
+    const known = new Map([...(network?.devices ?? [])].map(([name, { index }]) => [index, name]));
+    const hasFilters = Object.values(blocks).every((block) => hasFilter(namespace, block));
+    return qdiscs.flatMap(({ index, block }): FastDevice | [] => {
+      const device = known.get(index) ?? namespace.link(index)?.name;
+      if (device === undefined) return [];
+      const found = { kind: 'fastPath', netns, device, role: 'port', vni: 0 } as const;
+      if (block !== blocks.arrive) {
+        if (network !== undefined) this.#drop(network, device);
+        return { ...found, state: 'foreign' };
+      }
+      const isUplink = network?.devices.get(device)?.role === 'uplink';
+      const isWhole = known.has(index) && hasFilters && (!isUplink || this.#hasHostEnd(network));
+      return isWhole ? found : { ...found, state: 'outdated' };
+    });
+  }
+
+  write(namespace: OpenNamespace, { action, object, found }: Change): void {
+    const device = object as FastDevice;
+    if (action === 'put') this.#put(namespace, device, found !== undefined);
+    else this.#remove(namespace, device);
+    this.#followCard();
+  }
+
+  /** Call when a namespace is removed. */
+  forget(netns: string): void {
+    const network = this.#networks.get(netns);
+    if (network === undefined) return;
+    this.#networks.delete(netns);
+    this.#program?.forgetCounts(network.vni);
+    this.#followCard();
+  }
+
+  /** For an agent that stops for good. */
+  removeAll(): void {
+    for (const [netns, { devices }] of this.#networks) {
+      const namespace = this.open(netns);
+      if (namespace === undefined) continue;
+      try {
+        for (const device of devices.keys()) this.#remove(namespace, { netns, device });
+      } finally {
+        namespace.close();
+      }
+    }
+  }
+
+  close(): void {
+    this.#program?.close();
+    this.#program = undefined;
+  }
+
+  #put(namespace: OpenNamespace, wanted: FastDevice, hasQdisc: boolean): void {
+    const { netns, device, role, vni } = wanted;
+    const program = this.#program;
+    if (program === undefined) throw new Error('the programs of the fast path are not loaded');
+    const link = existingLink(namespace, device);
+    const network = this.#networks.get(netns) ?? this.#add(netns, vni);
+    const { socket } = namespace;
+    const [error] = hasQdisc
+      ? []
+      : socket.tryAll([addClsact(link.index, blocks.arrive, blocks.leave)]).values();
+    if (error !== undefined && isFiltered(namespace, link.index)) return;
+    if (error !== undefined) throw error;
+    network.devices.set(device, { role, index: link.index });
+    if (role === 'uplink') network.hostUplink = this.#putHostEnd(program, namespace, link, vni);
+    this.#describe(network);
+    socket.run(
+      putFilter(blocks.arrive, program.filter('arrive'), network.number),
+      putFilter(blocks.leave, program.filter('leave'), network.number),
+    );
+  }
+
+  /** Returns the index of that end, or 0 if another program has its qdisc. */
+  #putHostEnd(program: CacheProgram, namespace: OpenNamespace, uplink: FoundLink, vni: number) {
+    return this.#inHost((host) => {
+      const index = namespace.peerOf(uplink, host)?.index ?? 0;
+      const block = blockOfUplink(vni);
+      host.socket.tryAll([addClsact(index, block)]);
+      // The block exists only if the qdisc is Skein's.
+      const errors = host.socket.tryAll([putFilter(block, program.filter('to_card'), 0)]);
+      return errors.size === 0 ? index : 0;
+    });
+  }
+
+  #remove(
+    namespace: OpenNamespace,
+    { netns, device, state }: Pick<FastDevice, 'netns' | 'device' | 'state'>,
+  ): void {
+    const network = this.#networks.get(netns);
+    const isOwn = state === 'outdated' || network?.devices.has(device) === true;
+    if (network !== undefined) this.#drop(network, device);
+    const link = namespace.link(device);
+    if (link === undefined) return;
+    if (isOwn) namespace.socket.run(deleteClsact(link.index));
+    this.#inHost((host) => {
+      const index = namespace.peerOf(link, host)?.index;
+      if (index === undefined) return;
+      const qdisc = ingressQdiscs(host).find((found) => found.index === index);
+      if (isBlockOfUplink(qdisc?.block)) host.socket.run(deleteClsact(index));
+    });
+  }
+
+  #drop(network: Network, device: string): void {
+    if (network.devices.get(device)?.role === 'uplink') network.hostUplink = 0;
+    if (network.devices.delete(device)) this.#describe(network);
+  }
+
+  #add(netns: string, vni: number): Network {
+    const taken = new Set([...this.#networks.values()].map(({ number }) => number));
+    let number = 1;
+    while (taken.has(number)) number += 1;
+    if (number >= maxNetworks) throw new Error(`it serves at most ${maxNetworks - 1} networks`);
+    const network = { number, vni, devices: new Map(), hostUplink: 0 };
+    this.#networks.set(netns, network);
+    return network;
+  }
+
+  #describe({ number, vni, devices, hostUplink }: Network): void {
+    const indexes = { clear: 0, tunnel: 0, uplink: 0, port: 0 };
+    for (const { role, index } of devices.values()) indexes[role] = index;
+    const uplink = hostUplink === 0 ? 0 : indexes.uplink;
+    this.#program?.setNetwork(number, { ...indexes, vni, uplink, hostUplink });
+  }
+
+  /** The card has no program while no network could use it. */
+  #followCard(): void {
+    const isUsed = [...this.#networks.values()].some(({ hostUplink }) => hostUplink !== 0);
+    this.#program?.setCard(isUsed ? this.#card : 0);
+  }
+
+  #hasHostEnd({ hostUplink, vni }: Network): boolean {
+    return hostUplink === 0 || this.#inHost((host) => hasFilter(host, blockOfUplink(vni)));
+  }
+
+  #inHost<T>(work: (host: OpenNamespace) => T): T {
+    const host = this.open(hostNetns) as OpenNamespace;
+    try {
+      return work(host);
+    } finally {
+      host.close();
+    }
+  }
+}

@@ -1,0 +1,64 @@
+import { beforeAll, expect, it } from '@jest/globals';
+import { vethName } from '@skein/dataplane';
+import { skipFileIf } from '../../support/where-possible';
+import { runScenario } from '../support/run-scenario';
+import { lackingFastPath } from './lacking';
+import type { Observations } from './operation-scenario';
+
+skipFileIf(await lackingFastPath());
+
+const answer = 'b 10.1.0.2 80';
+const whole = { isUnchanged: true, isMostlyFast: true };
+let observed: Observations;
+
+beforeAll(async () => {
+  const programs = ['support/overlay-host', 'support/talker-program'];
+  observed = await runScenario<Observations>('fast-path/operation-scenario', programs);
+});
+
+it('carries large transfers unchanged, whether or not the card segments them', () => {
+  const both = { ipv4: whole, ipv6: whole };
+  expect(observed.transfers).toEqual({ offloaded: both, segmented: both });
+});
+
+it('gives a container packets that it can pass on', () => {
+  expect(observed.routingContainer).toEqual({ behind: whole, back: whole });
+});
+
+it('keeps idle and half-closed connections tracked', () => {
+  const { idle, halfClosed } = observed.tracking;
+  expect(idle.state).toBe('ESTABLISHED');
+  expect(idle.seconds).toBeGreaterThan(86_000);
+  expect(halfClosed.seconds).toBeGreaterThan(3_000);
+});
+
+it("lets a new rule of the host's firewall see a busy connection", () => {
+  expect(observed.operatorRule).toEqual([answer]);
+});
+
+it('keeps a connection while another container floods the cache', () => {
+  expect(observed.flood).toEqual([answer]);
+});
+
+it('keeps connections when another program deletes a filter, and puts that back', () => {
+  const outcome = { answers: [answer], repairs: ['fast path 1'], after: answer };
+  expect(observed.deletedFilters).toEqual([outcome, outcome, outcome]);
+});
+
+it('ends with a killed agent, and returns with the next one', () => {
+  expect(observed.restart).toEqual({ answer, changes: [] });
+});
+
+it("is turned off and on under traffic, and leaves another program's qdisc alone", () => {
+  const { port, ...turned } = observed.turnedOff;
+  const all = [...['up0', 'vxlan0', port, vethName('one')].sort(), 'skup100'];
+  const foreign = [port];
+  expect(turned).toEqual({
+    changes: [],
+    on: all,
+    off: foreign,
+    again: all,
+    answers: [answer],
+    left: foreign,
+  });
+});
