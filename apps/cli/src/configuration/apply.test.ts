@@ -223,6 +223,36 @@ describe('a protection', () => {
     expect(await exported()).toBe(file);
   });
 
+  it.each([
+    ['policy: deny', 'policy: audit', 'deny → audit  ! allows more than before'],
+    [', ports: [5432]', '', '  ! allows connections'],
+    [', hosts: role=edge', '', '  ! opens a port'],
+    ["'trusted:zone'", "'trusted:rack'", '  ! may let more hosts in'],
+  ])('is named in the plan if %s becomes "%s"', async (line, replacement, warning) => {
+    expect((await differences(shop.replace(line, replacement))).text).toContain(warning);
+  });
+
+  const rack = 'hosts: {h1: {labels: {rack: 1}}}';
+  const demands = [
+    "networks: {vault: {labels: {hosts: 'trusted:rack=1'}}}",
+    "networks: {blog: {declared-services: {web: {publish: [{port: 81, hosts: 'trusted:rack'}]}}}}",
+  ];
+  const trustWarning = '+ label rack: 1  ! a network or a port trusts hosts with this label';
+
+  it('does not end with a label of a host that nothing demands', async () => {
+    expect(await applied(rack, {})).toContain('+ label rack: 1\n');
+  });
+
+  it.each(demands)('ends with a label of a host if the cluster has %s', async (demand) => {
+    await applied(demand);
+    expect((await differences(rack)).text).toContain(trustWarning);
+    await expect(applied(rack, {})).rejects.toThrow('add --yes');
+  });
+
+  it.each(demands)('ends with a label of a host if the file has %s', async (demand) => {
+    expect((await differences(`${rack}\n${demand}`)).text).toContain(trustWarning);
+  });
+
   it('is added without a question', async () => {
     const file = 'networks: { blog: { policy: deny, rules: [{ from: a, to: b }] } }';
     expect(await applied(file, {})).toContain('✔ 2/2 network blog: set rules');

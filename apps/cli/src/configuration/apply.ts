@@ -65,7 +65,7 @@ export async function apply(session: Session, options: ApplyOptions) {
   const marked = steps.filter(({ changes }) => changes.some(isMarked)).length;
   if (!out.json) out.line(textOf(session, plan));
   else if (marked > 0 && !yes && canAsk()) stderr.line(textOf(session, plan));
-  const question = `${counted(marked, 'step')} would end a protection or delete something. Apply?`;
+  const question = `${counted(marked, 'step')} would open or delete something. Apply?`;
   if (marked > 0 && !(await demandConsent(question, yes))) return;
 
   const run: Run = { ...session, ...plan, wait, warn: (text) => progress.warn(text) };

@@ -17,7 +17,7 @@ export function titleOf(step: Step): string {
 export function planText(steps: readonly Step[]): string {
   const lines = steps.flatMap((step, at) => [
     colors.bold(`${at + 1}. ${titleOf(step)}`),
-    ...step.changes.map((change) => `   ${changeLine(change)}`),
+    ...step.changes.map((change) => `   ${changeLine(step, change)}`),
   ]);
   return lines.join('\n');
 }
@@ -39,16 +39,27 @@ function keyText({ kind, name }: Change): string {
   return kind === 'option' ? keyOf(name) : `${kind} ${name}`;
 }
 
+/** The values of `mark` in the JSON of a plan. Scripts compare them, so they stay as they are. */
 function markOf(change: Change): string | undefined {
   if (!isMarked(change)) return undefined;
   return change.opens ? 'ends a protection' : 'deletes';
 }
 
-function changeLine(change: Change): string {
+/** Tells people why a marked change needs their confirmation. */
+function warningOf({ section }: Step, { kind, opens }: Change): string {
+  if (!opens) return 'deletes';
+  if (section === 'backupSchedule') return 'deletes backups';
+  if (section === 'hosts') return 'a network or a port trusts hosts with this label';
+  if (kind === 'label') return 'may let more hosts in';
+  if (kind === 'rule') return 'allows connections';
+  return kind === 'port' ? 'opens a port' : 'allows more than before';
+}
+
+function changeLine(step: Step, change: Change): string {
   const { from, to } = change;
   const values = [from, to].filter((value) => value !== undefined).join(' → ');
   const text = printableLine(values === '' ? keyText(change) : `${keyText(change)}: ${values}`);
-  const mark = isMarked(change) ? colors.yellow(`  ! ${markOf(change)}`) : '';
+  const mark = isMarked(change) ? colors.yellow(`  ! ${warningOf(step, change)}`) : '';
   if (to === undefined) return `${colors.red(`- ${text}`)}${mark}`;
   return `${from === undefined ? colors.green(`+ ${text}`) : `~ ${text}`}${mark}`;
 }

@@ -3,7 +3,8 @@
 // is the rest of its steps. That lets `apply` notice foreign changes, and continue after a stop.
 
 import { parseDuration } from '@skein/cli-output';
-import { isTrusted, SkeinError } from '@skein/contracts';
+import { demandedKeysOf, isTrusted, SkeinError } from '@skein/contracts';
+import { hostLabel } from '@skein/share';
 import type { ClusterState, NetworkState, Subject } from './cluster-state';
 import { otherHosts, type Configuration, type Labels } from './file-format';
 import { demandSameFixedParts } from './fixed-parts';
@@ -61,7 +62,9 @@ function draftsOf(wanted: Configuration, cluster: ClusterState, subject: Subject
       const host = cluster.hosts.get(name);
       if (host === undefined) throw new SkeinError('host_not_found', `Host '${name}' not found`);
       const settings = wanted.hosts?.get(name) ?? wanted.hosts?.get(otherHosts);
-      return planHost(host.labels, settings?.labels);
+      return planHost(host.labels, settings?.labels ?? host.labels, (label) =>
+        isDemanded(label, wanted, cluster),
+      );
     }
     case 'networks': {
       const settings = wanted.networks?.get(name);
@@ -86,18 +89,36 @@ function planSchedule(has: ClusterState['backupSchedule'], given = {}): Draft[] 
 }
 
 /** The old value of a label goes before anything opens, and the new one comes after the policies. */
-function planHost(has: Labels, wanted = has): Draft[] {
+function planHost(has: Labels, wanted: Labels, givesAccess: (label: string) => boolean): Draft[] {
   const changes = differences('label', has, wanted);
   const removed = changes.flatMap(({ to: _, ...change }) =>
     change.from === undefined ? [] : change,
   );
   const added = changes.flatMap(({ from: _, ...change }) =>
-    change.to === undefined ? [] : { ...change, opens: true },
+    change.to === undefined ? [] : { ...change, opens: givesAccess(change.name) },
   );
   return [
     ...stepFor('close', removed, { kind: 'change labels', labels: patchOf('label', removed) }),
     ...stepFor('trust hosts', added, { kind: 'change labels', labels: patchOf('label', added) }),
   ];
+}
+
+/** Whether a network or a port, in the cluster or in the file, demands this trusted label. */
+function isDemanded(label: string, wanted: Configuration, cluster: ClusterState): boolean {
+  const present = [...cluster.networks.values()];
+  const planned = [...(wanted.networks?.values() ?? [])];
+  const services = [
+    ...present.flatMap((network) => [...network.services.values()]),
+    ...planned.flatMap((network) => [...(network.declaredServices?.values() ?? [])]),
+  ];
+  const keys = [
+    ...[...present, ...planned].flatMap(({ labels = {} }) => demandedKeysOf({ labels })),
+    ...services.flatMap(({ publish = [] }) =>
+      publish.flatMap(({ hosts = {} }) => Object.keys(hosts)),
+    ),
+  ];
+  const host = { labels: {}, trustedLabels: { [label]: '' } };
+  return keys.some((key) => hostLabel(host, key) !== undefined);
 }
 
 /** Whether the file's labels would let a host into the network under its present label `hosts`. */

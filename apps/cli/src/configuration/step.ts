@@ -8,8 +8,9 @@ import type { ServiceFlags } from '../service/service';
 import type { Subject } from './cluster-state';
 
 /**
- * The order of steps. Invariant (P13): no step opens what both the cluster and the file forbid.
- * So everything closes first, then the policies change, and only then anything opens.
+ * The order of steps. Invariant (P13): if something is forbidden before and after `apply`, it is
+ * also forbidden between its steps. So everything closes first, then the policies change, and only
+ * then anything opens.
  */
 export const phases = [
   // New networks get the new defaults.

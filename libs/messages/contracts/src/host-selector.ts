@@ -17,6 +17,11 @@ export function demandsTrust(network: Network): boolean {
   return termsOf(network).some(isTrustedKey);
 }
 
+/** Returns the names of the labels that the network demands, such as `trusted:zone`. */
+export function demandedKeysOf(network: Network): string[] {
+  return termsOf(network).map((term) => term.replace(/=.*/s, ''));
+}
+
 /** Whether the host has the trusted labels that the network demands. Only those protect it. */
 export function isTrusted(network: Network, host: Host): boolean {
   return termsOf(network).every((term) => !isTrustedKey(term) || matches(term, host));
