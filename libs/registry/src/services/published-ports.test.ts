@@ -318,6 +318,12 @@ describe('the label skein.publish', () => {
     expect(await stop('v1')).toEqual(['n1/app 80:80/tcp']);
   });
 
+  it('uses the first network of a container that has two, and skips an internal one', async () => {
+    expect(await run('v1', '80', 'closed')).toEqual([]);
+    expect(await run('v1', '80', 'shop')).toEqual(['n2/app 80:80/tcp']);
+    expect(await run('v1', '80', 'web')).toEqual(['n2/app 80:80/tcp']);
+  });
+
   it('publishes nothing in an internal network', async () => {
     expect(await run('v1', '80', 'closed')).toEqual([]);
     expect((await show('closed', 'app'))?.labelFaults).toEqual([
