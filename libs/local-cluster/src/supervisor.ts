@@ -1,6 +1,6 @@
 // The first process in a local cluster's namespaces: creates the network, starts the processes in order, restarts
 // them after a crash and answers the control socket. When it exits, the kernel ends all other processes in the
-// namespaces.
+// namespaces. So a cluster leaves nothing behind even after `kill -9`, when no clean-up code runs.
 
 import { execFile, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

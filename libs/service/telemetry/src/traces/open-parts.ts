@@ -1,6 +1,6 @@
 // The current part of the trace for each request: the latest one that has started and not ended. Requests are
 // identified by their ids, because several can share a message, a batch or a transaction, where the call stack would
-// belong to only one of them.
+// belong to only one of them. `AsyncLocalStorage` has that fault too, and slows down every promise.
 
 export class OpenParts<Place> {
   readonly #places = new Map<string, Place[]>();
