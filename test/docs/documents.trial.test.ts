@@ -55,7 +55,7 @@ describe('docs/reference/nats.md', () => {
 });
 
 describe.each([
-  'docs/getting-started/tour.md',
+  'docs/guides/local-cluster.md',
   'docs/guides/access.md',
   'docs/guides/networks.md',
   'docs/runbooks/backup.md',

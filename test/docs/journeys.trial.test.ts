@@ -36,9 +36,9 @@ function blocks(document: string, atLeast: number): Command[][] {
   return found;
 }
 
-describe('docs/getting-started/tour.md', () => {
+describe('docs/guides/local-cluster.md', () => {
   it('works from up to down, with the expected output and events', async () => {
-    const [up = [], ...rest] = blocks('docs/getting-started/tour.md', 20);
+    const [up = [], ...rest] = blocks('docs/guides/local-cluster.md', 20);
     await follow(up);
     const watching = await reader.watch('./skein events --follow');
     await follow(rest.slice(0, -1).flat());

@@ -1,4 +1,4 @@
-// Runs the commands of docs/runbooks/rotate-keys.md with three managers that wait for their key.
+// Runs the commands of docs/runbooks/rotate-secrets.md with three managers that wait for their key.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { readFileSync } from 'node:fs';
@@ -27,8 +27,8 @@ afterAll(async () => {
 /** The managers of this test have other names. */
 const renamed = (text: string): string => text.replace(/\bm([123])\b/g, 'r$1');
 
-it('docs/runbooks/rotate-keys.md unlocks, then changes the data key and the unlock key', async () => {
-  const commands = blocksOf('docs/runbooks/rotate-keys.md', 'own').flat();
+it('docs/runbooks/rotate-secrets.md unlocks, then changes the data key and the unlock key', async () => {
+  const commands = blocksOf('docs/runbooks/rotate-secrets.md', 'own').flat();
   expect(commands.length).toBeGreaterThanOrEqual(7);
   let first = '';
   for (const { text, asks, shows } of commands) {

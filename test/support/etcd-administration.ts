@@ -1,4 +1,4 @@
-// What the administrator of an etcd does in tests, with the commands of docs/guides/etcd-store.md.
+// What the administrator of an etcd does in tests, with the commands of docs/guides/etcd.md.
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';

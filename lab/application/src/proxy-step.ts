@@ -1,4 +1,4 @@
-// The real Traefik on the socket for proxies. Runs examples/https with the commands of docs/guides/https-for-many-applications.md.
+// The real Traefik on the socket for proxies. Runs examples/https with the commands of docs/guides/proxies.md.
 
 import { join } from 'node:path';
 import type { DiscoveryReport } from '@skein/contracts';
@@ -16,7 +16,7 @@ const requests = 10_000;
 const stoppedSeconds = 15;
 const appImage = 'docker.io/library/python:3-slim';
 
-const guide = new Guide('https-for-many-applications.md', '/root/https');
+const guide = new Guide('proxies.md', '/root/https');
 const certificateOf = (operator: Operator): Promise<string> =>
   operator.hosts.outside('echo "$world/h1/root/root/https/proxy/cert.pem"');
 

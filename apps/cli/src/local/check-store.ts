@@ -17,7 +17,7 @@ export async function checkStore(
     await store.get('/skein/');
   } catch (thrown) {
     const { code, message } = SkeinError.from(thrown);
-    const hint = 'Check --store and the SKEIN_STORE_… settings; see docs/guides/etcd-store.md.';
+    const hint = 'Check --store and the SKEIN_STORE_… settings; see docs/guides/etcd.md.';
     throw new SkeinError(code, `Cannot use ${address}: ${message}`, {
       field: 'store',
       facts: { hint },

@@ -1,4 +1,4 @@
-// The outbound traffic of containers under `deny`, as docs/guides/outbound-rules.md describes it.
+// The outbound traffic of containers under `deny`, as docs/guides/outbound.md describes it.
 
 import { SkeinError } from '@skein/contracts';
 import { secondsSince } from '../checks';
