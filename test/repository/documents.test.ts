@@ -4,6 +4,7 @@ import { describe, expect, it } from '@jest/globals';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pagesBelow } from '../docs/pages';
+import { anchorsOf } from './anchors';
 
 const root = new URL('../..', import.meta.url).pathname;
 const pages = [
@@ -11,7 +12,9 @@ const pages = [
   'CHANGELOG.md',
   'CONTRIBUTING.md',
   'README.md',
+  'SECURITY.md',
   ...pagesBelow('docs'),
+  ...pagesBelow('examples'),
 ];
 
 /** A path from the repository's root; patterns and places in a cluster's own folders are none. */
@@ -26,15 +29,6 @@ const hasFile = (folder: string, end: string): boolean =>
   (folder === '' ? ['apps', 'libs'] : [folder])
     .flatMap((each) => readdirSync(join(root, each), { recursive: true, encoding: 'utf8' }))
     .some((file) => `/${file}`.endsWith(`/${end}`));
-
-/** As GitHub derives them from the headings. */
-const anchorsOf = (page: string): string[] =>
-  [...read(page).matchAll(/^#+ (.*)$/gm)].map(([, title = '']) =>
-    title
-      .toLowerCase()
-      .replaceAll(/[^\w -]/g, '')
-      .replaceAll(' ', '-'),
-  );
 
 it('docs/README.md links to every page but the decisions', () => {
   const wanted = pages.flatMap((page) => /^docs\/(?!adr|README)(.*)/.exec(page)?.[1] ?? []);
