@@ -97,7 +97,9 @@ export class RunningBuild {
   }
 
   async help(...command: string[]): Promise<string> {
-    return (await this.short(...command, '--help')).stdout;
+    // From release 0.6.0 on, `skein --help` leaves out most commands. Earlier ones lack `help all`.
+    const all = command.length === 0 ? (await this.short('help', 'all')).stdout : '';
+    return all || (await this.short(...command, '--help')).stdout;
   }
 
   /** Runs a command without standard input in a process that is used for many commands. The command must end by itself. */

@@ -48,8 +48,10 @@ it('contains the product, but no sources, tests or lab', () => {
   expect(packed).toContain('package/dist/cli.js');
   expect(packed).toContain('package/dist/LICENSES.txt');
   expect(packed).toContain('package/dist/dashboard/index.html');
+  // Some pages of the manual are about tests.
+  const withoutPages = packed.filter((path) => !/^package\/docs\/.*\.md$/.test(path));
   expect(
-    packed.filter((path) => /\.(ts|tsx|map)$|lab(?!el)|test|^package\/tools/.test(path)),
+    withoutPages.filter((path) => /\.(ts|tsx|map)$|lab(?!el)|test|^package\/tools/.test(path)),
   ).toEqual([]);
 });
 

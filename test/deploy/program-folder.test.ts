@@ -22,6 +22,13 @@ describe('the installed package', () => {
     expect(stdout).toContain('Usage: skein');
   });
 
+  it('has the page of the manual that a topic of the help names', () => {
+    const help = execFileSync(join(installed, 'skein'), ['help', 'networks'], { encoding: 'utf8' });
+    const [, page = ''] = /^More: (.*)$/m.exec(help) ?? [];
+    expect(page).toBe(join(installed, 'docs/guides/networks.md'));
+    expect(existsSync(page)).toBe(true);
+  });
+
   it.each([
     ['simulate', 'raft'],
     ['sabotage'],

@@ -3,6 +3,7 @@
 import { expect, it } from '@jest/globals';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tokenNote } from '../../apps/cli/src/help/print-help';
 import { makeProgram } from '../../apps/cli/src/program';
 import { routes } from '../../apps/gateway/src/controllers/index';
 import { openApiDocument } from '../../apps/gateway/src/routes/openapi';
@@ -37,7 +38,7 @@ function composeFileInDeploy(): string {
     .replace('context: .,', 'context: ..,');
 }
 
-const commands = commandTree(makeProgram());
+const commands = { ...commandTree(makeProgram()), notes: tokenNote };
 const generated = {
   'docs/reference/cli.md': cliReference(commands),
   'docs/reference/rest-api.md': restReference(await openApiDocument(routes)),

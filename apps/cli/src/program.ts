@@ -76,11 +76,7 @@ export function makeProgram(wanted?: string): SkeinCommand {
     .option('-v, --version', 'print the version, commit and data format; with --json as JSON')
     .enablePositionalOptions()
     .showSuggestionAfterError()
-    .helpCommand(false)
-    .addHelpText(
-      'after',
-      '\nRoot on a manager and users of a local cluster need no token. Elsewhere, use\n`skein context`, or set SKEIN_URL and SKEIN_TOKEN.',
-    );
+    .helpCommand(false);
   for (const register of groups) {
     register(program);
     if (program.commands.some((command) => command.name() === wanted)) break;

@@ -14,7 +14,7 @@ export interface CommandHelp {
   readonly usage: string;
   readonly description: string;
   readonly aliases: readonly string[];
-  /** The heading under which `skein --help` lists it. */
+  /** The heading under which `skein help all` lists it. */
   readonly group: string;
   /** Arguments, then options. */
   readonly parameters: readonly Parameter[];

@@ -1,4 +1,5 @@
-// The order and the headings of the commands in `skein --help`: everyday commands first, those for developers last.
+// The order and the headings of the commands in the help: everyday commands first, and those for
+// developers last. `skein --help` shows the first groups on one screen.
 
 import { Help, type Command } from 'commander';
 
@@ -23,6 +24,9 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'For developers of Skein:': ['test', 'verify', 'simulate', 'bench', 'sabotage', 'release'],
 };
 
+/** How many groups `skein --help` shows. It describes only the commands of the first. */
+const groupsInOverview = 5;
+
 /** Call it after the commands are defined, or their own help inherits the order. */
 export function groupCommands(program: Command): void {
   const order = Object.values(commandGroups).flat();
@@ -40,5 +44,29 @@ export function groupCommands(program: Command): void {
       new Help().visibleCommands(command).toSorted((a, b) => rank(a) - rank(b)),
     // Commander orders the groups by its first argument.
     groupItems: (_, visible, groupOf) => new Help().groupItems(visible, visible, groupOf),
+    formatHelp: overview,
   });
+}
+
+/** Returns the text of `skein --help`, which must fit into 24 lines of 80 columns. */
+function overview(program: Command, help: Help): string {
+  const [everyday = '', ...headings] = Object.keys(commandGroups).slice(0, groupsInOverview);
+  const described = help
+    .visibleCommands(program)
+    .filter((command) => command.helpGroup() === everyday && command.name() !== 'help')
+    .map((command) => `  ${command.name().padEnd(10)}${help.subcommandDescription(command)}`);
+  const width = Math.max(...headings.map((heading) => heading.length));
+  return [
+    `Usage: ${help.commandUsage(program)}`,
+    program.description(),
+    '',
+    everyday,
+    ...described,
+    '',
+    ...headings.map((heading) => `${heading.padEnd(width)}  ${commandGroups[heading]?.join(' ')}`),
+    '',
+    '`skein help all` lists all commands and options. `skein help COMMAND` explains',
+    'one command, and `skein help` lists topics such as networks and policies.',
+    '',
+  ].join('\n');
 }

@@ -14,8 +14,24 @@ describe('skein help', () => {
     expect(helpText(program, [])).toMatch(/^Usage: skein[^]*network[^]*^Topics:\n {2}networks /m);
   });
 
-  it('lists each command in a group, everyday commands first and those for developers last', () => {
-    const text = program.helpInformation();
+  it('fits on one screen with --help, and says where the rest is', () => {
+    let text = '';
+    makeProgram()
+      .configureOutput({ writeOut: (written) => (text += written) })
+      .outputHelp();
+    const lines = text.trimEnd().split('\n');
+    // The prompt takes the last of 24 lines.
+    expect(lines.length).toBeLessThanOrEqual(23);
+    expect(lines.filter((line) => line.length > 80)).toEqual([]);
+    expect(text).toMatch(/^Everyday commands:\n {2}network +manage networks/m);
+    expect(text).toMatch(/^Set up and manage a cluster: +init join /m);
+    expect(text).toContain('`skein help all`');
+  });
+
+  it('lists each command in a group with `all`, and those for developers last', () => {
+    const text = helpText(program, ['all']);
+    const listed = [...text.matchAll(/^ {2}([a-z]+) {2}/gm)].map(([, name]) => name);
+    expect(listed).toEqual(Object.values(commandGroups).flat());
     expect(text.match(/^\S.*:$/gm)).toEqual(['Options:', ...Object.keys(commandGroups)]);
     expect(text).toMatch(/^Everyday commands:\n {2}network +manage networks/m);
     expect(text).toMatch(/^For developers of Skein:\n {2}test /m);
@@ -35,7 +51,10 @@ describe('skein help', () => {
   it('explains a topic and describes the commands to continue with', () => {
     const text = helpText(program, ['tokens']);
     expect(text).toContain('token list\n      list tokens and when each was last used\n');
-    expect(text.split('\n').filter((line) => line.length > 100)).toEqual([]);
+    // The last line is a path, whose length depends on where Skein is installed.
+    const lines = text.trimEnd().split('\n');
+    expect(lines.pop()).toMatch(/^More: .*docs\/guides\/access\.md$/);
+    expect(lines.filter((line) => line.length > 100)).toEqual([]);
   });
 
   it('prints the help of a command', () => {

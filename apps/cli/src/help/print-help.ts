@@ -1,19 +1,32 @@
-// `skein help`: a topic, a command, or the list of both.
+// `skein help`: a topic, a command, the list of topics, or the list of all commands.
 
-import type { Command } from 'commander';
-import { commandName } from '@skein/machine';
+import { join } from 'node:path';
+import { Help, type Command } from 'commander';
+import { commandName, homeFolder } from '@skein/machine';
 import { helpTopics, type HelpTopic } from './topics';
 
 const textWidth = 80;
 
+export const tokenNote =
+  'Root on a manager and users of a local cluster need no token. Elsewhere, use\n' +
+  '`skein context`, or set SKEIN_URL and SKEIN_TOKEN.';
+
 /** What `skein help` prints for these words. Ends as a wrong command line does if they are neither a topic nor a command. */
 export function helpText(program: Command, words: readonly string[]): string {
   if (words.length === 0) return `${program.helpInformation()}\n${topicList()}`;
+  if (words.join(' ') === 'all') return allCommands(program);
   const topic = helpTopics.find(({ name }) => name === words.join(' '));
   if (topic !== undefined) return topicText(program, topic);
   const command = commandOf(program, words);
   if (command !== undefined) return command.helpInformation();
   return program.error(`error: unknown help topic '${words.join(' ')}'\n${topicList()}`);
+}
+
+function allCommands(program: Command): string {
+  const help = program.createHelp();
+  help.prepareContext({ helpWidth: textWidth });
+  // The program's own `formatHelp` writes the overview, so this takes that of Commander.
+  return `${Help.prototype.formatHelp.call(help, program, help)}\n${tokenNote}\n`;
 }
 
 function topicList(): string {
@@ -26,7 +39,8 @@ function topicText(program: Command, { text, commands, page }: HelpTopic): strin
     const about = commandOf(program, line.split(' '))?.description() ?? '';
     return [`  ${commandName()} ${line}`, `      ${about}`];
   });
-  return `${text.map(wrapped).join('\n\n')}\n\nCommands:\n${next.join('\n')}\n\nMore: ${page}\n`;
+  const more = `More: ${join(homeFolder(), page)}\n`;
+  return [...text.map(wrapped), `Commands:\n${next.join('\n')}`, more].join('\n\n');
 }
 
 /** The command that a line calls. Undefined if a word in the place of a subcommand is not one. */

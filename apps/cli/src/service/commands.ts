@@ -82,6 +82,7 @@ export function registerServiceCommands(program: SkeinCommand): void {
   program
     .command('forward <network> <target> <ports...>')
     .description('reach a service or a container from this machine, through a local port')
+    .summary('reach a service or a container through a local port')
     .addHelpText(
       'after',
       '\nA port is REMOTE, LOCAL:REMOTE, or :REMOTE for any free local port. The command listens\non localhost until you stop it. With --json, it prints one line for each event.',

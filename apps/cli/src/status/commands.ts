@@ -8,6 +8,7 @@ export function registerStatusCommands(program: SkeinCommand): void {
   program
     .command('status')
     .description('show the state of this host, or list the local clusters and their processes')
+    .summary('show the state of this host, or of the local clusters')
     .option('--json', 'print JSON')
     .action(async (options: { json?: boolean }) => {
       if (existsSync('/etc/skein/host.json')) {
