@@ -7,7 +7,7 @@ import { ruleText } from '@skein/share';
 import { untilInterrupt } from '../framework/interrupt';
 import { invalidField, invalidOption } from '../framework/invalid-field';
 import { canAsk, demandConsent, type Session } from '../framework/session';
-import { awaitRuntimes, maxWaitMs, stagesWaitMs } from '../network/network';
+import { awaitRuntimes, maxWaitMs, stagesWaitMs, warnOfPolicy } from '../network/network';
 import { reportFailure } from '../output/failure';
 import { Steps } from '../output/steps';
 import { listed } from '../output/texts';
@@ -68,7 +68,7 @@ export async function apply(session: Session, options: ApplyOptions) {
   const question = `${counted(marked, 'step')} would open or delete something. Apply?`;
   if (marked > 0 && !(await demandConsent(question, yes))) return;
 
-  const run: Run = { ...session, ...plan, wait, warn: (text) => progress.warn(text) };
+  const run: Run = { ...session, ...plan, wait, warn: (text) => progress.warn(text), denying: [] };
   const interrupt = untilInterrupt();
   let done = 0;
   try {
@@ -86,6 +86,9 @@ export async function apply(session: Session, options: ApplyOptions) {
   } catch (thrown) {
     if (out.json) out.line(JSON.stringify(jsonOf(plan, done), null, 2));
     throw stopped(thrown, done, steps.length);
+  } finally {
+    // These warnings wait for the end, because a later step may close a way past the rules.
+    for (const network of run.denying) await warnOfPolicy(run, network);
   }
   out.show(jsonOf(plan, done), () => resultText(plan));
 }

@@ -5,7 +5,7 @@ import { SkeinError } from '@skein/contracts';
 import type { NetworkChange, NetworkFault, ReplyOf, updateNetworkContract } from '@skein/contracts';
 import { canonicalJson } from '@skein/share';
 import type { Session } from '../framework/session';
-import { demandStagesPassed, warnOfPolicy } from '../network/network';
+import { demandStagesPassed } from '../network/network';
 import { downHostAdvice } from '../output/network-hosts';
 import { listed } from '../output/texts';
 import { refresh, type ClusterState } from './cluster-state';
@@ -22,6 +22,8 @@ export interface Run extends Session {
   /** How long a request waits for the hosts, in milliseconds. */
   readonly wait: number;
   readonly warn: (text: string) => void;
+  /** The networks with endpoints that the steps so far have switched to `deny`. */
+  readonly denying: Updated[];
 }
 
 type Updated = ReplyOf<typeof updateNetworkContract>;
@@ -64,7 +66,7 @@ export async function runStep(run: Run, step: Step, onStored: () => void): Promi
       const guarded = revision === undefined ? api : api.unlessChanged(revision);
       const reply = await guarded.call(requestOf(step, run.wait));
       onStored();
-      if (action.kind === 'change') await checkChange(run, action.change, reply as Updated);
+      if (action.kind === 'change') checkChange(run, action.change, reply as Updated);
       await demandFollowed(run, reply as HostReports);
       return true;
     } catch (thrown) {
@@ -101,7 +103,7 @@ function revisionOf(cluster: ClusterState, { name, action }: Step): number | und
   }
 }
 
-async function checkChange(run: Run, change: NetworkChange, made: Updated): Promise<void> {
+function checkChange(run: Run, change: NetworkChange, made: Updated): void {
   const { name: network } = made;
   // Later steps may open what only the finished change protects.
   if (change.encrypted !== undefined) demandStagesPassed(made);
@@ -113,7 +115,7 @@ async function checkChange(run: Run, change: NetworkChange, made: Updated): Prom
     if (via !== null && made.routeGateways?.[prefix] === undefined)
       run.warn(`The route to ${prefix} has no effect until ${via} is attached to ${network}`);
   }
-  if (change.policy === 'deny' && made.endpoints > 0) await warnOfPolicy(run, made);
+  if (change.policy === 'deny' && made.endpoints > 0) run.denying.push(made);
 }
 
 /**
