@@ -52,7 +52,7 @@
             cmd: skein join -
             stdin: '{{ (token.stdout | from_json).clusterToken }}'
 
-    # Without --yes, this fails instead of ending a protection or deleting something.
+    # Without --yes, this fails instead of opening or deleting something.
     - name: Apply the configuration
       when: inventory_hostname == first_host
       ansible.builtin.command:
