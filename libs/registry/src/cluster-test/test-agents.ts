@@ -5,13 +5,18 @@ import {
   openTestContract,
   probeTestContract,
   SkeinError,
+  type Contract,
   type ProbeResult,
   type ReplyOf,
+  type RequestOf,
   type TestProbe,
 } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import type { Member, TestHost } from './test-plan';
 import type { Outcome } from './verdicts';
+
+/** An agent is away for some milliseconds while it changes its NATS server. */
+const statusTimeoutMs = 2_000;
 
 export class TestAgents {
   /** By the id of the host. */
@@ -25,11 +30,11 @@ export class TestAgents {
   ) {}
 
   async open(members: readonly Member[]): Promise<void> {
-    const { test, messenger } = this;
+    const { test } = this;
     const opening = [...byHost(members)].map(async ([instance, own]) => {
       const request = { test, sandboxes: own.map(({ name }) => name) };
       try {
-        this.opened.set(instance, await messenger.request(openTestContract, request, { instance }));
+        this.opened.set(instance, await this.#ask(instance, openTestContract, request));
       } catch (thrown) {
         if (await this.#isOlder(instance, thrown)) {
           const detail = 'the agent is of a release without this test: upgrade it';
@@ -44,12 +49,12 @@ export class TestAgents {
   async probe<Item extends { readonly host: TestHost; readonly probe: TestProbe }>(
     items: readonly Item[],
   ): Promise<(Item & ProbeResult)[]> {
-    const { test, messenger } = this;
+    const { test } = this;
     const asking = [...byHost(items)].map(async ([instance, own]) => {
       if (this.lost.has(instance)) return [];
       const request = { test, probes: own.map(({ probe }) => probe) };
       try {
-        const { results } = await messenger.request(probeTestContract, request, { instance });
+        const { results } = await this.#ask(instance, probeTestContract, request);
         return own.map((item, at) => ({ ...item, ...(results[at] ?? { fault: 'no result' }) }));
       } catch (thrown) {
         this.#lose(instance, thrown);
@@ -59,19 +64,43 @@ export class TestAgents {
     return (await Promise.all(asking)).flat();
   }
 
-  /** Nothing serves the subject of the test, but the agent answers on another. */
-  async #isOlder(instance: string, thrown: unknown): Promise<boolean> {
-    if (SkeinError.from(thrown).code !== 'unavailable') return false;
-    const status = this.messenger.request(agentStatusContract, {}, { instance });
+  /**
+   * Repeats a request once if it got no answer from an agent that runs. An agent loses requests
+   * when it changes its NATS server, as that of a new manager does right after `host promote`.
+   */
+  async #ask<C extends Contract>(
+    instance: string,
+    contract: C,
+    request: RequestOf<C>,
+  ): Promise<ReplyOf<C>> {
+    try {
+      return await this.messenger.request(contract, request, { instance });
+    } catch (thrown) {
+      if (!isSilence(thrown) || !(await this.#runs(instance))) throw thrown;
+      return this.messenger.request(contract, request, { instance });
+    }
+  }
+
+  async #runs(instance: string): Promise<boolean> {
+    const options = { instance, timeoutMs: statusTimeoutMs, retryUnavailable: true };
+    const status = this.messenger.request(agentStatusContract, {}, options);
     return (await status.catch(() => undefined)) !== undefined;
   }
 
+  /** Nothing serves the subject of the test, but the agent answers on another. */
+  async #isOlder(instance: string, thrown: unknown): Promise<boolean> {
+    return SkeinError.from(thrown).code === 'unavailable' && this.#runs(instance);
+  }
+
   #lose(host: string, thrown: unknown): void {
-    const { code, message } = SkeinError.from(thrown);
-    const isSilent = code === 'unavailable' || code === 'deadline_exceeded';
-    const detail = `${isSilent ? 'the agent does not answer' : message}: see \`journalctl -u skein-agent\` there`;
+    const cause = isSilence(thrown) ? 'the agent does not answer' : SkeinError.from(thrown).message;
+    const detail = `${cause}: see \`journalctl -u skein-agent\` there`;
     this.lost.set(host, { result: 'failed', detail });
   }
+}
+
+function isSilence(thrown: unknown): boolean {
+  return ['unavailable', 'deadline_exceeded'].includes(SkeinError.from(thrown).code);
 }
 
 function byHost<Item extends { readonly host: TestHost }>(items: readonly Item[]) {
