@@ -22,6 +22,8 @@ guest) base_kind=host packages='udev kmod initramfs-tools linux-image-amd64 wire
 arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping busybox-static nodejs udev kmod initramfs-tools linux-image-cloud-arm64' ;;
 # A host for the examples of cloud-init and Ansible.
 cloud) base_kind=host packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
+# A host or a laptop with the programs that docs/getting-started uses.
+reader) base_kind=host packages='git curl sudo openssh-server openssh-client wireguard-tools openresolv redis-tools' ;;
 # A host with the firewalls that people install.
 firewalls) base_kind=host packages='ufw firewalld' ;;
 # A host with the clients and servers of `bench installed`.

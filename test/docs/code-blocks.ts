@@ -27,13 +27,15 @@ export function blocksOf(document: string, mark: Mark): Command[][] {
   const text = readFileSync(join(home, document), 'utf8');
   return [...text.matchAll(block)]
     .filter(([, marked]) => marked === mark)
-    .map(([, , body = '']) =>
-      body
-        .replaceAll('\\\n', ' ')
-        .split('\n')
-        .filter((line) => line.trim() !== '')
-        .map(parseLine),
-    );
+    .map(([, , body = '']) => commandsOf(body));
+}
+
+export function commandsOf(body: string): Command[] {
+  return body
+    .replaceAll('\\\n', ' ')
+    .split('\n')
+    .filter((line) => line.trim() !== '')
+    .map(parseLine);
 }
 
 export const runnableBlocks = (document: string): Command[][] => blocksOf(document, 'run');

@@ -46,7 +46,7 @@ describe.each(documents)('%s', (document) => {
   it('says nothing that the command line does not know', () => {
     const typed = (['run', 'own', ''] as const)
       .flatMap(lines)
-      .flatMap(({ text }) => text.split(/;| \| /).map((part) => part.trim()));
+      .flatMap(({ text }) => text.split(/;| \| | >/).map((part) => part.trim()));
     const wrong = typed
       .filter((text) => /^(\.\/)?skein (?!setup( --dev)?$)/.test(text))
       .map((text) => [text, faultOf(wordsOf(text).slice(1))] as const)

@@ -10,7 +10,7 @@ export { clusterNames } from './clusters/rows';
 export { programsForClusters, runClusters, type ClustersReport } from './clusters/run';
 export { freshNames, runFresh, type FreshReport } from './fresh-machines';
 export { addSmallHost, busyboxArchive, joinCommandIn, versionsOf } from './host-setup';
-export { addressOf, Hosts, type HostId } from './hosts';
+export { addressOf, Hosts, internetAddress, type HostId } from './hosts';
 export {
   checkNames,
   kernels,

@@ -1,4 +1,4 @@
-// Boots the hosts, and installs Skein and the application as docs/getting-started/install.md and examples/shop say.
+// Boots the hosts, and installs Skein with one manager and the application of examples/shop.
 
 import { demand, demandEqual, soon } from './checks';
 import { joinCommandIn, versionsOf } from './host-setup';

@@ -38,6 +38,7 @@ export async function system(
     | 'guest'
     | 'arm64'
     | 'cloud'
+    | 'reader'
     | 'image'
     | 'clusters'
     | 'laptop'
