@@ -1,5 +1,11 @@
 import { expect, it } from '@jest/globals';
-import { bigTcpFindings, mtuFindings, stageFindings, wireguardFindings } from './underlay-checks';
+import {
+  bigTcpFindings,
+  fastPathFindings,
+  mtuFindings,
+  stageFindings,
+  wireguardFindings,
+} from './underlay-checks';
 
 function findingsOf(mtu: number | undefined, underlays: number[]): string[] {
   const hosts = underlays.map((underlayMtu, at) => ({
@@ -108,4 +114,20 @@ it.each([
   const named = [{ detail: expect.stringContaining(text) }];
   expect(mtuFindings([network], hosts)).toMatchObject(named);
   expect(stageFindings([network], hosts)).toMatchObject(state === 'down' ? named : []);
+});
+
+it('tells where the fast path runs, and why it does not', () => {
+  const networks = [
+    { name: 'web', fastPath: true, onHostLoss: 'keep' },
+    { name: 'old', onHostLoss: 'keep' },
+    { name: 'db', fastPath: true, onHostLoss: 'fence' },
+  ] as const;
+  const hosts = [{ name: 'h1', features: ['fast-path'] }, { name: 'h2' }];
+  expect(fastPathFindings(networks, hosts).map(({ detail }) => detail.split('; '))).toEqual([
+    [
+      'is on in web, and runs on 1 of 2 hosts',
+      'is off in old (the option --fast-path)',
+      'does not run in db, because of fencing',
+    ],
+  ]);
 });

@@ -58,6 +58,8 @@ export class TestSandbox {
     switch (probe.kind) {
       case 'echo':
         return this.#echo(probe.address, probe.mtu);
+      case 'flow':
+        return (await this.#carriesFlow(probe.address, probe.mtu)) ? {} : { fault: 'no answers' };
       case 'heard':
         return this.#heard.has(probe.address) ? {} : { fault: 'no packet has arrived' };
       case 'name': {
@@ -87,8 +89,7 @@ export class TestSandbox {
       return (await this.#exchange(sent, to, withinMs))?.equals(sent) === true;
     };
     if (!(await comesBack(smallBytes, patienceMs))) return { fault: 'no answer' };
-    if (await comesBack(mtu, patienceMs))
-      return (await this.#carriesFlow(address, mtu)) ? {} : { isFlowLost: true };
+    if (await comesBack(mtu, patienceMs)) return {};
     let [carriedMtu, lost] = [smallBytes, mtu];
     while (lost - carriedMtu > 1) {
       const bytes = Math.floor((carriedMtu + lost) / 2);

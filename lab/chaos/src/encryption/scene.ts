@@ -66,7 +66,7 @@ export class Scene {
 
   async open(): Promise<void> {
     const subnets = [{ cidr: '10.81.1.0/24' }, { cidr: 'fd81:1::/64' }];
-    const secret = { name: 'secret', subnets, multicast: true, services: 'vip' };
+    const secret = { name: 'secret', subnets, multicast: true, services: 'vip', fastPath: true };
     this.#vni = (await this.ask<{ vni: number }>('POST', '/v1/networks', secret)).vni;
     await this.ask('POST', '/v1/networks', { name: 'plain' });
     await this.ask('POST', '/v1/networks/secret/services', { name: 'app' });

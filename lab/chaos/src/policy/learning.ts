@@ -75,7 +75,7 @@ export class Learning {
 
   async #open(encrypted: boolean): Promise<LearningCall[]> {
     const { scene, world, dialer } = this;
-    await scene.ask('POST', '/v1/networks', { ...learningNetwork, encrypted });
+    await scene.ask('POST', '/v1/networks', { ...learningNetwork, encrypted, fastPath: true });
     for (const [name, member] of Object.entries(members)) {
       const { netns } = await world.cluster.control.call('addContainer', { name });
       this.#namespaces.set(name, netns);

@@ -45,7 +45,7 @@ export class Scene {
 
   async open(): Promise<void> {
     const subnets = [{ cidr: '10.83.0.0/20' }, { cidr: 'fd83::/64' }];
-    const options = { services: 'vip', outbound: true, hostAccess: true };
+    const options = { services: 'vip', outbound: true, hostAccess: true, fastPath: true };
     await this.ask('POST', '/v1/networks', { name: 'shop', subnets, ...options });
     await this.dialer.call('serve', outside.name, outsideNetns);
     for (const [at, name] of services.entries()) {

@@ -123,7 +123,12 @@ describe('the member filter', () => {
     const found = [...stateOf({}).kernel.wantedIn(hostNetns).values()].map((each): KernelObject =>
       each.kind === 'counter' ? { ...each, counted: { packets: 3, bytes: 300 } } : each,
     );
-    expect(receivedIn(found)).toEqual([{ vni: 100, vtep: '192.0.2.2', frames: 3, bytes: 300 }]);
+    const member = { vni: 100, vtep: '192.0.2.2' };
+    expect(receivedIn(found)).toEqual([{ ...member, frames: 3, bytes: 300 }]);
+    // The fast path has also counted packets of local containers, and of a former member.
+    const senders = [member, { vni: 100 }, { vni: 100, vtep: '192.0.2.9' }];
+    const fast = senders.map((sender) => ({ ...sender, packets: 2, bytes: 50 }));
+    expect(receivedIn(found, fast)).toEqual([{ ...member, frames: 5, bytes: 350 }]);
   });
 
   it('does not exist on a host without networks', () => {

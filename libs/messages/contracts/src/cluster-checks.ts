@@ -127,9 +127,12 @@ export const openTestContract = defineContract({
 
 const from = sandboxName;
 const address = addressSchema;
+const mtu = z.int().min(68).max(65_535);
 const testProbeSchema = z.discriminatedUnion('kind', [
   /** A small packet and one of this size must come back. */
-  z.strictObject({ kind: z.literal('echo'), from, address, mtu: z.int().min(68).max(65_535) }),
+  z.strictObject({ kind: z.literal('echo'), from, address, mtu }),
+  /** Most packets of one flow must come back. Only for hosts with the feature `fast-path`. */
+  z.strictObject({ kind: z.literal('flow'), from, address, mtu }),
   /** Sends nothing. A packet of this address must have arrived. */
   z.strictObject({ kind: z.literal('heard'), from, address }),
   z.strictObject({ kind: z.literal('name'), from, address, name: z.string().max(253) }),
@@ -146,8 +149,6 @@ const probeResultSchema = z.object({
   fault: z.string().optional(),
   /** If only the large packet was lost: the largest that came back. */
   carriedMtu: z.int().optional(),
-  /** Single packets came back, but not those of a flow. It has no `fault`. */
-  isFlowLost: z.boolean().optional(),
 });
 export type ProbeResult = z.output<typeof probeResultSchema>;
 

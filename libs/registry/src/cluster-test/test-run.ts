@@ -4,6 +4,7 @@
 import {
   createNetworkContract,
   fastPathRemedy,
+  featuresOf,
   creationOf,
   maxBatch,
   SkeinError,
@@ -76,12 +77,29 @@ export function testContext(test: string): RequestContext {
   return { requestId: `cluster-test-${test}`, deadline, subject: 'cluster-test' };
 }
 
+type Echo = Record<'from' | 'to', Attached> & {
+  probe: { mtu: number };
+  fault?: string | undefined;
+};
+
+/** Returns the trial of the fast path for a pair whose single packets have passed. */
+function flowAfter({ from, to, probe: { mtu }, fault }: Echo): Trial | [] {
+  if (fault !== undefined || !featuresOf(from.host).includes('fast-path')) return [];
+  const hosts = [from.host.name, to.host.name].sort().join(' and ');
+  return {
+    host: from.host,
+    probe: { kind: 'flow', from: from.name, address: to.address, mtu },
+    explain: () => `only the first packets of a flow pass between ${hosts}; ${fastPathRemedy}`,
+  };
+}
+
 export class TestRun {
   readonly steps: TestReport['steps'];
   readonly #agents: TestAgents;
   readonly #outcomes: Outcome[] = [];
   /** Connections to a service, a port or a peer that have failed. They cross the clear paths, and say nothing new if those are broken. */
   readonly #unanswered: Outcome[] = [];
+  #flows: readonly Trial[] = [];
   #testedPairs = 0;
   #hasLostPaths = false;
 
@@ -101,6 +119,8 @@ export class TestRun {
     this.steps.total = 2 * networks.length;
     await this.#agents.open(networks.flatMap(({ members }) => members));
     await Promise.all(networks.map((network) => this.#test(network)));
+    // These come last, since each change of a host's kernel empties the cache of its fast path.
+    await this.#try('clear', this.#flows);
     const lost = networks.flatMap(({ kind, members }) =>
       members.flatMap(({ host }) => {
         const why = this.#agents.lost.get(host.id);
@@ -211,7 +231,7 @@ export class TestRun {
     return this.#try('names', trials);
   }
 
-  async #paths(check: NetworkKind, network: NetworkEntry, members: readonly Attached[]) {
+  async #paths(check: TestCheck, network: NetworkEntry, members: readonly Attached[]) {
     const { state } = this.parts.view;
     const records = members.flatMap(({ host }) => state.host(host.id) ?? []);
     const mtu = fullSizeOf(networkSizes(network, records));
@@ -253,12 +273,8 @@ export class TestRun {
     const alone = members.filter(({ host }) => !judged.has(host.name));
     this.#outcomes.push(...judgePaths(check, paths));
     this.#skip(check, alone);
-    for (const { from, to } of echoes.filter(({ isFlowLost }) => isFlowLost)) {
-      const hosts = [from, to].map(({ host }) => host.name).sort();
-      const fault = `only the first packets of a flow pass between ${hosts.join(' and ')}`;
-      this.#fail(check, from.host, `${fault}; ${fastPathRemedy}`);
-    }
     if (check !== 'clear') return;
+    if (network.fastPath === true) this.#flows = echoes.flatMap(flowAfter);
     this.#hasLostPaths = paths.some((path) => path.isLost);
     this.#testedPairs = paths.filter(({ from, to }) => from.name < to.name).length;
   }
