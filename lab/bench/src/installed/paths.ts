@@ -56,6 +56,8 @@ async function start(hosts: Hosts, network: string, { client, server }: Path): P
 export async function preparePaths(hosts: Hosts, home: string): Promise<() => Promise<void>> {
   const [manager, worker] = swarmHosts;
   await hosts.outside('cc -O2 -Wall -o "$world/both-ends" "$1/lab/bench/both-ends.c"', home);
+  // The bridge between the hosts stands for a switch, which would run no firewall.
+  await hosts.outside('sysctl -qew net.bridge.bridge-nf-call-iptables=0');
   for (const [network, options] of Object.entries(networks)) {
     await hosts.on('h1', `skein network create ${network} ${options}`);
     await start(hosts, network, between(network, 'h2', 'h1'));

@@ -64,8 +64,10 @@ struct outer {
 } ALIGNED;
 enum { OUTER_BYTES = 50 };
 
+// Both must start at a multiple of eight bytes, and their size must be a multiple of four.
 INLINE bool is_equal(const void *one, const void *other, const int bytes) {
-  __u64 difference = 0;
+  const int last = bytes / 4 - 1;
+  __u64 difference = bytes % 8 ? ((__u32 *)one)[last] ^ ((__u32 *)other)[last] : 0;
   for (int at = 0; at < bytes / 8; at++) difference |= ((__u64 *)one)[at] ^ ((__u64 *)other)[at];
   return difference == 0;
 }
@@ -178,5 +180,6 @@ INLINE bool rewrite(struct __sk_buff *skb, struct head *old, struct head *new) {
   else if (old->ttl != new->ttl)
     error |= bpf_skb_store_bytes(skb, ETH_HLEN + 8, &new->ttl, 1, 0) |
              bpf_l3_csum_replace(skb, ip_sum, old->ttl, new->ttl, 2);
-  return (error | bpf_skb_store_bytes(skb, 0, new->macs, sizeof new->macs, 0)) == 0;
+  if (!IS_EQUAL(old->macs, new->macs)) error |= bpf_skb_store_bytes(skb, 0, new->macs, 12, 0);
+  return error == 0;
 }
