@@ -2,7 +2,8 @@
 # The Debian package on three booted hosts, one of them with Debian 11: test/deploy/debian-hosts.sh PACKAGE [managers|etcd]
 #
 # Makes a cluster as docs/guides/without-init.md says, connects containers, upgrades every host and moves to the other store while they talk
-# (docs/guides/etcd.md), runs the demo, and purges one host. The last argument is the first store. debian-hosts.trial.test.ts runs it.
+# (docs/guides/etcd.md), runs the demo, and purges one host. The last argument is the first store.
+# debian-hosts.trial.test.ts runs it.
 # It needs root, debootstrap, openssl and an etcd that runs on Debian 12.
 # The hosts run systemd in namespaces of their own, with a bridge between them and their changes in memory: all of that ends with this script.
 set -euo pipefail

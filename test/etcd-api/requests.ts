@@ -1,4 +1,5 @@
-// Random requests to etcd's API, good and bad, from a seed. Left out is what docs/guides/etcd.md lists as different in Skein.
+// Random requests to etcd's API, good and bad, from a seed. Left out is what
+// docs/guides/etcd.md lists as different in Skein.
 
 import {
   type Compare_CompareResult as CompareResult,

@@ -1,4 +1,5 @@
-// The real Traefik on the socket for proxies. Runs examples/https with the commands of docs/guides/proxies.md.
+// The real Traefik on the socket for proxies. Runs examples/https with the commands of
+// docs/guides/proxies.md.
 
 import { join } from 'node:path';
 import type { DiscoveryReport } from '@skein/contracts';

@@ -37,7 +37,7 @@ export const hostOptionsSchema = z.object({
   discovery: z.boolean().optional(),
   /** The environment variables that those lists show, separated by commas. */
   discoveryEnv: variableNamesSchema.optional(),
-  /** Hosts cache how they forward each flow. It has no row in `featureNeeds`: it only adds speed. */
+  /** Hosts cache how they forward each flow. It only adds speed, so `featureNeeds` lacks it. */
   fastPath: z.boolean().optional(),
   /** How many addresses each host gets in advance for new containers. Older agents get none. */
   spares: z.int().min(0).max(maxSpares).optional(),

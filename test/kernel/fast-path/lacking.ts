@@ -11,6 +11,7 @@ export async function lackingFastPath(): Promise<string | null> {
   if (compareVersions(`${/^\d+\.\d+/.exec(release())?.[0]}.0`, '6.6.0') < 0)
     return 'needs Linux 6.6';
   if (!existsSync('/proc/sys/net/bridge')) return 'not loaded: modprobe br_netfilter';
+  if (!existsSync('/sbin/ethtool')) return 'not installed: apt install ethtool';
   const { stdout } = spawnSync('/sbin/ldconfig', ['-p'], { encoding: 'utf8' });
   return stdout.includes('libbpf.so.1')
     ? lackingNamespaces()

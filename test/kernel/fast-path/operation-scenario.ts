@@ -73,7 +73,9 @@ async function copy(address: string, netns = 'b') {
   client.destroy();
   closeSockets(bound);
   const isMostlyFast = (await cardBytes('h2')) - before > (blocks * block.length) / 2;
-  return { isUnchanged: sent.digest('hex') === received.digest('hex'), isMostlyFast };
+  const isUnchanged = sent.digest('hex') === received.digest('hex');
+  const checksumErrors = Number(inside(netns, 'nstat -asz TcpInCsumErrors').split(/\s+/)[2]);
+  return { isUnchanged, isMostlyFast, checksumErrors };
 }
 
 function trackedConnection(port: number): { state: string; seconds: number } {
@@ -92,7 +94,14 @@ const steps = {
     return { offloaded, segmented };
   },
 
-  /** `c` passes a port on: to a machine behind a device that segments, and back into the network. */
+  /** A card that merges segments into a list leaves the checksum of the first one in the packet. */
+  async mergedSegments() {
+    sh('ethtool -K u2 tx off');
+    inside('h2', 'ethtool -K eth0 gro on rx-gro-list on');
+    return { ipv4: await copy(vip4), ipv6: await copy(vip6) };
+  },
+
+  /** `c` passes a port on: behind a device that segments, and back into the network. */
   async routingContainer() {
     const nat = (to: string): string =>
       `nft "flush ruleset; table ip nat {
@@ -169,6 +178,31 @@ const steps = {
         answers.add(await delay(cachedAfterMs).then(() => one.run('say', device)));
       const { repairs } = await agentOf('h1').check();
       outcomes.push({ answers: [...answers], repairs, after: await untilCached(device) });
+    }
+    return outcomes;
+  },
+
+  /** Another program puts a qdisc on a device, and later takes it away. */
+  async otherQdiscs() {
+    const outcomes = [];
+    const limit = 'root tbf rate 1gbit burst 64k latency 50ms';
+    const qdiscs = [
+      ['sk-h1-100', 'vxlan0', limit],
+      ['sk-h1-100', vethName('one'), limit],
+      ['h1', 'skup100', 'clsact'],
+    ] as const;
+    for (const [netns, device, qdisc] of qdiscs) {
+      const id = `beside ${device}`;
+      await cachedConnection(id);
+      if (qdisc === 'clsact') inside(netns, `tc qdisc del dev ${device} clsact`);
+      inside(netns, `tc qdisc add dev ${device} ${qdisc}`);
+      await agentOf('h1').check();
+      const { changes } = await agentOf('h1').check();
+      const hasCache = inside(netns, `tc qdisc show dev ${device}`).includes('ingress_block');
+      const beside = await one.run('say', id);
+      inside(netns, `tc qdisc del dev ${device} ${qdisc}`);
+      await agentOf('h1').check();
+      outcomes.push({ changes, hasCache, beside, after: await untilCached(id) });
     }
     return outcomes;
   },

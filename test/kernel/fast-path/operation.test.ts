@@ -8,7 +8,7 @@ import type { Observations } from './operation-scenario';
 skipFileIf(await lackingFastPath());
 
 const answer = 'b 10.1.0.2 80';
-const whole = { isUnchanged: true, isMostlyFast: true };
+const whole = { isUnchanged: true, isMostlyFast: true, checksumErrors: 0 };
 let observed: Observations;
 
 beforeAll(async () => {
@@ -19,6 +19,10 @@ beforeAll(async () => {
 it('carries large transfers unchanged, whether or not the card segments them', () => {
   const both = { ipv4: whole, ipv6: whole };
   expect(observed.transfers).toEqual({ offloaded: both, segmented: both });
+});
+
+it('takes segments that the card has merged into a list', () => {
+  expect(observed.mergedSegments).toEqual({ ipv4: whole, ipv6: whole });
 });
 
 it('gives a container packets that it can pass on', () => {
@@ -43,6 +47,11 @@ it('keeps a connection while another container floods the cache', () => {
 it('keeps connections when another program deletes a filter, and puts that back', () => {
   const outcome = { answers: [answer], repairs: ['fast path 1'], after: answer };
   expect(observed.deletedFilters).toEqual([outcome, outcome, outcome]);
+});
+
+it("leaves a device while another program's qdisc is on it, and then returns", () => {
+  const outcome = { changes: [], hasCache: false, beside: answer, after: answer };
+  expect(observed.otherQdiscs).toEqual([outcome, outcome, outcome]);
 });
 
 it('ends with a killed agent, and returns with the next one', () => {

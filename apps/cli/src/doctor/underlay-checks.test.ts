@@ -126,7 +126,7 @@ it('tells where the fast path runs, and why it does not', () => {
   expect(fastPathFindings(networks, hosts).map(({ detail }) => detail.split('; '))).toEqual([
     [
       'is on in web, and runs on 1 of 2 hosts',
-      'is off in old (the option --fast-path)',
+      'is off in old, where --fast-path would turn it on',
       'does not run in db, because of fencing',
     ],
   ]);

@@ -129,7 +129,7 @@ export function fastPathFindings(
   const parts = [
     used.length > 0 &&
       `is on in ${named(used)}, and runs on ${able.length} of ${hosts.length} hosts`,
-    off.length > 0 && `is off in ${named(off)} (the option --fast-path)`,
+    off.length > 0 && `is off in ${named(off)}, where --fast-path would turn it on`,
     fenced.length > 0 && `does not run in ${named(fenced)}, because of fencing`,
   ];
   return [{ check: 'fast path', state: 'ok', detail: parts.filter(Boolean).join('; ') }];

@@ -29,7 +29,10 @@ interface Topic {
   readonly includesPeers: boolean;
 }
 
-/** NETLINK_ROUTE with RTMGRP_LINK, _NEIGH, _TC, _IPV4_IFADDR, _IPV4_ROUTE, _IPV6_IFADDR and _IPV6_ROUTE, and the rules of both families. */
+/**
+ * NETLINK_ROUTE with RTMGRP_LINK, _NEIGH, _TC, _IPV4_IFADDR, _IPV4_ROUTE, _IPV6_IFADDR and
+ * _IPV6_ROUTE, and the rules of both families.
+ */
 const devices: Topic = {
   protocol: 0,
   groups: 0x1 | 0x4 | 0x8 | 0x10 | 0x40 | 0x100 | 0x400 | 0x80 | 0x40000,

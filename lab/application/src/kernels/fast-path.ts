@@ -1,4 +1,4 @@
-// The fast path on the guest's kernel and its virtio card. An older kernel must say why it has none.
+// The fast path on the guest's kernel and its virtio card. An older kernel says why it has none.
 
 import { demand, demandEqual } from '../checks';
 import { guest, manager, type Container, type Pair } from './pair';

@@ -289,7 +289,7 @@ export interface FastDevice extends Base {
   readonly vni: number;
   /**
    * Only in found state. `outdated`: it lacks a filter, or is that of an earlier process.
-   * `foreign`: another program filters the device with tc, so the device does without the cache.
+   * `foreign`: another program has a qdisc on the device, so the device does without the cache.
    */
   readonly state?: 'outdated' | 'foreign';
 }

@@ -339,7 +339,9 @@ SEC("tc") int arrive_card(struct __sk_buff *skb) {
   if (!network || !can_hand_over(host, own, network)) return ORDINARY;
 
   count(skb, flow->vni, outer.ip.saddr);
-  const __u64 flags = BPF_F_ADJ_ROOM_FIXED_GSO | (flow->is_ipv6 ? INNER_IS_IPV6 : 0);
+  // Segments are checked before they are merged, and the merged packet may have no valid checksum.
+  const __u64 flags = BPF_F_ADJ_ROOM_FIXED_GSO | (flow->is_ipv6 ? INNER_IS_IPV6 : 0) |
+                      (skb->gso_size ? BPF_F_ADJ_ROOM_NO_CSUM_RESET : 0);
   if (bpf_skb_adjust_room(skb, -OUTER_BYTES, BPF_ADJ_ROOM_MAC, flags) ||
       write_ethernet(skb, 0, &entry->before) || !rewrite(skb, &entry->before, &entry->after))
     return TC_ACT_SHOT;

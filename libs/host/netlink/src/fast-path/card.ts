@@ -3,7 +3,7 @@
 import { inspect } from '../inspect';
 import { ownNamespace } from '../libc';
 import type { UnderlayLink } from '../underlay-link';
-import { isFiltered } from './traffic-control';
+import { ingressQdisc } from './traffic-control';
 
 /** `auto`: only on the kinds of cards on which it is tested. */
 export type CardSetting = 'auto' | boolean;
@@ -25,6 +25,6 @@ export async function cardRefusal(
   if (setting === 'auto' && link.type !== 'veth' && link.bus !== 'virtio')
     return `it is tested only on virtio and veth. To try it on ${link.name}, set SKEIN_FAST_PATH_CARD=true`;
   // The cache runs before those filters, so they would miss its packets.
-  const isFree = await inspect(ownNamespace, async (host) => !isFiltered(host, link.index));
-  return isFree ? undefined : `another program filters ${link.name} with tc`;
+  const qdisc = await inspect(ownNamespace, async (host) => ingressQdisc(host, link.index));
+  return qdisc === undefined ? undefined : `another program filters ${link.name} with tc`;
 }

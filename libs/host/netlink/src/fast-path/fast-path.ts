@@ -9,11 +9,12 @@ import { existingLink } from '../write-links';
 import { CacheProgram, maxNetworks } from './cache-program';
 import {
   addClsact,
+  addedQdiscs,
   deleteClsact,
   hasFilter,
-  ingressQdiscs,
-  isFiltered,
+  ingressQdisc,
   putFilter,
+  type Qdisc,
 } from './traffic-control';
 
 export interface FastPathSettings {
@@ -23,10 +24,13 @@ export interface FastPathSettings {
   readonly card?: number | undefined;
 }
 
-/** `deploy/skein-cleanup` knows these numbers too. The host's end of an uplink has its own block. */
+/** `deploy/skein-cleanup` knows these numbers too. */
 const blocks = { arrive: 0x5400_0001, leave: 0x5400_0002 };
+/** The host's end of an uplink has its own block. */
 const blockOfUplink = (vni: number): number => 0x5300_0000 + vni;
 const isBlockOfUplink = (block = 0): boolean => block >>> 24 === blockOfUplink(0) >>> 24;
+/** The cache would skip another program's filters and limits, so it leaves such a device alone. */
+const isForeign = ({ block }: Qdisc): boolean => block !== blocks.arrive;
 
 interface Network {
   readonly number: number;
@@ -55,7 +59,7 @@ export class FastPath {
     this.#followCard();
   }
 
-  /** Invariant (P6, P9, P10): call after each change of the kernel, before anything relies on it. */
+  /** Invariant (P6, P9, P10): call after each change of the kernel, before it is confirmed. */
   forgetFlows(): void {
     this.#program?.forgetFlows();
   }
@@ -66,22 +70,28 @@ export class FastPath {
 
   /** Also finds what an earlier process has left, and needs no eBPF for that. */
   read(netns: string, namespace: OpenNamespace): FastDevice[] {
-    const qdiscs = ingressQdiscs(namespace);
+    const qdiscs = addedQdiscs(namespace);
     if (qdiscs.length === 0) return [];
     const network = this.#networks.get(netns);
     const known = new Map([...(network?.devices ?? [])].map(([name, { index }]) => [index, name]));
     const hasFilters = Object.values(blocks).every((block) => hasFilter(namespace, block));
-    return qdiscs.flatMap(({ index, block }): FastDevice | [] => {
+    const indexesOf = (some: Qdisc[]): Set<number> => new Set(some.map(({ index }) => index));
+    const foreign = indexesOf(qdiscs.filter(isForeign));
+    const own = indexesOf(qdiscs.filter((qdisc) => !isForeign(qdisc)));
+    return [...indexesOf(qdiscs)].flatMap((index): FastDevice | [] => {
       const device = known.get(index) ?? namespace.link(index)?.name;
       if (device === undefined) return [];
       const found = { kind: 'fastPath', netns, device, role: 'port', vni: 0 } as const;
-      if (block !== blocks.arrive) {
+      if (!own.has(index)) {
         if (network !== undefined) this.#drop(network, device);
         return { ...found, state: 'foreign' };
       }
       const isUplink = network?.devices.get(device)?.role === 'uplink';
-      const isWhole = known.has(index) && hasFilters && (!isUplink || this.#hasHostEnd(network));
-      return isWhole ? found : { ...found, state: 'outdated' };
+      const isWhole =
+        known.has(index) &&
+        hasFilters &&
+        (!isUplink || this.#hasHostEnd(network, namespace, index));
+      return isWhole && !foreign.has(index) ? found : { ...found, state: 'outdated' };
     });
   }
 
@@ -124,12 +134,15 @@ export class FastPath {
     const program = this.#program;
     if (program === undefined) throw new Error('the programs of the fast path are not loaded');
     const link = existingLink(namespace, device);
+    const isShaped =
+      hasQdisc && addedQdiscs(namespace).some((one) => one.index === link.index && isForeign(one));
+    if (isShaped) return this.#remove(namespace, { netns, device, state: 'outdated' });
     const network = this.#networks.get(netns) ?? this.#add(netns, vni);
     const { socket } = namespace;
     const [error] = hasQdisc
       ? []
       : socket.tryAll([addClsact(link.index, blocks.arrive, blocks.leave)]).values();
-    if (error !== undefined && isFiltered(namespace, link.index)) return;
+    if (error !== undefined && ingressQdisc(namespace, link.index) !== undefined) return;
     if (error !== undefined) throw error;
     network.devices.set(device, { role, index: link.index });
     if (role === 'uplink') network.hostUplink = this.#putHostEnd(program, namespace, link, vni);
@@ -165,8 +178,7 @@ export class FastPath {
     this.#inHost((host) => {
       const index = namespace.peerOf(link, host)?.index;
       if (index === undefined) return;
-      const qdisc = ingressQdiscs(host).find((found) => found.index === index);
-      if (isBlockOfUplink(qdisc?.block)) host.socket.run(deleteClsact(index));
+      if (isBlockOfUplink(ingressQdisc(host, index)?.block)) host.socket.run(deleteClsact(index));
     });
   }
 
@@ -198,8 +210,14 @@ export class FastPath {
     this.#program?.setCard(isUsed ? this.#card : 0);
   }
 
-  #hasHostEnd({ hostUplink, vni }: Network): boolean {
-    return hostUplink === 0 || this.#inHost((host) => hasFilter(host, blockOfUplink(vni)));
+  /** Also true while another program's qdisc keeps the filter from that end. */
+  #hasHostEnd({ hostUplink, vni }: Network, namespace: OpenNamespace, uplink: number): boolean {
+    return this.#inHost((host) => {
+      if (hostUplink !== 0) return hasFilter(host, blockOfUplink(vni));
+      const link = namespace.link(uplink);
+      const index = link && namespace.peerOf(link, host)?.index;
+      return index === undefined || ingressQdisc(host, index) !== undefined;
+    });
   }
 
   #inHost<T>(work: (host: OpenNamespace) => T): T {

@@ -40,22 +40,28 @@ export function deleteClsact(index: number): Request {
   return { type: RTM.DELQDISC, parts, tolerates: [EINVAL, ENODEV, ENOENT] };
 }
 
-interface IngressQdisc {
+export interface Qdisc {
+  /** The index of its device. */
   readonly index: number;
+  /** It filters what arrives, as `clsact` and `ingress` do. The others shape what leaves. */
+  readonly isIngress: boolean;
   readonly block: number | undefined;
 }
 
-/** Lists the qdiscs that filter what arrives: `clsact` and `ingress`. */
-export function ingressQdiscs({ socket }: OpenNamespace): IngressQdisc[] {
+/** Lists the qdiscs that a program has added. The kernel's default ones have no handle. */
+export function addedQdiscs({ socket }: OpenNamespace): Qdisc[] {
   return socket.listNow({ type: RTM.GETQDISC, parts: [tcmsg(0)] }, (body) => {
-    if (numberAt(body, 12, 4) !== TC_H_CLSACT) return undefined;
-    const block = new Attributes(body, tcmsgBytes).number(TCA.INGRESS_BLOCK);
-    return { index: numberAt(body, 4, 4), block };
+    if (numberAt(body, 8, 4) === 0) return undefined;
+    return {
+      index: numberAt(body, 4, 4),
+      isIngress: numberAt(body, 12, 4) === TC_H_CLSACT,
+      block: new Attributes(body, tcmsgBytes).number(TCA.INGRESS_BLOCK),
+    };
   });
 }
 
-export function isFiltered(namespace: OpenNamespace, index: number): boolean {
-  return ingressQdiscs(namespace).some((qdisc) => qdisc.index === index);
+export function ingressQdisc(namespace: OpenNamespace, index: number): Qdisc | undefined {
+  return addedQdiscs(namespace).find((qdisc) => qdisc.index === index && qdisc.isIngress);
 }
 
 /** The program finds `classId` in each packet's `tc_classid`. */
