@@ -2,6 +2,7 @@
 
 import { dirname, join } from 'node:path';
 import { systemTime } from '@skein/machine';
+import { DeviceKey } from './devices/device-key';
 import type { HostAgentConfig } from './host-agent.config';
 import { endpointEntries, LedgerFile, runEntries, serviceEntries } from './share/ledger-file';
 import { DiskStateFile, stateFileName } from './share/state-file';
@@ -18,6 +19,7 @@ export function agentFiles(
   const inMemory = join(dirname(netnsDir), 'skein', `${hostId}-${stateFileName}`);
   return {
     tunnel: new TunnelFolder(folder, unsaved, systemTime),
+    deviceKey: new DeviceKey(folder),
     ...(folder !== undefined && {
       state: new DiskStateFile({ folder, inMemory }, unsaved, systemTime),
       endpoints: new LedgerFile(endpointEntries, folder, bootId, unsaved),

@@ -14,6 +14,8 @@ import { TestSandboxes } from './cluster-test/test-sandboxes';
 import { ContainerLinks } from './containers/container-links';
 import { KeptEndpointsController } from './containers/kept-endpoints.controller';
 import { AgentRuntimesController } from './containers/runtimes.controller';
+import { DeviceEntries } from './devices/device-entries';
+import { AgentDevicesController } from './devices/devices.controller';
 import { ContainerClient } from './explain/container-client';
 import { AgentExplainController } from './explain/explain.controller';
 import { Traces } from './explain/traces';
@@ -37,6 +39,7 @@ function part<Part>(provide: Type<Part>, useFactory: (host: HostAgent) => Part) 
     ShareController,
     HeartbeatController,
     TunnelController,
+    AgentDevicesController,
     KeptEndpointsController,
     AgentRuntimesController,
     // Operators run `doctor`, `flows`, `cluster test`, `forward` and `explain`.
@@ -53,7 +56,8 @@ function part<Part>(provide: Type<Part>, useFactory: (host: HostAgent) => Part) 
     part(PushGate, ({ agent }) => agent.pushes),
     part(HeartbeatLoop, ({ agent }) => agent.heartbeats),
     part(Tunnel, ({ agent }) => agent.state.tunnel),
-    // The containers.
+    // The containers, and the devices.
+    part(DeviceEntries, ({ devices }) => devices),
     part(Runtimes, ({ runtimes }) => runtimes),
     part(HostEndpoints, ({ agent }) => agent.endpoints),
     part(ContainerLinks, ({ links }) => links),

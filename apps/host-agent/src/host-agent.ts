@@ -18,6 +18,7 @@ import { StartRouter, SystemBridgeLinks } from '@skein/runtimes';
 import { agentFiles, type AgentFiles } from './agent-files';
 import { ContainerLinks } from './containers/container-links';
 import { domainLimitFaults } from './containers/domain-limit';
+import { DeviceEntries } from './devices/device-entries';
 import { Traces } from './explain/traces';
 import { Forwards } from './forwards/forwards';
 import type { HostAgentConfig } from './host-agent.config';
@@ -45,6 +46,7 @@ export class HostAgent {
   readonly unsaved: UnsavedFiles;
   readonly flows: FlowCollector;
   readonly forwards: Forwards;
+  readonly devices: DeviceEntries;
   readonly traces: Traces;
   readonly agent: Agent;
   readonly links: ContainerLinks;
@@ -84,10 +86,12 @@ export class HostAgent {
     // The disk and the kernel.
     this.unsaved = new UnsavedFiles(time, logger);
     const files = (this.#files = agentFiles(config, this.unsaved));
-    const { privateKeyOf } = files.tunnel;
+    const privateKeyOf = (publicKey: string): string | undefined =>
+      files.tunnel.privateKeyOf(publicKey) ?? files.deviceKey.privateKeyOf(publicKey);
     const kernel = new AnnouncingKernel({ netnsDir, netnsPrefix, privateKeyOf }, logger);
     const pathOf = (netns: string): string => kernel.pathOf(netns);
     this.#kernel = kernel;
+    this.devices = new DeviceEntries(files.deviceKey, kernel, netnsPrefix);
     this.#watch = new NetlinkWatch(pathOf, logger);
     const underlay = (this.#underlay = new Underlay({
       vtep,

@@ -6,6 +6,7 @@ import { Messenger, type Logger } from '@skein/messaging';
 import { CONFIG, LOGGER, METER, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import type { Meter } from '@skein/telemetry';
+import { RegistryDevicesController } from './controllers/devices.controller';
 import { DiagnosticsController } from './controllers/diagnostics.controller';
 import { RegistryEndpointsController } from './controllers/endpoints.controller';
 import { RegistryHostsController } from './controllers/hosts.controller';
@@ -21,6 +22,7 @@ import { measureView } from './view-metrics';
   controllers: [
     QueriesController,
     RegistryEndpointsController,
+    RegistryDevicesController,
     RegistryHostsController,
     RegistryManagersController,
     DiagnosticsController,

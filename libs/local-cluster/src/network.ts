@@ -7,7 +7,7 @@ import { createConnection } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
-import { isTunnelNetns, linkGroup } from '@skein/kernel';
+import { linkGroup } from '@skein/kernel';
 import { readOwnFile, replaceFile, writeMarker } from '@skein/machine';
 import { resolverSocket } from '@skein/names';
 import { type LocalLayout, placesOf, underlayAddress, underlayPrefixLength } from './layout';
@@ -152,9 +152,9 @@ export class Network {
       name.startsWith(agentNetnsPrefix(hostId)),
     );
     // wireguard-go ends with its device. One that runs inside the namespace would keep it alive.
-    for (const netns of made.filter(isTunnelNetns)) {
+    for (const netns of made) {
       const words = ['-n', netns, 'link', 'del', 'group', String(linkGroup)];
-      await this.#ip('remove the tunnel', ...words).catch(() => undefined);
+      await this.#ip('remove the links', ...words).catch(() => undefined);
     }
     for (const netns of made) await this.#ip('remove an overlay namespace', 'netns', 'del', netns);
   }

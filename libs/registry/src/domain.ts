@@ -6,6 +6,8 @@ import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { ClusterTests } from './cluster-test/cluster-tests';
 import { CommandFence } from './command-fence';
+import { DeviceViews } from './devices/device-views';
+import { Devices } from './devices/devices';
 import { AddressRelease } from './endpoints/address-release';
 import { Allowances } from './endpoints/allowances';
 import { Attachments } from './endpoints/attachments';
@@ -40,6 +42,7 @@ import { NetworkSettings } from './networks/network-settings';
 import { NetworkUpdates } from './networks/network-updates';
 import { PolicyService } from './policy/policies';
 import type { Fence, IdGenerator } from './ports';
+import { DnsRecords } from './records/dns-records';
 import { PortLabels } from './services/port-labels';
 import { PortRecords } from './services/port-records';
 import { PublishedPorts } from './services/published-ports';
@@ -222,7 +225,24 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const services = new ServiceCatalog({ ports, durations, store, view, time, send, keepMs });
   const enforcement = new Enforcement({ feeds, messenger, time });
   const policies = new PolicyService({ store, view, enforcement, flows, time, fence, restore });
-  const explainer = new Explainer({ store, view, feeds, services, waysOut, messenger });
+  const deviceViews = new DeviceViews({ view, messenger, time });
+  const explainer = new Explainer({
+    store,
+    view,
+    feeds,
+    services,
+    waysOut,
+    deviceViews,
+    messenger,
+  });
+  const detachments = new Detachments({
+    view,
+    feeds,
+    commands,
+    release: addressRelease,
+    time,
+    silentInMs,
+  });
   return {
     view,
     feeds,
@@ -233,14 +253,22 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     unregistered,
     attachments,
     allowances,
-    detachments: new Detachments({
+    detachments,
+    deviceViews,
+    devices: new Devices({
+      store,
       view,
       feeds,
-      commands,
-      release: addressRelease,
+      views: deviceViews,
+      attachments,
+      detachments,
+      restore,
+      send,
+      messenger,
+      ids,
       time,
-      silentInMs,
     }),
+    dnsRecords: new DnsRecords({ store, view, feeds, fence, time }),
     enrolments,
     sites: new HostSites({ registry, view, time }),
     declaredNetworks,

@@ -175,7 +175,8 @@ export class Rehearsal {
   }
 
   #serveRegistry(): void {
-    const { registry, networkUpdates, policies, services, ports } = this.#domain;
+    const { registry, networkUpdates, policies, services, ports, devices, dnsRecords } =
+      this.#domain;
     this.#serve(contracts.updateHostContract, (...given) => registry.update(...given));
     this.#serve(contracts.updateNetworkContract, async (request, context) => {
       // Only a plan is refused for this: `skein network update` is the way to change such an
@@ -183,6 +184,11 @@ export class Rehearsal {
       await this.#domain.declaredNetworks.demandAgrees(request.network, request.change, context);
       return networkUpdates.update({ ...request, waitMs: 0 }, context);
     });
+    this.#serve(contracts.addDeviceContract, (...given) => devices.add(...given));
+    this.#serve(contracts.removeDeviceContract, (request, context) =>
+      devices.remove({ ...request, waitMs: 0 }, context),
+    );
+    this.#serve(contracts.changeRecordsContract, (...given) => dnsRecords.change(...given));
     this.#serve(contracts.changePolicyContract, (...given) => policies.change(...given));
     this.#serve(contracts.declareServiceContract, (...given) => services.declare(...given));
     this.#serve(contracts.updateServiceContract, (...given) => services.update(...given));
@@ -193,6 +199,7 @@ export class Rehearsal {
 
   #serveAgents(): void {
     const { view } = this.#domain;
+    this.#serve(contracts.deviceKeyContract, async () => ({ publicKey: `${'A'.repeat(43)}=` }));
     this.#serve(contracts.tunnelStatusContract, async () => ({ unreached: [] }));
     this.#serve(contracts.releaseKeptContract, async ({ endpointId }, context) => {
       const network = view.state.kept(endpointId)?.networkId;

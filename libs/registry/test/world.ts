@@ -4,6 +4,8 @@
 import { createHash } from 'node:crypto';
 import {
   changeNetworkContract,
+  deviceKeyContract,
+  devicePeersContract,
   keys,
   networkCommandSchema,
   SkeinError,
@@ -18,7 +20,7 @@ import { AddressRouter, NetworkCatalog } from '@skein/address-service';
 import { address, sortableAddress } from '@skein/ip';
 import { defaultPools } from '@skein/ipam';
 import { Deadline, silentLogger, type Messenger, type RequestContext } from '@skein/messaging';
-import { KeptShare } from '@skein/share';
+import { hasExpired, KeptShare } from '@skein/share';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
@@ -34,12 +36,16 @@ import { networkRecord, settled } from './records';
 export const features = [
   ...['services', 'auto-services', 'routing', 'ports', 'policy', 'outbound', 'host-access'],
   ...['encryption', 'fencing', 'ipv6', 'multicast', 'flows', 'domains'],
+  ...['devices', 'records'],
 ];
 
 let idCount = 0;
 /** Returns an id that looks random, and is the same in each run. */
 export const newId = (): string =>
   createHash('sha256').update(String(++idCount)).digest('hex').slice(0, 20);
+
+/** Returns a key in WireGuard's form. */
+export const keyOf = (owner: string): string => createHash('sha256').update(owner).digest('base64');
 
 export function context(timeoutMs = 5_000): RequestContext {
   return { requestId: 'request-1', deadline: Deadline.after(timeoutMs), subject: 'test' };
@@ -55,7 +61,19 @@ export class SimulatedAgent {
   isSilent = false;
   faults: ProgramReply['faults'] = [];
 
+  /** Whether its kernel gets the peers of devices. */
+  hasWireguard = true;
+
   constructor(readonly id: string) {}
+
+  /** The devices that it lets in. */
+  peers(nowMs: number): { publicKey: string }[] {
+    if (this.isSilent) throw new SkeinError('unavailable', 'no agent');
+    const own = this.kept.toShare().endpoints.filter(({ host }) => host === this.id);
+    return own.flatMap(({ device }) =>
+      device && this.hasWireguard && !hasExpired(device, nowMs) ? device : [],
+    );
+  }
 
   program(request: ProgramRequest): ProgramReply {
     if (this.isSilent) throw new SkeinError('unavailable', 'no agent');
@@ -266,10 +284,16 @@ export class World {
       {
         config: { holdDownMs: 0 },
         messenger: {
-          request: (contract, body, options) =>
-            contract.verb === changeNetworkContract.verb
-              ? (this.ipam.catalog.update(body as never, context()) as never)
-              : this.askAgent(contract, body, options),
+          request: async (contract, body, options) => {
+            const { instance = '' } = options ?? {};
+            if (contract.verb === changeNetworkContract.verb)
+              return this.ipam.catalog.update(body as never, context()) as never;
+            if (contract.verb === deviceKeyContract.verb)
+              return { publicKey: keyOf(instance) } as never;
+            if (contract.verb === devicePeersContract.verb)
+              return { peers: this.agent(instance).peers(time.wallMs()) } as never;
+            return this.askAgent(contract, body, options);
+          },
         },
         logger,
         store,

@@ -99,6 +99,20 @@ export class CommittedState<
     return this.#networks.get(networkId)?.kept ?? new Map();
   }
 
+  devicesOf(networkId: string): ReadonlyMap<string, Endpoint> {
+    return this.#networks.get(networkId)?.devices ?? new Map();
+  }
+
+  /** Returns the targets of the network's DNS records, by name. */
+  recordsOf(networkId: string): ReadonlyMap<string, string[]> {
+    return this.#networks.get(networkId)?.records.targets ?? new Map();
+  }
+
+  /** Of all networks. */
+  recordIds(): string[] {
+    return [...this.#networks].flatMap(([id, { records }]) => records.idsIn(id));
+  }
+
   /** The ids of the endpoints whose hosts have yet to confirm that they have unplugged them. */
   allDetached(): IterableIterator<string> {
     return this.#detached.keys();
@@ -228,6 +242,9 @@ export class CommittedState<
           this.#networkState(change.id).policy.record = change.record ?? undefined;
           this.#refreshPolicy(change.id, touched);
           break;
+        case 'record':
+          this.#putRecord(change.id, change.record?.targets, touched);
+          break;
         case 'service':
         case 'ports': {
           const service = this.#serviceState(...splitServiceId(change.id));
@@ -275,10 +292,18 @@ export class CommittedState<
     this.#left.networks.add(id);
   }
 
+  #putRecord(id: string, targets: string[] | undefined, touched?: TouchedByHost): void {
+    const [networkId] = splitServiceId(id);
+    const { records, hosts } = this.#networkState(networkId);
+    records.put(id, targets);
+    touched?.touchOnAll(hosts.withAddresses, 'records', id);
+    this.#left.networks.add(networkId);
+  }
+
   #putHost(id: string, record: Host | undefined, touched?: TouchedByHost): void {
     const host = this.#hostState(id);
     const before = host.record && sharedHost(host.record);
-    const { hash, isEarly, getsKept } = host;
+    const { hash, isEarly, getsKept, getsRecords } = host;
     host.record = record;
     if (canonicalJson(before) !== canonicalJson(record && sharedHost(record))) {
       touched?.touch(id, 'hosts', id);
@@ -292,7 +317,7 @@ export class CommittedState<
     for (const networkId of [...host.networks, ...host.entries.keys()]) {
       this.#refreshNetwork(networkId, touched);
     }
-    if (host.isEarly !== isEarly || host.getsKept !== getsKept)
+    if (host.isEarly !== isEarly || host.getsKept !== getsKept || host.getsRecords !== getsRecords)
       for (const each of host.networks) this.#networkState(each).touchAll(id, each, touched);
     this.#services.hostChanged(id);
     this.peers.hostChanged(id, touched);

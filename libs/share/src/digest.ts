@@ -6,7 +6,7 @@
 // the digest must cover every new field. A new optional field counts without a change here.
 
 import type { Share, SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
-import type { SharedRule } from './facts';
+import type { SharedRecord, SharedRule } from './facts';
 import type { SharedPort } from './services/published-port';
 import type { TunnelPeer } from './tunnel/tunnel';
 
@@ -143,6 +143,10 @@ export function hashRule(rule: SharedRule): Hash {
   return hashText(`rule${canonicalJson(rule)}`);
 }
 
+export function hashRecord({ id, targets }: SharedRecord): Hash {
+  return hashText(`record ${id} ${targets.join()}`);
+}
+
 export function hashEarlyFields(endpoint: SharedEndpoint): Hash {
   const pieces = endpointPieces(endpoint);
   return pieces === null ? hashText(`endpoint${endpointJson(endpoint)}`) : hashPieces(pieces);
@@ -193,5 +197,6 @@ export function digestOf(share: Share): string {
   for (const endpoint of share.endpoints) sum = addHash(sum, hashEndpoint(endpoint));
   for (const service of share.services ?? []) sum = addHash(sum, hashService(service));
   for (const rule of share.rules ?? []) sum = addHash(sum, hashRule(rule));
+  for (const record of share.records ?? []) sum = addHash(sum, hashRecord(record));
   return hashToHex(sum);
 }

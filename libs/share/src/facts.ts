@@ -1,6 +1,7 @@
 // The records from which shares are derived, their changes, and the items in a share. Only the fields that matter here, so that this
 // core needs neither contracts nor store.
 
+import type { Device, DeviceHost } from './devices/device';
 import type { Listings } from './discovery/listing';
 import type { HostOptions } from './host-options';
 import type { PolicyRule } from './policy/policy';
@@ -87,6 +88,7 @@ export interface EndpointFact {
   readonly mac: string;
   readonly sandbox?: SandboxFact | undefined;
   readonly engine?: 'docker' | undefined;
+  readonly device?: Device | undefined;
   /** The families in which the container's default route uses this endpoint. */
   readonly defaultRoutes?: AddressFamily[] | undefined;
   readonly hostPorts?: SharedPort[] | undefined;
@@ -117,6 +119,11 @@ export interface PolicyFact {
   readonly rules: readonly PolicyRule[];
   /** When they last changed. */
   readonly revision: number;
+}
+
+/** A committed DNS record. */
+export interface RecordFact {
+  readonly targets: string[];
 }
 
 export function serviceId(networkId: string, name: string): string {
@@ -168,6 +175,8 @@ export interface SharedNetwork extends HostOptions {
   subnets: SubnetFact[];
   /** The hosts that accept a published port of this network, sorted. Absent: none. */
   entryHosts?: string[] | undefined;
+  /** The hosts through which devices enter, sorted. Absent: none. */
+  deviceHosts?: DeviceHost[] | undefined;
   /** Its hosts whose traffic is drained, sorted. Absent: none. */
   drainedHosts?: string[] | undefined;
   /** Only with `discovery`: the name under which an engine has declared it. */
@@ -197,6 +206,7 @@ export interface SharedEndpoint {
   unready?: UnreadyFact | undefined;
   /** The sorted keys of the rules' selectors by service, name or label that match it. Absent: none. */
   selectors?: string[] | undefined;
+  device?: Device | undefined;
   sandbox?: SandboxFact | undefined;
   engine?: 'docker' | undefined;
   defaultRoutes?: AddressFamily[] | undefined;
@@ -256,11 +266,17 @@ export interface SharedService {
   onlyOf?: { project: string; service: string } | undefined;
 }
 
-/** Only of a network with the policy `audit` or `deny`. */
+/** With the policy `allow`, a share has only the rules that lead to devices. */
 export interface SharedRule extends PolicyRule {
   /** `networkId/name`. */
   id: string;
   networkId: string;
+}
+
+export interface SharedRecord {
+  /** `networkId/name`. */
+  id: string;
+  targets: string[];
 }
 
 export interface Share {
@@ -272,6 +288,7 @@ export interface Share {
   /** Absent: none. */
   services?: SharedService[] | undefined;
   rules?: SharedRule[] | undefined;
+  records?: SharedRecord[] | undefined;
 }
 
 export interface ShareDelta {
@@ -283,6 +300,7 @@ export interface ShareDelta {
     endpoints: string[];
     services?: string[] | undefined;
     rules?: string[] | undefined;
+    records?: string[] | undefined;
   };
 }
 
@@ -317,4 +335,5 @@ export type StateChange<
     }
   | { readonly kind: 'service'; readonly id: string; readonly record: Service | null }
   | { readonly kind: 'ports'; readonly id: string; readonly record: Ports | null }
+  | { readonly kind: 'record'; readonly id: string; readonly record: RecordFact | null }
   | { readonly kind: 'policy'; readonly id: string; readonly record: PolicyFact | null };

@@ -92,6 +92,12 @@ export class HostShares {
       if (!item) (removed.rules ??= []).push(id);
       else (put.rules ??= []).push(item);
     }
+    for (const id of own.getsRecords ? touched.records : []) {
+      const [networkId] = splitServiceId(id);
+      const item = own.networks.has(networkId) && this.#states.network(networkId).records.item(id);
+      if (!item) (removed.records ??= []).push(id);
+      else (put.records ??= []).push(item);
+    }
     return delta;
   }
 
@@ -100,8 +106,9 @@ export class HostShares {
     const hashes = [own.hash, own.metHash, own.sandboxesHash, this.#states.peers.hashOf(hostId)];
     if (!own.isEarly) hashes.push(own.laterHash);
     for (const networkId of own.networks) {
-      const { hash, laterHash, keptHash, policy } = this.#states.network(networkId);
+      const { hash, laterHash, keptHash, policy, records } = this.#states.network(networkId);
       if (own.getsKept) hashes.push(keptHash);
+      if (own.getsRecords) hashes.push(records.hash);
       hashes.push(...(own.isEarly ? [hash] : [hash, laterHash, policy.hash]));
     }
     for (const [networkId, { hash }] of own.entries) {

@@ -44,6 +44,11 @@ export class HostState<Host extends HostFact> {
     return this.#record?.features?.includes('resume') === true;
   }
 
+  /** Older agents would drop the records, and then have another digest. */
+  get getsRecords(): boolean {
+    return this.#record?.features?.includes('records') === true;
+  }
+
   /** Adds a reason to have the other host in its share. */
   meet(other: HostState<HostFact>, touched?: TouchedByHost): void {
     if (other.id === this.id) return;

@@ -95,6 +95,7 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   const hostname = hostnameOf(endpoint);
   if (hostname !== undefined) item.hostname = hostname;
   if (endpoint.use !== undefined) item.use = endpoint.use;
+  if (endpoint.device !== undefined) item.device = endpoint.device;
   if (unready !== undefined) markUnready(item, unready);
   if (sandbox !== undefined && host === hostId) item.sandbox = sandbox;
   if (engine !== undefined && host === hostId) item.engine = engine;

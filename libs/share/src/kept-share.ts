@@ -7,6 +7,7 @@ import {
   hashHost,
   hashNetwork,
   hashPeer,
+  hashRecord,
   hashRule,
   hashService,
   hashToHex,
@@ -14,7 +15,13 @@ import {
   zeroHash,
   type Hash,
 } from './digest';
-import { emptyShare, type Share, type ShareDelta, type SharedRule } from './facts';
+import {
+  emptyShare,
+  type Share,
+  type ShareDelta,
+  type SharedRecord,
+  type SharedRule,
+} from './facts';
 import type { SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
 import type { TunnelPeer } from './tunnel/tunnel';
 
@@ -32,6 +39,9 @@ export class KeptShare {
   readonly #endpoints = new Items<SharedEndpoint>(hashEndpoint);
   readonly #services = new Items<SharedService>(hashService);
   readonly #rules = new Items<SharedRule>(hashRule);
+  readonly #records = new Items<SharedRecord>(hashRecord);
+  /** It stays the same list until a record changes. */
+  #recordList: SharedRecord[] | undefined;
   /** Number of endpoints by network and host. */
   readonly #counts = new Map<string, number>();
   #participation = 0;
@@ -75,6 +85,10 @@ export class KeptShare {
     return this.#rules.get(id);
   }
 
+  record(id: string): SharedRecord | undefined {
+    return this.#records.get(id);
+  }
+
   replace(share: Share): void {
     this.#hosts.clear();
     this.#peers.clear();
@@ -82,6 +96,8 @@ export class KeptShare {
     this.#endpoints.clear();
     this.#services.clear();
     this.#rules.clear();
+    this.#records.clear();
+    this.#recordList = undefined;
     this.#counts.clear();
     this.#participation += 1;
     this.#sum = zeroHash;
@@ -95,12 +111,15 @@ export class KeptShare {
     for (const id of delta.removed.endpoints) this.#dropEndpoint(id);
     for (const id of delta.removed.services ?? []) this.#drop(this.#services, id);
     for (const id of delta.removed.rules ?? []) this.#drop(this.#rules, id);
+    for (const id of delta.removed.records ?? []) this.#drop(this.#records, id);
+    if (delta.put.records?.length || delta.removed.records?.length) this.#recordList = undefined;
     this.#put(delta.put);
   }
 
   toShare(): Share {
     const services = [...this.#services.values()];
     const rules = [...this.#rules.values()];
+    const records = (this.#recordList ??= [...this.#records.values()]);
     return {
       hosts: [...this.#hosts.values()],
       ...(this.#peers.size > 0 && { peers: [...this.#peers.values()] }),
@@ -108,6 +127,7 @@ export class KeptShare {
       endpoints: [...this.#endpoints.values()],
       ...(services.length === 0 ? {} : { services }),
       ...(rules.length === 0 ? {} : { rules }),
+      ...(records.length === 0 ? {} : { records }),
     };
   }
 
@@ -117,6 +137,7 @@ export class KeptShare {
     for (const item of share.networks) this.#keep(this.#networks, item);
     for (const item of share.services ?? []) this.#keep(this.#services, item);
     for (const item of share.rules ?? []) this.#keep(this.#rules, item);
+    for (const item of share.records ?? []) this.#keep(this.#records, item);
     for (const item of share.endpoints) {
       const known = this.endpoint(item.id);
       // An endpoint that stays where it is changes no participation, even if it is the only one there.

@@ -2,6 +2,7 @@
 // date.
 
 import { parseAddress, withoutPrefix } from '@skein/ip';
+import { deviceHostsOf } from './devices/device';
 import { floatingAddressesOf } from './overlay/allowed-addresses';
 import {
   addHash,
@@ -26,6 +27,7 @@ import {
 } from './items';
 import { NetworkHosts, reasonOfAttached, reasonOfKept, withTraffic } from './network-hosts';
 import { PolicyState } from './policy/policy-state';
+import { RecordState } from './records/record-state';
 import { ServiceState, type Surroundings } from './services/service-state';
 import type { TouchedByHost } from './touched';
 
@@ -42,11 +44,14 @@ export class NetworkState<
   readonly endpoints = new Map<string, Endpoint>();
   /** The endpoints of stopped containers. They hold no names. */
   readonly kept = new Map<string, Endpoint>();
+  /** Those of `endpoints` that are devices. */
+  readonly devices = new Map<string, Endpoint>();
   /** The id of the endpoint that holds each name and alias. */
   readonly holders = new Map<string, string>();
   /** By name. */
   readonly services = new Map<string, ServiceState<Endpoint, Service, Ports>>();
   readonly policy = new PolicyState();
+  readonly records = new RecordState();
   readonly hosts = new NetworkHosts();
   /** Number of endpoints with an interface, by host. Invariant: no count is zero. */
   readonly interfaces = new Map<string, number>();
@@ -64,6 +69,7 @@ export class NetworkState<
   /** Returns true if this is the host's first endpoint on the network. */
   add(endpoint: Endpoint): boolean {
     this.endpoints.set(endpoint.id, endpoint);
+    if (endpoint.device !== undefined) this.devices.set(endpoint.id, endpoint);
     this.#count(addHash, endpoint);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, 1);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, 1);
@@ -73,6 +79,8 @@ export class NetworkState<
   /** Returns true if it was the host's last endpoint on the network. */
   remove(endpoint: Endpoint): boolean {
     this.endpoints.delete(endpoint.id);
+    // The successor of a changed endpoint has been added already.
+    if (this.devices.get(endpoint.id) === endpoint) this.devices.delete(endpoint.id);
     this.#count(subtractHash, endpoint);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, -1);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, -1);
@@ -112,6 +120,8 @@ export class NetworkState<
     if (this.shared && withPorts.size > 0) this.shared.entryHosts = [...withPorts].sort();
     const drained = hosts.flatMap(({ id, isTrafficDrained }) => (isTrafficDrained ? id : []));
     if (this.shared && drained.length > 0) this.shared.drainedHosts = drained.sort();
+    if (this.shared && this.devices.size > 0)
+      this.shared.deviceHosts = deviceHostsOf(this.devices.values());
     if (this.shared && this.#floating.size > 0) this.shared.hasFloatingAddresses = true;
     if (this.shared && this.record?.discovery === true) {
       const withEndpoints = hosts.filter(({ id }) => withAddresses.has(id));
@@ -142,13 +152,14 @@ export class NetworkState<
     touched.touchAll(hostId, 'endpoints', this.endpoints.keys());
     touched.touchAll(hostId, 'endpoints', this.kept.keys());
     touched.touchAll(hostId, 'rules', this.policy.ruleIds(false));
+    touched.touchAll(hostId, 'records', this.records.idsIn(networkId));
     for (const { id, shared } of this.services.values())
       if (shared) touched.touch(hostId, 'services', id);
   }
 
   /** Whether the shared item may change with this endpoint. */
   dependsOn(endpoint: Endpoint): boolean {
-    if (endpoint.allowedAddresses !== undefined) return true;
+    if ((endpoint.allowedAddresses ?? endpoint.device) !== undefined) return true;
     const routes = this.record?.routes;
     if (routes === undefined) return false;
     return Object.values(routes).some(
@@ -169,7 +180,7 @@ export class NetworkState<
     return (
       (this.record ?? this.policy.record) === undefined &&
       this.hosts.size === 0 &&
-      this.services.size === 0
+      this.services.size + this.records.targets.size === 0
     );
   }
 

@@ -7,6 +7,7 @@ export interface Touched {
   readonly endpoints: Set<string>;
   readonly services: Set<string>;
   readonly rules: Set<string>;
+  readonly records: Set<string>;
 }
 
 export function nothingTouched(): Touched {
@@ -17,6 +18,7 @@ export function nothingTouched(): Touched {
     endpoints: new Set(),
     services: new Set(),
     rules: new Set(),
+    records: new Set(),
   };
 }
 
@@ -32,6 +34,7 @@ export function mergeTouched(into: Touched, from: Touched): void {
   for (const id of from.endpoints) into.endpoints.add(id);
   for (const id of from.services) into.services.add(id);
   for (const id of from.rules) into.rules.add(id);
+  for (const id of from.records) into.records.add(id);
 }
 
 /** Collects the affected items of every host during one step. */

@@ -26,11 +26,13 @@ import { routeMatcher } from '../routes/route-matcher';
 import { Route, Tag } from '../routes/route.decorator';
 import { networkParam, pageQuery } from '../routes/shapes';
 import { BackupScheduleController } from './backup-schedule.controller';
+import { DevicesController } from './devices.controller';
 import { HostsController } from './hosts.controller';
 import { NetworkDefaultsController } from './network-defaults.controller';
 import { NetworksController } from './networks.controller';
 import { PoliciesController } from './policies.controller';
 import { PortsController } from './ports.controller';
+import { RecordsController } from './records.controller';
 import { ServicesController } from './services.controller';
 
 /** The operations that a plan may have. */
@@ -38,15 +40,18 @@ export const plannedOperations = [
   ...['setNetworkDefaults', 'setBackupSchedule', 'updateHost', 'applyPolicy'],
   ...['createNetwork', 'updateNetwork', 'deleteNetwork', 'addSubnet'],
   ...['declareService', 'updateService', 'withdrawService', 'publishPorts', 'unpublishPorts'],
+  ...['addDevice', 'removeDevice', 'changeRecords'],
 ];
 const matchPlanned = routeMatcher(
   [
     BackupScheduleController,
+    DevicesController,
     HostsController,
     NetworkDefaultsController,
     NetworksController,
     PoliciesController,
     PortsController,
+    RecordsController,
     ServicesController,
   ],
   plannedOperations,
@@ -89,7 +94,7 @@ export class ConfigurationController {
     summary: 'Tells whether the cluster would accept a list of requests. Changes nothing.',
     description:
       'Carries out the requests in their order on a copy of the state. They may change networks with their subnets, rules, ' +
-      'services and ports, the trusted labels of hosts, the defaults and the backup schedule. The body may have 8 MiB.',
+      'services, ports, devices and records, the trusted labels of hosts, the defaults and the backup schedule. The body may have 8 MiB.',
     role: 'viewer',
     body: planSchema,
     bodyLimitBytes: maxPlanBytes,

@@ -7,6 +7,7 @@ import { BackupScheduleController } from './backup-schedule.controller';
 import { ClusterTestsController } from './cluster-tests.controller';
 import { ClusterController } from './cluster.controller';
 import { ConfigurationController } from './configuration.controller';
+import { DevicesController } from './devices.controller';
 import { EndpointsController } from './endpoints.controller';
 import { EnrolmentsController } from './enrolments.controller';
 import { FlowsController } from './flows.controller';
@@ -22,6 +23,7 @@ import { MetricsController } from './metrics.controller';
 import { NetworkDefaultsController } from './network-defaults.controller';
 import { NetworksController } from './networks.controller';
 import { ReachabilityController } from './reachability.controller';
+import { RecordsController } from './records.controller';
 import { ReplicasController } from './replicas.controller';
 import { PoliciesController } from './policies.controller';
 import { PortsController } from './ports.controller';
@@ -42,6 +44,8 @@ export const apiControllers = [
   PortsController,
   FlowsController,
   PoliciesController,
+  DevicesController,
+  RecordsController,
   HostsController,
   HostKeysController,
   ManagersController,

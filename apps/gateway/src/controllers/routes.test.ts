@@ -58,6 +58,8 @@ describe('route table', () => {
       'DELETE /v1/join-tokens/{token}',
       'DELETE /v1/leases/{lease}',
       'DELETE /v1/networks/{network}',
+      'DELETE /v1/networks/{network}/devices/{device}',
+
       'DELETE /v1/networks/{network}/endpoints/{endpoint}',
       'DELETE /v1/networks/{network}/policy/rules',
       'DELETE /v1/networks/{network}/services/{service}',
@@ -75,6 +77,8 @@ describe('route table', () => {
       'GET /v1/cluster/settings',
       'GET /v1/cluster/tests/{test}',
       'GET /v1/configuration/networks',
+      'GET /v1/devices',
+
       'GET /v1/events',
       'GET /v1/exclusions',
       'GET /v1/explain',
@@ -101,6 +105,8 @@ describe('route table', () => {
       'GET /v1/networks/{network}/policy',
       'GET /v1/networks/{network}/policy/suggestion',
       'GET /v1/networks/{network}/policy/ways-out',
+      'GET /v1/networks/{network}/records',
+
       'GET /v1/networks/{network}/runtimes',
       'GET /v1/networks/{network}/services',
       'GET /v1/networks/{network}/services/{service}',
@@ -151,11 +157,15 @@ describe('route table', () => {
       'POST /v1/managers:secrets',
       'POST /v1/managers:set-layout',
       'POST /v1/networks',
+      'POST /v1/networks/{network}/devices',
+
       'POST /v1/networks/{network}/endpoints',
       'POST /v1/networks/{network}/endpoints:batch',
       'POST /v1/networks/{network}/forwards',
       'POST /v1/networks/{network}/policy',
       'POST /v1/networks/{network}/policy/rules',
+      'POST /v1/networks/{network}/records',
+
       'POST /v1/networks/{network}/services',
       'POST /v1/networks/{network}/services/{service}/ports',
       'POST /v1/networks/{network}/subnets',

@@ -1,13 +1,12 @@
 // The files of the tunnel in the agent's folder: its keys, the networks that it keeps encrypted, and its last plan. The private halves are
 // in no other file and no message. Without a folder, all of it ends with the agent.
 
-import { generateKeyPairSync } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KeyPair, StoredKey, TunnelStorage } from '@skein/agent';
 import type { Time } from '@skein/basics';
 import { tunnelKeySchema, type ShareNetwork } from '@skein/contracts';
-import { readOwnFile, replaceFile } from '@skein/machine';
+import { newWireguardKey, readOwnFile, replaceFile } from '@skein/machine';
 import { publicKeySchema } from '@skein/share';
 import type { TunnelPlan } from '@skein/dataplane';
 import * as z from 'zod';
@@ -27,8 +26,6 @@ const planSchema = z.looseObject({ keys: z.array(z.unknown()), peers: z.array(z.
 
 /** A plan is as large as the list of peers, and changes often while they rotate. */
 const savePlanAfterMs = 200;
-/** The key is at the end of both DER forms. */
-const keyBytes = 32;
 
 export class TunnelFolder implements TunnelStorage {
   keys: readonly StoredKey[];
@@ -50,12 +47,7 @@ export class TunnelFolder implements TunnelStorage {
     this.keys.find((key) => key.publicKey === publicKey)?.privateKey;
 
   makeKey(): KeyPair {
-    const { publicKey, privateKey } = generateKeyPairSync('x25519', {
-      publicKeyEncoding: { type: 'spki', format: 'der' },
-      privateKeyEncoding: { type: 'pkcs8', format: 'der' },
-    });
-    const textOf = (der: Buffer): string => der.subarray(-keyBytes).toString('base64');
-    return { publicKey: textOf(publicKey), privateKey: textOf(privateKey) };
+    return newWireguardKey();
   }
 
   saveKeys(keys: readonly StoredKey[]): void {

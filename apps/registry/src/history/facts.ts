@@ -2,6 +2,9 @@
 // event contains the replaced value, so no other state is needed.
 
 import {
+  deviceAddedEvent,
+  deviceRemovedEvent,
+  deviceUpdatedEvent,
   endpointAttachedEvent,
   endpointDetachedEvent,
   endpointUpdatedEvent,
@@ -20,6 +23,9 @@ import {
   networkUpdatedEvent,
   parseStateKey,
   policyChangedEvent,
+  recordAddedEvent,
+  recordRemovedEvent,
+  type DnsRecord,
   type PolicyRecord,
   reportStartContract,
   servicePublishedEvent,
@@ -38,7 +44,14 @@ import {
   type StoreEvent,
 } from '@skein/contracts';
 import { changeOf } from '@skein/registry';
-import { canonicalJson, containerNameOf, formatPort, ruleDifference, ruleText } from '@skein/share';
+import {
+  canonicalJson,
+  containerNameOf,
+  formatPort,
+  ruleDifference,
+  ruleText,
+  splitServiceId,
+} from '@skein/share';
 
 export interface Fact {
   readonly revision: number;
@@ -79,6 +92,7 @@ function factOf(event: StoreEvent): FactContent | FactContent[] | null {
   if (event.kv.key.startsWith(keys.allPorts)) return portFacts(read<PortsRecord>(event));
   if (event.kv.key.startsWith(keys.allServices)) return serviceFact(read<ServiceRecord>(event));
   if (event.kv.key.startsWith(keys.policies)) return policyFacts(read<PolicyRecord>(event));
+  if (event.kv.key.startsWith(keys.allRecords)) return recordFact(event);
   if (event.kv.key === keys.lastForward) return forwardFact(event);
   if (event.kv.key === keys.lastAttempt) return attemptFact(event);
   if (event.kv.key === keys.lastStart) return startFact(event);
@@ -87,8 +101,10 @@ function factOf(event: StoreEvent): FactContent | FactContent[] | null {
       return networkFact(read<NetworkRecord>(event));
     case 'host':
       return hostFact(read<HostRecord>(event));
-    case 'endpoint':
-      return endpointFact(read<EndpointRecord>(event));
+    case 'endpoint': {
+      const change = read<EndpointRecord>(event);
+      return [endpointFact(change), deviceFact(change)].filter((fact) => fact !== null);
+    }
     case 'address':
     case 'other':
       return null;
@@ -157,6 +173,24 @@ function endpointFact({ before, after }: Change<EndpointRecord>): FactContent | 
     addresses,
   };
   return { event, subject: id, facts: allowedAddresses ? { ...facts, allowedAddresses } : facts };
+}
+
+function deviceFact({ before, after }: Change<EndpointRecord>): FactContent | null {
+  const endpoint = after ?? before;
+  if (endpoint?.device === undefined) return null;
+  const { id, networkId, name, host, addresses, device } = endpoint;
+  const { publicKey, expiresAt } = device;
+  const written = before === undefined ? deviceAddedEvent : deviceUpdatedEvent;
+  const facts = { networkId, endpointId: id, name, host, addresses, publicKey, expiresAt };
+  return { event: after === undefined ? deviceRemovedEvent : written, subject: id, facts };
+}
+
+function recordFact(stored: StoreEvent): FactContent | null {
+  const { before, after } = read<DnsRecord>(stored);
+  const { targets } = after ?? before ?? {};
+  const [networkId, name] = splitServiceId(stored.kv.key.slice(keys.allRecords.length));
+  const event = after === undefined ? recordRemovedEvent : recordAddedEvent;
+  return targets ? { event, subject: networkId, facts: { networkId, name, targets } } : null;
 }
 
 function portFacts({ before, after }: Change<PortsRecord>): FactContent[] {

@@ -167,6 +167,7 @@ export function planNetworkDeletion(
     keys.endpoints(id),
     keys.endpointNames(id),
     keys.services(id),
+    keys.records(id),
     keys.detachments(id),
   ];
   const remaining = table.record.subnets.filter((subnet) => subnet.networkId !== id);

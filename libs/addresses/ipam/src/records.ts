@@ -37,6 +37,7 @@ export interface Keyspace {
   service(networkId: string, name: string): string;
   services(networkId: string): string;
   policy(networkId: string): string;
+  records(networkId: string): string;
   detachment(networkId: string, endpointId: string): string;
   detachments(networkId: string): string;
   idempotency(key: string): string;

@@ -36,6 +36,7 @@ export const keys: Keyspace = {
   detachment: (id, endpointId) => `/detachment/${id}/${endpointId}`,
   detachments: (id) => `/detachment/${id}/`,
   policy: (id) => `/policy/${id}`,
+  records: (id) => `/record/${id}/`,
   idempotency: (key) => `/idempotency/${key}`,
   actor: (kind, id) => `/actor/${kind}/${id}`,
 };

@@ -5,6 +5,7 @@ import { KernelState, type KernelObject } from '@skein/kernel';
 import { usesTunnel } from '@skein/share';
 import { canonical, isIpv6 } from './address-text';
 import { onDevice } from './fast-path';
+import { Devices } from './devices/devices';
 import { features } from './features';
 import { uplinkHost } from './uplink/uplink-host';
 import { Policies } from './policy/policies';
@@ -57,6 +58,7 @@ type Verb = 'want' | 'drop';
 export class DesiredState {
   readonly kernel = new KernelState();
   readonly policies = new Policies(this.kernel);
+  readonly devices = new Devices(this.kernel);
   #settings: OverlaySettings;
   #hosts = new Map<string, RemoteHost>();
   readonly #tunnel: TunnelState;
@@ -297,7 +299,7 @@ export class DesiredState {
   }
 
   #deriveNetwork(verb: Verb, known: KnownNetwork): void {
-    this.policies.deriveNetwork(verb, known);
+    this.policies.deriveNetwork(verb, known, this.#settings.self);
     this.#bridgeGuard = undefined;
     this.#isTunnelDue ||= known.hasTunnel;
     this.#derive(verb, networkPart(known));
@@ -326,6 +328,7 @@ export class DesiredState {
     const { network, netns, local } = known;
     this.policies.deriveEndpoint(verb, endpoint);
     if (endpoint.host === this.#settings.self) {
+      if (endpoint.device !== undefined) this.devices.derive(verb, known, endpoint);
       if (!hasPort(endpoint)) return;
       if (verb === 'want') local.add(endpoint.id);
       else local.delete(endpoint.id);

@@ -4,6 +4,7 @@ import type { Feature } from './share';
 import { balancer } from './services/balancer';
 import { containerPorts } from './services/container-ports';
 import { fastPath } from './fast-path';
+import { deviceEntry } from './devices/device-entry';
 import { fencing } from './overlay/fencing';
 import { floating } from './overlay/floating';
 import { hopLimit } from './uplink/hop-limit';
@@ -35,4 +36,5 @@ export const features: readonly Feature[] = [
   returnPath,
   policy,
   fastPath,
+  deviceEntry,
 ];

@@ -3,6 +3,7 @@
 export { canonicalAddress } from './address-text';
 export { slotsOf } from './services/backend-slots';
 export { DesiredState, type EndpointChange, type ServiceChange } from './desired-state';
+export { devicePurpose } from './devices/device-entry';
 export { entriesOf } from './services/entry-plan';
 export { targetsIn } from './services/balancer';
 export {
@@ -33,6 +34,7 @@ export {
 export { spoofedIn } from './overlay/source-filter';
 export {
   bridgeName,
+  deviceLink,
   nestedDevice,
   outerDevice,
   gatewayMac,

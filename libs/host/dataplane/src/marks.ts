@@ -30,6 +30,8 @@ export const priorities = {
   /** In the host's namespace, after the ports of Docker and CNI, which keep theirs. */
   publishedPorts: -99,
   balancerFilter: -10,
+  /** The check of connections to devices. */
+  toDevices: -6,
   /** And the next one. */
   policy: -5,
   filter: 0,

@@ -14,6 +14,12 @@ export const isVxlanName = (name: string | undefined): boolean =>
 export const outerDevice = (slot: Slot): string => `wg${slot}`;
 export const nestedDevice = (slot: Slot): string => `wgr${slot}`;
 
+/**
+ * The WireGuard interface by which devices enter a network. Invariant (P13): its name has the form
+ * of an endpoint's veth, so an agent that knows no devices deletes it together with their guards.
+ */
+export const deviceLink = 'v000000000001';
+
 /** The MAC of all service addresses. `16` is locally administered and used for nothing else. */
 export const serviceMac = '16:53:4b:00:00:01';
 

@@ -7,9 +7,10 @@ import { probeDevice, probePurpose } from './overlay/probes';
 import { mappedPortsLink } from './services/mapped-ports';
 import { portsTable } from './services/published-ports';
 import { uplinkTable } from './uplink/uplink-host';
-import { bridgeName, isVethName, isVxlanName } from './names';
+import { bridgeName, deviceLink, isVethName, isVxlanName } from './names';
 import { uplinkName } from './uplink-plan';
 import { bridgeGuardPurpose, bridgeGuardTables } from './policy/bridge-guard';
+import { devicePurpose } from './devices/device-entry';
 
 /** The start of the names of Skein's tables in a namespace. */
 export function tablePrefixIn(netns: string, netnsPrefix: string): string {
@@ -30,6 +31,7 @@ export function ownershipOf(netnsPrefix: string): Ownership {
     }
     switch (object.kind) {
       case 'link':
+        if (object.name === deviceLink) return devicePurpose;
         // Invariant (P9): an encrypted network loses its clear device, also if the agent was away when that was decided.
         if (isVxlanName(object.name)) return 'vxlan';
         // By name, since the device of a program that hangs is of no known type.
@@ -53,7 +55,7 @@ export function ownershipOf(netnsPrefix: string): Ownership {
       case 'fastPath':
         return object.state === 'foreign' ? null : fastPathPurpose;
       case 'peer':
-        return 'tunnel';
+        return object.device === deviceLink ? devicePurpose : 'tunnel';
       case 'namespace':
       case 'rule':
       case 'translation':

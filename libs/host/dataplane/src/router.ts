@@ -1,15 +1,15 @@
-// What a network's namespace needs to forward packets, for service addresses and for the uplink.
+// What a network's namespace needs to forward packets, for service addresses, the uplink and devices.
 
 import type { KernelObject } from '@skein/kernel';
 import { bridgeName } from './names';
 import type { Feature, OverlayNetwork } from './share';
-import { hasUplink } from './uplink-plan';
+import { deviceHostOf, hasUplink } from './uplink-plan';
 
-const isRouted = (network: OverlayNetwork): boolean =>
-  network.services === 'vip' || hasUplink(network);
+const isRouted = (network: OverlayNetwork, self: string): boolean =>
+  network.services === 'vip' || hasUplink(network) || deviceHostOf(network, self) !== undefined;
 
-export const router: Feature = (part) => {
-  if (part.type !== 'network' || !isRouted(part.network)) return [];
+export const router: Feature = (part, { self }) => {
+  if (part.type !== 'network' || !isRouted(part.network, self)) return [];
   const { netns } = part;
   const sysctl = (name: string, value: string, device?: string): KernelObject => ({
     kind: 'sysctl',

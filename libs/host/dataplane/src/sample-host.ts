@@ -37,6 +37,9 @@ export const sampleNetwork = {
   ],
 };
 
+const sampleKey = `${'A'.repeat(43)}=`;
+export const sampleDeviceHosts = [{ host: 'h1', hostKey: sampleKey, port: 51_840 }];
+
 const sampleNetworks: OverlayNetwork[] = [
   {
     ...sampleNetwork,
@@ -76,6 +79,17 @@ function endpointOf(networkId: string, host: string, number: number): OverlayEnd
 
 const endpointsOf = (id: string) => [endpointOf(id, 'h1', 5), endpointOf(id, 'h2', 6)];
 
+function devicesOf({ id: networkId, deviceHosts = [] }: OverlayNetwork): OverlayEndpoint[] {
+  return deviceHosts.map(({ host, ...entry }) => ({
+    id: `${networkId}-device`,
+    networkId,
+    host,
+    mac: '02:42:0a:01:00:07',
+    addresses: ['10.1.0.7/24', 'fd00:1::7/64'],
+    device: { ...entry, publicKey: `${'B'.repeat(42)}A=`, expiresAt: 4_000_000_000_000 },
+  }));
+}
+
 /** The second service of a network has client affinity. */
 const serviceOf = (
   { id: networkId, vni, entryHosts }: OverlayNetwork,
@@ -100,7 +114,7 @@ const serviceOf = (
 export const sampleShareOf = (networks: readonly OverlayNetwork[]): OverlayShare => ({
   hosts: [1, 2, 3].map((number) => ({ id: `h${number}`, vtep: `192.0.2.${number}` })),
   networks,
-  endpoints: networks.flatMap(({ id }) => endpointsOf(id)),
+  endpoints: networks.flatMap((network) => [...endpointsOf(network.id), ...devicesOf(network)]),
   services: networks.flatMap((network) => [serviceOf(network, 0), serviceOf(network, 1)]),
   rules: networks.filter(hasPolicy).flatMap(({ id: networkId }) =>
     [
@@ -146,6 +160,7 @@ export function sampleChanges(
   desired.setShare(share);
   desired.policies.setRules(share.rules);
   desired.policies.settle();
+  desired.devices.settle();
   const mapped = share.networks.filter(hasOutbound).flatMap(({ id: networkId }) =>
     [
       ['10.1.0.5', '172.18.0.'],

@@ -1,7 +1,7 @@
 // What the features are derived from: a host's share, one part at a time, so that a change of the share costs only its own parts.
 
 import type { Family, KernelObject, LanDevice } from '@skein/kernel';
-import type { EncryptionStage, HostOptions, SharedRule } from '@skein/share';
+import type { Device, DeviceHost, EncryptionStage, HostOptions, SharedRule } from '@skein/share';
 
 /** Any share with these fields. It contains only committed, validated state. */
 export interface OverlayShare {
@@ -51,6 +51,8 @@ export interface OverlayNetwork extends Readonly<HostOptions> {
   readonly subnets: readonly { readonly cidr: string; readonly gateway: string }[];
   /** Ids of the hosts that publish a port of this network, which may include this one. */
   readonly entryHosts?: readonly string[] | undefined;
+  /** The hosts through which devices enter, which may include this one. */
+  readonly deviceHosts?: readonly DeviceHost[] | undefined;
 }
 
 export interface OverlayEndpoint {
@@ -66,6 +68,7 @@ export interface OverlayEndpoint {
     | { readonly netns: string; readonly interface?: string | undefined }
     | undefined;
   readonly engine?: 'docker' | undefined;
+  readonly device?: Device | undefined;
   /** The families in which the default route of its sandbox uses this endpoint. Known only on its own host. */
   readonly defaultRoutes?: readonly Family[] | undefined;
   /** Ports of its own host that lead to it. */

@@ -4,7 +4,13 @@
 import { isFirewall, type Change, type KernelObject } from '@skein/kernel';
 import { isIpv6 } from './address-text';
 import { bridgeName, vxlanName } from './names';
-import { sampleChanges, sampleNetwork, sampleSettings, sampleShareOf } from './sample-host';
+import {
+  sampleChanges,
+  sampleDeviceHosts,
+  sampleNetwork,
+  sampleSettings,
+  sampleShareOf,
+} from './sample-host';
 import type { KernelLimits, OverlayNetwork, OverlaySettings } from './share';
 
 /** 192 KiB, as in the kernel's own tests. Larger packets gain little, and keep a processor busy for longer. */
@@ -22,6 +28,7 @@ const networksOf = {
   routing: [{ hasFloatingAddresses: true }],
   policy: [{ policy: 'audit' }, { policy: 'deny' }],
   flows: [{ flows: true }],
+  devices: [{ deviceHosts: sampleDeviceHosts }],
 } as const satisfies Record<string, readonly Partial<OverlayNetwork>[]>;
 
 export type Trial = keyof typeof networksOf;

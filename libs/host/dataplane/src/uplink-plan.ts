@@ -11,7 +11,7 @@ import {
   withoutPrefix,
 } from '@skein/ip';
 import { hostLinkPrefix, type Family } from '@skein/kernel';
-import { hasPolicy } from '@skein/share';
+import { hasPolicy, type DeviceHost } from '@skein/share';
 import { isIpv6 } from './address-text';
 import { hash32 } from './names';
 import type { OverlayNetwork, OverlaySettings } from './share';
@@ -38,6 +38,12 @@ export const hasEntries = ({ hostAccess, entryHosts = [] }: OverlayNetwork): boo
 
 export const hasUplink = (network: OverlayNetwork): boolean =>
   hasOutbound(network) || hasEntries(network);
+
+/** Returns the key and the port of this host, if devices enter the network here. */
+export const deviceHostOf = (
+  { deviceHosts }: OverlayNetwork,
+  self: string,
+): DeviceHost | undefined => deviceHosts?.find(({ host }) => host === self);
 
 /** Whether bridged frames must pass the IP firewall for the network's policy or flows. */
 export const isWatched = (network: OverlayNetwork): boolean =>

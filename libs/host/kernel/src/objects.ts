@@ -93,7 +93,10 @@ export interface Vxlan extends LinkBase {
   readonly isLearning: boolean;
 }
 
-/** A device of the kernel's module, or else of the program wireguard-go. Its name has at most four characters. It is always up. */
+/**
+ * A device of the kernel's module, or else of the program wireguard-go. It is always up. The last four
+ * characters of its name differ from those of the namespace's other devices.
+ */
 export interface Wireguard extends LinkBase {
   readonly type: 'wireguard';
   /** In base64, as all keys. The adapter looks up the private key, which is in no object. */

@@ -1,7 +1,7 @@
 // Parses DNS queries and writes replies (RFC 1035, RFC 6891). Parsing never throws: malformed queries get FORMERR,
 // and messages that are no queries get no reply.
 
-import packet, { type Answer, type DecodedPacket, type Packet } from 'dns-packet';
+import packet, { type Answer, type DecodedPacket, type Packet, type RecordType } from 'dns-packet';
 import type { ZoneRecord } from './zone';
 
 export interface Question {
@@ -50,6 +50,7 @@ const codes = {
 } as const;
 
 const opcodeMask = 0x7800;
+const codeMask = 0x000f;
 const classes = { internet: 1, any: 255 };
 /** Zone transfers and other types that are not about names (RFC 6895 §3.1). */
 const firstMetaType = 249;
@@ -122,6 +123,30 @@ export function replyTo(question: Question, { code, records = [], forwards }: Re
   return cut.length <= question.room ? cut : bare;
 }
 
+/** Answers with a CNAME for `target`, followed by another server's answer for that name. */
+export function aliasReplyTo(question: Question, target: string, ofTarget: Buffer | null): Buffer {
+  const other = ofTarget && decode(ofTarget);
+  const found = (other?.flags ?? 0) & codeMask;
+  const code = (['noError', 'nameUnknown'] as const).find((name) => codes[name] === found);
+  if (!other || code === undefined)
+    return replyTo(question, { code: 'serverFailed', forwards: true });
+  const alias: Answer = { type: 'CNAME', name: question.name, data: target, ttl: answerTtlS };
+  const answers = [alias, ...(question.type === 'CNAME' ? [] : (other.answers ?? []))];
+  const whole = encoded(question, { code, answers, forwards: true, isTruncated: other.flag_tc });
+  if (whole.length <= question.room) return whole;
+  // The library does not compress names, so an answer that has fitted may no longer fit.
+  const records = addressRecordsIn(answers);
+  const isFlat = records.length > 0 && !other.flag_tc;
+  if (isFlat) return replyTo(question, { code, records, forwards: true });
+  return encoded(question, { code, forwards: true, isTruncated: true });
+}
+
+function addressRecordsIn(answers: readonly Answer[]): ZoneRecord[] {
+  return answers.flatMap((record) =>
+    record.type === 'A' || record.type === 'AAAA' ? { type: record.type, data: record.data } : [],
+  );
+}
+
 const nothing: ReadMessage = { kind: 'nothing' };
 
 function refusal(head: Pick<Question, 'id' | 'flags'>, code: Reply['code']): ReadMessage {
@@ -190,21 +215,15 @@ function extensionRecord(extendedRcode: number) {
 
 /** The addresses in the answer of another server. None if it is malformed. */
 export function addressesIn(answer: Buffer): string[] {
-  try {
-    const { answers = [] } = packet.decode(answer);
-    return answers.flatMap((record) =>
-      record.type === 'A' || record.type === 'AAAA' ? record.data : [],
-    );
-  } catch {
-    return [];
-  }
+  return addressRecordsIn(decode(answer)?.answers ?? []).map(({ data }) => data);
 }
 
-export function queryFor(name: string, type: 'A' | 'AAAA'): Buffer {
+export function queryFor(name: string, type: string, id = 0): Buffer {
   return packet.encode({
     type: 'query',
+    id,
     flags: packet.RECURSION_DESIRED,
-    questions: [{ name, type }],
+    questions: [{ name, type: type as RecordType }],
     additionals: [extensionRecord(0)],
   });
 }

@@ -1,7 +1,14 @@
 // Name resolution for containers: zones of networks, and parsing and writing DNS messages. The host agent has the
 // sockets.
 
-export { addressesIn, queryFor, readMessage, replyTo, type Question } from './dns-message';
+export {
+  addressesIn,
+  aliasReplyTo,
+  queryFor,
+  readMessage,
+  replyTo,
+  type Question,
+} from './dns-message';
 export { isAddressTarget, lookupsIn, type Lookup, type NamesOfAddress } from './lookups';
 export { nameserversOf, searchDomainsOf } from './nameservers';
 export {

@@ -5,14 +5,17 @@
 //   networks.
 // - A name that leads to no container in one network does not hide the same name in another.
 // - The host itself finds `name.network`.
+// - A record counts if no container or service of the client's networks has the name.
 // - Each name also exists below `skein.internal`. Nothing below that domain is forwarded.
 // - Other names are forwarded to the host's nameservers, including `go.dev` if a network is called `dev`. If all
 //   networks of the client are internal, nothing is forwarded.
 
+import { internalDomain } from '@skein/share';
+import { recordAnswer, type Alias } from './record-answer';
 import type { LocalNames, Zone, ZoneAnswer } from './zone';
 
 /** Comes before the host's search domains in a container, so that `www` is not looked up as `www.corp.test` first. */
-export const searchDomain = 'skein.internal';
+export const searchDomain = internalDomain;
 
 export interface View {
   /** The client's first network. Null: none. */
@@ -34,6 +37,7 @@ type Found = Extract<ZoneAnswer, { code: 'found' }>;
 /** `refused`: the query must not be forwarded. */
 export type ViewAnswer =
   | Found
+  | Alias
   | { readonly code: 'nameUnknown' }
   | { readonly code: 'forward' }
   | { readonly code: 'refused' };
@@ -48,6 +52,7 @@ export function lookUp(
   if (name.endsWith(`.${searchDomain}`)) {
     const bare = { name: name.slice(0, -searchDomain.length - 1), type: question.type };
     const answer = lookUp(bare, { ...view, forwards: false }, turn);
+    if (answer.code === 'alias') return answer;
     // No other server knows a name of this domain.
     return answer.code === 'found'
       ? { code: 'found', records: answer.records }
@@ -68,6 +73,10 @@ export function lookUp(
     if (answer.code === 'absent') mayBeOurs = true;
   }
   if (idle !== undefined) return idle;
+  for (const zone of home === null ? [] : [home, ...others]) {
+    const answer = recordAnswer(zone, { name, type: question.type }, turn);
+    if (answer !== undefined) return answer;
+  }
   if (isOurs) return { code: 'nameUnknown' };
   if (forwards) return { code: 'forward' };
   return { code: mayBeOurs ? 'nameUnknown' : 'refused' };

@@ -126,10 +126,16 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     network: NamedNetwork,
     endpoints: Iterable<Endpoint>,
     services: Iterable<NamedService> = [],
+    /** The targets of the network's records, by name. view.ts follows them. */
+    readonly records = new Map<string, readonly string[]>(),
   ) {
     this.#network = network;
     for (const endpoint of endpoints) this.add(endpoint);
     for (const service of services) this.putService(service);
+  }
+
+  get name(): string {
+    return this.#network.name;
   }
 
   get services(): Iterable<NamedService> {

@@ -151,7 +151,9 @@ export class ChangeRun {
         return this.#writeHostRoutes(namespace, changes);
       case 'link removals': {
         const names = changes.map(({ object }) => (object as Link).name);
-        if (isTunnelNetns(netns)) await (await this.#machine.wireguard(netns)).stopPrograms(names);
+        const isWireguard = ({ object }: Change): boolean => (object as Link).type === 'wireguard';
+        if (isTunnelNetns(netns) || changes.some(isWireguard))
+          await (await this.#machine.wireguard(netns)).stopPrograms(names);
         return removeLinks(namespace, names).forEach((error, at) => this.#fail(changes[at], error));
       }
       case 'claim': {
@@ -272,7 +274,10 @@ export class ChangeRun {
   async #removeAllLinks(netns: string): Promise<void> {
     const namespace = this.#enter(netns);
     if (namespace === undefined) return;
-    const links = (await namespace.links()).filter(({ type }) => ownTypes.has(type));
+    const all = await namespace.links();
+    if (all.some(({ type }) => type === 'tun'))
+      await (await this.#machine.wireguard(netns)).stopPrograms();
+    const links = all.filter(({ type }) => ownTypes.has(type));
     const names = links.map(({ name }) => name);
     for (const error of removeLinks(namespace, names).values()) throw error;
   }

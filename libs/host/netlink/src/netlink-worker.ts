@@ -1,13 +1,7 @@
 // The thread in which all reading and changing of the kernel happens, since those calls block. It answers `NetlinkKernel`.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import {
-  hostNetns,
-  isTunnelNetns,
-  type Change,
-  type KernelObject,
-  type ReadRequest,
-} from '@skein/kernel';
+import { hostNetns, type Change, type KernelObject, type ReadRequest } from '@skein/kernel';
 import { ChangeRun, type Machine } from './change-run';
 import { refusedClaims } from './claims';
 import { FastPath } from './fast-path/fast-path';
@@ -67,12 +61,7 @@ async function read(
     const devices: KernelObject[] =
       netns === hostNetns
         ? await readForwarding(namespace)
-        : await readDevices(
-            namespace,
-            request,
-            open,
-            isTunnelNetns(netns) ? await wireguard(netns) : undefined,
-          );
+        : await readDevices(namespace, request, open, () => wireguard(netns));
     const refused = await refusedClaims(namespace, claims);
     return devices.concat(
       await firewalls.read(netns, namespace, tablePrefix),

@@ -21,7 +21,7 @@ export async function readDevices(
   namespace: OpenNamespace,
   { netns, sysctls, sandboxes, underlays }: ReadRequest,
   open: Open,
-  wireguard: WireguardDevices | undefined,
+  wireguard: () => Promise<WireguardDevices>,
 ): Promise<KernelObject[]> {
   const objects: KernelObject[] = [{ kind: 'namespace', netns }];
   const all = await namespace.links();
@@ -41,7 +41,8 @@ export async function readDevices(
   for (const link of links) {
     const sandbox = link.type === 'veth' ? sandboxes.get(link.name) : undefined;
     const underlay = link.type === 'vxlan' ? underlays?.get(link.name) : undefined;
-    const withPeers = wireguard && (await wireguard.read(namespace, link));
+    const hasPeers = link.type === 'wireguard' || link.type === 'tun';
+    const withPeers = hasPeers ? await (await wireguard()).read(namespace, link) : undefined;
     if (withPeers !== undefined) for (const each of withPeers) objects.push(each);
     else if (underlay !== undefined)
       objects.push(readVxlan(namespace, netns, link, underlay, open));

@@ -3,13 +3,14 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Domains, Names, ServiceChange } from '@skein/agent';
+import type { Domains, Names, RecordChange, ServiceChange } from '@skein/agent';
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { resolverSocket, type NamedEndpoint, type NamedService } from '@skein/names';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import { isEnding } from '@skein/share';
+import { RecordFeed } from './record-feed';
 import { ResolverLink } from './resolver-link';
 import type { ResolverChange, Sandbox } from './resolver-protocol';
 
@@ -33,6 +34,7 @@ interface Entry {
   endpoints: Map<string, ShareEndpoint> | null;
   /** Those with addresses, by name. */
   services: Map<string, ShareService>;
+  readonly records: RecordFeed;
   isOpen: boolean;
   /** The patterns of its domain rules. Undefined until the agent has told them. */
   patterns?: readonly string[];
@@ -93,8 +95,10 @@ export class NameFeed implements Names {
 
   announce(share: Share): void {
     this.#live = liveHosts(share, this.#config.hostId);
+    const records = RecordFeed.byNetwork(share.records ?? []);
     for (const { network, endpoints, services } of this.#namesOf(share).values()) {
       const entry = this.#entryOf(network);
+      this.#send(entry.records.replace(records.get(network.id) ?? []));
       const known = entry.endpoints;
       if (known === null) {
         entry.endpoints = endpoints;
@@ -151,6 +155,11 @@ export class NameFeed implements Names {
         gone.map(({ name }) => name),
       );
     }
+  }
+
+  changeRecords(changes: readonly RecordChange[]): void {
+    for (const { network, records } of this.#entries.values())
+      this.#send(records.change(network.id, changes));
   }
 
   async addDomains(domains: Domains): Promise<void> {
@@ -223,7 +232,8 @@ export class NameFeed implements Names {
     for (const entry of this.#entries.values()) {
       const { netns, network, endpoints, isOpen, patterns } = entry;
       changes.push(this.#networkChange(netns, network));
-      if (endpoints !== null) changes.push(wholeServices(entry), wholeNames(netns, endpoints));
+      if (endpoints !== null)
+        changes.push(wholeServices(entry), wholeNames(netns, endpoints), entry.records.whole);
       if (patterns !== undefined) changes.push({ kind: 'domains', netns, patterns });
       if (isOpen) changes.push({ kind: 'sockets', netns, isOpen });
     }
@@ -239,11 +249,16 @@ export class NameFeed implements Names {
     const netns = this.#netnsOf(network);
     const known = this.#entries.get(netns);
     if (known?.network === network) return known;
-    const entry = known ?? { netns, network, endpoints: null, services: new Map(), isOpen: false };
+    const fresh = { endpoints: null, services: new Map(), records: new RecordFeed(netns) };
+    const entry = known ?? { netns, network, ...fresh, isOpen: false };
     entry.network = network;
     this.#entries.set(netns, entry);
     this.#link.send(this.#networkChange(netns, network));
     return entry;
+  }
+
+  #send(change: ResolverChange | undefined): void {
+    if (change !== undefined) this.#link.send(change);
   }
 
   #networkChange(netns: string, network: ShareNetwork): ResolverChange {

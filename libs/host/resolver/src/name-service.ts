@@ -161,6 +161,7 @@ export class NameService implements ResolverQuestions {
     if (change.kind === 'network') this.#putNetwork(change);
     else if (change.kind === 'names') this.#changeNames(change);
     else if (change.kind === 'services') this.#changeServices(change);
+    else if (change.kind === 'records') this.#changeRecords(change);
     else if (change.kind === 'domains') this.#putPatterns(change.netns, change.patterns);
     else if (change.kind === 'sockets') this.#setWanted(change.netns, change.isOpen);
     else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
@@ -221,7 +222,8 @@ export class NameService implements ResolverQuestions {
     }
     if (addressesOf(entry.network).join() !== addressesOf(network).join()) closePlace(entry);
     entry.network = network;
-    entry.zone = new Zone(network, entry.endpoints.values(), isSame ? entry.zone.services : []);
+    const { services = [], records } = isSame ? entry.zone : {};
+    entry.zone = new Zone(network, entry.endpoints.values(), services, records);
     this.#checkNetwork(entry);
   }
 
@@ -249,7 +251,12 @@ export class NameService implements ResolverQuestions {
     if (removed === 'others') {
       endpoints.clear();
       entry.isWhole = true;
-      entry.zone = new Zone<ShareEndpoint>(entry.network, [], entry.zone.services);
+      entry.zone = new Zone<ShareEndpoint>(
+        entry.network,
+        [],
+        entry.zone.services,
+        entry.zone.records,
+      );
     }
     for (const id of removed === 'others' ? [] : [...removed, ...put.map((each) => each.id)]) {
       const known = endpoints.get(id);
@@ -268,6 +275,13 @@ export class NameService implements ResolverQuestions {
     const gone = removed === 'others' ? [...zone.services].map(({ name }) => name) : removed;
     for (const name of gone) zone.removeService(name);
     for (const service of put) zone.putService(service);
+  }
+
+  #changeRecords({ netns, put, removed }: Extract<ResolverChange, { kind: 'records' }>): void {
+    const records = this.#entries.get(netns)?.zone.records;
+    if (removed === 'others') records?.clear();
+    else for (const name of removed) records?.delete(name);
+    for (const [name, targets] of put) records?.set(name, targets);
   }
 
   #setWanted(netns: string, isWanted: boolean): void {
@@ -398,7 +412,10 @@ export class NameService implements ResolverQuestions {
    */
   #viewOf(home: Entry, from: string): View {
     if (isUplinkAddress(from)) return { home: null, others: [home.zone], forwards: true };
-    const netns = home.zone.holderOf(from)?.sandbox?.netns;
+    const holder = home.zone.holderOf(from);
+    // A device sends all its queries here, so its other names must resolve in any network.
+    if (holder?.device !== undefined) return { home: home.zone, others: [], forwards: true };
+    const netns = holder?.sandbox?.netns;
     const own = this.#attachmentsIn(netns ?? '').map(({ entry }) => entry);
     return { ...viewOf([...new Set([home, ...own])]), asker: netns };
   }

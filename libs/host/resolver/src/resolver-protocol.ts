@@ -61,6 +61,13 @@ export type ResolverChange =
       readonly put: readonly NamedService[];
       readonly removed: readonly string[] | 'others';
     }
+  /** The same for DNS records. */
+  | {
+      readonly kind: 'records';
+      readonly netns: string;
+      readonly put: readonly (readonly [name: string, targets: readonly string[]])[];
+      readonly removed: readonly string[] | 'others';
+    }
   /** The patterns of the network's domain rules. */
   | { readonly kind: 'domains'; readonly netns: string; readonly patterns: readonly string[] }
   | { readonly kind: 'sockets'; readonly netns: string; readonly isOpen: boolean }

@@ -1,7 +1,15 @@
 // Answers a DNS message from the names that the client may see, or through another name server. Independent of sockets.
 
 import { parseAddress } from '@skein/ip';
-import { addressesIn, lookUp, readMessage, replyTo, type View } from '@skein/names';
+import {
+  addressesIn,
+  aliasReplyTo,
+  lookUp,
+  queryFor,
+  readMessage,
+  replyTo,
+  type View,
+} from '@skein/names';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import { isFailure, type Via } from './forwarder';
@@ -33,6 +41,12 @@ export class Responder {
     const failure = { code: 'serverFailed', forwards: true } as const;
     if (answer.code === 'forward') {
       return (await ask()) ?? replyTo(read.question, failure);
+    }
+    if (answer.code === 'alias') {
+      if (!view.forwards) return replyTo(read.question, { code: 'refused', forwards: false });
+      // Invariant (P10): a domain rule sees the lookup of the target, and none of the record.
+      const query = queryFor(answer.target, read.question.type, read.question.id);
+      return aliasReplyTo(read.question, answer.target, await upstream().ask(query, via));
     }
     if (answer.code === 'found' && answer.idle === 'vacant' && (view.forwards || view.hasEngine)) {
       const elsewhere = await foundElsewhere(view, ask());

@@ -86,6 +86,32 @@ export const endpointDetachedEvent = defineEvent({
   body: endpointBody,
 });
 
+const deviceBody = endpointBody.omit({ sharedName: true, allowedAddresses: true }).extend({
+  publicKey: z.string(),
+  expiresAt: timeSchema.optional(),
+});
+/** These come with the events of the device's endpoint. */
+export const deviceAddedEvent = defineEvent({ noun: 'device', verb: 'added', body: deviceBody });
+export const deviceUpdatedEvent = defineEvent({
+  noun: 'device',
+  verb: 'updated',
+  body: deviceBody,
+});
+export const deviceRemovedEvent = defineEvent({
+  noun: 'device',
+  verb: 'removed',
+  body: deviceBody,
+});
+
+const recordBody = networkBody.extend({ targets: z.array(z.string()) });
+/** A DNS record is new, or has other targets. */
+export const recordAddedEvent = defineEvent({ noun: 'record', verb: 'added', body: recordBody });
+export const recordRemovedEvent = defineEvent({
+  noun: 'record',
+  verb: 'removed',
+  body: recordBody,
+});
+
 /** Only for services that are declared or have addresses. */
 const serviceBody = z.object({
   ...committed,
@@ -190,6 +216,8 @@ const historyNouns = [
   'endpoint',
   'service',
   'policy',
+  'device',
+  'record',
   'forward',
   'connection',
   'host',

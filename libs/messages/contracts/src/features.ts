@@ -99,6 +99,13 @@ export const featureNeeds = [
       'upgrade the agent first, since an older one refuses the connections that such a rule allows',
   },
   {
+    feature: 'devices',
+    option: 'devices',
+    // Only the host through which they enter needs it.
+    isNeededBy: () => false,
+    remedy: 'upgrade the agent; it needs the kernel module wireguard, or the package wireguard-go',
+  },
+  {
     feature: 'flows',
     option: '--flows',
     isNeededBy: ({ flows }) => flows === true,
@@ -114,6 +121,7 @@ export type NeededFeature = (typeof featureNeeds)[number]['feature'];
  * `resume` starts its containers again without a manager, and one with `spares` new ones too.
  * One with `small-mtu` can program an MTU below 1280, and measures the MTU of each path.
  * One with `fast-path` caches flows, and with `fast-path-card` those skip the VXLAN device.
+ * One with `records` resolves the DNS records of its networks.
  */
 export type Feature =
   | NeededFeature
@@ -122,6 +130,7 @@ export type Feature =
   | 'discovery'
   | 'fast-path'
   | 'fast-path-card'
+  | 'records'
   | 'rest'
   | 'resume'
   | 'small-mtu'

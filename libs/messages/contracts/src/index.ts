@@ -51,6 +51,8 @@ export * from './first-release';
 export * from './services';
 export * from './published-ports';
 export * from './policies';
+export * from './devices';
+export * from './records';
 export * from './own-endpoints';
 export * from './declared-difference';
 export * from './discovery';

@@ -12,7 +12,7 @@ const service = 'registry';
 
 const selectorText = z.string().max(16_384).meta({
   description:
-    '`service=NAME`, `name=NAME` and `label:KEY=VALUE`, joined by commas; or `any`, `host`, `outside`, `outside=PREFIX`, `domain=NAME`.',
+    '`service=NAME`, `name=NAME`, `device=NAME` and `label:KEY=VALUE`, joined by commas; or `any`, `host`, `outside`, `outside=PREFIX`, `domain=NAME`.',
 });
 
 export const givenRuleSchema = z.strictObject({

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { cidrSchema, idSchema } from './names';
+import { endpointRecordSchema } from './state';
 import { keys, restoredMark } from './state-keys';
 
 /** An endpoint as the replaced store had it. Its host is believed if it reports the same. */
@@ -9,6 +10,8 @@ export const vouchedRecordSchema = z.object({
   host: idSchema,
   networkId: idSchema,
   allowedAddresses: z.array(cidrSchema),
+  /** Only for a device, of which nothing but this is believed. */
+  ofDevice: endpointRecordSchema.pick({ name: true, labels: true, device: true }).optional(),
 });
 export type VouchedRecord = z.output<typeof vouchedRecordSchema>;
 
@@ -21,7 +24,7 @@ export function reopenedWrite(warnings: readonly string[]) {
 }
 
 const recoveryWarning =
-  'A recovery loses the last changes if only the lost managers had them. A token that was revoked, a host that was removed, or a port or a policy that was closed at that time may be open again';
+  'A recovery loses the last changes if only the lost managers had them. A token that was revoked, a host or device that was removed, or a port or a policy that was closed at that time may be open again';
 
 /** The first write after a recovery. It keeps the warnings of an earlier restore, which say more. */
 export const recoveryMark = {

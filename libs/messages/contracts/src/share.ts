@@ -4,7 +4,7 @@
 
 import * as z from 'zod';
 import { serviceOptionsSchema, sharedOptionsShape, sharedPortSchema } from '@skein/share';
-import { listingsSchema, stampSchema } from '@skein/share';
+import { deviceHostSchema, deviceSchema, listingsSchema, stampSchema } from '@skein/share';
 import { encryptionStageSchema, policyRuleSchema, tunnelPeerSchema } from '@skein/share';
 import {
   addressSchema,
@@ -44,6 +44,8 @@ export const shareNetworkSchema = z.object({
   timesDecrypted: z.int().optional(),
   /** The hosts that accept a published port of this network. */
   entryHosts: z.array(idSchema).optional(),
+  /** The hosts through which devices enter. */
+  deviceHosts: z.array(deviceHostSchema.loose()).optional(),
   /** Its hosts whose traffic is drained. */
   drainedHosts: z.array(idSchema).optional(),
   /** Only with `discovery`: the name under which an engine has declared it. */
@@ -85,6 +87,7 @@ export const shareEndpointSchema = z.object({
   unready: unreadySchema.optional(),
   /** The keys of the rules' selectors that match it. */
   selectors: z.array(z.string()).optional(),
+  device: deviceSchema.optional(),
   /** Only for the endpoint's own host. */
   sandbox: sandboxSchema.optional(),
   /** Only for the endpoint's own host. */
@@ -116,9 +119,10 @@ function isWhole(value: unknown): boolean {
 function isPlain(value: Partial<ShareEndpoint> | null): boolean {
   if (typeof value !== 'object' || value === null) return false;
   const { id, networkId, host, name, mac, addresses, aliases } = value;
-  const { service, oneOffOf, sandbox, engine, given, unready, listings } = value;
+  const { service, oneOffOf, sandbox, engine, given, unready, listings, device } = value;
   const isBare =
-    (service ?? oneOffOf ?? sandbox ?? engine ?? given ?? unready ?? listings) === undefined;
+    (service ?? oneOffOf ?? sandbox ?? engine ?? given ?? unready ?? listings ?? device) ===
+    undefined;
   return (
     isBare &&
     isText(id, plainId) &&
@@ -186,6 +190,10 @@ export type ShareService = z.output<typeof shareServiceSchema>;
 export const shareRuleSchema = policyRuleSchema.extend({ id: z.string(), networkId: idSchema });
 export type ShareRule = z.output<typeof shareRuleSchema>;
 
+/** A DNS record, whose id is `networkId/name`. Only agents with the feature `records` get it. */
+export const shareRecordSchema = z.object({ id: z.string(), targets: z.array(z.string()) });
+export type ShareRecord = z.output<typeof shareRecordSchema>;
+
 /** Keeps the fields of later releases, since the digest covers them. */
 function whole<Schema extends z.ZodObject>(schema: Schema): Schema {
   return schema.loose() as unknown as Schema;
@@ -198,6 +206,7 @@ export const shareSchema = z.object({
   endpoints: z.array(z.custom<ShareEndpoint>(isShareEndpoint, 'expected an endpoint')),
   services: z.array(whole(shareServiceSchema)).optional(),
   rules: z.array(whole(shareRuleSchema)).optional(),
+  records: z.array(whole(shareRecordSchema)).optional(),
 });
 export type Share = z.output<typeof shareSchema>;
 
@@ -211,6 +220,7 @@ export const shareDeltaSchema = z.object({
     endpoints: z.array(idSchema),
     services: z.array(z.string()).optional(),
     rules: z.array(z.string()).optional(),
+    records: z.array(z.string()).optional(),
   }),
 });
 export type ShareDelta = z.output<typeof shareDeltaSchema>;

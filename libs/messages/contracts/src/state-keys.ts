@@ -35,6 +35,10 @@ export const keys = {
   /** All rules of a network. */
   policy: (networkId: string) => `${stateRoot}policy/${networkId}`,
   policies: `${stateRoot}policy/`,
+  /** A DNS record. */
+  record: (networkId: string, name: string) => `${stateRoot}record/${networkId}/${name}`,
+  records: (networkId: string) => `${stateRoot}record/${networkId}/`,
+  allRecords: `${stateRoot}record/`,
   /** Ids without an endpoint that may still hold addresses. */
   detachment: (networkId: string, endpointId: string) =>
     `${stateRoot}detachment/${networkId}/${endpointId}`,

@@ -4,6 +4,7 @@
 import { withGivenNames, maxNarrowPaths } from '@skein/share';
 import * as z from 'zod';
 import {
+  deviceSchema,
   sharedPortSchema,
   hostOptionsSchema,
   listingsSchema,
@@ -263,6 +264,8 @@ export const endpointRecordSchema = z.object({
   sandbox: sandboxSchema.optional(),
   /** This engine moves the interface into the sandbox. The sandbox is reported afterwards. */
   engine: engineSchema.optional(),
+  /** It is a WireGuard peer of its host. Earlier releases drop this, and then give it no cable. */
+  device: deviceSchema.optional(),
   /** Absent: it was attached by an API request, or by an agent of release 0.1.0. */
   container: containerSchema.optional(),
   /** Only in a network with `discovery`. */
@@ -318,6 +321,13 @@ export const policyRecordSchema = z.object({
   cause: causeSchema,
 });
 export type PolicyRecord = z.output<typeof policyRecordSchema>;
+
+/** A DNS record. Its key has its network and its name. */
+export const dnsRecordSchema = z.object({
+  targets: z.array(z.string()).min(1),
+  cause: causeSchema,
+});
+export type DnsRecord = z.output<typeof dnsRecordSchema>;
 
 export const endpointNameRecordSchema = z.object({ endpointId: idSchema });
 

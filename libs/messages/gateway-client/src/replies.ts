@@ -5,11 +5,13 @@
 import type {
   AccessReply,
   AccessView,
+  addDeviceContract,
   addressHistoryContract,
   alarmsContract,
   auditContract,
   changeMembersContract,
   changePolicyContract,
+  changeRecordsContract,
   changeRoleContract,
   clearAlarmContract,
   BackupSchedule,
@@ -40,6 +42,7 @@ import type {
   keepAliveContract,
   leasesContract,
   leaseTimeToLiveContract,
+  listDevicesContract,
   listEndpointsContract,
   listExclusionsContract,
   listHostKeysContract,
@@ -49,6 +52,7 @@ import type {
   listManagersContract,
   listNetworksContract,
   listNetworkSettingsContract,
+  listRecordsContract,
   listServicesContract,
   networkDefaultsContract,
   NetworkFault,
@@ -61,6 +65,7 @@ import type {
   reachabilityContract,
   readmitHostContract,
   recoverContract,
+  removeDeviceContract,
   removeHostContract,
   ReplyOf,
   RequestOf,
@@ -116,6 +121,7 @@ export interface GetReplies {
   '/v1/cluster/replicas/{replica}': ClusterStatus;
   '/v1/cluster/settings': ReplyOf<typeof settingsContract>;
   '/v1/configuration/networks': ReplyOf<typeof listNetworkSettingsContract>;
+  '/v1/devices': ReplyOf<typeof listDevicesContract>;
   '/v1/events': ReplyOf<typeof eventsContract>;
   '/v1/exclusions': Paged<ReplyOf<typeof listExclusionsContract>>;
   '/v1/explain': ReplyOf<typeof explainContract>;
@@ -139,6 +145,7 @@ export interface GetReplies {
   '/v1/networks/{network}/policy/suggestion': ReplyOf<typeof suggestPolicyContract>;
   '/v1/networks/{network}/policy/ways-out': ReplyOf<typeof waysOutContract>;
   '/v1/networks/{network}/policy': ReplyOf<typeof policyContract>;
+  '/v1/networks/{network}/records': ReplyOf<typeof listRecordsContract>;
   '/v1/networks/{network}/runtimes': NetworkInRuntimes;
   '/v1/networks/{network}/services': ReplyOf<typeof listServicesContract>;
   '/v1/networks/{network}/services/{service}': ServiceView;
@@ -189,10 +196,12 @@ export interface PostReplies {
   '/v1/managers:secrets': { readonly secrets: unknown };
   '/v1/managers:set-layout': ReplyOf<typeof listManagersContract>;
   '/v1/networks': NetworkView;
+  '/v1/networks/{network}/devices': ReplyOf<typeof addDeviceContract>;
   '/v1/networks/{network}/endpoints': AttachedEndpoint;
   '/v1/networks/{network}/forwards': OpenedForward;
   '/v1/networks/{network}/policy': ReplyOf<typeof changePolicyContract>;
   '/v1/networks/{network}/policy/rules': ReplyOf<typeof changePolicyContract>;
+  '/v1/networks/{network}/records': ReplyOf<typeof changeRecordsContract>;
   '/v1/networks/{network}/services': ServiceView;
   '/v1/networks/{network}/services/{service}/ports': ReplyOf<typeof publishPortsContract>;
   '/v1/networks/{network}/subnets': NetworkView;
@@ -230,6 +239,7 @@ export interface DeleteReplies {
   '/v1/join-tokens/{token}': ReplyOf<typeof revokeJoinTokenContract>;
   '/v1/leases/{lease}': ReplyOf<typeof revokeLeaseContract>;
   '/v1/networks/{network}': ReplyOf<typeof deleteNetworkContract>;
+  '/v1/networks/{network}/devices/{device}': ReplyOf<typeof removeDeviceContract>;
   '/v1/networks/{network}/endpoints/{endpoint}': ReplyOf<typeof deleteEndpointContract>;
   '/v1/networks/{network}/policy/rules': ReplyOf<typeof changePolicyContract>;
   '/v1/networks/{network}/services/{service}': Changed;

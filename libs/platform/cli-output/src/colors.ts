@@ -10,7 +10,7 @@ function passing(style: Style): Style {
 }
 
 export function createColors(isWanted: boolean = true) {
-  const { bold, dim, red, green, yellow, cyan } = pc.createColors(
+  const { bold, dim, red, green, yellow, cyan, whiteBright, bgBlack } = pc.createColors(
     isWanted && !!pc.isColorSupported,
   );
   return {
@@ -20,6 +20,7 @@ export function createColors(isWanted: boolean = true) {
     green: passing(green),
     yellow: passing(yellow),
     cyan: passing(cyan),
+    whiteOnBlack: passing((text) => bgBlack(whiteBright(text))),
   };
 }
 

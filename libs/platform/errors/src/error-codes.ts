@@ -88,6 +88,8 @@ export const errorCodes = {
   forward_not_found: entry(404, 'notFound', 'Forwarded connection not found'),
   test_not_found: entry(404, 'notFound', 'Test not found'),
   rule_not_found: entry(404, 'notFound', 'Rule not found'),
+  device_not_found: entry(404, 'notFound', 'Device not found'),
+  record_not_found: entry(404, 'notFound', 'Record not found'),
   address_taken: entry(409, 'conflict', 'Address already in use'),
   address_reserved: entry(409, 'conflict', 'Address is reserved'),
   address_outside_subnet: entry(422, 'usage', 'Address is outside the subnets of the network'),

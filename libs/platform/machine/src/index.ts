@@ -10,3 +10,4 @@ export * from './terminal';
 export * from './tcp-ends';
 export { EngineNotRunning, isActivationSocket, refuseActivation } from './docker-activation';
 export * from './unit-state';
+export * from './wireguard-key';

@@ -71,6 +71,10 @@ export class Allowances {
     return withAttempts(maxAttempts, async () => {
       const known = await view.findEndpoint(network.id, id, context.deadline);
       demandRevision(known.revision, request.ifRevisions);
+      if (known.device !== undefined) {
+        const message = `${known.name} is a device, which sends only from its own addresses`;
+        throw new SkeinError('invalid_request', message, { field });
+      }
       if (labelOf(network, known) !== undefined) {
         const message = `The label ${allowAddressLabel} sets the addresses of ${known.name}: change the container instead`;
         throw new SkeinError('invalid_request', message, { field });

@@ -34,6 +34,7 @@ export interface Planned {
   /** The container engine that moves the interface into its sandbox. */
   readonly engine?: EndpointRecord['engine'];
   readonly container?: EndpointRecord['container'];
+  readonly device?: EndpointRecord['device'];
   /** Ranges from which its addresses are chosen. */
   readonly ranges?: AllocationRequest['ranges'];
   /** Its host asks for it, and must be enrolled in the network. */
@@ -228,8 +229,10 @@ export function attachCommand(
   };
 }
 
-function allocationRequest({ id, spec, host, ranges }: Planned): AllocationRequest {
-  const request: AllocationRequest = { endpointId: id, host: host.id, bootId: host.bootId };
+function allocationRequest({ id, spec, host, ranges, device }: Planned): AllocationRequest {
+  const request: AllocationRequest = { endpointId: id, host: host.id };
+  // A device does not end with a boot of its host.
+  if (device === undefined) request.bootId = host.bootId;
   if (spec.addresses !== undefined) request.addresses = spec.addresses;
   if (spec.families !== undefined) request.families = spec.families;
   if (ranges !== undefined) request.ranges = ranges;
@@ -239,7 +242,7 @@ function allocationRequest({ id, spec, host, ranges }: Planned): AllocationReque
 
 /** The endpoint's record without the fields that the network's actor adds. */
 export function draftOf(plan: Planned, networkId: string, created: Cause): Draft {
-  const { id, name, spec, host, engine, container } = plan;
+  const { id, name, spec, host, engine, container, device } = plan;
   const { aliases = [], labels = {}, service, sandbox } = spec;
   const draft: Draft = { id, networkId, host: host.id, name, aliases, labels, created };
   if (service !== undefined) draft.service = service;
@@ -247,6 +250,7 @@ export function draftOf(plan: Planned, networkId: string, created: Cause): Draft
   if (sandbox !== undefined) draft.sandbox = sandbox;
   if (engine !== undefined) draft.engine = engine;
   if (container !== undefined) draft.container = container;
+  if (device !== undefined) draft.device = device;
   return draft;
 }
 

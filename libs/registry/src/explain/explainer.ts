@@ -32,6 +32,7 @@ import {
 } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import { entriesOf, familyOfAddress, slotsOf } from '@skein/dataplane';
+import type { DeviceViews } from '../devices/device-views';
 import type { Feeds } from '../feeds/feeds';
 import type { WaysOut } from '../policy/ways-out';
 import type { ServiceCatalog } from '../services/service-catalog';
@@ -51,6 +52,7 @@ import {
 } from './service-step';
 import { step, type End, type HostEnd, type Step } from './step';
 import { OtherLinks, type Containers, type Question } from './other-links';
+import { deviceSteps, followedTarget, onlyInside } from './device-steps';
 
 export interface ExplainerOptions {
   readonly store: Store;
@@ -58,6 +60,7 @@ export interface ExplainerOptions {
   readonly feeds: Feeds;
   readonly services: ServiceCatalog;
   readonly waysOut: WaysOut;
+  readonly deviceViews: DeviceViews;
   readonly messenger: Pick<Messenger, 'request'>;
 }
 
@@ -93,7 +96,8 @@ export class Explainer {
   ): Promise<ReplyOf<typeof explainContract>> {
     const { view } = this.#options;
     const network = await view.findNetwork(request.network, context.deadline);
-    const all = await this.#steps(network, request, context);
+    const { to, steps: ofRecords } = followedTarget(view, network, request.to);
+    const all = [...ofRecords, ...(await this.#steps(network, { ...request, to }, context))];
     // Paths to the backends of a service have steps in common.
     const hasService = all.some((each) => each.step === 'service');
     const steps = hasService ? [...new Map(all.map((each) => [each.detail, each])).values()] : all;
@@ -118,11 +122,14 @@ export class Explainer {
     // A container calls the programs of its host at an address outside of the network.
     const isHost = this.#isHost(network, request.to);
     const outside = isHost ? (home ?? state.hosts()[0]?.vtep) : outsideAddress(network, request.to);
+    const isDevice = own.endpoints[0]?.device !== undefined;
+    if (outside !== undefined && isDevice) return [onlyInside(network, request.to)];
     if (outside !== undefined) {
       const leaving = await this.#links.toOutside(question, own, { outside });
       return [...leaving, ...(await this.#entering(question, home ?? outside, outside))];
     }
     const targets = await sideAt('to').catch((thrown: unknown) => domainIn(request.to, thrown));
+    if (typeof targets === 'string' && isDevice) return [onlyInside(network, targets)];
     if (typeof targets === 'string')
       return this.#links.toOutside(question, own, { domain: targets });
     return this.#inside(question, sources, targets);
@@ -193,7 +200,8 @@ export class Explainer {
     const services = [sources.service, service].flatMap((each) =>
       each ? serviceStep(each, adviceFor(network, each)) : [],
     );
-    return [...services, ...steps.flat()];
+    const ends = [...sources.endpoints, ...targets.endpoints];
+    return [...services, ...(await deviceSteps(this.#options.deviceViews, ends)), ...steps.flat()];
   }
 
   async #fromOutside(question: Question, client: string, request: Request): Promise<Step[]> {

@@ -3,6 +3,7 @@
 import { SkeinError } from '@skein/errors';
 import {
   allowCommand,
+  deviceSelector,
   domainSelector,
   formatRulePort,
   hasPolicy,
@@ -75,7 +76,10 @@ export function publishedAt(
 
 export function policySteps({ network, rules, from, to, port }: PolicyQuestion): Step[] {
   const { name, policy = 'allow' } = network;
-  if (!hasPolicy(network)) {
+  // Under any policy, only a rule leads to a device.
+  const isToDevice = 'endpoints' in to && to.endpoints[0]?.device !== undefined;
+  const isRefusing = policy === 'deny' || isToDevice;
+  if (!hasPolicy(network) && !isToDevice) {
     const detail = `Network ${name} has the policy allow, so it refuses no connection`;
     return port === undefined ? [] : [step('policy', true, detail, { policy, isAllowed: true })];
   }
@@ -119,9 +123,9 @@ export function policySteps({ network, rules, from, to, port }: PolicyQuestion):
     .flatMap(({ rule }) => rule.ports?.map(formatRulePort) ?? []);
   const others =
     allowed.length === 0 ? '' : ` The rules allow only ${listed([...new Set(allowed)], ', ')}.`;
-  const outcome = policy === 'deny' ? 'they are refused' : 'the policy deny would refuse them';
+  const outcome = isRefusing ? 'they are refused' : 'the policy deny would refuse them';
   const detail = `No rule allows connections from ${named(from, 'source')} to ${named(to, 'target')}${onPort}, so ${outcome}.${others} To allow them, run \`${command}\``;
-  return [step('policy', policy === 'audit', detail, { policy, isAllowed: false, command })];
+  return [step('policy', !isRefusing, detail, { policy, isAllowed: false, command })];
 }
 
 /** Replicas usually have the same selectors, and need one verdict. */
@@ -149,6 +153,7 @@ function selectorOf(party: Party): string {
       party.domain ? domainSelector(party.domain) : parseSelector(party.outside, 'from'),
     );
   const [first] = party.endpoints;
+  if (first?.device !== undefined) return selectorKey(deviceSelector(first.name));
   const service = party.service ?? first?.service;
   return selectorKey(service === undefined ? { name: first?.name } : { service });
 }

@@ -155,7 +155,10 @@ function* itemsOf(push: ProgramRequest): Generator<Item> {
   for (const item of put.rules ?? []) {
     yield { item, addTo: (delta) => (delta.put.rules ??= []).push(item) };
   }
-  for (const kind of ['hosts', 'peers', 'networks', 'endpoints', 'services', 'rules'] as const) {
+  for (const item of put.records ?? []) {
+    yield { item, addTo: (delta) => (delta.put.records ??= []).push(item) };
+  }
+  for (const kind of Object.keys(removed) as (keyof Delta['removed'])[]) {
     for (const item of removed[kind] ?? []) {
       yield { item, addTo: (delta) => (delta.removed[kind] ??= []).push(item) };
     }

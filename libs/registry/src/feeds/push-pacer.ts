@@ -30,8 +30,8 @@ export class PushPacer {
     const lists =
       request.kind === 'snapshot' ? [request.share] : [request.delta.put, request.delta.removed];
     this.#items += itemsPerRequest;
-    for (const { hosts, networks, endpoints } of lists) {
-      this.#items += hosts.length + networks.length + endpoints.length;
+    for (const { hosts, networks, endpoints, records = [] } of lists) {
+      this.#items += hosts.length + networks.length + endpoints.length + records.length;
     }
     const { services = [] } = request.kind === 'snapshot' ? request.share : request.delta.put;
     for (const { backends } of services) this.#items += 1 + backends.length;

@@ -38,6 +38,10 @@ export class ForwardOpener {
   async open(request: Request, context: RequestContext): Promise<OpenedForward> {
     const network = await this.options.view.findNetwork(request.network, context.deadline);
     const found = await this.#endpointsOf(network, request, context);
+    if (found.some(({ device }) => device !== undefined)) {
+      const message = `${request.target} is a device: only connections to containers are forwarded`;
+      throw new SkeinError('invalid_request', message, { field: 'target' });
+    }
     const allowed = found.filter((endpoint) => this.#isAllowed(network, endpoint, request.port));
     let failure: unknown = refusal(network, request);
     for (const endpoint of allowed.slice(0, maxTries)) {

@@ -29,5 +29,6 @@ export async function releaseFormerBoot(
   const host = view.state.host(id);
   const isKept = (endpoint: EndpointEntry): boolean =>
     isOfRuntime(endpoint) && resumesIn({ features }, view.state.network(endpoint.networkId));
-  if (host?.state === 'down') await release.release(host, () => true, context, isKept);
+  if (host?.state === 'down')
+    await release.release(host, ({ device }) => device === undefined, context, isKept);
 }

@@ -310,7 +310,7 @@ export class HostRegistry {
       return confirmed.succeeded ? known.revision : undefined;
     }
     if (known !== undefined && known.bootId !== record.bootId) {
-      if (known.state === 'up' || release.endpointsOf(known.id).length > 0) return undefined;
+      if (known.state === 'up' || release.containersOf(known.id).length > 0) return undefined;
     }
     const tombstone = keys.removedHost(record.id);
     const { succeeded, revision } = await store.txn(
@@ -347,7 +347,7 @@ export class HostRegistry {
     if (await managers?.has(known.id)) return;
     // A host that shuts down reports all as stopping. Some end only after its agent.
     const mayRun = release
-      .endpointsOf(known.id)
+      .containersOf(known.id)
       .some(({ unready }) => unready !== 'stopping' && unready !== 'stopped');
     if (known.state === 'up' || mayRun) throw copyRefusal(known);
   }

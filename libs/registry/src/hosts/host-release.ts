@@ -31,6 +31,11 @@ export class HostRelease {
     );
   }
 
+  /** Returns the endpoints that end with the host's boot: all but devices (P12). */
+  containersOf(hostId: string): EndpointEntry[] {
+    return this.endpointsOf(hostId).filter(({ device }) => device === undefined);
+  }
+
   /**
    * Returns the number of detached endpoints when none is left for which `isMeant` is true. Returns null if the host's record has changed,
    * since its endpoints must then stay. Those for which `isKept` is true keep their addresses.

@@ -40,7 +40,7 @@ export class NetworkSettings {
     const isCurrent = view.revision >= revision;
     const prefixes = isCurrent
       ? []
-      : [keys.networks, keys.policies, keys.allServices, keys.allPorts];
+      : [keys.networks, keys.policies, keys.allServices, keys.allPorts, keys.allRecords];
     await Promise.all(prefixes.map((kind) => view.refresh(kind + id, context.deadline)));
 
     const versions = new Map(kvs.map(({ key, version }) => [key, version]));
@@ -67,6 +67,8 @@ export class NetworkSettings {
       rules: [...rules],
       rulesRevision,
       services,
+      deviceCount: state.devicesOf(id).size,
+      recordCount: state.recordsOf(id).size,
       isOnlyOfCompose: goesWithLastUser(network) && !hasAdditions(state, id, version),
       hasContainers: state.endpointsOf(id).size > 0 || hasStopped,
       hostFaults: this.#faultsOf(entry, new Set(publishing.map(({ name }) => serviceId(id, name)))),

@@ -51,6 +51,8 @@ export class NetworkUpdates {
       const found = await view.findNetwork(request.network, context.deadline);
       request.change = { ...request.change, routes: await this.#checked(found, routes, context) };
     }
+    if (request.change.onHostLoss === 'fence')
+      await this.#demandNoDevices(request.network, context);
     const made = await this.#change(request, context);
     let network = { ...made.network, revision: made.revision };
     if (encrypted !== undefined && network.encryptionStage !== undefined) {
@@ -72,6 +74,14 @@ export class NetworkUpdates {
     if (network.isFencePending !== true) return isOfPolicy ? { ...updated, behind } : updated;
     if (behind.length > 0 || view.revision < revision) return { ...updated, behind };
     return { ...updated, network: await this.#confirmFence(updated.network, context) };
+  }
+
+  async #demandNoDevices(reference: string, { deadline }: RequestContext): Promise<void> {
+    const { view } = this.options;
+    const { id, name } = await view.findNetwork(reference, deadline);
+    if (view.state.devicesOf(id).size === 0) return;
+    const message = `Network ${name} has devices, which a fence would remove whenever their host is down: remove them first`;
+    throw new SkeinError('network_in_use', message, { field: 'onHostLoss' });
   }
 
   /** Each route leads to a floating address, or to a name of an endpoint. So it also serves the endpoint that gets the name next. */
@@ -103,6 +113,7 @@ export class NetworkUpdates {
       reference = holder?.id ?? fail(`No endpoint of ${network.name} has the address ${text}`);
     }
     const endpoint = await view.findEndpoint(network.id, reference, deadline);
+    if (endpoint.device !== undefined) fail(`${endpoint.name} is a device, which cannot route`);
     if (!usedAddressesOf(endpoint).some(isOfFamily)) {
       fail(`Endpoint ${endpoint.name} has no address of the family of ${prefix}`);
     }

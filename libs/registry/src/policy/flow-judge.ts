@@ -9,7 +9,7 @@ import {
   patternsOf,
   peerKey,
 } from '@skein/share';
-import { RuleIndex, selectorOfPeer } from '@skein/share';
+import { deviceSelector, RuleIndex, selectorOfPeer } from '@skein/share';
 import type { Connection, EndpointFact, Flow, FlowPeer, Peer, PolicyRule } from '@skein/share';
 import type { SelectedFacts, Selector } from '@skein/share';
 
@@ -40,6 +40,8 @@ export class FlowJudge {
 
   /** What a new rule for the peer selects. Undefined: nothing short of `any` or a label. */
   selectorOf(peer: FlowPeer, end: 'from' | 'to'): Selector | undefined {
+    const named = peer.kind === 'endpoint' ? this.#byName.get(peer.name) : undefined;
+    if (named?.[0]?.device !== undefined) return deviceSelector(peer.name);
     const holders = this.#byFloatingAddress.get(peer.floating ?? '');
     if (holders?.[0] === undefined) return selectorOfPeer(peer, end);
     const { name, service, aliases, shared } = holders[0];

@@ -72,7 +72,8 @@ export class PolicyService {
     );
     // Waits for the hosts even if nothing has changed: a repeated request must not answer earlier than the first one would have.
     const hosts = () => {
-      const isChecked = hasPolicy(view.state.network(network.id) ?? network);
+      const hasDevices = view.state.devicesOf(network.id).size > 0;
+      const isChecked = hasDevices || hasPolicy(view.state.network(network.id) ?? network);
       return isChecked && !request.dryRun ? view.state.hostsOf(network.id).ids() : [];
     };
     const { faults: _, ...programmed } = await enforcement.programmed(

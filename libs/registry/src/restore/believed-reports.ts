@@ -3,7 +3,7 @@
 import { isChosen, type ShareEndpoint, type VouchedRecord } from '@skein/contracts';
 import { withAddresses } from '@skein/share';
 import type { EntryState } from '../state/entries';
-import type { HostReport } from './merge-plan';
+import type { HostReport, ReportedEndpoint } from './merge-plan';
 
 export interface Refusal {
   readonly host: string;
@@ -29,15 +29,35 @@ export function believedReports(
       const isEnrolled = network?.attachable === true && isChosen(network, host);
       return isEnrolled || state.hostsOf(networkId).has(hostId, withAddresses);
     };
-    const believe = (endpoint: ShareEndpoint): ShareEndpoint[] => {
+    const believe = (endpoint: ShareEndpoint): ReportedEndpoint[] => {
       const { id, name, networkId, allowedAddresses: claimed = [] } = endpoint;
       const known = vouched.get(id) ?? state.endpoint(id);
       const isItsOwn = known
         ? known.host === hostId && known.networkId === networkId
         : mayUse(networkId);
-      if (!isItsOwn || endpoint.host !== hostId) {
+      // Only an operator adds a device, and its host may have missed its removal.
+      const ofDevice = vouched.get(id)?.ofDevice ?? state.endpoint(id);
+      const isUnknownDevice = endpoint.device !== undefined && ofDevice?.device === undefined;
+      if (!isItsOwn || isUnknownDevice || endpoint.host !== hostId) {
         refusals.push({ host: hostId, endpoint: name });
         return [];
+      }
+      if (ofDevice?.device !== undefined) {
+        const { labels, device } = ofDevice;
+        const { addresses, mac } = endpoint;
+        return [
+          {
+            id,
+            networkId,
+            host: hostId,
+            name: ofDevice.name,
+            aliases: [],
+            addresses,
+            mac,
+            labels,
+            device,
+          },
+        ];
       }
       if (state.network(networkId)?.allowsAddressLabels === true) return [endpoint];
       const allowedAddresses = claimed.filter((each) => known?.allowedAddresses?.includes(each));

@@ -7,13 +7,16 @@ import type {
   ShareEndpoint,
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
-import { floatingAddressesOf, isOfRuntime } from '@skein/share';
+import { floatingAddressesOf, isOfRuntime, revokedAt } from '@skein/share';
+
+/** Only a device has its labels, which do not come from its host. */
+export type ReportedEndpoint = ShareEndpoint & Partial<Pick<EndpointRecord, 'labels'>>;
 
 export interface HostReport {
   readonly bootId: string;
   readonly tunnel?: TunnelStatus | undefined;
   /** Undefined if the agent does not know its endpoints. The stored ones then count as running. */
-  readonly endpoints: readonly ShareEndpoint[] | undefined;
+  readonly endpoints: readonly ReportedEndpoint[] | undefined;
   readonly services: readonly ReportedService[];
 }
 
@@ -21,7 +24,7 @@ export interface MergePlan {
   /** Stored endpoints of containers that have ended. */
   readonly ended: readonly EndpointRecord[];
   /** Endpoints of the hosts that the store lacks. */
-  readonly missing: readonly ShareEndpoint[];
+  readonly missing: readonly ReportedEndpoint[];
   /** By id: what stored endpoints stay allowed, if their host has withdrawn some of it, or others have got it since the backup. */
   readonly narrowed: ReadonlyMap<string, string[]>;
   /** By id: what hosts allow their endpoints, and the store does not. Also for the missing ones. */
@@ -46,10 +49,13 @@ export function planMerge(
   // Endpoints may share a floating address, but none may have it as its own.
   const floating = new Set(reported.flatMap(floatingClaimsOf));
   const ended = stored.filter((endpoint) => {
-    const { id, host } = endpoint;
+    const { id, host, device } = endpoint;
+    if (device?.expiresAt === revokedAt) return true;
     if (permitted.has(id) || reports.get(host)?.endpoints === undefined) return false;
     // An endpoint that was attached by a request returns, since its deletion may be the reason for the restore.
     return (
+      // Invariant (P13): a device that its host no longer has was removed.
+      device !== undefined ||
       isOfRuntime(endpoint) ||
       claimsOf(endpoint).some((claim) => needed.has(claim) || floating.has(claim)) ||
       floatingClaimsOf(endpoint).some((claim) => needed.has(claim))

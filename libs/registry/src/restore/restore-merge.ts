@@ -13,7 +13,6 @@ import {
   vouchedRecordSchema,
   type AgentFault,
   type EndpointRecord,
-  type ShareEndpoint,
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
 import { Deadline, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
@@ -31,7 +30,7 @@ import type { EncryptionStages } from '../tunnel/encryption-stages';
 import type { HostKeys } from '../tunnel/host-keys';
 import { believedReports } from './believed-reports';
 import { askHost } from './host-reports';
-import { planMerge, type HostReport } from './merge-plan';
+import { planMerge, type HostReport, type ReportedEndpoint } from './merge-plan';
 import { planServices, type PlannedService } from './service-plan';
 
 export interface RestoreMergeOptions {
@@ -286,11 +285,16 @@ export class RestoreMerge {
       return {
         endpointId: record.id,
         host: host.id,
-        bootId: host.bootId,
+        bootId: record.device ? undefined : host.bootId,
         mac,
         addresses: addresses.map(withoutPrefix),
         families: [...new Set(addresses.map((text) => (text.includes(':') ? 'ipv6' : 'ipv4')))],
-        record: { ...record, use, labels: {}, created: this.#cause() },
+        record: {
+          ...record,
+          use,
+          labels: (record.device && record.labels) || {},
+          created: this.#cause(),
+        },
       };
     });
     if (endpoints.length === 0) return;
@@ -315,7 +319,7 @@ export class RestoreMerge {
 
 type WithoutCause<Command> = Command extends unknown ? Omit<Command, 'cause'> : never;
 
-type Kept = ShareEndpoint & Pick<EndpointRecord, 'shared'>;
+type Kept = ReportedEndpoint & Pick<EndpointRecord, 'shared'>;
 
 /** Shares all its names. `NameHandover` then gives it those that no other endpoint holds. */
 function sharing({ name, aliases, ...endpoint }: Kept): Kept {

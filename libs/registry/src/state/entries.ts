@@ -2,6 +2,7 @@
 
 import {
   detachmentRecordSchema,
+  dnsRecordSchema,
   fromStoredNetwork,
   hostRecordSchema,
   keys,
@@ -76,6 +77,10 @@ function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
   if (kv.key.startsWith(keys.policies)) {
     const record = gone ? null : { ...policyRecordSchema.parse(JSON.parse(kv.value)), revision };
     return { kind: 'policy', id: kv.key.slice(keys.policies.length), record };
+  }
+  if (kv.key.startsWith(keys.allRecords)) {
+    const record = gone ? null : dnsRecordSchema.parse(JSON.parse(kv.value));
+    return { kind: 'record', id: kv.key.slice(keys.allRecords.length), record };
   }
   if (kv.key.startsWith(keys.allDetachments)) {
     const id = kv.key.slice(kv.key.lastIndexOf('/') + 1);

@@ -318,6 +318,7 @@ export class FreshView {
           ...(record === undefined ? [] : [{ kind: 'service', id, ...gone } as const]),
           ...(published === undefined ? [] : [{ kind: 'ports', id, ...gone } as const]),
         ]),
+      ...state.recordIds().map((id): EntryChange => ({ kind: 'record', id, ...gone })),
       ...state.policies().map((id): EntryChange => ({ kind: 'policy', id, ...gone })),
       ...state.networks().map(({ id }): EntryChange => ({ kind: 'network', id, ...gone })),
       ...state.hosts().map(({ id }): EntryChange => ({ kind: 'host', id, ...gone })),

@@ -2,6 +2,7 @@
 
 import type { EndpointFact } from '../facts';
 import {
+  deviceSelector,
   isForward,
   isGroup,
   selectorKey,
@@ -13,7 +14,7 @@ import {
 
 export type SelectedFacts = Pick<
   EndpointFact,
-  'name' | 'aliases' | 'service' | 'shared' | 'labels'
+  'name' | 'aliases' | 'service' | 'shared' | 'labels' | 'device'
 >;
 
 export function matches(selector: Selector, endpoint: SelectedFacts): boolean {
@@ -27,7 +28,9 @@ export function matches(selector: Selector, endpoint: SelectedFacts): boolean {
   );
 }
 
-function namesOf({ name, aliases, shared }: SelectedFacts): string[] {
+function namesOf({ name, aliases, shared, device }: SelectedFacts): string[] {
+  if (device !== undefined)
+    return [name, ...[name, '*'].flatMap((each) => deviceSelector(each).name ?? [])];
   return [
     name,
     ...(shared?.name === undefined ? [] : [shared.name]),

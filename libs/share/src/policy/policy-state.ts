@@ -1,8 +1,9 @@
-// The policy of one network in the committed state: its record, and what shares contain of it. With `allow` they contain nothing.
+// The policy of one network in the committed state: its record, and what shares contain of it. With
+// `allow` they contain only the rules that lead to devices.
 
 import { addHash, hashRule, hashSelectors, subtractHash, zeroHash, type Hash } from '../digest';
 import type { EndpointFact, PolicyFact, SharedRule } from '../facts';
-import { selectsEndpoints, type GroupSelector } from './policy';
+import { leadsToDevices, selectsEndpoints, type GroupSelector } from './policy';
 import { groupsOf, SelectorIndex } from './policy-match';
 
 /** The ids of the items that have changed. */
@@ -56,7 +57,7 @@ export class PolicyState {
     endpoints: Iterable<Endpoint>,
   ): PolicyChanges<Endpoint> {
     const before = this.#rules;
-    const rules = (isOn && this.record?.rules) || [];
+    const rules = this.record?.rules.filter((rule) => isOn || leadsToDevices(rule)) ?? [];
     this.#rules = new Map();
     for (const rule of rules) {
       const item = { id: `${networkId}/${rule.name}`, networkId, ...rule };

@@ -6,7 +6,7 @@ import { SkeinError } from '@skein/errors';
 import { cidrText, parseCidr } from '@skein/ip';
 import { canonicalJson } from '../digest';
 import { domainOf, domainSelector, forwardKey, forwardSelector, isForward } from './policy';
-import { policyLimits, selectorKey, selectsEndpoints } from './policy';
+import { deviceSelector, policyLimits, selectorKey, selectsEndpoints } from './policy';
 import type { GroupSelector, PolicyRule, RulePort, Selector } from './policy';
 import { composeLabelPrefix } from '../services/compose-labels';
 import { parseDomain } from './domains';
@@ -38,7 +38,7 @@ function failing(kind: string, text: string, field: string): Fail {
 }
 
 const selectorForms =
-  'service=NAME, name=NAME, label:KEY=VALUE, any, host, outside, a prefix, domain=NAME or via=forward';
+  'service=NAME, name=NAME, device=NAME, label:KEY=VALUE, any, host, outside, a prefix, domain=NAME or via=forward';
 const words: ReadonlyMap<string, Selector> = new Map<string, Selector>([
   ['any', { any: true }],
   ['*', { any: true }],
@@ -71,6 +71,8 @@ function parseTerm(term: string, fail: Fail): Selector {
       return { service: endpointName(value, fail) };
     case 'name':
       return { name: endpointName(value, fail) };
+    case 'device':
+      return deviceSelector(plainValue(value) === '*' ? '*' : endpointName(value, fail));
     case 'domain':
       return domainSelector(parseDomain(value, fail));
     case 'via':
@@ -301,7 +303,9 @@ export function newRuleName(rule: UnnamedRule, taken: { has(name: string): boole
   const side = (selector: Selector): string =>
     short(
       domainOf(selector)?.replace('*', 'any') ??
-        selectorKey(selector).replace(/(^|,)(service=|name=|label:|outside=|via=)/g, ' '),
+        selectorKey(selector)
+          .replace('device=*', 'devices')
+          .replace(/(^|,)(service=|name=|device=|label:|outside=|via=)/g, ' '),
       48,
     );
   const ports = (rule.ports ?? []).slice(0, 2).map((port) => short(formatRulePort(port), 10));

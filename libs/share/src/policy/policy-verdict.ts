@@ -5,6 +5,7 @@ import { prefixOfPeer } from './flows';
 import {
   domainSelector,
   forwardKey,
+  isDeviceKey,
   isForward,
   prefixesOf,
   selectorKey,
@@ -16,7 +17,7 @@ import { append, groupsOf, SelectorIndex, type SelectedFacts } from './policy-ma
 
 /** One end of a connection. An endpoint or a backend of a share is one as it is. */
 export type Peer =
-  | { readonly selectors?: readonly string[] | undefined }
+  | { readonly selectors?: readonly string[] | undefined; readonly device?: object | undefined }
   /** An address, or a prefix, which one rule must allow as a whole. */
   | {
       readonly outside: string;
@@ -50,9 +51,9 @@ export class RuleIndex<Rule extends PolicyRule = PolicyRule> {
   }
 
   /** A committed endpoint as these rules see it. */
-  peerOf(endpoint: SelectedFacts): { readonly selectors: readonly string[] } {
+  peerOf(endpoint: SelectedFacts): { readonly selectors: readonly string[]; device?: object } {
     this.#selectors ??= new SelectorIndex(groupsOf(this.#rules));
-    return { selectors: this.#selectors.keysOf(endpoint) };
+    return { selectors: this.#selectors.keysOf(endpoint), ...(endpoint.device && { device: {} }) };
   }
 
   /** The first by name, if several allow it. */
@@ -67,7 +68,7 @@ export class RuleIndex<Rule extends PolicyRule = PolicyRule> {
   allAllowing(connection: Connection): Rule[] {
     const all: Rule[] = [];
     for (const from of keysOf(connection.from)) {
-      for (const to of keysOf(connection.to)) {
+      for (const to of serverKeysOf(connection.to)) {
         for (const rule of this.#bySides.get(`${from}\n${to}`) ?? []) {
           if (fits(rule, connection)) all.push(rule);
         }
@@ -101,6 +102,10 @@ function keysOf(peer: Peer): readonly string[] {
   // An endpoint of a share has the id of its host in this field.
   if ('host' in peer && peer.host === true) return ['host'];
   return ['any', ...(('selectors' in peer && peer.selectors) || [])];
+}
+
+function serverKeysOf(peer: Peer): readonly string[] {
+  return 'device' in peer && peer.device ? keysOf(peer).filter(isDeviceKey) : keysOf(peer);
 }
 
 function fits({ from, to, ports }: PolicyRule, connection: Connection): boolean {

@@ -85,6 +85,26 @@ export function domainsOf(rules: Iterable<Pick<PolicyRule, 'to'>>): string[] {
   return [...new Set([...rules].flatMap(({ to }) => domainOf(to) ?? []))].sort();
 }
 
+const devicePrefix = 'device:';
+
+/** `name` may be `*`. No container has such a name, and in older releases no device has either. */
+export function deviceSelector(name: string): GroupSelector {
+  return { name: `${devicePrefix}${name}` };
+}
+
+/** Returns the name or `*` of a selector of devices, and undefined for any other selector. */
+export function deviceOf(selector: Selector): string | undefined {
+  const name = 'name' in selector ? selector.name : undefined;
+  return name?.startsWith(devicePrefix) ? name.slice(devicePrefix.length) : undefined;
+}
+
+/** Only such a rule lets anything connect to a device, under any policy. */
+export const leadsToDevices = ({ to }: Pick<PolicyRule, 'to'>): boolean =>
+  deviceOf(to) !== undefined;
+
+/** The same for the key of a rule's target. */
+export const isDeviceKey = (key: string): boolean => /^(service=[^,]*,)?device=/.test(key);
+
 export function isGroup(selector: Selector): selector is GroupSelector {
   return !('any' in selector || 'outside' in selector || 'host' in selector);
 }
@@ -111,7 +131,8 @@ export function selectorKey(selector: Selector): string {
   const terms = Object.keys(labels)
     .sort()
     .map((key) => `label:${quoted(key)}${labels[key] === '' ? '' : `=${quoted(labels[key])}`}`);
-  if (name !== undefined) terms.unshift(`name=${name}`);
+  const device = deviceOf(selector);
+  if (name !== undefined) terms.unshift(device === undefined ? `name=${name}` : `device=${device}`);
   if (service !== undefined) terms.unshift(`service=${service}`);
   return terms.join(',');
 }

@@ -1,8 +1,14 @@
 // Converts failed changes to the faults that are reported: one for each endpoint and network, with the kernel's first error.
 
 import { noNetwork, type AgentFault } from '@skein/contracts';
-import { hostNetns, isTunnelNetns, type Change, type KernelFault } from '@skein/kernel';
-import { fastPathPurpose, probePurpose, type OverlaySettings } from '@skein/dataplane';
+import { hostNetns, isFirewall, isTunnelNetns, type Change, type KernelFault } from '@skein/kernel';
+import {
+  deviceLink,
+  devicePurpose,
+  fastPathPurpose,
+  probePurpose,
+  type OverlaySettings,
+} from '@skein/dataplane';
 
 export interface FailedChange extends Omit<KernelFault, 'at'> {
   readonly change: Change;
@@ -54,6 +60,12 @@ export function agentFaults(
       keepFirst(`${netns} fast path`, fault);
       continue;
     }
+    if (concernsOnlyDevices(change)) {
+      const effect = `containers work, but devices may not enter ${netns}`;
+      const fault = { vni: noNetwork, code: 'devices_failed', message: `${effect}: ${message}` };
+      keepFirst(`${netns} devices`, fault);
+      continue;
+    }
     if (isTunnelNetns(netns)) {
       const vnis = tunnelVnis();
       for (const vni of vnis.length > 0 ? vnis : [noNetwork])
@@ -85,13 +97,20 @@ function clashOf({ object }: Change, reason: string, vxlanPort: number): string 
     object.type === 'wireguard' &&
     /address already in use/i.test(reason)
   )
-    return `UDP port ${object.port} is in use on this host; free it, or set another SKEIN_TUNNEL_PORT: `;
+    return `UDP port ${object.port} is in use on this host; free it, or ${object.name === deviceLink ? 'add the devices with another --port' : 'set another SKEIN_TUNNEL_PORT'}: `;
+  if (object.purpose === devicePurpose && /private key .* is missing/.test(reason))
+    return 'this host has lost its key for devices; remove them all, and add them again: ';
   // The device opens its socket when it is set up.
   if (object.purpose !== 'vxlan' || !/Address already in use/i.test(reason)) return '';
   return `UDP port ${vxlanPort} is in use on this host; free it, or set another SKEIN_VXLAN_PORT on all hosts: `;
 }
 
+/** While a part of its firewall is missing, no new port of a network comes up. */
+function concernsOnlyDevices({ action, object }: Change): boolean {
+  return action === 'put' && object.purpose === devicePurpose && !isFirewall(object);
+}
+
 /** A failed removal: the detached endpoint may still be reachable. */
 function isRemoval({ action, object: { kind } }: Change): boolean {
-  return action === 'remove' && (kind === 'link' || kind === 'namespace');
+  return action === 'remove' && ['link', 'namespace', 'peer'].includes(kind);
 }

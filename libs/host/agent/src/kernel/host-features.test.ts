@@ -74,7 +74,7 @@ describe('the trials of a kernel', () => {
     [/gsoMaxBytes/, [], ''],
     [/meta time >=/, ['fencing'], 'table bridge skein-guard (No such file'],
     [/bridge-nf-call/, ['domains', 'flows', 'policy', 'services'], 'br_netfilter'],
-    [/classid/, ['domains', 'policy'], 'table inet skein-policy'],
+    [/classid/, ['devices', 'domains', 'policy'], 'table inet skein-policy'],
     [/numgen/, ['ports', 'services'], 'module nft_numgen'],
     [/fib /, ['domains', 'outbound', 'policy', 'ports'], 'module nft_fib_inet'],
     [/jhash/, ['ports', 'services'], 'module nft_hash'],
@@ -91,10 +91,11 @@ describe('the trials of a kernel', () => {
     for (const name of needed) expect(hostFeatures(facts).includes(name)).toBe(!(name in missing));
   });
 
-  it('leave out only the return path if rules may not write headers', async () => {
+  it('leave out only the return path and devices if rules may not write headers', async () => {
     const { facts, missing } = await tryRefusing(headerWrites.usedBy, 'Operation not permitted');
     const reason = expect.stringContaining('user namespace (Operation not permitted)');
-    expect(missing).toEqual({ 'header-writes': reason, 'host-access': reason, ports: reason });
+    const lost = ['devices', 'header-writes', 'host-access', 'ports'];
+    expect(missing).toEqual(Object.fromEntries(lost.map((name) => [name, reason])));
     expect(facts.limits).toEqual({ lacksHeaderWrites: true });
   });
 

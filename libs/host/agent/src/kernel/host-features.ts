@@ -67,6 +67,7 @@ function reasonsOf(facts: HostFacts): Record<NeededFeature, string | undefined> 
   return {
     // A network with this option needs `services` too.
     'auto-services': undefined,
+    devices: refusals.devices ?? (wireguard === undefined ? noWireguard : undefined),
     domains: refusals.policy,
     encryption: refusals.encryption ?? (wireguard === undefined ? noWireguard : undefined),
     fencing: refusals.fencing,
@@ -106,6 +107,7 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     discovery: true,
     'fast-path': hasFastPath,
     'fast-path-card': hasFastPath && facts.fastPath.cardRefusal === undefined,
+    records: true,
     rest: true,
     resume: true,
     'small-mtu': true,

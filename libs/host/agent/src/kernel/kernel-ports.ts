@@ -2,7 +2,7 @@
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import type { BridgeGuard, KernelLimits } from '@skein/dataplane';
-import type { ServiceChange } from '../share/share-intake';
+import type { RecordChange, ServiceChange } from '../share/share-intake';
 
 /** These may change while the agent runs. Devices follow them with the next share or check. */
 export interface UnderlayFacts {
@@ -48,6 +48,7 @@ export interface Names {
   announceEndpoints(endpoints: readonly ShareEndpoint[]): void;
   /** Call after the kernel has the changes. */
   changeServices(changes: readonly ServiceChange[]): void;
+  changeRecords?(changes: readonly RecordChange[]): void;
   /** Call before the kernel gets new rules. Resolves when it has the known addresses for them. */
   addDomains?(domains: Domains): Promise<void>;
   /** Call after the kernel has lost the former rules. The other networks have no patterns. */

@@ -40,7 +40,7 @@ function startAgent(): void {
   const names = new Proxy({} as Names, {
     get: (_, name: string) => async () => void calls.push(name),
   });
-  const time = { after: () => () => undefined, monotonicMs: () => 0 };
+  const time = { after: () => () => undefined, monotonicMs: () => 0, wallMs: () => 0 };
   reconciler = new Reconciler({
     settings,
     underlay: {

@@ -68,7 +68,7 @@ export interface ReconcilerOptions {
   readonly watch?: ChangeWatch;
   readonly names: Names;
   readonly dockerBridge?: BridgeGuardSource | undefined;
-  readonly time: Pick<Time, 'after' | 'monotonicMs'>;
+  readonly time: Pick<Time, 'after' | 'monotonicMs' | 'wallMs'>;
   readonly logger: Logger;
 }
 
@@ -178,6 +178,7 @@ export class Reconciler {
     endpoints: changed,
     services,
     rules = [],
+    records = [],
   }: ShareChanges): Promise<boolean> {
     const mapped = (endpoint?: ShareEndpoint): string => JSON.stringify(mappedPortsOf(endpoint));
     if (!this.#isInStep || changed.some(({ before, after }) => mapped(before) !== mapped(after)))
@@ -200,6 +201,7 @@ export class Reconciler {
     this.#isInStep = true;
     // Services first: the name of a new service must never resolve to its backend, whose address a client might keep.
     if (services.length > 0) names.changeServices(services);
+    if (records.length > 0) names.changeRecords?.(records);
     names.announceEndpoints(changed.flatMap(({ after }) => after ?? []));
     await this.#openResolvers(changes);
     return true;
@@ -208,11 +210,12 @@ export class Reconciler {
   /** Reads the namespaces that may have drifted. Changes nothing. Null if there is nothing to read. */
   async look(): Promise<Look | null> {
     if (!this.#isInStep) return null;
-    const { names, watch } = this.#options;
+    const { names, watch, time } = this.#options;
     const all = this.#namespaces();
     const due = this.#schedule.next(all, watch?.changed(all) ?? all);
     // P1 depends on guards, so they are read whether or not a change was announced.
     const always = [...this.#failed.keys(), ...this.guarded.map(({ netns }) => netns)];
+    always.push(...this.#desired.devices.dueAt(time.wallMs()));
     const read = new Set([...due, ...always]);
     if (read.size > 0) return this.#readAll(read);
     void names.openAll();
@@ -253,15 +256,18 @@ export class Reconciler {
     return repairs;
   }
 
+  /** The time counts as a setting, since devices expire. Returns whether something has changed. */
   #followSettings(): boolean {
-    const { underlay, openBridges } = this.#options;
-    return this.#desired.setSettings({
+    const { underlay, openBridges, time } = this.#options;
+    const hasExpiries = this.#desired.devices.setTime(time.wallMs());
+    const hasNewSettings = this.#desired.setSettings({
       ...underlay?.kernelLimits,
       gsoMaxBytes: underlay?.gsoMaxBytes,
       hasFastPath: underlay?.hasFastPath,
       openBridges: openBridges?.names,
       arePortsClosed: this.arePortsClosed,
     });
+    return hasExpiries || hasNewSettings;
   }
 
   /** The service without the backends and ports that this host cannot use. */
@@ -360,6 +366,7 @@ export class Reconciler {
     const { kernel, settings, dockerBridge, logger } = this.#options;
     if (dockerBridge !== undefined) this.#desired.setBridgeGuard(dockerBridge.guard);
     const narrowed = this.#desired.policies.settle();
+    this.#desired.devices.settle();
     const byNetns = this.#desired.kernel.takeChanges();
     const changes = [...byNetns.values()].flat();
     for (const { object } of changes) if (object.kind === 'namespace') this.#release(object.netns);

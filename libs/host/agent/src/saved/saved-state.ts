@@ -4,7 +4,8 @@
 // Invariant (P1, P9, P10): a host confirms nothing that takes something away before that is on its disk. Otherwise a power cut would bring
 // back a released address, clear frames or a deleted rule.
 //
-// Invariant (P13): networks, rules and ports are as the first line says. So a file that has lost its end opens nothing.
+// Invariant (P13): networks, rules, ports and the end of a device are as the first line says. So a
+// file that has lost its end opens nothing.
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import { canonicalJson, isOfRuntime } from '@skein/share';
@@ -59,7 +60,9 @@ export function loadState(
   const hasRebooted = read.bootId !== bootId;
   // A use that says no more than the share is not saved.
   const keys = new Set(read.own.map(keyOf));
-  const shown = read.share.endpoints.filter(({ host }) => host === hostId).map(shownUse);
+  const shown = read.share.endpoints
+    .filter(({ host, device }) => host === hostId && device === undefined)
+    .map(shownUse);
   const own = [...shown.filter((use) => !keys.has(keyOf(use))), ...read.own];
   return { ...read, own, hasRebooted, isConfirmed: read.confirmedBootId === bootId };
 }
@@ -105,7 +108,7 @@ export class SavedState {
 
   follow(changes: ShareChanges | null): void {
     const { file } = this.options;
-    const mayClose = changes === null || changesRulesOrPorts(changes);
+    const mayClose = changes === null || changesRulesOrPorts(changes) || changesDevices(changes);
     if (mayClose && this.#hasDeltas) this.saveAll();
     if (file !== undefined && (mayClose || this.#takesAddress(changes)))
       this.#synced = this.#sync(file);
@@ -153,7 +156,13 @@ function permissionsIn(share: Share, hostId: string): string[] {
     ...endpoints.flatMap((endpoint) => addressesOf(endpoint, hostId)),
     ...services.flatMap(({ id, ports = [] }) => ports.map((port) => ({ id, port }))),
     ...rules,
+    ...endpoints.filter(({ device }) => device !== undefined),
   ].map(canonicalJson);
+}
+
+/** Returns whether a device was removed or changed. */
+function changesDevices({ endpoints }: ShareChanges): boolean {
+  return endpoints.some(({ before }) => before?.device !== undefined);
 }
 
 function changesRulesOrPorts({ services, rules = [] }: ShareChanges): boolean {

@@ -179,8 +179,9 @@ export class OwnUses implements UseSource {
     });
   }
 
+  /** A device is no container: it has no use, and does not end with a boot. */
   readonly #isOwn = (endpoint: ShareEndpoint | undefined): endpoint is ShareEndpoint =>
-    endpoint?.host === this.options.hostId;
+    endpoint?.host === this.options.hostId && endpoint.device === undefined;
 
   #forget(key: string): void {
     this.#addresses.delete(key);

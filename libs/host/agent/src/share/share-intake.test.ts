@@ -66,7 +66,7 @@ describe('share intake', () => {
       intake.take(push);
       intake.changes();
       expect(intake.take(push)).toBe(true);
-      expect(intake.changes()).toEqual({ endpoints: [], services: [], rules: [] });
+      expect(intake.changes()).toEqual({ endpoints: [], services: [], rules: [], records: [] });
     }
     expect(intake.share).toEqual(second);
   });

@@ -8,6 +8,7 @@ import type {
   Share,
   ShareDelta,
   ShareEndpoint,
+  ShareRecord,
   ShareRule,
   ShareService,
 } from '@skein/contracts';
@@ -21,11 +22,13 @@ export interface ItemChange<Item> {
 export type EndpointChange = ItemChange<ShareEndpoint>;
 export type ServiceChange = ItemChange<ShareService>;
 export type RuleChange = ItemChange<ShareRule>;
+export type RecordChange = ItemChange<ShareRecord>;
 
 export interface ShareChanges {
   readonly endpoints: readonly EndpointChange[];
   readonly services: readonly ServiceChange[];
   readonly rules?: readonly RuleChange[];
+  readonly records?: readonly RecordChange[];
 }
 
 /** By id: each changed item as it was before its first change. */
@@ -33,6 +36,7 @@ interface Replaced {
   readonly endpoints: Map<string, ShareEndpoint | undefined>;
   readonly services: Map<string, ShareService | undefined>;
   readonly rules: Map<string, ShareRule | undefined>;
+  readonly records: Map<string, ShareRecord | undefined>;
 }
 
 export type ProgramRequest = ParsedRequestOf<typeof programContract>;
@@ -108,7 +112,12 @@ export class ShareIntake {
    */
   changes(): ShareChanges | null {
     const changed = this.#changed;
-    this.#changed = { endpoints: new Map(), services: new Map(), rules: new Map() };
+    this.#changed = {
+      endpoints: new Map(),
+      services: new Map(),
+      rules: new Map(),
+      records: new Map(),
+    };
     if (changed === null) return null;
     const kept = this.#kept;
     return {
@@ -118,6 +127,7 @@ export class ShareIntake {
       })),
       services: [...changed.services].map(([id, before]) => ({ before, after: kept.service(id) })),
       rules: [...changed.rules].map(([id, before]) => ({ before, after: kept.rule(id) })),
+      records: [...changed.records].map(([id, before]) => ({ before, after: kept.record(id) })),
     };
   }
 
@@ -168,6 +178,7 @@ export class ShareIntake {
     noteFirst(this.#changed.endpoints, put.endpoints, removed.endpoints);
     noteFirst(this.#changed.services, put.services, removed.services);
     noteFirst(this.#changed.rules, put.rules, removed.rules);
+    noteFirst(this.#changed.records, put.records, removed.records);
   }
 
   /** The delta that reverts this one. */
@@ -190,6 +201,7 @@ export class ShareIntake {
     revert('endpoints', back.put.endpoints, (id) => this.#kept.endpoint(id));
     revert('services', (back.put.services = []), (id) => this.#kept.service(id));
     revert('rules', (back.put.rules = []), (id) => this.#kept.rule(id));
+    revert('records', (back.put.records = []), (id) => this.#kept.record(id));
     return back;
   }
 }
@@ -249,6 +261,7 @@ function joined(
   const services = all.flatMap((delta) => delta.put.services ?? []);
   const peers = all.flatMap((delta) => delta.put.peers ?? []);
   const rules = all.flatMap((delta) => delta.put.rules ?? []);
+  const records = all.flatMap((delta) => delta.put.records ?? []);
   const put = {
     hosts: all.flatMap((delta) => delta.put.hosts),
     ...(peers.length === 0 ? {} : { peers }),
@@ -256,6 +269,7 @@ function joined(
     endpoints: all.flatMap((delta) => delta.put.endpoints),
     ...(services.length === 0 ? {} : { services }),
     ...(rules.length === 0 ? {} : { rules }),
+    ...(records.length === 0 ? {} : { records }),
   };
   const head = { ...(fencing === undefined ? {} : { fencing }), revision, digest };
   if (base === undefined)
@@ -267,6 +281,7 @@ function joined(
     endpoints: all.flatMap((delta) => delta.removed.endpoints),
     services: all.flatMap((delta) => delta.removed.services ?? []),
     rules: all.flatMap((delta) => delta.removed.rules ?? []),
+    records: all.flatMap((delta) => delta.removed.records ?? []),
   };
   return { kind: 'delta', ...head, base, delta: { put, removed } };
 }

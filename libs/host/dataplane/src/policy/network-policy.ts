@@ -5,6 +5,7 @@ import { cidr } from '@skein/ip';
 import type { KernelObject, KernelState, Opening } from '@skein/kernel';
 import {
   domainOf,
+  isDeviceKey,
   prefixesOf,
   RuleIndex,
   selectorKey,
@@ -52,6 +53,8 @@ export class NetworkPolicy {
   readonly #rules = new Set<PolicyRule>();
   /** By address: the selectors of each endpoint that may hold it. */
   readonly #holders = new Map<string, Keys[]>();
+  /** The addresses of devices. */
+  readonly #devices = new Set<string>();
   readonly #numbers = new Map<string, number>();
   readonly #takenNumbers = new Set<number>();
   readonly #keyUses = new Uses<string>();
@@ -89,6 +92,7 @@ export class NetworkPolicy {
     for (const address of sourcesOf(endpoint)) {
       if (!this.#before.has(address)) this.#before.set(address, this.#keysOf(address));
       this.#deriveAddress('drop', address);
+      if (endpoint.device !== undefined) this.#devices[verb === 'want' ? 'add' : 'delete'](address);
       const holders = this.#holders.get(address) ?? [];
       if (verb === 'want') holders.push(selectors);
       else holders.splice(holders.indexOf(selectors), 1);
@@ -153,7 +157,8 @@ export class NetworkPolicy {
 
   #peerAt(address: string, domains?: readonly string[]): Peer | undefined {
     const selectors = this.#keysOf(address);
-    if (selectors !== undefined) return { selectors };
+    if (selectors !== undefined)
+      return { selectors, device: this.#devices.has(address) ? {} : undefined };
     const kind = this.#kindOf(address);
     const peers = {
       group: {},
@@ -175,7 +180,11 @@ export class NetworkPolicy {
     if (keys === undefined) return;
     if (this.#depths.count(verb, keys.length)) this.#hasNewShape = true;
     const numbers = keys.map((key) => this.#number(verb, key));
-    this.#emit(verb, addressElements(this.#place.netns, address, numbers));
+    const clients = [...numbers, selectorNumbers.any];
+    // Invariant (P10): only a rule that names a device leads to it.
+    const isDevice = this.#devices.has(address);
+    const servers = isDevice ? numbers.filter((_, at) => isDeviceKey(keys[at] ?? '')) : clients;
+    this.#emit(verb, addressElements(this.#place.netns, address, { clients, servers }));
   }
 
   #deriveSide(verb: Verb, side: Side, selector: Selector): number[] {

@@ -6,6 +6,7 @@ import { NetworkPolicy, type Verb } from './network-policy';
 import { policyPurpose, policyTable } from './policy';
 import { learnedMaps } from './policy-lookup';
 import type { InNetwork, OverlayEndpoint } from '../share';
+import { deviceHostOf } from '../uplink-plan';
 
 /** A rule before and after a change. Absent where it did not exist. */
 export interface RuleChange {
@@ -23,6 +24,8 @@ export interface Narrowed {
 interface Known {
   readonly netns: string;
   readonly isDeny: boolean;
+  /** Its policy is `allow`, and only connections to devices are checked. */
+  readonly isOnlyForDevices: boolean;
   readonly policy: NetworkPolicy;
 }
 
@@ -39,13 +42,14 @@ export class Policies {
     this.#kernel = kernel;
   }
 
-  deriveNetwork(verb: Verb, { network, netns }: InNetwork): void {
-    if (!hasPolicy(network)) return;
+  deriveNetwork(verb: Verb, { network, netns }: InNetwork, self: string): void {
+    const isOnlyForDevices = !hasPolicy(network);
+    if (isOnlyForDevices && deviceHostOf(network, self) === undefined) return;
     const { id } = network;
     this.#known.get(id)?.policy.close();
     if (verb === 'drop') return void this.#known.delete(id);
     const policy = new NetworkPolicy(this.#kernel, { network, netns });
-    this.#known.set(id, { netns, isDeny: network.policy === 'deny', policy });
+    this.#known.set(id, { netns, isDeny: network.policy === 'deny', isOnlyForDevices, policy });
     for (const rule of this.#rules.get(id)?.values() ?? []) policy.deriveRule('want', rule);
   }
 
@@ -74,14 +78,15 @@ export class Policies {
     const narrowed = all
       .filter(({ policy, isDeny }) => policy.settle() && isDeny)
       .map(({ netns }) => ({ netns, isNew: !this.#denying.has(netns) }));
-    this.#checking = new Set(all.map(({ netns }) => netns));
+    this.#checking = new Set(this.domains.keys());
     this.#denying = new Set(all.flatMap(({ netns, isDeny }) => (isDeny ? netns : [])));
     return narrowed;
   }
 
   /** The patterns of the domain rules, by the namespace of each network with a policy. */
   get domains(): Map<string, readonly string[]> {
-    return new Map([...this.#known.values()].map(({ netns, policy }) => [netns, policy.domains]));
+    const checking = [...this.#known.values()].filter(({ isOnlyForDevices }) => !isOnlyForDevices);
+    return new Map(checking.map(({ netns, policy }) => [netns, policy.domains]));
   }
 
   isDenying(netns: string): boolean {

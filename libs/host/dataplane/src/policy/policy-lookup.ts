@@ -186,14 +186,18 @@ function element(netns: string, set: string, key: string, value?: string): Kerne
   return value === undefined ? { ...own, set, key } : { ...own, set, key, value };
 }
 
-export function addressElements(netns: string, address: string, numbers: readonly number[]) {
-  const list = [0, ...numbers, selectorNumbers.any].map(markText);
+export function addressElements(
+  netns: string,
+  address: string,
+  numbers: Readonly<Record<Side, readonly number[]>>,
+): KernelObject[] {
   const family = familyOfAddress(address);
-  return Object.keys(sides).flatMap((side) =>
-    list
+  return Object.entries(numbers).flatMap(([side, own]) => {
+    const list = [0, ...own].map(markText);
+    return list
       .slice(1)
-      .map((to, at) => element(netns, `sk-${side}-${family}`, `${address} . ${list[at]}`, to)),
-  );
+      .map((to, at) => element(netns, `sk-${side}-${family}`, `${address} . ${list[at]}`, to));
+  });
 }
 
 export function prefixElement(netns: string, side: Side, prefix: string, number: number) {

@@ -67,7 +67,7 @@ export class WireguardDevices {
     if (underlay === undefined) throw new Error(`The namespace ${link.underlay} does not exist`);
     const remove = async (): Promise<void> => {
       await this.stopPrograms([link.name]);
-      underlay.socket.run(deleteLink(this.#prefix + link.name));
+      underlay.socket.run(deleteLink(this.#uniqueName(link.name)));
       namespace.socket.run(deleteLink(link.name));
     };
     try {
@@ -89,7 +89,7 @@ export class WireguardDevices {
   async stopPrograms(devices?: readonly string[]): Promise<void> {
     for (const name of programNames()) {
       if (!name.startsWith(this.#prefix)) continue;
-      if (devices?.includes(name.slice(this.#prefix.length)) === false) continue;
+      if (devices?.some((device) => this.#uniqueName(device) === name) === false) continue;
       await stopProgram(this.libc, name);
     }
   }
@@ -116,7 +116,7 @@ export class WireguardDevices {
 
   /** Returns the device in its underlay, with key and port. */
   async #start(underlay: OpenNamespace, wanted: Wireguard, privateKey: Buffer): Promise<FoundLink> {
-    const name = this.#prefix + wanted.name;
+    const name = this.#uniqueName(wanted.name);
     underlay.socket.run(addWireguard(name));
     if (underlay.link(name) === undefined) await startProgram(this.libc, underlay, name);
     const link = existingLink(underlay, name);
@@ -129,10 +129,15 @@ export class WireguardDevices {
     return link;
   }
 
+  /** An interface name has at most 15 characters. */
+  #uniqueName(device: string): string {
+    return this.#prefix + device.slice(-4);
+  }
+
   #control(namespace: OpenNamespace, link: FoundLink, device: string): Control {
     return link.type === 'wireguard'
       ? new ModuleControl(namespace, link.name)
-      : new ProgramControl(this.libc, socketOf(this.#prefix + device));
+      : new ProgramControl(this.libc, socketOf(this.#uniqueName(device)));
   }
 
   #peerOf(device: string, state: PeerState): Peer {

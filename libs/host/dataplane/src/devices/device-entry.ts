@@ -1,0 +1,124 @@
+// The interface by which devices enter a network on this host, and its guards. It is in the
+// network's namespace, so devices need nothing of the host but its UDP socket:
+//
+//   device ══ UDP ══► WireGuard interface ─► routed ─► br0 ─► containers, and vxlan0
+//   device ◄═ UDP ═══ WireGuard interface ◄─ routed ◄─ br0 ◄─ frames for the device's MAC
+//
+// Routed packets pass the balancer and the policy as bridged ones do. WireGuard is the source
+// filter: it takes from a peer only the addresses of that peer. devices.ts has the peers.
+
+import { cidr, cidrText } from '@skein/ip';
+import type { KernelObject } from '@skein/kernel';
+import { deviceMtuOf, hasPolicy, type DeviceHost } from '@skein/share';
+import { canonical, isIpv6 } from '../address-text';
+import { priorities } from '../marks';
+import { bridgeName, deviceLink, gatewayMac } from '../names';
+import { policyPurpose, policyTable } from '../policy/policy';
+import { clampSegments } from '../segment-size';
+import { trackingSettings } from '../services/balancer';
+import type { Feature, InNetwork } from '../share';
+import { tableWith } from '../tables';
+import { deviceHostOf, familiesOf, familyOfAddress, nftNames } from '../uplink-plan';
+
+export const devicePurpose = 'device';
+export const deviceTables = { frames: 'bridge skein-devices', packets: 'inet skein-devices' };
+export const deviceMacs = 'sk-macs';
+
+const fromDevice = `iifname "${deviceLink}"`;
+const toDevice = `oifname "${deviceLink}"`;
+
+export const deviceEntry: Feature = (part, { self }) => {
+  const own = part.type === 'network' ? deviceHostOf(part.network, self) : undefined;
+  if (part.type !== 'network' || own === undefined) return [];
+  return [...link(part, own), ...guards(part), ...ruleCheck(part), ...trackingSettings(part.netns)];
+};
+
+export const hostPrefix = (address: string): string => `${address}/${isIpv6(address) ? 128 : 32}`;
+
+function link({ netns, network }: InNetwork, { hostKey, port }: DeviceHost): KernelObject[] {
+  const own = { netns, purpose: devicePurpose };
+  const onLink = { ...own, device: deviceLink };
+  const mtu = deviceMtuOf(network.mtu);
+  return [
+    { kind: 'link', ...own, type: 'wireguard', name: deviceLink, mtu, publicKey: hostKey, port },
+    // The namespace answers the ping of a service address from an address of the incoming link.
+    ...network.subnets.map(({ gateway }): KernelObject => {
+      return { kind: 'address', ...onLink, address: hostPrefix(canonical(gateway)) };
+    }),
+    { kind: 'sysctl', ...onLink, name: `net/ipv4/conf/${deviceLink}/send_redirects`, value: '0' },
+  ];
+}
+
+/** No peer is added while a table is missing, so containers need not lose their ports for that. */
+function guards({ netns, network }: InNetwork): KernelObject[] {
+  const own = { netns, purpose: devicePurpose, protects: 'nothing' } as const;
+  const frames = { ...own, table: deviceTables.frames };
+  const toSubnets = network.subnets.map(({ cidr: text }) => {
+    const { header } = nftNames[familyOfAddress(text)];
+    return `${fromDevice} ${header} daddr ${cidrText(cidr(text))} accept`;
+  });
+  const clamps = familiesOf(network).map(
+    (family) => `${fromDevice} meta nfproto ${family} ${clampSegments(network, family)}`,
+  );
+  const toGateway = `ether daddr set ${gatewayMac(network.id)} meta pkttype set host`;
+  const onlyNames = [
+    ...['udp', 'tcp'].map((protocol) => `${fromDevice} ${protocol} dport 53 accept`),
+    ...[1, 58].map((icmp) => `${fromDevice} meta l4proto ${icmp} accept`),
+    `${fromDevice} drop`,
+  ];
+  return [
+    { kind: 'set', ...frames, name: deviceMacs, type: 'ether_addr' },
+    ...tableWith(frames, {
+      prerouting: [
+        'filter',
+        'prerouting',
+        priorities.bridge,
+        [`ether daddr @${deviceMacs} ${toGateway}`],
+      ],
+    }),
+    ...tableWith(
+      { ...own, table: deviceTables.packets },
+      {
+        // Invariant (P10): a device reaches neither the host, nor the outside, nor other networks.
+        prerouting: [
+          'filter',
+          'prerouting',
+          priorities.guard,
+          [...toSubnets, `${fromDevice} drop`],
+        ],
+        input: ['filter', 'input', priorities.filter, onlyNames],
+        forward: [
+          'filter',
+          'forward',
+          priorities.filter,
+          [`${fromDevice} oifname != "${bridgeName}" oifname != "${deviceLink}" drop`, ...clamps],
+        ],
+        // No rule is asked for what the namespace sends itself, such as `skein forward`.
+        output: ['filter', 'output', priorities.filter, [`${toDevice} ct state new drop`]],
+      },
+    ),
+  ];
+}
+
+/** Invariant (P10): under any policy, a connection to a device needs a rule that names it. */
+function ruleCheck({ netns, network }: InNetwork): KernelObject[] {
+  const isDeny = network.policy === 'deny';
+  const place = { netns, purpose: policyPurpose, table: policyTable };
+  const rules = [
+    `oifname != "${deviceLink}" accept`,
+    'ct direction reply accept',
+    'ct state related accept',
+    // The bridge has answered it already.
+    'icmpv6 type nd-neighbor-solicit drop',
+    // Twice, since a change of other rules may have cut the first walk through a list.
+    'jump sk-client',
+    'jump sk-client',
+    ...(hasPolicy(network) ? [`jump sk-count-${isDeny ? 'denied' : 'audited'}`] : []),
+    'meta mark set 0',
+    'meta l4proto tcp reject with tcp reset',
+    'reject with icmpx type admin-prohibited',
+  ];
+  return tableWith(isDeny ? place : { ...place, protects: 'nothing' }, {
+    'sk-to-devices': ['filter', 'forward', priorities.toDevices, rules],
+  });
+}

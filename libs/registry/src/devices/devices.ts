@@ -1,0 +1,198 @@
+// Adds, changes and removes devices. They are attached and detached as other endpoints are. This
+// class adds the key and the port of their host, and checks that the host has followed (P11).
+
+import { Mutex, type Time } from '@skein/basics';
+import {
+  deviceKeyContract,
+  featuresOf,
+  keys,
+  SkeinError,
+  type addDeviceContract,
+  type DeviceView,
+  type ManagerList,
+  type ParsedRequestOf,
+  type removeDeviceContract,
+  type ReplyOf,
+} from '@skein/contracts';
+import type { Messenger, RequestContext } from '@skein/messaging';
+import { canonicalJson, withAddresses } from '@skein/share';
+import { parseValue, type Store } from '@skein/store-client';
+import { planned } from '../endpoints/attachment-plan';
+import { waitOf, type Attachments, type AttachmentsOptions } from '../endpoints/attachments';
+import type { Detachments } from '../endpoints/detachments';
+import type { Feeds } from '../feeds/feeds';
+import type { SendCommand } from '../network-commands';
+import type { IdGenerator } from '../ports';
+import { withDownHosts } from '../state/down-hosts';
+import type { HostEntry, NetworkEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+import { defaultHost, demandAble, demandPlainLabels, demandRoom } from './device-plan';
+import { entryOn, portFor, settingsOf, type DeviceEntry } from './device-plan';
+import type { DeviceViews } from './device-views';
+
+export interface DevicesOptions {
+  readonly store: Store;
+  readonly view: FreshView;
+  readonly feeds: Feeds;
+  readonly views: DeviceViews;
+  readonly attachments: Attachments;
+  readonly detachments: Detachments;
+  readonly restore: AttachmentsOptions['restore'];
+  readonly send: SendCommand;
+  readonly messenger: Pick<Messenger, 'request'>;
+  readonly ids: IdGenerator;
+  readonly time: Pick<Time, 'wallMs'>;
+}
+
+type Add = ParsedRequestOf<typeof addDeviceContract>;
+type Remove = ParsedRequestOf<typeof removeDeviceContract>;
+
+export class Devices {
+  /** A new device is checked against all others: for its key, its port and the limit. */
+  readonly #mutex = new Mutex();
+
+  constructor(private readonly options: DevicesOptions) {}
+
+  async add(request: Add, context: RequestContext): Promise<ReplyOf<typeof addDeviceContract>> {
+    const { view, views, attachments, restore } = this.options;
+    const { state } = view;
+    demandPlainLabels(request);
+    if (view.isRestored) await restore.demandMerged(context);
+    const network = await view.findNetwork(request.network, context.deadline);
+    const { entry, isNew } = await this.#mutex.pass(() => this.#commit(network, request, context));
+    const waitMs = waitOf(request, context);
+    const { faults: _, ...programmed } = await attachments.waitForHosts(
+      network.id,
+      [entry],
+      waitMs,
+    );
+    const [device] = (await views.viewsOf([entry])) as [DeviceView];
+    const hasFollowed = (this.options.feeds.feed(entry.host)?.acked ?? 0) >= entry.revision;
+    if (isNew && hasFollowed && device.state === 'failed') await this.#undo(entry, context);
+    const olderHosts = state
+      .hostsOf(network.id)
+      .ids(withAddresses)
+      .flatMap((id) => state.host(id) ?? [])
+      .flatMap((host) => (featuresOf(host).includes('records') ? [] : host.name));
+    return {
+      device,
+      settings: settingsOf(state, network, entry),
+      isNew,
+      ...(olderHosts.length > 0 && { olderHosts: olderHosts.sort() }),
+      revision: entry.revision,
+      ...programmed,
+    };
+  }
+
+  async remove(
+    { device: reference, ...request }: Remove,
+    context: RequestContext,
+  ): Promise<ReplyOf<typeof removeDeviceContract>> {
+    const { view, detachments } = this.options;
+    const network = await view.findNetwork(request.network, context.deadline);
+    await view.refresh(keys.endpoints(network.id), context.deadline);
+    const known = view.endpoint(network.id, reference.trim());
+    if (known?.device === undefined) {
+      const message = `Device '${reference}' not found in network ${network.name}`;
+      throw new SkeinError('device_not_found', message, { field: 'device' });
+    }
+    const { id: endpoint, host } = known;
+    const detached = await detachments.delete({ ...request, endpoint }, context);
+    // Invariant (P13): only its own host can shut a device out, so that host counts even if it is down.
+    const behind = withDownHosts(view, detached.behind, [host]);
+    const name = view.state.host(host)?.name ?? host;
+    return { ...detached, behind, ...(behind.includes(host) && { unconfirmedHost: name }) };
+  }
+
+  async #commit(network: NetworkEntry, request: Add, context: RequestContext) {
+    const { view } = this.options;
+    await view.refresh(keys.endpoints(network.id), context.deadline);
+    const known = view.endpointNamed(network.id, request.name) as DeviceEntry | undefined;
+    const isNew = known?.device === undefined || known.id === request.endpointId;
+    const { id, revision } = known?.device
+      ? await this.#change(known, request, context)
+      : await this.#attach(network, request, context);
+    await view.demandReached(revision, context.deadline);
+    const entry = view.state.endpoint(id);
+    if (entry?.device !== undefined) return { entry: entry as DeviceEntry, isNew };
+    if (entry === undefined)
+      throw new SkeinError('endpoint_gone', `Device ${request.name} has been removed meanwhile`);
+    // An ipam of an older release has dropped the field.
+    await this.#detach(entry, context);
+    throw new SkeinError(
+      'version_unsupported',
+      'Devices need a newer release: upgrade all managers',
+    );
+  }
+
+  async #attach(network: NetworkEntry, request: Add, context: RequestContext) {
+    const { view, attachments, messenger, ids } = this.options;
+    const { name, publicKey, labels, expiresAt, endpointId = ids.id() } = request;
+    demandRoom(view.state, network, request);
+    const host = await this.#hostFor(network, request, context);
+    demandAble(network, host);
+    const port = portFor(view.state, network, host, request.port);
+    const hostKey =
+      entryOn(view.state, network.id, host.id)?.hostKey ??
+      (await messenger.request(deviceKeyContract, {}, { instance: host.id, context })).publicKey;
+    if (hostKey === publicKey) {
+      const message = `This is the key of host ${host.name}: give the device's own public key`;
+      throw new SkeinError('invalid_request', message, { field: 'publicKey' });
+    }
+    const device = { publicKey, hostKey, port, expiresAt: expiresAt ?? undefined };
+    const plan = { ...planned({ host: host.id, name, labels }, host, endpointId, 0), device };
+    const [entry] = await attachments.attach(network, [plan], context);
+    return entry as DeviceEntry;
+  }
+
+  async #hostFor(network: NetworkEntry, request: Add, context: RequestContext): Promise<HostEntry> {
+    const { store, view } = this.options;
+    if (request.host !== undefined) return view.findHost(request.host, context.deadline);
+    const kv = await store.get(keys.managers, { context });
+    const managerIds = kv ? parseValue<ManagerList>(kv).managers.map(({ id }) => id) : [];
+    return defaultHost(view.state, network, managerIds);
+  }
+
+  /** Invariant (P13): an expiry that the request leaves out stays. */
+  async #change(known: DeviceEntry, request: Add, context: RequestContext): Promise<DeviceEntry> {
+    const { view, send, time } = this.options;
+    const { revision: ifRevision, ...before } = known;
+    const { publicKey, host = known.host, port = known.device.port } = request;
+    const differing = Object.entries({
+      key: publicKey !== known.device.publicKey,
+      host: (view.host(host)?.id ?? host) !== known.host,
+      port: port !== known.device.port,
+    }).find(([, differs]) => differs)?.[0];
+    if (differing !== undefined) {
+      const message = `Device ${known.name} exists with another ${differing}: remove it first, or choose another name`;
+      throw new SkeinError('endpoint_name_taken', message, { field: 'name' });
+    }
+    const { labels = known.labels, expiresAt = known.device.expiresAt } = request;
+    const device = { ...known.device, expiresAt: expiresAt ?? undefined };
+    const record = { ...before, labels, device };
+    if (canonicalJson(record) === canonicalJson(before)) return known;
+    const cause = { request: context.requestId, at: time.wallMs() };
+    const command = { kind: 'update', record, ifRevision, cause } as const;
+    return { ...record, revision: (await send(known.networkId, command, context)).revision };
+  }
+
+  /** Its user would get no file, so nobody could use the device. */
+  async #undo(entry: DeviceEntry, context: RequestContext): Promise<never> {
+    const { view, feeds } = this.options;
+    const { vni } = view.state.network(entry.networkId) ?? {};
+    const fault = feeds
+      .feed(entry.host)
+      ?.faults.find((each) => each.code === 'devices_failed' || each.vni === vni);
+    await this.#detach(entry, context);
+    const reason = fault?.message ?? 'its kernel lacks the peer';
+    throw new SkeinError(
+      'program_failed',
+      `Host ${entry.host} cannot let the device in: ${reason}`,
+    );
+  }
+
+  async #detach({ networkId, id }: Pick<DeviceEntry, 'networkId' | 'id'>, context: RequestContext) {
+    const request = { network: networkId, endpoint: id, waitMs: 1_000 };
+    await this.options.detachments.delete(request, context);
+  }
+}
