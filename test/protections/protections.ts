@@ -1,7 +1,13 @@
 // The rows of the table: what an operator can close, and how to see whether it is open.
 
-import { keys, SkeinError, type NetworkChange, type NetworkRecord } from '@skein/contracts';
-import { context } from '../../libs/registry/test/world';
+import {
+  keys,
+  SkeinError,
+  type EndpointRecord,
+  type NetworkChange,
+  type NetworkRecord,
+} from '@skein/contracts';
+import { context, keyOf } from '../../libs/registry/test/world';
 import type { Cluster } from './cluster';
 
 export interface Protection {
@@ -69,6 +75,26 @@ const deletedRule = (to: string): Protection => ({
 const hasEndpoint = ({ world }: Cluster, id: string): boolean =>
   world.view.state.endpoint(id) !== undefined;
 
+const addLaptop = ({ world }: Cluster, more: object = {}): Promise<unknown> => {
+  const device = { name: 'laptop', publicKey: keyOf('laptop'), host: 'h1', ...more };
+  return world.domain.devices.add({ network: 'shop', ...device, waitMs: 300 }, context());
+};
+
+/** Asks the store and the host, since each of them could let the device in again. */
+const laptopRow = (
+  close: Protection['close'],
+  isOpen: (device: Pick<EndpointRecord, 'device' | 'labels'>) => boolean,
+): Protection => ({
+  open: (cluster) => addLaptop(cluster, { labels: { team: 'ops' } }),
+  close,
+  isOpen: ({ world, shop }) => {
+    const stored = world.view.endpointNamed(shop.id, 'laptop');
+    const atHost = world.agent('h1').kept.toShare().endpoints;
+    const kept = atHost.find(({ name }) => name === 'laptop');
+    return [stored, kept && { ...kept, labels: {} }].some((each) => each && isOpen(each));
+  },
+});
+
 export const protections: Readonly<Record<string, Protection>> = {
   'a revoked token': {
     open: async (cluster) => {
@@ -120,6 +146,28 @@ export const protections: Readonly<Record<string, Protection>> = {
     },
     isOpen: (cluster) => mayRenew(cluster, 'h2'),
     warning: /These hosts have their keys.*h2/,
+  },
+  'a removed device': {
+    ...laptopRow(
+      ({ world }) =>
+        world.domain.devices.remove({ network: 'shop', device: 'laptop', waitMs: 300 }, context()),
+      () => true,
+    ),
+    isConfirmed: true,
+  },
+  'the expiry of a device': {
+    ...laptopRow(
+      (cluster) => addLaptop(cluster, { expiresAt: 5_000_000_000 }),
+      ({ device }) => device?.expiresAt === undefined,
+    ),
+    warning: /These devices work.*: laptop/,
+  },
+  'a label that was taken from a device': {
+    ...laptopRow(
+      (cluster) => addLaptop(cluster, { labels: {} }),
+      ({ labels }) => 'team' in labels,
+    ),
+    warning: /These devices work.*: laptop/,
   },
   'a trusted label that was taken from a host': {
     open: async (cluster) => {

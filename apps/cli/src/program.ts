@@ -9,6 +9,7 @@ import { registerCompletionCommands } from './completion/commands';
 import { registerConfigurationCommands } from './configuration/commands';
 import { registerContextCommands } from './context/commands';
 import { registerDemoCommands } from './demo/commands';
+import { registerDeviceCommands } from './device/commands';
 import { registerDiscoveryCommands } from './discovery/commands';
 import { registerDockerCommands } from './docker/commands';
 import { registerDoctorCommands } from './doctor/commands';
@@ -26,6 +27,7 @@ import { registerLocalCommands } from './local/commands';
 import { registerNatsCommands } from './nats/commands';
 import { registerNetworkCommands } from './network/commands';
 import { registerPolicyCommands } from './policy/commands';
+import { registerRecordCommands } from './record/commands';
 import { registerServiceCommands } from './service/commands';
 import { registerSetupCommands } from './setup/commands';
 import { registerStatusCommands } from './status/commands';
@@ -40,6 +42,8 @@ const groups = [
   registerEndpointCommands,
   registerServiceCommands,
   registerPolicyCommands,
+  registerDeviceCommands,
+  registerRecordCommands,
   registerHostCommands,
   registerTokenCommands,
   registerContextCommands,

@@ -121,6 +121,11 @@ export class GatewayInProcess {
       'declare-service': () => services.declare(request, asked),
       'update-service': () => services.update(request, asked),
       'withdraw-service': () => services.withdraw(request, asked),
+      'add-device': () => domain.devices.add(request, asked),
+      'remove-device': () => domain.devices.remove(request, asked),
+      'list-devices': () => domain.deviceViews.list(request, asked),
+      'list-records': () => domain.dnsRecords.list(request, asked),
+      'change-records': () => domain.dnsRecords.change(request, asked),
       'publish-ports': () => ports.publish(request, asked),
       'unpublish-ports': () => ports.unpublish(request, asked),
     };

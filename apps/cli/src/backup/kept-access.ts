@@ -1,4 +1,5 @@
-// Removes from a backup the tokens, hosts and trusted labels that were revoked or removed after it was made (P13). Pure.
+// Removes from a backup the tokens, hosts, devices and trusted labels that were revoked or removed
+// after it was made (P13). Pure.
 
 import {
   keys,
@@ -7,9 +8,11 @@ import {
   type HostIdentityRecord,
   type HostRecord,
   type JoinTokenRecord,
+  type NetworkRecord,
   type RemovedHostRecord,
   type VouchedRecord,
 } from '@skein/contracts';
+import { revokedAt } from '@skein/share';
 import {
   put,
   remove,
@@ -20,7 +23,15 @@ import {
 } from './restore-records';
 
 export function keptAccess(backup: Records, today: Records): Correction[] {
-  const parts = [tokens, joinTokens, identities, removedHosts, trustedLabels, vouchedEndpoints];
+  const parts = [
+    tokens,
+    joinTokens,
+    identities,
+    removedHosts,
+    trustedLabels,
+    devices,
+    vouchedEndpoints,
+  ];
   return parts.flatMap((part) => part(backup, today));
 }
 
@@ -89,13 +100,30 @@ function trustedLabels(backup: Records, today: Records): Correction[] {
   });
 }
 
+/** A removed device is only marked. The registry detaches it, and so frees its addresses and name. */
+function devices(backup: Records, today: Records): Correction[] {
+  return valuesBelow<EndpointRecord>(backup, keys.allEndpoints).flatMap((before) => {
+    const { id, networkId, name, device } = before;
+    if (device === undefined) return [];
+    const key = keys.endpoint(networkId, id);
+    const now = valueAt<EndpointRecord>(today, key);
+    // Its labels and its expiry may have changed.
+    if (now?.device !== undefined)
+      return today.get(key)?.value === backup.get(key)?.value ? [] : { write: put(key, now) };
+    const network = valueAt<NetworkRecord>(backup, keys.network(networkId))?.name ?? networkId;
+    const write = put(key, { ...before, device: { ...device, expiresAt: revokedAt } });
+    return { write, texts: [`device ${name} of network ${network}`] };
+  });
+}
+
 /** Lets the registry tell what an operator has attached or allowed since the backup from what a host only claims. */
 function vouchedEndpoints(backup: Records, today: Records): Correction[] {
   const all = valuesBelow<EndpointRecord>(today, keys.allEndpoints);
-  return all.flatMap(({ id, host, networkId, allowedAddresses = [] }) => {
+  return all.flatMap(({ id, host, networkId, allowedAddresses = [], name, labels, device }) => {
     const before = valueAt<EndpointRecord>(backup, keys.endpoint(networkId, id));
     if (before && (before.allowedAddresses ?? []).join() === allowedAddresses.join()) return [];
-    const record: VouchedRecord = { host, networkId, allowedAddresses };
+    const ofDevice = device && { name, labels, device };
+    const record: VouchedRecord = { host, networkId, allowedAddresses, ofDevice };
     return { write: put(keys.vouched(id), record) };
   });
 }

@@ -7,6 +7,7 @@ import {
   reopenedWrite,
   type AccessRecord,
   type BackupHeader,
+  type EndpointRecord,
   type HostIdentityRecord,
   type JoinTokenRecord,
   type PortsRecord,
@@ -108,6 +109,9 @@ function unknownSince(takenAt: number, backup: Records, hasOldSecrets: boolean):
   const ports = valuesBelow<PortsRecord>(backup, keys.allPorts).flatMap(({ name, ports }) =>
     ports.map((port) => `${formatPort(port)} of ${name}`),
   );
+  const devices = valuesBelow<EndpointRecord>(backup, keys.allEndpoints).flatMap(
+    ({ name, device }) => (device ? name : []),
+  );
   const warning = (text: string, names: readonly string[]): string[] =>
     names.length === 0 ? [] : [`${text}: ${listed(names, maxNames)}`];
   const secrets = `If the secrets were replaced ${since}, the old ones work again. When each host is back or removed, run: skein cluster rotate-secrets --all`;
@@ -117,6 +121,7 @@ function unknownSince(takenAt: number, backup: Records, hasOldSecrets: boolean):
       `These hosts have their keys and trusted labels, even if they lost them ${since}`,
       hosts,
     ),
+    ...warning(`These devices work if their host has missed a removal or change ${since}`, devices),
     ...warning(`These ports are published, even if they were closed ${since}`, ports),
     `Networks have the policies, rules and options of the backup, even if they were closed ${since}`,
     ...(hasOldSecrets ? [secrets] : []),

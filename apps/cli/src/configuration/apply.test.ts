@@ -536,7 +536,7 @@ describe('a network of Compose', () => {
     await world.attach(id, 'h1', { name: 'web-1', service: 'web', labels });
     await world.domain.portLabels.settle();
     await applied('networks: {shop-front: {declared-services: {web: {address: on, publish: 81}}}}');
-    expect(await exported()).toMatch(/web:\n +address: true\n +publish: \[81:81\/tcp\]\n$/);
+    expect(await exported()).toMatch(/web:\n +address: true\n +publish: \[81:81\/tcp\]\n {4}\w/);
     await applied(file);
     expect(await exported()).toContain('declared-services: {}');
     expect(await applied('networks: {}', everything)).toContain('Not pruned');

@@ -1,12 +1,23 @@
 // Reads what operators have set in a cluster.
 
-import { SkeinError } from '@skein/contracts';
-import type { HostView, NetworkRecord, NetworkSettingsView, SubnetRecord } from '@skein/contracts';
+import type {
+  DeviceView,
+  HostView,
+  NetworkRecord,
+  NetworkSettingsView,
+  SubnetRecord,
+} from '@skein/contracts';
 import type { GatewayClient } from '@skein/gateway-client';
 import { dockerNetworkLabel, optionsOff, sharedOptionsOf } from '@skein/share';
 import type { PolicyRule } from '@skein/share';
+import { explainOlderManager } from '../client/older-manager';
 import { flagsOf } from '../service/service';
-import { durationText, type Labels, type ServiceSettings } from './file-format';
+import {
+  durationText,
+  type DeviceSettings,
+  type Labels,
+  type ServiceSettings,
+} from './file-format';
 
 export type Options = typeof optionsOff;
 
@@ -23,6 +34,8 @@ export interface NetworkContent {
   readonly services: ReadonlyMap<string, ServiceSettings>;
   /** The revision of each declared service. */
   readonly declarations: ReadonlyMap<string, number>;
+  readonly devices: ReadonlyMap<string, DeviceSettings>;
+  readonly records: ReadonlyMap<string, string[]>;
 }
 
 export interface NetworkState
@@ -90,18 +103,34 @@ function hostOf({ trustedLabels: labels = {}, revision, state }: HostView) {
 async function readNetworks(api: GatewayClient, network?: string) {
   const listing = api.list('/v1/configuration/networks', 'networks', { network });
   const all = await listing.catch(explainOlderManager);
-  return new Map(all.map((settings) => [settings.network.name, networkOf(settings)]));
+  const networks = await Promise.all(all.map((settings) => withLists(api, settings)));
+  return new Map(networks.map((state) => [state.record.name, state]));
 }
 
-/** For `catch`. Without the routes of newer managers, nothing could check a plan. */
-export function explainOlderManager(thrown: unknown): never {
-  if (SkeinError.from(thrown).code !== 'route_not_found') throw thrown;
-  const message = 'The managers run an older release than this command line';
-  const hint = 'Upgrade all managers first. Until then, use the command line of their release.';
-  throw new SkeinError('version_unsupported', message, { facts: { hint } });
+/** The lists are read only for the few networks that have any. */
+async function withLists(api: GatewayClient, settings: NetworkSettingsView): Promise<NetworkState> {
+  const { id: network } = settings.network;
+  const [devices, records] = await Promise.all([
+    settings.deviceCount ? api.list('/v1/devices', 'devices', { network }) : [],
+    settings.recordCount ? api.list('/v1/networks/{network}/records', 'records', { network }) : [],
+  ]);
+  return {
+    ...networkOf(settings),
+    devices: new Map(devices.map((device) => [device.name, deviceOf(device)])),
+    records: new Map(records.map(({ name, targets }) => [name, targets])),
+  };
 }
 
-function networkOf({ network: record, services, ...rest }: NetworkSettingsView): NetworkState {
+function deviceOf({ publicKey, host, port, labels, expiresAt }: DeviceView): DeviceSettings {
+  const hasLabels = Object.keys(labels).length > 0;
+  return { publicKey, host, port, ...(hasLabels && { labels }), expires: expiresAt };
+}
+
+function networkOf({
+  network: record,
+  services,
+  ...rest
+}: NetworkSettingsView): Omit<NetworkState, 'devices' | 'records'> {
   const { subnets, routes = {}, mtu = 'auto', isFencePending, encryptionStage } = record;
   const { [dockerNetworkLabel]: _, ...labels } = record.labels;
   const onHostLoss = isFencePending ? 'fence' : record.onHostLoss;

@@ -58,7 +58,7 @@ function configurationOf(cluster: ClusterState): Configuration {
 }
 
 function settingsOf(network: NetworkState): NetworkSettings {
-  const { record, options, labels, routes, rules, services } = network;
+  const { record, options, labels, routes, rules, services, devices, records } = network;
   const { subnets, allowOverlap, attachable, internal, vni } = record;
   return {
     subnets: subnets.map(withoutDefaults),
@@ -72,6 +72,8 @@ function settingsOf(network: NetworkState): NetworkSettings {
     routes,
     rules: rules.map(ruleText),
     declaredServices: services,
+    devices,
+    records,
   };
 }
 

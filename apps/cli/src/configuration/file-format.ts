@@ -29,6 +29,7 @@ export type Labels = Readonly<Record<string, string>>;
 export type Configuration = ValueOf<typeof fileFormat>;
 export type NetworkSettings = ValueOf<typeof network>;
 export type ServiceSettings = ValueOf<typeof service>;
+export type DeviceSettings = ValueOf<typeof device>;
 
 /** Enough for 500 networks with 60 rules each. */
 const maxMib = 4;
@@ -189,6 +190,37 @@ const networkLabels = converted(
   (given) => given,
 );
 
+const deviceSpec = contracts.deviceSpecSchema.shape;
+
+/** A time without a zone would mean another one on each machine that applies the file. */
+function expiryOf(given: string): number {
+  const isExact = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:[\d.]+)?(Z|[+-]\d\d:\d\d))?$/i.test(
+    given.trim(),
+  );
+  const ms = isExact ? Date.parse(given.trim().toUpperCase().replace(' ', 'T')) : NaN;
+  return ms > 0 ? ms : refuse('a date such as 2027-06-30, or a time such as 2027-06-30T18:00:00Z');
+}
+
+const device = record({
+  publicKey: scalar(text('as `wg pubkey` prints it'), valid(deviceSpec.publicKey)),
+  host: scalar(text('the host through which it enters'), (given) => given.trim().toLowerCase()),
+  port: integer('the UDP port on that host', deviceSpec.port),
+  labels,
+  expires: scalar(text('a date in UTC, or a time with its zone; default: never'), expiryOf, (ms) =>
+    new Date(ms).toISOString().replace('.000', ''),
+  ),
+});
+
+const targetList = converted(
+  list(scalar(text('a service, a container, an address or an outside name'), String)),
+  (given) => share.parseRecordTargets(given, 'records'),
+  (targets) => targets,
+);
+const recordTargets: typeof targetList = {
+  ...targetList,
+  write: (targets) => (targets.length === 1 ? targets[0] : targets),
+};
+
 const spec = contracts.networkSpecSchema.shape;
 const network = record({
   subnets: list(subnet),
@@ -208,6 +240,8 @@ const network = record({
   routes,
   rules,
   declaredServices: named(valid(contracts.anyCaseNameSchema), service),
+  devices: named(valid(contracts.anyCaseNameSchema), device),
+  records: named((given) => share.parseRecordName(given, 'records'), recordTargets),
 });
 
 const schedule = contracts.backupScheduleSchema.shape;

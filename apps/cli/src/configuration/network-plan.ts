@@ -1,9 +1,17 @@
 // Plans the steps for one network. Pure.
 
 import { hostsLabel, type NetworkChange } from '@skein/contracts';
-import { hasPolicy, optionsOff, parseRules, ruleLine, ruleText } from '@skein/share';
+import {
+  hasPolicy,
+  leadsToDevices,
+  optionsOff,
+  parseRules,
+  ruleLine,
+  ruleText,
+} from '@skein/share';
 import type { PolicyRule } from '@skein/share';
 import type { NetworkContent, NetworkState } from './cluster-state';
+import { planDevices, planRecords } from './device-plan';
 import type { NetworkSettings } from './file-format';
 import { planServices } from './service-plan';
 import { differences, optionChanges, patchOf, stepFor } from './step';
@@ -14,12 +22,13 @@ type Group = 'closing' | 'encryption' | 'policy' | 'hosts' | 'opening' | 'last';
 
 /** The network has its policy and all its options from the start. */
 export function planCreation(name: string, wanted: NetworkSettings): Draft[] {
-  const { routes: _routes, rules: _rules, declaredServices: _services, ...atOnce } = wanted;
+  const { routes: _routes, rules: _rules, declaredServices: _services, ...rest } = wanted;
+  const { devices: _devices, records: _records, ...atOnce } = rest;
   const { subnets = [], labels = {}, ...flags } = atOnce;
-  const { ipv4, ipv6, mtu, ...rest } = flags;
+  const { ipv4, ipv6, mtu, ...options } = flags;
   const families = (['ipv4', 'ipv6'] as const).filter((family) => ({ ipv4, ipv6 })[family]);
   const spec = {
-    ...rest,
+    ...options,
     name,
     labels,
     ...(subnets.length > 0 && { subnets }),
@@ -41,6 +50,8 @@ export function planCreation(name: string, wanted: NetworkSettings): Draft[] {
     rules: [],
     services: new Map(),
     declarations: new Map(),
+    devices: new Map(),
+    records: new Map(),
   };
   // The rules of a new network end no protection.
   const unmarked = (change: Change) =>
@@ -59,6 +70,7 @@ export function planDeletion(has: NetworkState): Draft[] {
     { kind: 'network', name: has.record.name, from: '' },
     ...ruleChanges(has, []),
     ...planServices(has, new Map(), true).flatMap((step) => step.changes),
+    ...planRecords(has.records, new Map()).flatMap((step) => step.changes),
   ];
   return stepFor('close', changes, { kind: 'delete' });
 }
@@ -98,9 +110,12 @@ export function planNetwork(
       : [{ kind: 'subnet', name: subnet.cidr, to: '' } as const];
     return stepFor(subnetPhase(has.record ?? wanted), added, { kind: 'add subnet', subnet });
   });
-  const { declaredServices = has.services } = wanted;
+  const { declaredServices = has.services, devices = has.devices, records = has.records } = wanted;
+  const ofDevices = planDevices(has.devices, devices);
   const isHostsEarly = inGroup('hosts').length > 0 && admitsNewHosts();
   return [
+    // First, since a network with devices cannot be fenced.
+    ...ofDevices.filter(({ phase }) => phase === 'close'),
     ...update('close', 'closing'),
     ...update(isDecrypting ? 'decrypt' : 'close', 'encryption'),
     ...addSubnets,
@@ -108,6 +123,8 @@ export function planNetwork(
     ...update(isHostsEarly ? 'policy' : 'open', 'hosts'),
     ...update('open', 'opening'),
     ...planServices(has, declaredServices, isDenying && policySteps.length > 0),
+    ...ofDevices.filter(({ phase }) => phase !== 'close'),
+    ...planRecords(has.records, records),
     ...update('decrypt', 'last'),
   ];
 }
@@ -163,8 +180,9 @@ function ruleChanges(has: NetworkContent, rules: readonly PolicyRule[]): Change[
     Object.fromEntries(
       some.map((rule) => [rule.name, ruleLine(ruleText(rule)).slice(`${rule.name}: `.length)]),
     );
+  const toDevices = new Set(rules.filter(leadsToDevices).map(({ name }) => name));
   return differences('rule', textsOf(has.rules), textsOf(rules)).map((change) => ({
     ...change,
-    opens: has.options.policy === 'deny' && change.to !== undefined,
+    opens: change.to !== undefined && (has.options.policy === 'deny' || toDevices.has(change.name)),
   }));
 }

@@ -9,7 +9,8 @@ import { isMarked, type Change, type Step } from './step';
 export function titleOf(step: Step): string {
   const { action } = step;
   const names = step.changes.map(keyText);
-  const detail = 'service' in action ? ` ${action.service}` : '';
+  const detail =
+    'service' in action ? ` ${action.service}` : 'device' in action ? ` ${action.device}` : '';
   const what = action.kind === 'change' ? ` ${names.join(', ')}` : detail;
   return printableLine(`${subjectText(step)}: ${action.kind}${what}`);
 }
@@ -52,6 +53,7 @@ function warningOf({ section }: Step, { kind, opens }: Change): string {
   if (section === 'hosts') return 'a network or a port trusts hosts with this label';
   if (kind === 'label') return 'may let more hosts in';
   if (kind === 'rule') return 'allows connections';
+  if (kind === 'device') return 'lets a device in';
   return kind === 'port' ? 'opens a port' : 'allows more than before';
 }
 

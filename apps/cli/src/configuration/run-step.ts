@@ -33,6 +33,8 @@ interface HostReports {
   readonly behind?: string[];
   readonly hostFaults?: NetworkFault[];
   readonly olderHosts?: string[];
+  readonly warnings?: string[];
+  readonly unconfirmedHost?: string;
 }
 
 /** Revisions also change by themselves, for example when a host goes down. */
@@ -123,9 +125,14 @@ function checkChange(run: Run, change: NetworkChange, made: Updated): void {
  * protects. A port that is in use on a host protects nothing, and is reported after the last step.
  */
 async function demandFollowed({ api, wait, warn }: Run, reply: HostReports): Promise<void> {
-  const { behind = [], hostFaults = [], olderHosts = [] } = reply;
+  const { behind = [], hostFaults = [], olderHosts = [], warnings = [], unconfirmedHost } = reply;
+  for (const warning of warnings) warn(warning);
+  if (unconfirmedHost !== undefined)
+    warn(`The device may reach the containers on ${unconfirmedHost} until that host confirms`);
   if (olderHosts.length > 0)
-    warn(`Domain rules allow nothing on ${olderHosts.join(', ')} until you upgrade Skein there`);
+    warn(
+      `Rules with domain= or device= may allow nothing on ${olderHosts.join(', ')} until you upgrade Skein there`,
+    );
   demandNoFaults(hostFaults.filter(({ code }) => code !== 'port_in_use').map(faultText));
   const silent = behind.filter((id) => !hostFaults.some(({ host }) => host === id));
   if (silent.length === 0) return;

@@ -3,8 +3,9 @@
 import { SkeinError, type PlannedRequest } from '@skein/contracts';
 import { pathOf, type GatewayClient } from '@skein/gateway-client';
 import { formatPort } from '@skein/share';
+import { explainOlderManager } from '../client/older-manager';
 import { optionsOf } from '../service/service';
-import { explainOlderManager } from './cluster-state';
+
 import { errorIn, type Action, type Step } from './step';
 
 const ofNetwork = '/v1/networks/{network}';
@@ -23,6 +24,8 @@ export async function checkSteps(api: GatewayClient, steps: readonly Step[], che
 
 /** Undefined if the request names its fields as the file does. */
 function fieldInFile(action: Action): string | undefined {
+  if ('device' in action) return `devices.${action.device}`;
+  if ('records' in action) return 'records';
   if ('port' in action) return `declaredServices.${action.service}.publish`;
   if ('service' in action) return `declaredServices.${action.service}`;
   return action.kind === 'add subnet' ? 'subnets' : undefined;
@@ -75,6 +78,14 @@ export function requestOf({ name, action }: Step, wait?: number): PlannedRequest
       const body = { ports: [formatPort(port)], hosts: port.hosts };
       return { method: 'POST', path: path(`${ofService}/ports`, { service, wait }), body };
     }
+    case 'add device':
+      return { method: 'POST', path: path(`${ofNetwork}/devices`, { wait }), body: action.spec };
+    case 'remove device': {
+      const values = { device: action.device, wait };
+      return { method: 'DELETE', path: path(`${ofNetwork}/devices/{device}`, values) };
+    }
+    case 'change records':
+      return { method: 'POST', path: path(`${ofNetwork}/records`, { wait }), body: action.records };
     case 'unpublish': {
       const values = { service: action.service, ports: formatPort(action.port), wait };
       return { method: 'DELETE', path: path(`${ofService}/ports`, values) };

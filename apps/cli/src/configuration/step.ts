@@ -1,6 +1,11 @@
 // A step of a plan: one request, with the changes that it shows and its place in the order.
 
-import { SkeinError, type NetworkChange, type NetworkSpec } from '@skein/contracts';
+import {
+  SkeinError,
+  type DeviceSpec,
+  type NetworkChange,
+  type NetworkSpec,
+} from '@skein/contracts';
 import type { SubnetSpec } from '@skein/ipam';
 import type { GivenRule, HostOptions, PublishedPort } from '@skein/share';
 import { networkOptions } from '../network/network-options';
@@ -29,7 +34,17 @@ export const phases = [
 export type Phase = (typeof phases)[number];
 
 export interface Change {
-  readonly kind: 'option' | 'label' | 'route' | 'rule' | 'subnet' | 'service' | 'port' | 'network';
+  readonly kind:
+    | 'option'
+    | 'label'
+    | 'route'
+    | 'rule'
+    | 'subnet'
+    | 'service'
+    | 'port'
+    | 'network'
+    | 'device'
+    | 'record';
   readonly name: string;
   /** Absent: it is new. */
   readonly from?: unknown;
@@ -55,6 +70,9 @@ export type Action =
       readonly flags: ServiceFlags;
       readonly labels: Patch;
     }
+  | { readonly kind: 'add device'; readonly device: string; readonly spec: DeviceSpec }
+  | { readonly kind: 'remove device'; readonly device: string }
+  | { readonly kind: 'change records'; readonly records: Record<'add' | 'remove', unknown[]> }
   | { readonly kind: 'delete service'; readonly service: string }
   | {
       readonly kind: 'publish' | 'unpublish';

@@ -23,6 +23,7 @@ import { reopenedFindings } from './restore-checks';
 import { demandRootAndSystemd } from '../machine/machine-checks';
 import { checkAddress, checkAgent, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
 import { causesOf, reportText } from './causes';
+import { checkDevices } from './device-checks';
 import { checkEngines } from './engine-checks';
 import { finding, isProgrammingError, run, type Finding, type Problem } from './finding';
 import { checkInputFilter } from './firewall-checks';
@@ -184,6 +185,7 @@ async function examineCluster(api: Api, host?: HostDescription): Promise<Finding
     examined('networks', () => networks(api, known)),
     pools(api),
     policies(api),
+    checkDevices(api),
     examined('overlay', () => overlay(api, known, host?.ports.vxlan)),
   ]);
   const findings = [...authorityFindings(api.address.ca, Date.now()), ...ofGateway];

@@ -9,6 +9,8 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
     'service',
     'policy',
     'endpoint',
+    'device',
+    'record',
     'forward',
     'status',
     'top',

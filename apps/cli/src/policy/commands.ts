@@ -26,7 +26,7 @@ export function registerPolicyCommands(program: SkeinCommand): void {
       .description('add a rule; rules count in networks with --policy audit or deny')
       .requiredOption(
         '--from <selector>',
-        'service=NAME, name=NAME, label:KEY=VALUE, any, host, outside, a prefix or via=forward',
+        'service=NAME, name=NAME, device=NAME, label:KEY=VALUE, any, host, outside, a prefix or via=forward',
         repeat,
       )
       .requiredOption(

@@ -1,0 +1,73 @@
+// Devices and records in skein.yaml, with the gateway's controllers and the registry in one process.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeEach, expect, it } from '@jest/globals';
+import { features, keyOf, World } from '../../../../libs/registry/test/world';
+import { GatewayInProcess } from '../../test/gateway-in-process';
+import { apply } from './apply';
+import { exportFile } from './export';
+
+const folder = mkdtempSync(join(tmpdir(), 'skein-devices-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+let world: World;
+let gateway: GatewayInProcess;
+
+beforeEach(async () => {
+  world = await World.open();
+  await world.host('h1', { features });
+  gateway = new GatewayInProcess(world);
+});
+afterEach(() => world.close());
+
+async function applied(content: string | object): Promise<string> {
+  const file = join(folder, 'skein.yaml');
+  writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content));
+  const session = gateway.session();
+  await apply(session, { file: [file], yes: true });
+  return session.out.text;
+}
+
+async function exported(): Promise<string> {
+  const session = gateway.session('viewer');
+  await exportFile(session, {});
+  return session.out.text;
+}
+
+const laptop = { 'public-key': keyOf('laptop'), host: 'h1', labels: { team: 'dev' } };
+const records = { '*.apps.example.com': 'web', printer: ['192.0.2.7', '2001:db8::7'] };
+const shopWith = (shop: object) => ({ networks: { shop } });
+const peers = () => world.agent('h1').peers(world.now);
+
+it('applies devices and records, and exports a file that changes nothing', async () => {
+  await applied(shopWith({ devices: { laptop: { ...laptop, expires: '2100-01-01' } }, records }));
+  expect(peers()).toMatchObject([{ publicKey: keyOf('laptop'), expiresAt: 4_102_444_800_000 }]);
+  const file = await exported();
+  expect(file).toMatch(/expires: .?2100-01-01T00:00:00Z/);
+  expect(file).toMatch(/\*\.apps\.example\.com.?: web/);
+  expect(await applied(file)).toContain('nothing to change');
+});
+
+it('changes a device in place, replaces one with another key, and removes what the file lacks', async () => {
+  const idOf = () => world.agent('h1').kept.toShare().endpoints[0]?.id;
+  await applied(shopWith({ devices: { laptop }, records }));
+  const first = idOf();
+  await applied(shopWith({ devices: { laptop: { ...laptop, expires: '2100-01-01' } }, records }));
+  expect(idOf()).toBe(first);
+  await applied(shopWith({ devices: { laptop: { ...laptop, 'public-key': keyOf('new') } } }));
+  expect(peers()).toMatchObject([{ publicKey: keyOf('new') }]);
+  await applied(shopWith({ devices: {}, records: {} }));
+  expect(await exported()).not.toMatch(/laptop|printer/);
+});
+
+it.each([
+  [{ devices: { laptop: { host: 'h1' } } }, 'needs `public-key`'],
+  [{ devices: { laptop: { ...laptop, expires: '2100-01-01T10:00' } } }, 'a time such as'],
+  [{ devices: { laptop: { ...laptop, host: 'h9' } } }, 'h9'],
+  [{ records: { a: 'b', b: 'a' } }, 'a loop'],
+])('refuses %j before it changes anything', async (shop, reason) => {
+  await expect(applied(shopWith(shop))).rejects.toThrow(reason);
+  expect(world.view.network('shop')).toBeUndefined();
+});
