@@ -11,6 +11,7 @@ import { useNetworkChoice } from '../../parts/network-legend';
 import { NoNetworks } from '../../parts/no-networks';
 import { StateMark } from '../../parts/state-mark';
 import { Headings, Table } from '../../parts/table';
+import { DeviceCard } from './device-card';
 import { ServiceDetails } from './service-details';
 import '../../style/topology.css';
 
@@ -40,6 +41,7 @@ export default function ServicesView() {
         {services && <ServiceTable services={services} onSelect={setSelected} />}
       </Card>
       {shown && <ServiceDetails service={shown} world={world} />}
+      <DeviceCard networkId={network.id} />
     </div>
   );
 }
