@@ -32,6 +32,7 @@ make_disk() {
   echo "$1" >"$host/root/etc/hostname"
   tr -d - </proc/sys/kernel/random/uuid >"$host/root/etc/machine-id"
   echo "127.0.0.1 localhost $1" >"$host/root/etc/hosts"
+  rm -f "$host/root/etc/resolv.conf"
   echo "nameserver ${3:-127.0.0.1}" >"$host/root/etc/resolv.conf"
 }
 

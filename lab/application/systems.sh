@@ -37,6 +37,8 @@ clusters)
   ;;
 # A newcomer's machine, to which fresh-machine.sh adds Node.
 minimal) packages='git ca-certificates' ;;
+# A laptop that enters a network as a device.
+roaming) base_kind=host packages='wireguard-tools systemd-resolved curl redis-server' ;;
 # A laptop with clients of databases. It also has the servers of PostgreSQL and SSH, for the other end.
 laptop) packages='openssh-client openssh-server redis-tools postgresql libatomic1' ;;
 esac

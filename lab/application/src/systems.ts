@@ -42,6 +42,7 @@ export async function system(
     | 'image'
     | 'clusters'
     | 'laptop'
+    | 'roaming'
     | 'minimal',
   distribution: Distribution,
   { home, signal, step }: Pick<RunOptions, 'home' | 'signal' | 'step'>,
