@@ -1,24 +1,12 @@
 // What apply says about the ways past `deny`. apply.test.ts has the other cases.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, afterEach, beforeEach, expect, it } from '@jest/globals';
+import { beforeEach, expect, it } from '@jest/globals';
 import { networkSpecSchema } from '@skein/contracts';
-import { context, features, newId, World } from '../../../../libs/registry/test/world';
-import { GatewayInProcess } from '../../test/gateway-in-process';
+import { context, newId } from '../../../../libs/registry/test/world';
+import { gateway, saved, world } from '../../test/applied-cluster';
 import { apply } from './apply';
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-configuration-'));
-afterAll(() => rmSync(folder, { recursive: true }));
-
-let world: World;
-let gateway: GatewayInProcess;
-
 beforeEach(async () => {
-  world = await World.open();
-  await world.host('h1', { features });
-  gateway = new GatewayInProcess(world);
   for (const name of ['front', 'back']) {
     await world.ipam.catalog.create(
       networkSpecSchema.parse({ name, confined: true, outbound: true }),
@@ -37,13 +25,10 @@ beforeEach(async () => {
     return { ways, silent: [], olderHosts: [] };
   };
 });
-afterEach(() => world.close());
 
-function deny(session: ReturnType<GatewayInProcess['session']>, ...names: string[]): Promise<void> {
-  const file = join(folder, 'skein.yaml');
+function deny(session: ReturnType<typeof gateway.session>, ...names: string[]): Promise<void> {
   const networks = Object.fromEntries(names.map((name) => [name, { policy: 'deny' }]));
-  writeFileSync(file, JSON.stringify({ networks }));
-  return apply(session, { file: [file] });
+  return apply(session, { file: [saved({ networks })] });
 }
 
 it('warns of a way past deny that the file leaves open', async () => {

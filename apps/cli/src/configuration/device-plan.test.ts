@@ -1,40 +1,8 @@
-// Devices and records in skein.yaml, with the gateway's controllers and the registry in one process.
+// Devices and records in skein.yaml.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, afterEach, beforeEach, expect, it } from '@jest/globals';
-import { features, keyOf, World } from '../../../../libs/registry/test/world';
-import { GatewayInProcess } from '../../test/gateway-in-process';
-import { apply } from './apply';
-import { exportFile } from './export';
-
-const folder = mkdtempSync(join(tmpdir(), 'skein-devices-'));
-afterAll(() => rmSync(folder, { recursive: true }));
-
-let world: World;
-let gateway: GatewayInProcess;
-
-beforeEach(async () => {
-  world = await World.open();
-  await world.host('h1', { features });
-  gateway = new GatewayInProcess(world);
-});
-afterEach(() => world.close());
-
-async function applied(content: string | object): Promise<string> {
-  const file = join(folder, 'skein.yaml');
-  writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content));
-  const session = gateway.session();
-  await apply(session, { file: [file], yes: true });
-  return session.out.text;
-}
-
-async function exported(): Promise<string> {
-  const session = gateway.session('viewer');
-  await exportFile(session, {});
-  return session.out.text;
-}
+import { expect, it } from '@jest/globals';
+import { keyOf } from '../../../../libs/registry/test/world';
+import { applied, exported, world } from '../../test/applied-cluster';
 
 const laptop = { 'public-key': keyOf('laptop'), host: 'h1', labels: { team: 'dev' } };
 const records = { '*.apps.example.com': 'web', printer: ['192.0.2.7', '2001:db8::7'] };
