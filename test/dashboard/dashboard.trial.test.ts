@@ -4,6 +4,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
+import { Laptop } from '../support/laptop';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
 
@@ -160,6 +161,16 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await page.getByRole('row', { name: /^pg 10\.[\d.]+ 15432:5432\/tcp 2 of 2 live/ }).waitFor();
     await page.getByRole('row', { name: /^pg-h2 h2 .* live/ }).waitFor();
     await browser.screenshot('services');
+  });
+
+  it('shows a device with its last handshake', async () => {
+    const { page } = await view('Services');
+    const file = await stack.commands.run('device add db laptop --host h1 --ttl 1d'.split(' '));
+    await page.getByRole('row', { name: /^laptop 10\.\S+ h1:\d+ idle –/ }).waitFor();
+    await Laptop.enter(stack, file.stdout);
+    await page.getByRole('row', { name: /^laptop .* connected (just now|.* ago)/ }).waitFor();
+    await browser.screenshot('devices');
+    await stack.skein('device remove db laptop');
   });
 
   it('groups new endpoints by their service, which their events do not name', async () => {

@@ -7,8 +7,9 @@ import { describeWherePossible, lackingProgram } from '../support/where-possible
 
 const { signal } = new AbortController();
 const lacking =
-  (await lackingForHosts(['micromamba'], signal)).map((need) => `needs ${need}`).join(', ') ||
-  lackingProgram('readelf', 'binutils');
+  (await lackingForHosts(['micromamba', 'wg-quick'], signal))
+    .map((need) => `needs ${need}`)
+    .join(', ') || lackingProgram('readelf', 'binutils');
 const ignore = (): void => undefined;
 
 describeWherePossible(lacking, 'a booted host with Docker and Podman', () => {
@@ -19,7 +20,16 @@ describeWherePossible(lacking, 'a booted host with Docker and Podman', () => {
       checks.map(({ name, passed, text }) => (passed ? name : `${name}: ${text}`)),
     );
     expect(results).toEqual(
-      only.map(() => ['bridges', 'install', 'table', 'explain', 'outside', 'manual', 'own-ports']),
+      only.map(() => [
+        'bridges',
+        'install',
+        'table',
+        'explain',
+        'outside',
+        'manual',
+        'device',
+        'own-ports',
+      ]),
     );
   });
 });

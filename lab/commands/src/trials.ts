@@ -66,7 +66,7 @@ const sabotageLists = {
   store: ['store', 'store-client'],
   addresses: ['ipam', 'leases', 'networks', 'system'],
   hosts: ['discovery', 'docker', 'flows', 'outages', 'policies', 'sites', 'swim', 'uses'],
-  kernel: ['enforcement', 'fast-path', 'overlay', 'ports', 'services', 'tunnel'],
+  kernel: ['devices', 'enforcement', 'fast-path', 'overlay', 'ports', 'services', 'tunnel'],
   access: ['authority', 'gateway', 'install', 'managers', 'protections'],
 };
 const variants = [
@@ -159,7 +159,7 @@ export const trials: readonly Trial[] = [
   booted('fresh', `fresh --only ${firstMachine}`, 'git'),
   more(booted('more-fresh', `fresh --only ${otherThan(firstMachine, freshNames)}`, 'git')),
   more(booted('underlays', 'underlays', ...programsForUnderlays)),
-  more(booted('firewalls', 'firewalls')),
+  more(booted('firewalls', 'firewalls', 'wg-quick')),
   more(booted('advice', 'advice', 'openssl')),
   more(booted('oldest-kernel', 'kernels --kernel 5.10', ...programsForKernels)),
   optional(booted('newer-kernels', 'kernels --kernel 6.1,6.12', ...programsForKernels)),

@@ -3,6 +3,7 @@
 import { advised, commandsIn, isStep } from '@skein/advice';
 import { demand, demandEqual, soon } from '../checks';
 import { busyboxArchive } from '../host-setup';
+import { checkDevice } from './devices';
 import { explainCells } from './explained';
 import { followManual } from './manual';
 import { openOwnPorts } from './own-ports';
@@ -184,6 +185,7 @@ export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
     ...(untilMended.length > 0 ? [{ name: 'remedy', run: mend }] : []),
     { name: 'outside', run: countAsOutside },
     { name: 'manual', run: () => followManual(site, row) },
+    { name: 'device', run: () => checkDevice(site) },
     { name: 'own-ports', run: () => openOwnPorts(site, row, printedByInit) },
     ...(row.save?.includes('nft list') ? [{ name: 'uninstall', run: uninstall }] : []),
   ];

@@ -23,7 +23,7 @@ export interface FirewallsReport {
 
 export async function runFirewalls(options: RunOptions): Promise<FirewallsReport> {
   const { home, only = firewallNames, signal } = options;
-  await demandMachine('firewalls', [], signal);
+  await demandMachine('firewalls', ['wg-quick'], signal);
   const chosen = rows.filter(({ name }) => only.includes(name));
   const kind = chosen.some(({ needsFirewalls }) => needsFirewalls) ? 'firewalls' : 'host';
   const hostSystem = await system(kind, 'debian-13', options);

@@ -66,11 +66,14 @@ export class Site {
     return this.runIn<Answer[]>(namespace, 'reach.mjs', [String(timeoutMs), ...texts]);
   }
 
-  async measure(): Promise<Cell[]> {
-    const found = await this.#locate();
+  /** With `only`, it measures the row and the column of that place. */
+  async measure(all = places, only?: Place): Promise<Cell[]> {
+    const found = await this.#locate(all);
     const targets = found.flatMap(({ place, addresses }) => targetsOf(place, addresses));
     const rows = found.map(async ({ place: from, namespace }) => {
-      const others = targets.filter(({ to, kind }) => to !== from || kind === 'published');
+      const others = targets
+        .filter(({ to, kind }) => to !== from || kind === 'published')
+        .filter(({ to }) => only === undefined || only === from || only === to);
       const answers = await this.fetch(namespace, others);
       return others.map((target, at): Cell => {
         const { to, kind, family } = target;
@@ -83,13 +86,13 @@ export class Site {
   }
 
   /** Returns the namespace of each place, and its addresses in the order of their links. */
-  async #locate(): Promise<{ place: Place; namespace: string; addresses: string[] }[]> {
+  async #locate(
+    all: readonly Place[],
+  ): Promise<{ place: Place; namespace: string; addresses: string[] }[]> {
     const list = `nsenter --net=$path ip -o address show scope global | awk '{ print $2, $4 }' | sort -s -k 1,1`;
-    const script = places.map(
-      (place) => `path=$(${namespaceCommand(place)}); echo $path $(${list})`,
-    );
+    const script = all.map((place) => `path=$(${namespaceCommand(place)}); echo $path $(${list})`);
     const lines = (await this.on(script.join('\n'))).split('\n');
-    return places.map((place, at) => {
+    return all.map((place, at) => {
       const [namespace = '', ...words] = lines[at]?.split(' ') ?? [];
       const addresses = words.flatMap((word) => /^(.+)\/\d+$/.exec(word)?.[1] ?? []);
       return { place, namespace, addresses };

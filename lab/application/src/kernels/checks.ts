@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { demand, demandEqual, soon } from '../checks';
 import { busyboxArchive, joinCommandIn } from '../host-setup';
 import { addressOf, internetAddress } from '../hosts';
+import { devices } from './devices';
 import { fastPath } from './fast-path';
 import { modules } from './modules';
 import { guest, manager, patiently, type Check, type Container, type Pair } from './pair';
@@ -355,6 +356,7 @@ export const checks = [
   outbound,
   deny,
   domains,
+  { name: 'devices', run: devices },
   rotation,
   fence,
   rest,
