@@ -69,7 +69,7 @@ beforeAll(async () => {
   stack = await Stack.start({ managers: 1, hosts: 2 });
   await stack.serveWebSites();
   await skein(
-    'network create shop --subnet 10.80.0.0/24 --subnet fd80::/64 --services vip --outbound --host-access',
+    'network create shop --subnet 10.80.0.0/24 --subnet fd80::/64 --services vip --outbound --host-access --flows --fast-path',
   );
   near = await stack.attach('shop', 'h1', 'near');
   const { netns } = await stack.cluster.control.call('addContainer', { name: 'far' });
@@ -144,10 +144,15 @@ it('containers reach a device only by a rule that names it, also under allow', a
 it('under deny a device needs a rule, and a container cannot pose as it', async () => {
   await skein('network update shop --policy deny');
   await expectClosed(laptop.netns, [...near, ...far, '10.80.0.254']);
+  await soon(async () => {
+    const flows = await skein('flows shop --denied');
+    for (const pair of [/laptop.*near/, /laptop.*web/, /near.*laptop/]) expect(flows).toMatch(pair);
+  });
   await skein('policy allow shop --from device=*,label:team=dev --to * --port 80');
   await expectOpen(laptop, [...near, ...far, '10.80.0.254', 'fd80::ffff']);
   expect(await get('c-far', laptop.addresses[0])).toBe(far[0]);
   expect(await skein('explain shop laptop far --port 80')).toContain('device=*');
+  expect(await stack.skein('explain shop laptop far --port 80 --connect')).toContain('is a device');
 
   const [stolen = ''] = laptop.addresses;
   await stack.sh(`ip -n c-near address add ${stolen}/32 dev eth0`);

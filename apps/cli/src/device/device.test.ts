@@ -132,6 +132,15 @@ it('keeps a device through a reboot of its host', async () => {
   expect(await all()).toEqual(before);
 });
 
+it('lets the name of a device enter elsewhere after its lost host is removed', async () => {
+  await add('laptop', { host: 'h1' });
+  world.agent('h1').isSilent = true;
+  await world.domain.registry.takeDown([{ host: 'h1', reason: 'it is off' }]);
+  await world.domain.removal.remove('h1', context());
+  await add('laptop');
+  expect(await all()).toMatchObject([{ name: 'laptop', host: 'h2', state: 'idle' }]);
+});
+
 it('gives a container with the name or the labels of a device none of its rights', async () => {
   await add('laptop', { label: { team: 'dev' } });
   const rules = ['device=laptop', 'device=*,label:team=dev'].map((to) => ({ from: 'any', to }));

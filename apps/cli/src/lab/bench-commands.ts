@@ -32,6 +32,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         'runtimes',
         'kills',
         'configuration',
+        'devices',
       ]),
     )
     .description('measure the store or a whole cluster, optionally with a peer for comparison')

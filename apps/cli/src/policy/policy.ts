@@ -2,7 +2,7 @@
 
 import type { changePolicyContract, ReplyOf } from '@skein/contracts';
 import { colors, counted } from '@skein/cli-output';
-import { policyFileText, ruleLine } from '@skein/share';
+import { isDeviceKey, policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../framework/session';
 import { downHostAdvice } from '../output/network-hosts';
 import { coverageNotes, flowTable } from './flows';
@@ -138,12 +138,14 @@ function notesOf({
   network,
   policy,
   unmatched,
-}: Pick<Changed, 'network' | 'policy' | 'unmatched'>): string[] {
+  added = [],
+}: Pick<Changed, 'network' | 'policy' | 'unmatched'> & Partial<Pick<Changed, 'added'>>): string[] {
   const notes = unmatched.map((key) => {
     const dotted = /^service=([^,]+\.[a-z]+)$/.exec(key)?.[1];
     return `${key} matches no endpoint now${dotted ? `; for a domain name, write domain=${dotted}` : ''}`;
   });
-  if (policy !== 'deny') {
+  // Rules that lead to devices count under any policy.
+  if (policy !== 'deny' && !(added.length > 0 && added.every(({ to }) => isDeviceKey(to)))) {
     notes.push(
       `the policy is ${policy}, so nothing is refused until \`skein network update ${network} --policy deny\``,
     );

@@ -107,6 +107,10 @@ export class ConnectionAttempts {
         : [await view.findEndpoint(network.id, from, deadline).catch(notFound)];
     const running = found.filter(isRunning);
     const source = running.find(({ host }) => view.state.host(host)?.state === 'up') ?? running[0];
+    if (source === undefined && found[0]?.device !== undefined) {
+      const message = `'${from}' is a device, on which Skein cannot open a connection: leave out --connect`;
+      throw new SkeinError('invalid_request', message, { field: 'from' });
+    }
     if (source === undefined) {
       const message = `A connection must start in a running container, and '${from}' has none`;
       throw new SkeinError('sandbox_not_found', message, { field: 'from' });

@@ -4,7 +4,6 @@
 import { plainValue } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { formatAddress, parseAddress } from '@skein/ip';
-import { patternsOf } from '../policy/domains';
 
 export const recordLimits = {
   recordsOfNetwork: 10_000,
@@ -35,8 +34,16 @@ export function recordFor(records: Records, network: string, name: string): stri
   if (records.has(name)) return name;
   const short = shortNameIn(network, name);
   if (records.has(short)) return short;
-  const patterns = short === name ? patternsOf(name) : [...patternsOf(short), ...patternsOf(name)];
-  return patterns.find((pattern) => records.has(pattern));
+  return (short === name ? undefined : wildcardFor(records, short)) ?? wildcardFor(records, name);
+}
+
+/** Each lookup of an outside name passes here, so it makes no lists. */
+function wildcardFor(records: Records, name: string): string | undefined {
+  for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1)) {
+    const wildcard = `*${name.slice(dot)}`;
+    if (records.has(wildcard)) return wildcard;
+  }
+  return undefined;
 }
 
 export interface RecordChain {
