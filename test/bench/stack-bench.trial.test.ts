@@ -94,6 +94,15 @@ describe('skein bench', () => {
     expect([code, stderr]).toEqual([2, expect.stringContaining("Measurement 'gets' not found")]);
   });
 
+  it('devices: compares with plain WireGuard, and with an empty network', async () => {
+    const { stdout } = await skein('bench', 'devices', '--quick', '--json');
+    const row = { ratio: expect.any(Number) };
+    expect(JSON.parse(stdout)).toMatchObject({
+      throughput: [row, row],
+      crowd: [row, row, row, row],
+    });
+  });
+
   it('kills: no attach fails while a process is killed', async () => {
     const { stdout } = await skein('bench', 'kills', '--quick', '--only', 'ipam', '--json');
     const { what, rows } = JSON.parse(stdout) as { what: string; rows: readonly object[] };

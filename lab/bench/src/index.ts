@@ -7,6 +7,7 @@ export { goalGroups, type GoalRow } from './all/goals';
 export type { BenchRun } from './bench-run';
 export type { BenchReport } from './bench-store';
 export { benchConfiguration } from './configuration/bench-configuration';
+export { benchDevices } from './devices/bench-devices';
 export { benchDataplane, dataplaneGroups, type DataplaneReport } from './dataplane/bench-dataplane';
 export {
   allDockerGroups,

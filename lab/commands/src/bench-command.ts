@@ -68,6 +68,8 @@ export async function bench(
       return (await import('./bench-keys')).benchKeysCommand(settings);
     case 'kills':
       return (await import('./bench-kills')).benchKillsCommand(settings);
+    case 'devices':
+      return (await import('./bench-devices')).benchDevicesCommand(settings);
     case 'configuration':
       return (await import('./bench-configuration')).benchConfigurationCommand(settings);
     default:
