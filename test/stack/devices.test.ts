@@ -37,7 +37,7 @@ async function serve(netns: string): Promise<void> {
 const urlOf = (address = ''): string =>
   `http://${address.includes(':') ? `[${address}]` : address}`;
 
-/** Returns the address that the server has seen, or nothing. A test of a closed way waits briefly. */
+/** Returns the address that the server has seen, or nothing. */
 async function get(netns: string, address?: string, seconds = 20): Promise<string> {
   const argv = ['curl', '-sg', '--noproxy', '*', '-m', String(seconds), urlOf(address)];
   return (await stack.run(argv, netns)).stdout;

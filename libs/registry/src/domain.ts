@@ -7,7 +7,7 @@ import type { Time } from '@skein/basics';
 import { ClusterTests } from './cluster-test/cluster-tests';
 import { CommandFence } from './command-fence';
 import { DeviceViews } from './devices/device-views';
-import { Devices } from './devices/devices';
+import { DeviceCatalog } from './devices/device-catalog';
 import { AddressRelease } from './endpoints/address-release';
 import { Allowances } from './endpoints/allowances';
 import { Attachments } from './endpoints/attachments';
@@ -255,7 +255,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     allowances,
     detachments,
     deviceViews,
-    devices: new Devices({
+    devices: new DeviceCatalog({
       store,
       view,
       feeds,

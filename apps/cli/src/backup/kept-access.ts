@@ -100,7 +100,7 @@ function trustedLabels(backup: Records, today: Records): Correction[] {
   });
 }
 
-/** A removed device is only marked. The registry detaches it, and so frees its addresses and name. */
+/** A removed device is only marked. The registry detaches it, which frees its name. */
 function devices(backup: Records, today: Records): Correction[] {
   return valuesBelow<EndpointRecord>(backup, keys.allEndpoints).flatMap((before) => {
     const { id, networkId, name, device } = before;

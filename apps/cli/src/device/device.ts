@@ -3,12 +3,8 @@
 
 import { plainValue } from '@skein/basics';
 import { colors, formatDuration, parseDuration, time } from '@skein/cli-output';
-import {
-  SkeinError,
-  type addDeviceContract,
-  type DeviceView,
-  type ReplyOf,
-} from '@skein/contracts';
+import type { addDeviceContract, DeviceView, ReplyOf } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { withoutPrefix } from '@skein/ip';
 import { newWireguardKey } from '@skein/machine';
 import { isPublicAddress } from '@skein/share';

@@ -1,4 +1,4 @@
-// `bench devices`: a device's speed beside plain WireGuard, and the cost of many devices and records.
+// `bench devices`: the speed beside plain WireGuard, and what many devices and records cost.
 
 import { demandRoot, type BenchRun } from '../bench-run';
 import { withStack } from '../stack/bench-stack';

@@ -1,4 +1,4 @@
-// What a network's namespace needs to forward packets, for service addresses, the uplink and devices.
+// What a network's namespace needs to forward packets: for services, the uplink and devices.
 
 import type { KernelObject } from '@skein/kernel';
 import { bridgeName } from './names';

@@ -140,7 +140,7 @@ export const removeDeviceContract = defineContract({
     waitMs,
   }),
   reply: z.object({
-    /** Its host, if that has not confirmed the removal. The device may still reach containers there. */
+    /** Its host, if that has not confirmed the removal. The device may still get in there. */
     unconfirmedHost: z.string().optional(),
     ...programmed,
   }),

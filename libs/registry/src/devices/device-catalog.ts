@@ -30,7 +30,7 @@ import { defaultHost, demandAble, demandPlainLabels, demandRoom } from './device
 import { entryOn, portFor, settingsOf, type DeviceEntry } from './device-plan';
 import type { DeviceViews } from './device-views';
 
-export interface DevicesOptions {
+export interface DeviceCatalogOptions {
   readonly store: Store;
   readonly view: FreshView;
   readonly feeds: Feeds;
@@ -47,11 +47,11 @@ export interface DevicesOptions {
 type Add = ParsedRequestOf<typeof addDeviceContract>;
 type Remove = ParsedRequestOf<typeof removeDeviceContract>;
 
-export class Devices {
+export class DeviceCatalog {
   /** A new device is checked against all others: for its key, its port and the limit. */
   readonly #mutex = new Mutex();
 
-  constructor(private readonly options: DevicesOptions) {}
+  constructor(private readonly options: DeviceCatalogOptions) {}
 
   async add(request: Add, context: RequestContext): Promise<ReplyOf<typeof addDeviceContract>> {
     const { view, views, attachments, restore } = this.options;
@@ -98,7 +98,7 @@ export class Devices {
     }
     const { id: endpoint, host } = known;
     const detached = await detachments.delete({ ...request, endpoint }, context);
-    // Invariant (P13): only its own host can shut a device out, so that host counts even if it is down.
+    // Invariant (P13): only its host can shut a device out, so that host counts even when down.
     const behind = withDownHosts(view, detached.behind, [host]);
     const name = view.state.host(host)?.name ?? host;
     return { ...detached, behind, ...(behind.includes(host) && { unconfirmedHost: name }) };
