@@ -29,6 +29,9 @@ const deploy = (release: string): string => `
   docker run -d --name db-${release} --network shop --network-alias db --restart always --stop-signal KILL \
     -v /usr:/usr:ro -v /usr/lib:/lib:ro -v /usr/lib64:/lib64:ro busybox redis-server --protected-mode no`;
 
+const addressesIn = (file: string): string[] =>
+  /^Address = (.*)\/32, (.*)\/128$/m.exec(file)?.slice(1) ?? [];
+
 const managerUnits = `$(systemctl list-units --plain --no-legend 'skein@*' | cut -d ' ' -f 1 | grep -v agent)`;
 
 describeWherePossible(lacking || null, 'a laptop behind NAT', () => {
@@ -88,7 +91,7 @@ describeWherePossible(lacking || null, 'a laptop behind NAT', () => {
 
   it('reaches a page and a database on another host by name, over IPv4 and IPv6', async () => {
     const file = await hosts.on('h1', 'skein device add shop laptop --label team=dev --ttl 90d');
-    addresses = /^Address = (.*)\/32, (.*)\/128$/m.exec(file)?.slice(1) ?? [];
+    addresses = addressesIn(file);
     await onLaptop(
       `umask 077; echo '${file}' >/etc/wireguard/shop.conf; systemctl start wg-quick@shop`,
     );
@@ -140,5 +143,15 @@ describeWherePossible(lacking || null, 'a laptop behind NAT', () => {
     await soon(() => hosts.on('h1', 'skein host list | grep "^h1 .* up"'));
     await onLaptop('systemctl restart wg-quick@shop');
     expect((await hosts.try('h3', fetch)).code).toBe(28);
+  });
+
+  it('enters at a worker too, which leaves the cluster without a trace of it', async () => {
+    const file = await hosts.on('h1', 'skein device add shop laptop --label team=dev --host h2');
+    addresses = addressesIn(file);
+    await onLaptop(`echo '${file}' >/etc/wireguard/shop.conf; systemctl restart wg-quick@shop`);
+    await soon(() => expectShop('2'));
+    await hosts.on('h2', 'docker rm -f web-2 db-2; skein leave --yes');
+    expect(await hosts.on('h2', 'pgrep -x wireguard-go || ss -Hlun sport 51840')).toBe('');
+    expect(await hosts.on('h1', 'skein device list 2>&1')).toContain('no devices');
   });
 });

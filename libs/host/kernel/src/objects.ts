@@ -94,8 +94,8 @@ export interface Vxlan extends LinkBase {
 }
 
 /**
- * A device of the kernel's module, or else of the program wireguard-go. It is always up. The last four
- * characters of its name differ from those of the namespace's other devices.
+ * A device of the kernel's module, or else of the program wireguard-go. It is always up. The last
+ * four characters of its name differ from those of the namespace's other devices.
  */
 export interface Wireguard extends LinkBase {
   readonly type: 'wireguard';
