@@ -37,7 +37,11 @@ async function everyFeature() {
   const host = startAgent();
   const { refusals } = await tryKernel(host.kernel, sampleSettings);
   host.reconciler.tunnelPlan = sampleTunnel(makeKey);
-  const made = await host.program(sampleShare);
+  const networks = sampleShare.networks.map((network) => ({
+    ...network,
+    deviceHosts: network.deviceHosts?.map((entry) => ({ ...entry, hostKey: makeKey() })),
+  }));
+  const made = await host.program({ ...sampleShare, networks });
   const renewal = await host.openGuards();
   const again = await host.check();
   host.reconciler.tunnelPlan = undefined;

@@ -21,6 +21,7 @@ const optionalTables: Readonly<Record<string, string>> = {
   policy: 'policies',
   confined: 'policies',
   relay: 'relays',
+  devices: 'devices',
 };
 
 export interface RefusedRules {

@@ -2,7 +2,13 @@
 
 import { expect, it } from '@jest/globals';
 import { noNetwork, type AgentFault } from '@skein/contracts';
-import { probePort, probePurpose, sampleSettings, sampleShare } from '@skein/dataplane';
+import {
+  devicePurpose,
+  probePort,
+  probePurpose,
+  sampleSettings,
+  sampleShare,
+} from '@skein/dataplane';
 import { Failures, keyOf, type Change, type KernelObject } from '@skein/kernel';
 import { sampleChanges } from '../../../dataplane/test';
 import { agentFaults, type FailedChange } from './faults';
@@ -25,8 +31,12 @@ function failedAfter(refused: Change): FailedChange[] {
 const isOfProbe = (object: KernelObject): boolean =>
   object.purpose === probePurpose || (object.kind === 'chain' && object.hook?.device === probePort);
 
+const isOfDevices = (object: KernelObject): boolean =>
+  object.purpose === devicePurpose || (object.kind === 'chain' && object.name === 'sk-to-devices');
+
 function covers({ endpointId, vni, code }: AgentFault, object: KernelObject): boolean {
   if (code === 'probe_failed') return isOfProbe(object);
+  if (code === 'devices_failed') return isOfDevices(object);
   if (endpointId !== undefined) return object.endpointId === endpointId;
   return vni === undefined || object.netns === netnsOf(vni);
 }
