@@ -2,6 +2,8 @@
 //
 //   h3, the laptop ── NAT ══ WireGuard ══► h1, the manager ──► h2, with a page and a database
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import {
   addressOf,
@@ -100,6 +102,18 @@ describeWherePossible(lacking || null, 'a laptop behind NAT', () => {
     const from = expect.stringContaining(`${addressOf('h3')}:`);
     expect(listed).toMatchObject({ devices: [{ host: 'h1', state: 'connected', from }] });
     await soon(() => hosts.on('h1', 'skein doctor'));
+  });
+
+  it("keeps its other names without its host, with the guide's line for systemd-resolved", async () => {
+    const guide = readFileSync(join(home, 'docs/guides/devices.md'), 'utf8');
+    await onLaptop(
+      `cd /etc/wireguard; sed -i "/^DNS/a ${/^PostUp.*/m.exec(guide)?.[0]}" shop.conf
+       systemctl restart wg-quick@shop`,
+    );
+    await soon(() => expectShop('1'));
+    await onLaptop('ip route add blackhole 10.80.0.1; resolvectl flush-caches');
+    expect(await onLaptop('curl -sSm 5 www.example.org')).toBe(addressOf('h3'));
+    await onLaptop('ip route del blackhole 10.80.0.1');
   });
 
   it('follows a redeploy', async () => {

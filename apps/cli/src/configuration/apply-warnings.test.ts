@@ -3,7 +3,7 @@
 import { beforeEach, expect, it } from '@jest/globals';
 import { networkSpecSchema } from '@skein/contracts';
 import { context, newId } from '../../../../libs/registry/test/world';
-import { gateway, saved, world } from '../../test/applied-cluster';
+import { applied, gateway, saved, world } from '../../test/applied-cluster';
 import { apply } from './apply';
 
 beforeEach(async () => {
@@ -42,6 +42,19 @@ it('does not warn of a way that a later step closes', async () => {
   await deny(session, 'front', 'back');
   expect(session.out.text).toContain('the cluster matches the file');
   expect(session.out.text).not.toContain('warning');
+});
+
+it('warns of flows that are not collected only if the new rules could refuse them', async () => {
+  const warnsFor = async (...ports: number[]): Promise<boolean> => {
+    const rules = ports.map((port) => ({ from: 'any', to: 'any', ports: [port] }));
+    const text = await applied({ networks: { front: { policy: 'deny', rules } } });
+    return text.includes('--flows');
+  };
+  expect([await warnsFor(80), await warnsFor(80, 81), await warnsFor(81)]).toEqual([
+    true,
+    false,
+    true,
+  ]);
 });
 
 it('warns of that way if the later step fails', async () => {

@@ -146,6 +146,9 @@ async function refusedFlows(
       });
       if (tried.refused === undefined) continue;
       refused.set(network, tried.refused);
+      // Under `deny`, a new rule refuses nothing, so it does not matter which flows are unknown.
+      if (has.record.policy === 'deny' && step.changes.every(({ from }) => from === undefined))
+        continue;
       for (const note of coverageNotes(tried.refused, network)) progress.warn(note);
     } catch (thrown) {
       if (SkeinError.from(thrown).code !== 'forbidden') throw errorIn(step, thrown);

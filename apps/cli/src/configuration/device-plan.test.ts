@@ -30,6 +30,14 @@ it('changes a device in place, replaces one with another key, and removes what t
   expect(await exported()).not.toMatch(/laptop|printer/);
 });
 
+it('asks before a device gets more time or other labels, but not before it gets less time', async () => {
+  const withLaptop = (more: object) => shopWith({ devices: { laptop: { ...laptop, ...more } } });
+  await applied(withLaptop({}));
+  expect(await applied(withLaptop({ expires: '2100-01-01' }), {})).not.toContain('!');
+  for (const more of [{ expires: '2100-01-02' }, { expires: '2099-01-01', labels: {} }])
+    await expect(applied(withLaptop(more), {})).rejects.toThrow('--yes');
+});
+
 it.each([
   [{ devices: { laptop: { host: 'h1' } } }, 'needs `public-key`'],
   [{ devices: { laptop: { ...laptop, expires: '2100-01-01T10:00' } } }, 'a time such as'],

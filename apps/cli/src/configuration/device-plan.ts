@@ -25,7 +25,8 @@ export function planDevices(has: Devices, wanted: Devices): Draft[] {
     }
     const [from, to] = [stays ? textOf(old) : undefined, textOf(next)];
     const spec = { name, publicKey, host, port, labels, expiresAt: expires };
-    const additions = from === to ? [] : [{ ...change, from, to, opens: true }];
+    const opens = !stays || !endsEarlier(old, next);
+    const additions = from === to ? [] : [{ ...change, from, to, opens }];
     return [...removal, ...stepFor('open', additions, { kind: 'add device', device: name, spec })];
   });
 }
@@ -34,6 +35,12 @@ export function planDevices(has: Devices, wanted: Devices): Draft[] {
 function hasSameCable(old: DeviceSettings, next: DeviceSettings): boolean {
   const { publicKey, host = old.host, port = old.port } = next;
   return publicKey === old.publicKey && host === old.host && port === old.port;
+}
+
+/** Returns whether only the expiry differs, and is earlier. Any label may match a rule. */
+function endsEarlier(old: DeviceSettings, next: DeviceSettings): boolean {
+  const isEarlier = (next.expires ?? Infinity) < (old.expires ?? Infinity);
+  return isEarlier && textOf({ ...next, expires: old.expires }) === textOf(old);
 }
 
 function textOf({ publicKey, labels = {}, expires }: DeviceSettings): string {

@@ -46,7 +46,7 @@ export function registerContextCommands(program: SkeinCommand): void {
     .action(async (name: string, options: Options) => (await load()).use(name, options));
   context
     .command('delete <name>')
-    .alias('rm')
+    .aliases(['rm', 'remove'])
     .description('delete a context; its token stays valid until it is revoked')
     .outputOptions()
     .examples('skein context delete staging')

@@ -71,7 +71,8 @@ function tell({ out }: Session, added: Added, { endpoint, publicKey }: AddOption
     `${name} ${isNew ? 'may' : 'may still'} enter ${network} through ${host} as ${addresses}, ${until}`,
   );
   if (publicKey === undefined) out.note('The file has its private key, which is not shown again.');
-  else out.note("Put the device's private key into the file.");
+  else if (isNew) out.note("Put the device's private key into this file. No earlier file works.");
+  else out.note('A file that the device has already stays valid.');
   out.note(
     `Open ${port}/udp in any firewall before ${host}. On ${host} itself: skein firewall open ${port}/udp`,
   );

@@ -59,7 +59,7 @@ export function registerEndpointCommands(program: SkeinCommand): void {
     .examples('skein endpoint update web a --allow-address 10.1.0.100')
     .runs(load, 'update');
   detach(endpoint.command('delete <network> <endpoint>'))
-    .alias('rm')
+    .aliases(['rm', 'remove'])
     .description('detach an endpoint and release its addresses')
     .examples('skein endpoint delete web a --yes');
   attach(program.command('attach <network>'));

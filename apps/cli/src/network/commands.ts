@@ -56,7 +56,7 @@ export function registerNetworkCommands(program: SkeinCommand): void {
     .runs(load, 'update');
   network
     .command('delete <network>')
-    .alias('rm')
+    .aliases(['rm', 'remove'])
     .description('delete a network that has no endpoints')
     .option('--force', 'also delete its endpoints on hosts that are down')
     .yesOption()
@@ -113,7 +113,7 @@ function routes(network: SkeinCommand): void {
     .lists(load, 'list');
   route
     .command('delete <network> <prefix>')
-    .alias('rm')
+    .aliases(['rm', 'remove'])
     .description('delete a route')
     .option('--wait <ms>', wait, milliseconds)
     .examples('skein network route delete web 192.168.7.0/24')

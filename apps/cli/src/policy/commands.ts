@@ -48,7 +48,7 @@ export function registerPolicyCommands(program: SkeinCommand): void {
     )
     .runs(load, 'allow');
   changing(policy.command('delete <network> <rules...>'))
-    .alias('rm')
+    .aliases(['rm', 'remove'])
     .description('delete rules, and end the connections that only they allowed')
     .examples('skein policy delete shop web-to-db-5432')
     .runs(load, 'remove');

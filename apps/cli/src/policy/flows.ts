@@ -115,7 +115,7 @@ export async function suggest({ api, out }: Session, network: string, query: { d
   if (endedNames.length > 0) out.note(endedNote(endedNames));
   if (added.length > 0)
     out.note(
-      'These rules allow only what was seen. The audit of a cluster must include a failover.',
+      'These rules allow only what was seen. If your services elect a leader, audit a failover too.',
     );
 }
 

@@ -72,7 +72,7 @@ export function registerServiceCommands(program: SkeinCommand): void {
     .runs(loadPorts, 'unpublish');
   service
     .command('delete <network> <service>')
-    .aliases(['rm', 'withdraw'])
+    .aliases(['rm', 'remove', 'withdraw'])
     .description(
       'delete a service that has no backends, with its ports; the name withdraw is deprecated',
     )

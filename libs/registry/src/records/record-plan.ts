@@ -69,7 +69,9 @@ function demandEnds(network: string, records: Records, names: readonly string[])
     const fault = isLoop ? 'a loop' : `a chain of more than ${recordLimits.chainLength}`;
     const wildcard = through.findLast((each) => each.startsWith('*'));
     const remark =
-      isLoop && wildcard ? `. ${wildcard} also matches the target that leads to it` : '';
+      isLoop && wildcard
+        ? `. ${wildcard} also matches the target that leads to it, so that target needs a record of its own`
+        : '';
     const message = `The records would form ${fault}: ${through.join(' → ')}${remark}`;
     throw new SkeinError('invalid_request', message, { field: 'add' });
   }
