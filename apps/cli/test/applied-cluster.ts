@@ -1,20 +1,18 @@
 // A cluster of two hosts for each test of export, diff and apply, with the gateway's controllers,
-// the registry and ipam in one process. Importing this file sets it up.
+// the registry and ipam in one process.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeEach, jest } from '@jest/globals';
+import { afterEach, beforeEach, jest } from '@jest/globals';
 import { stderr } from '@skein/machine';
 import { context, features, newId, World } from '../../../libs/registry/test/world';
 import { apply, diff } from '../src/configuration/apply';
 import { exportFile } from '../src/configuration/export';
 import { GatewayInProcess } from './gateway-in-process';
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-configuration-'));
-afterAll(() => rmSync(folder, { recursive: true }));
-
 export const hostIds = ['h1', 'h2'];
+let folder: string;
 export let world: World;
 export let gateway: GatewayInProcess;
 
@@ -23,8 +21,18 @@ async function openWorld(): Promise<void> {
   for (const id of hostIds) await world.host(id, { features });
   gateway = new GatewayInProcess(world);
 }
-beforeEach(openWorld);
-afterEach(() => world.close());
+
+/** Each test file calls this first. */
+export function useCluster(): void {
+  beforeEach(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'skein-configuration-'));
+    await openWorld();
+  });
+  afterEach(async () => {
+    await world.close();
+    rmSync(folder, { recursive: true });
+  });
+}
 
 export function saved(content: string | object): string {
   const file = join(folder, 'skein.yaml');

@@ -3,8 +3,10 @@
 import { beforeEach, expect, it } from '@jest/globals';
 import { networkSpecSchema } from '@skein/contracts';
 import { context, newId } from '../../../../libs/registry/test/world';
-import { applied, gateway, saved, world } from '../../test/applied-cluster';
+import { applied, gateway, saved, useCluster, world } from '../../test/applied-cluster';
 import { apply } from './apply';
+
+useCluster();
 
 beforeEach(async () => {
   for (const name of ['front', 'back']) {

@@ -18,6 +18,7 @@ import {
   saved,
   startAnew,
   startContainer,
+  useCluster,
   wiki,
   world,
 } from '../../test/applied-cluster';
@@ -28,6 +29,8 @@ import {
   type Population,
 } from '../../test/random-configuration';
 import { apply } from './apply';
+
+useCluster();
 
 describe('for pairs of random configurations', () => {
   const settings = { seed: Number(process.env['SKEIN_SEED'] ?? 1), endOnFailure: true };

@@ -2,7 +2,9 @@
 
 import { expect, it } from '@jest/globals';
 import { keyOf } from '../../../../libs/registry/test/world';
-import { applied, exported, world } from '../../test/applied-cluster';
+import { applied, exported, useCluster, world } from '../../test/applied-cluster';
+
+useCluster();
 
 const laptop = { 'public-key': keyOf('laptop'), host: 'h1', labels: { team: 'dev' } };
 const records = { '*.apps.example.com': 'web', printer: ['192.0.2.7', '2001:db8::7'] };

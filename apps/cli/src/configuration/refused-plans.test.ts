@@ -13,9 +13,12 @@ import {
   matching,
   revision,
   startContainer,
+  useCluster,
   wiki,
   world,
 } from '../../test/applied-cluster';
+
+useCluster();
 
 describe('diff', () => {
   it('ends with 4 for changes, and with 2 and the code of the refusal for a bad file', async () => {

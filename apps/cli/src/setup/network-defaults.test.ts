@@ -27,7 +27,7 @@ it.each([
   [{ address: '172.32.0.1', encrypted: false }, false],
 ])('with %j, new networks are encrypted: %s', async (choice, encrypted) => {
   expect((await run(choice)).patches).toEqual([
-    { services: 'auto', outbound: true, confined: true, spares: 4, encrypted },
+    { services: 'auto', outbound: true, confined: true, fastPath: true, spares: 4, encrypted },
   ]);
 });
 

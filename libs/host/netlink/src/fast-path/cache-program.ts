@@ -1,7 +1,9 @@
 // The programs and maps of cache.c in the kernel. libbpf, which comes with iproute2, loads them.
 // They stop working when this process ends.
 
+import { release } from 'node:os';
 import { getSystemErrorName } from 'node:util';
+import { compareVersions } from '@skein/basics';
 import type { FastCount } from '@skein/kernel';
 import { ipText, numberAt, struct } from '../codec';
 import type { Libc } from '../libc';
@@ -17,6 +19,7 @@ export const maxNetworks = 4_096;
 
 // From linux/bpf.h.
 const BPF_TCX = { INGRESS: 46, EGRESS: 47 };
+const oldKernel = 'the kernel lacks tcx, which came with Linux 6.6';
 
 /** As `struct network`. A device is its index, or 0. */
 export interface CachedNetwork {
@@ -35,6 +38,8 @@ async function loadLibbpf() {
   try {
     library = koffi.load('libbpf.so.1');
   } catch {
+    // The library would not help an old kernel, whose distribution may not even offer it.
+    if (compareVersions(release(), '6.6.0') < 0) throw new Error(oldKernel);
     throw new Error('the library libbpf.so.1 is missing. Install libbpf1, or libbpf on RHEL');
   }
   // Its errors would go to standard error.
@@ -71,8 +76,7 @@ export class CacheProgram {
     const libbpf = await loadLibbpf();
     // Kernels without tcx also miss a container's received bytes, so `docker stats` would be wrong.
     const asked = libbpf.query(loopbackIndex, BPF_TCX.INGRESS, 0, null, null, words(0)) as number;
-    if (asked < 0 && getSystemErrorName(asked) === 'EINVAL')
-      throw new Error('the kernel lacks tcx, which came with Linux 6.6');
+    if (asked < 0 && getSystemErrorName(asked) === 'EINVAL') throw new Error(oldKernel);
     check('use eBPF', asked);
     const elf = Buffer.from(compiledCache, 'base64');
     const object: unknown = libbpf.open(elf, elf.length, null);
