@@ -1,6 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { endpoint, hosts, sampleChanges, settings, web } from '../test';
 import { vethName } from './names';
+import { mappedPortsLink } from './services/mapped-ports';
 import type { OverlayNetwork } from './share';
 
 function cachedDevices(options: Partial<OverlayNetwork>, hasFastPath = true): string[] {
@@ -12,10 +13,11 @@ function cachedDevices(options: Partial<OverlayNetwork>, hasFastPath = true): st
 }
 
 const port = `port ${vethName('e5')}`;
+const mapped = `port ${mappedPortsLink}`;
 
 it.each<[string, Partial<OverlayNetwork>, string[]]>([
   ['a plain network', {}, ['clear vxlan0', port]],
-  ['a network with an uplink', { outbound: true }, ['clear vxlan0', 'uplink up0', port]],
+  ['a network with an uplink', { outbound: true }, ['clear vxlan0', 'uplink up0', port, mapped]],
   ['an encrypted network', { encrypted: true }, ['tunnel vxlan1', port]],
   ['a fenced network', { onHostLoss: 'fence' }, []],
   ['a network without the option', { fastPath: false }, []],

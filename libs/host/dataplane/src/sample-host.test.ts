@@ -16,8 +16,9 @@ it('uses every feature, so that no rules go unchecked', () => {
       ),
     ];
   });
+  const settings = { ...sampleSettings, hasFastPath: true };
   const unused = features.filter((feature) =>
-    parts.every((part) => feature(part, sampleSettings).length === 0),
+    parts.every((part) => feature(part, settings).length === 0),
   );
   expect(unused).toEqual([]);
   expect(sampleTables().map(({ table }) => table)).toContain('ip skein-relay');

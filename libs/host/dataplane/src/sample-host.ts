@@ -49,6 +49,7 @@ const sampleNetworks: OverlayNetwork[] = [
     entryHosts: ['h1', 'h2'],
     policy: 'audit',
     hasFloatingAddresses: true,
+    fastPath: true,
     deviceHosts: sampleDeviceHosts,
   },
   {
