@@ -144,6 +144,7 @@ it('containers reach a device only by a rule that names it, also under allow', a
 it('under deny a device needs a rule, and a container cannot pose as it', async () => {
   await skein('network update shop --policy deny');
   await expectClosed(laptop.netns, [...near, ...far, '10.80.0.254']);
+  await expectClosed('c-near', laptop.addresses);
   await soon(async () => {
     const flows = await skein('flows shop --denied');
     for (const pair of [/laptop.*near/, /laptop.*web/, /near.*laptop/]) expect(flows).toMatch(pair);
