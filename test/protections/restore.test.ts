@@ -120,3 +120,15 @@ describe('a report of a host', () => {
     expect(['own', 'other'].map(allowedOf)).toEqual([undefined, undefined]);
   });
 });
+
+it('keeps the records of a network, also on its hosts', async () => {
+  const { domain } = cluster.world;
+  const add = [{ name: 'db', targets: ['192.0.2.7'] }];
+  await domain.dnsRecords.change({ network: 'shop', add, remove: [], waitMs: 0 }, context());
+  await cluster.world.attach('shop', 'h2');
+  await restoreRunning(cluster, await cluster.backUp());
+  expect([...cluster.world.view.state.recordsOf(cluster.shop.id).keys()]).toEqual(['db']);
+  expect(cluster.world.agent('h2').kept.toShare().records).toMatchObject([
+    { targets: ['192.0.2.7'] },
+  ]);
+});

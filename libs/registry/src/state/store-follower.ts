@@ -121,6 +121,7 @@ export class StoreFollower {
       allServices,
       allPorts,
       keys.policies,
+      keys.allRecords,
       allDetachments,
       restored,
     ];
