@@ -164,7 +164,9 @@ describeWherePossible(lacking || null, 'a laptop behind NAT', () => {
     addresses = addressesIn(file);
     await onLaptop(`echo '${file}' >/etc/wireguard/shop.conf; systemctl restart wg-quick@shop`);
     await soon(() => expectShop('2'));
-    await hosts.on('h2', 'docker rm -f web-2 db-2; skein leave --yes');
+    const refused = await hosts.try('h2', 'docker rm -f web-2 db-2; skein leave --yes');
+    expect(refused.stderr).toContain('still has 1 endpoint');
+    await hosts.on('h2', 'skein leave --yes --force');
     expect(await hosts.on('h2', 'pgrep -x wireguard-go || ss -Hlun sport 51840')).toBe('');
     expect(await hosts.on('h1', 'skein device list 2>&1')).toContain('no devices');
   });
