@@ -168,7 +168,7 @@ describeWherePossible(lacking || null, 'a laptop behind NAT', () => {
     expect(refused.stderr).toContain('still has 1 endpoint');
     await hosts.on('h2', 'skein leave --yes --force');
     expect(await hosts.on('h2', 'pgrep -x wireguard-go || ss -Hlun sport 51840')).toBe('');
-        await soon(() => hosts.on('h1', 'skein host remove h2 --yes'));
-expect(await hosts.on('h1', 'skein device list 2>&1')).toContain('no devices');
+    await soon(() => hosts.on('h1', 'skein host remove h2 --yes'));
+    expect(await hosts.on('h1', 'skein device list 2>&1')).toContain('no devices');
   });
 });

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
-
+import { agentNetnsPrefix } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { lackingHeaderWrites, lackingNamespaces } from '../kernel/support/run-scenario';
 import { Laptop } from '../support/laptop';
@@ -121,6 +121,9 @@ it('a device reaches nothing outside its network, and cannot use another address
   await stack.sh('ip -n host-h1 address add 198.18.9.9/32 dev lo');
   expect(await get('c-near', '198.18.9.9')).not.toBe('');
   expect(await get('host-h1', stranger)).not.toBe('');
+  const { vni } = (await stack.call('GET', '/v1/networks/shop')).body;
+  await serve(`${agentNetnsPrefix('h1')}${vni}`);
+  expect(await get('c-near', laptop.nameServer)).not.toBe('');
   for (const prefix of ['198.18.9.9/32', '10.81.0.0/24']) await laptop.widen(prefix);
   await expectClosed(laptop.netns, ['198.18.9.9', stranger, laptop.nameServer]);
 

@@ -190,7 +190,8 @@ async function depart(
       needs.steps.warn(message);
       return false;
     }
-    const first = code === 'host_in_use' ? 'Stop its containers' : 'Try again later';
+    const first =
+      code === 'host_in_use' ? 'Stop its containers and remove its devices' : 'Try again later';
     const hint =
       code === 'host_conflict'
         ? 'Add --force to clean only this machine. The host stays in the cluster.'
