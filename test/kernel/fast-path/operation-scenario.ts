@@ -28,6 +28,12 @@ const filteredDevices = (netns: string): string[] =>
     .map(([, name = '']) => name)
     .sort();
 
+/** Without these offloads, the kernel cuts packets up and computes their checksums. */
+function segmenting(device: string, isByKernel: boolean): string {
+  const state = isByKernel ? 'off' : 'on';
+  return `ethtool -K ${device} tx ${state} tso ${state} >/dev/null`;
+}
+
 async function cardBytes(host: string): Promise<number> {
   const counts = await agentOf(host).fastCounts();
   return counts.reduce((sum, { vtep, bytes }) => sum + (vtep === undefined ? 0 : bytes), 0);
@@ -88,9 +94,9 @@ const steps = {
   async transfers() {
     await program(options, app);
     const offloaded = { ipv4: await copy(vip4), ipv6: await copy(vip6) };
-    inside('h1', 'ip link set eth0 gso_max_segs 1');
+    inside('h1', segmenting('eth0', true));
     const segmented = { ipv4: await copy(vip4), ipv6: await copy(vip6) };
-    inside('h1', 'ip link set eth0 gso_max_segs 65535');
+    inside('h1', segmenting('eth0', false));
     return { offloaded, segmented };
   },
 
@@ -108,13 +114,14 @@ const steps = {
         chain pre { type nat hook prerouting priority -100; tcp dport 9000-9999 dnat to ${to}; }
         chain post { type nat hook postrouting priority 100; masquerade; }; }"`;
     sh(`ip netns add behind
-      ip -n c link add out gso_max_segs 1 up type veth peer name eth0 netns behind
+      ip -n c link add out up type veth peer name eth0 netns behind
       ip -n c addr add 172.31.0.1/24 dev out
       ip -n behind addr add 172.31.0.2/24 dev eth0; ip -n behind link set eth0 up`);
+    inside('c', segmenting('out', true));
     inside('c', `sysctl -qw net.ipv4.ip_forward=1; ${nat('172.31.0.2')}`);
     const behind = await copy('10.1.0.6', 'behind');
     inside('c', nat('10.1.0.4'));
-    inside('h2', 'ip link set eth0 gso_max_segs 1');
+    inside('h2', segmenting('eth0', true));
     return { behind, back: await copy('10.1.0.6', 'a') };
   },
 

@@ -9,6 +9,7 @@ import { ingressQdisc } from './traffic-control';
 export type CardSetting = 'auto' | boolean;
 
 const macLength = '00:00:00:00:00:00'.length;
+const largestPacketBytes = 65_535;
 
 /** Returns why packets of other hosts must pass the VXLAN device, or undefined if they need not. */
 export async function cardRefusal(
@@ -24,6 +25,10 @@ export async function cardRefusal(
   // Some drivers drop packets that eBPF has encapsulated.
   if (setting === 'auto' && link.type !== 'veth' && link.bus !== 'virtio')
     return `it is tested only on virtio and veth. To try it on ${link.name}, set SKEIN_FAST_PATH_CARD=true`;
+  // The kernel does not count the segments of a packet that eBPF has encapsulated.
+  const limited = link.devices.find(({ tsoMaxBytes }) => tsoMaxBytes < largestPacketBytes);
+  if (limited !== undefined)
+    return `it would exceed gso_max_segs or tso_max_size of ${limited.name}`;
   // The cache runs before those filters, so they would miss its packets.
   const qdisc = await inspect(ownNamespace, async (host) => ingressQdisc(host, link.index));
   return qdisc === undefined ? undefined : `another program filters ${link.name} with tc`;
