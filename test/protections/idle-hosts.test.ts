@@ -100,8 +100,8 @@ function make(change: Demand['change']): Promise<unknown> {
 
 it('has a row for each feature that an option of a network needs', () => {
   const missing = featureNeeds.filter(({ feature }) => !(feature in ofFeatures));
-  // Services and rules need these, and not their network.
-  expect(missing.map(({ feature }) => feature)).toEqual(['ports', 'domains']);
+  // Services, rules and devices need these, and not their network.
+  expect(missing.map(({ feature }) => feature)).toEqual(['ports', 'domains', 'devices']);
 });
 
 describe.each(demands)('%s', (_name, { host: { lacks, underlayMtu = 1_500 }, change }) => {

@@ -147,14 +147,12 @@ export const protections: Readonly<Record<string, Protection>> = {
     isOpen: (cluster) => mayRenew(cluster, 'h2'),
     warning: /These hosts have their keys.*h2/,
   },
-  'a removed device': {
-    ...laptopRow(
-      ({ world }) =>
-        world.domain.devices.remove({ network: 'shop', device: 'laptop', waitMs: 300 }, context()),
-      () => true,
-    ),
-    isConfirmed: true,
-  },
+  // Only the device's own host must confirm it. apps/cli/src/device/device.test.ts checks that.
+  'a removed device': laptopRow(
+    ({ world }) =>
+      world.domain.devices.remove({ network: 'shop', device: 'laptop', waitMs: 300 }, context()),
+    () => true,
+  ),
   'the expiry of a device': {
     ...laptopRow(
       (cluster) => addLaptop(cluster, { expiresAt: 5_000_000_000 }),

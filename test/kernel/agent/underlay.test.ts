@@ -13,6 +13,7 @@ const usualBytes = hasBigTcp ? 65_536 : undefined;
 const { kind } = await wireguardSupport();
 const usual = [
   'discovery',
+  'records',
   'rest',
   'resume',
   'small-mtu',

@@ -31,7 +31,8 @@ describeWherePossible(lacking, 'hosts in a user namespace', () => {
   it('lack only what needs header writes, and give that reason', () => {
     const { limits, refusals } = observed.abilities;
     const reason = expect.stringMatching(/write packet headers.*Operation not permitted/);
-    const expected = { 'header-writes': reason, 'host-access': reason, ports: reason };
+    const lost = ['devices', 'header-writes', 'host-access', 'ports'];
+    const expected = Object.fromEntries(lost.map((feature) => [feature, reason]));
     expect(refusals).toEqual(limits.lacksHeaderWrites ? expected : {});
   });
 
