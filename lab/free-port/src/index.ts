@@ -1,4 +1,5 @@
-// The one way for tests and the lab to choose a port for a program that starts later.
+// The one way for tests and the lab to choose a port for a program that starts later, or for both
+// TCP and UDP: a port that the kernel has chosen for one protocol may be in use for the other.
 
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';

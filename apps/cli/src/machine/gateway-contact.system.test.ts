@@ -8,6 +8,7 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { CertificateAndKey } from '@skein/authority';
 import { portProbeText, type ClusterToken } from '@skein/contracts';
+import { freePort } from '@skein/free-port';
 import {
   createCluster,
   managerCertificate,
@@ -88,18 +89,18 @@ describe('a joining machine', () => {
   });
 
   it('names a port at which no datagram arrives', async () => {
-    const token = await serve(ours);
-    const contact = await contactCluster(token);
+    const contact = await contactCluster(await serve(ours));
+    const port = await freePort();
     const sender = createSocket('udp4');
     try {
       const send = async () => {
-        sender.send(portProbeText, token.port, address);
+        sender.send(portProbeText, port, address);
         return {};
       };
-      await demandDatagrams(contact, [token.port], send);
-      await demandDatagrams(contact, [token.port], async (unprobedPorts) => ({ unprobedPorts }));
-      const lost = demandDatagrams(contact, [token.port], async () => ({}));
-      await expect(lost).rejects.toThrow(`port ${token.port}/udp of this machine`);
+      await demandDatagrams(contact, [port], send);
+      await demandDatagrams(contact, [port], async (unprobedPorts) => ({ unprobedPorts }));
+      const lost = demandDatagrams(contact, [port], async () => ({}));
+      await expect(lost).rejects.toThrow(`port ${port}/udp of this machine`);
     } finally {
       sender.close();
     }

@@ -1,6 +1,7 @@
 // A network path that blocks UDP but not TCP: the member counts as alive and is reported as blocked.
 
 import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { swimConfig, type SwimEvent } from '@skein/swim';
@@ -53,9 +54,9 @@ class Proxy {
   }
 
   async open(): Promise<string> {
-    await new Promise<void>((done) => this.#socket.bind(0, '127.0.0.1', done));
-    const { port } = this.#socket.address();
-    await new Promise<void>((done) => this.#server.listen(port, '127.0.0.1', done));
+    const port = await freePort();
+    await once(this.#socket.bind(port, '127.0.0.1'), 'listening');
+    await once(this.#server.listen(port, '127.0.0.1'), 'listening');
     return `127.0.0.1:${port}`;
   }
 
