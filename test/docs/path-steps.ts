@@ -72,7 +72,10 @@ function steadyLines(text: string): string[] {
     .filter((line) => line !== '');
 }
 
-/** Whether a page shows this output. `…` stands for any part of a line, or alone for any lines. */
+/**
+ * Returns whether a page shows this output. `…` stands for any part of a line. On a line of its
+ * own, it stands for any lines.
+ */
 export function showsOutput(shown: string, printed: string): boolean {
   const patterns = steadyLines(shown).map((line) => {
     const literal = line.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&');

@@ -5,7 +5,6 @@ import { pathOf, type GatewayClient } from '@skein/gateway-client';
 import { formatPort } from '@skein/share';
 import { explainOlderManager } from '../client/older-manager';
 import { optionsOf } from '../service/service';
-
 import { errorIn, type Action, type Step } from './step';
 
 const ofNetwork = '/v1/networks/{network}';

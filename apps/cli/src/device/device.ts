@@ -1,5 +1,5 @@
-// skein device …. The private key is made here, printed once and sent nowhere. Standard output has
-// only the file, so everything else that `add` says goes to standard error.
+// skein device …. The private key is made here, printed once and sent nowhere. Standard output
+// has only the file, so everything else that `add` says goes to standard error.
 
 import { plainValue } from '@skein/basics';
 import { colors, formatDuration, parseDuration, time } from '@skein/cli-output';

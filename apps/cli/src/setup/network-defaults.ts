@@ -1,7 +1,7 @@
 // The options that `skein init` gives to the new networks of a cluster.
 
 import { defaultTunnelPort } from '@skein/share';
-import { cidr, containsCidr } from '@skein/ip';
+import { cidr, containsCidr, withPrefix } from '@skein/ip';
 import type { Api } from '../client/api';
 import type { Steps } from '../output/steps';
 
@@ -14,7 +14,7 @@ const notPublic = [
 
 /** Whether packets to this address may cross the internet. */
 export function isPublic(address: string): boolean {
-  const own = cidr(`${address}/${address.includes(':') ? 128 : 32}`);
+  const own = cidr(withPrefix(address));
   return !notPublic.some((each) => containsCidr(cidr(each), own));
 }
 

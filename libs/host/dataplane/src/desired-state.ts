@@ -1,9 +1,10 @@
 // Keeps a kernel's wanted objects in step with the host's share. It splits the share into parts, and asks the features only about the
 // parts that were added or removed.
 
+import { withPrefix } from '@skein/ip';
 import { KernelState, type KernelObject } from '@skein/kernel';
 import { usesTunnel } from '@skein/share';
-import { canonical, isIpv6 } from './address-text';
+import { canonical } from './address-text';
 import { onDevice } from './fast-path';
 import { Devices } from './devices/devices';
 import { features } from './features';
@@ -383,6 +384,6 @@ function publishedBackends({ networkId, ports = [], backends }: OverlayService):
     host,
     mac,
     selectors,
-    addresses: addresses.map((bare) => `${bare}/${isIpv6(bare) ? 128 : 32}`),
+    addresses: addresses.map(withPrefix),
   }));
 }

@@ -28,7 +28,8 @@ async function start(): Promise<Machine> {
   const fastPath = new FastPath(libc, open);
   // Their sockets and programs would outlive the thread.
   process.on('exit', () => [firewalls, fastPath].forEach((part) => part.close()));
-  // Only a thread that replaces a dead one has these settings from its start.
+  // Only a thread that replaces a dead one has these settings from its start. If it can't load
+  // the programs, each device of the fast path reports that as its fault.
   if (settings.fastPath !== undefined) await fastPath.use(settings.fastPath).catch(() => undefined);
   return {
     libc,

@@ -23,6 +23,11 @@ export function withoutPrefix(text: string): string {
   return slash < 0 ? text : text.slice(0, slash);
 }
 
+/** Returns `10.1.0.5/32` for `10.1.0.5`, and a text with a prefix length as it is. */
+export function withPrefix(text: string): string {
+  return text.includes('/') ? text : `${text}/${text.includes(':') ? 128 : 32}`;
+}
+
 export function parsePrefixedAddress(text: string): Parsed<PrefixedAddress> {
   const slash = text.indexOf('/');
   if (slash < 0) return refused('prefix_missing', `'${text}' has no prefix length, as in '/24'`);

@@ -41,6 +41,7 @@ export {
   usableCount,
   usableOffsets,
   withoutPrefix,
+  withPrefix,
   type Cidr,
 } from './cidr';
 export { checksum } from './checksum';

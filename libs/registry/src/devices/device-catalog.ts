@@ -4,7 +4,6 @@
 import { Mutex, type Time } from '@skein/basics';
 import {
   deviceKeyContract,
-  featuresOf,
   keys,
   SkeinError,
   type addDeviceContract,
@@ -15,7 +14,7 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { canonicalJson, withAddresses } from '@skein/share';
+import { canonicalJson } from '@skein/share';
 import { parseValue, type Store } from '@skein/store-client';
 import { planned } from '../endpoints/attachment-plan';
 import { waitOf, type Attachments, type AttachmentsOptions } from '../endpoints/attachments';
@@ -23,6 +22,7 @@ import type { Detachments } from '../endpoints/detachments';
 import type { Feeds } from '../feeds/feeds';
 import type { SendCommand } from '../network-commands';
 import type { IdGenerator } from '../ports';
+import { olderHostsIn } from '../records/older-hosts';
 import { withDownHosts } from '../state/down-hosts';
 import type { HostEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -69,11 +69,7 @@ export class DeviceCatalog {
     const [device] = (await views.viewsOf([entry])) as [DeviceView];
     const hasFollowed = (this.options.feeds.feed(entry.host)?.acked ?? 0) >= entry.revision;
     if (isNew && hasFollowed && device.state === 'failed') await this.#undo(entry, context);
-    const olderHosts = state
-      .hostsOf(network.id)
-      .ids(withAddresses)
-      .flatMap((id) => state.host(id) ?? [])
-      .flatMap((host) => (featuresOf(host).includes('records') ? [] : host.name));
+    const olderHosts = olderHostsIn(state, network.id).map(({ name }) => name);
     return {
       device,
       settings: settingsOf(state, network, entry),

@@ -9,7 +9,7 @@ import {
   type DeviceSettings,
   type DeviceSpec,
 } from '@skein/contracts';
-import { withoutPrefix } from '@skein/ip';
+import { withoutPrefix, withPrefix } from '@skein/ip';
 import { firstVni } from '@skein/ipam';
 import { deviceLimits, deviceMtuOf, firstDevicePort, internalDomain } from '@skein/share';
 import type { Device, DeviceHost } from '@skein/share';
@@ -117,7 +117,7 @@ export function settingsOf(
   const gateways = subnets.map(({ gateway }) => gateway);
   const nameServer = gateways.find((text) => !text.includes(':')) ?? gateways[0] ?? '';
   return {
-    addresses: addresses.map((text) => `${withoutPrefix(text)}/${text.includes(':') ? 128 : 32}`),
+    addresses: addresses.map(withoutPrefix).map(withPrefix),
     dns: [nameServer, internalDomain],
     mtu: deviceMtuOf(state.sharedNetwork(id)?.mtu ?? Infinity),
     hostKey: device.hostKey,

@@ -2,7 +2,7 @@
 // then flows.
 
 import * as z from 'zod';
-import { cidr, cidrAround, cidrText, containsCidr, networkAddress } from '@skein/ip';
+import { cidr, cidrAround, cidrText, containsCidr, networkAddress, withPrefix } from '@skein/ip';
 import { isDomainPattern, isPublicAddress } from './domains';
 import { domainSelector, type Selector } from './policy';
 import { append } from './policy-match';
@@ -118,7 +118,7 @@ export function mergeFlows(
 
 /** An address or a prefix, with prefix length. */
 export function prefixOfPeer({ name }: Pick<FlowPeer, 'name'>): string {
-  return name.includes('/') ? name : `${name}/${name.includes(':') ? 128 : 32}`;
+  return withPrefix(name);
 }
 
 /** What a rule for the peer selects: its whole service, and for an outside client all others too. Undefined: no rule can select it. */

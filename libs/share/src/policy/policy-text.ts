@@ -3,7 +3,7 @@
 
 import { plainValue } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
-import { cidrText, parseCidr } from '@skein/ip';
+import { cidrText, parseCidr, withPrefix } from '@skein/ip';
 import { canonicalJson } from '../digest';
 import { domainOf, domainSelector, forwardKey, forwardSelector, isForward } from './policy';
 import { deviceSelector, policyLimits, selectorKey, selectsEndpoints } from './policy';
@@ -121,7 +121,7 @@ function unquoted(text: string, fail: Fail): string {
 
 function outside(text: string, fail: Fail): Selector {
   if (['any', '*'].includes(text.toLowerCase())) return { outside: 'any' };
-  const parsed = parseCidr(text.includes('/') ? text : `${text}/${text.includes(':') ? 128 : 32}`);
+  const parsed = parseCidr(withPrefix(text));
   return parsed.ok ? { outside: cidrText(parsed.value) } : fail(parsed.message);
 }
 

@@ -1,7 +1,7 @@
 // The records of one network in the committed state, with the sum of their hashes.
 
 import { addHash, hashRecord, subtractHash, zeroHash, type Hash } from '../digest';
-import { splitServiceId, type SharedRecord } from '../facts';
+import { serviceId, splitServiceId, type SharedRecord } from '../facts';
 
 export class RecordState {
   hash: Hash = zeroHash;
@@ -9,7 +9,7 @@ export class RecordState {
   readonly targets = new Map<string, string[]>();
 
   idsIn(networkId: string): string[] {
-    return [...this.targets.keys()].map((name) => `${networkId}/${name}`);
+    return [...this.targets.keys()].map((name) => serviceId(networkId, name));
   }
 
   item(id: string): SharedRecord | undefined {

@@ -7,10 +7,10 @@
 // Routed packets pass the balancer and the policy as bridged ones do. WireGuard is the source
 // filter: it takes from a peer only the addresses of that peer. devices.ts has the peers.
 
-import { cidr, cidrText } from '@skein/ip';
+import { cidr, cidrText, withPrefix } from '@skein/ip';
 import type { KernelObject } from '@skein/kernel';
 import { deviceMtuOf, hasPolicy, type DeviceHost } from '@skein/share';
-import { canonical, isIpv6 } from '../address-text';
+import { canonical } from '../address-text';
 import { priorities } from '../marks';
 import { bridgeName, deviceLink, gatewayMac } from '../names';
 import { policyPurpose, policyTable } from '../policy/policy';
@@ -33,8 +33,6 @@ export const deviceEntry: Feature = (part, { self }) => {
   return [...link(part, own), ...guards(part), ...ruleCheck(part), ...trackingSettings(part.netns)];
 };
 
-export const hostPrefix = (address: string): string => `${address}/${isIpv6(address) ? 128 : 32}`;
-
 function link({ netns, network }: InNetwork, { hostKey, port }: DeviceHost): KernelObject[] {
   const own = { netns, purpose: devicePurpose };
   const onLink = { ...own, device: deviceLink };
@@ -43,7 +41,7 @@ function link({ netns, network }: InNetwork, { hostKey, port }: DeviceHost): Ker
     { kind: 'link', ...own, type: 'wireguard', name: deviceLink, mtu, publicKey: hostKey, port },
     // The namespace answers the ping of a service address from an address of the incoming link.
     ...network.subnets.map(({ gateway }): KernelObject => {
-      return { kind: 'address', ...onLink, address: hostPrefix(canonical(gateway)) };
+      return { kind: 'address', ...onLink, address: withPrefix(canonical(gateway)) };
     }),
     { kind: 'sysctl', ...onLink, name: `net/ipv4/conf/${deviceLink}/send_redirects`, value: '0' },
   ];

@@ -2,9 +2,8 @@
 // share, because a device expires. The agent then removes its peer. The firewall knows the times
 // too, and drops what an expired device sends, so that it is also out while no agent runs.
 
-import { address, cidr, contains } from '@skein/ip';
+import { address, cidr, contains, withPrefix } from '@skein/ip';
 import type { KernelObject, KernelState } from '@skein/kernel';
-import { hasExpired } from '@skein/share';
 import { canonical, canonicalAddress } from '../address-text';
 import { priorities } from '../marks';
 import { bridgeName, deviceLink } from '../names';
@@ -12,7 +11,7 @@ import { mainDevice } from '../overlay/paths';
 import type { Verb } from '../policy/network-policy';
 import type { InNetwork, OverlayEndpoint } from '../share';
 import { familyOfAddress, nftNames } from '../uplink-plan';
-import { deviceMacs, devicePurpose, deviceTables, hostPrefix } from './device-entry';
+import { deviceMacs, devicePurpose, deviceTables } from './device-entry';
 
 /**
  * The firewall has rules for so many of the next devices to expire. If one more expires before an
@@ -63,7 +62,7 @@ export class Devices {
     for (const netns of due) {
       const entry = this.#entries.get(netns) as Entry;
       for (const endpoint of entry.admitted) {
-        if (hasExpired(endpoint.device ?? {}, nowMs)) this.#shutOut(netns, entry, endpoint);
+        if (expiryOf(endpoint) <= nowMs) this.#shutOut(netns, entry, endpoint);
       }
       this.#changed.add(netns);
     }
@@ -92,7 +91,7 @@ export class Devices {
 }
 
 function peerOf(netns: string, { addresses, device }: OverlayEndpoint): KernelObject {
-  const allowed = addresses.map(canonicalAddress).map(hostPrefix);
+  const allowed = addresses.map(canonicalAddress).map(withPrefix);
   const publicKey = device?.publicKey ?? '';
   return { kind: 'peer', netns, purpose: devicePurpose, device: deviceLink, publicKey, allowed };
 }
@@ -112,7 +111,7 @@ function rowsOf(
     { kind: 'fdb', ...own, mac, port: mainDevice(network) },
     ...addresses.map(canonicalAddress).flatMap((text): KernelObject[] => {
       const source = gatewayOf(text);
-      const route = { prefix: hostPrefix(text), source, address: hostPrefix(source) };
+      const route = { prefix: withPrefix(text), source, address: withPrefix(source) };
       return [
         { kind: 'neighbor', ...own, device: bridgeName, address: text, mac },
         { kind: 'route', ...own, device: deviceLink, ...route },
