@@ -23,6 +23,11 @@ it('is listed until it registers', async () => {
   expect(listed()).toEqual([]);
 });
 
+it('is still listed after a restart of the registry', async () => {
+  await cluster.continueOn(await cluster.backUp());
+  expect(listed()).toEqual(['lurker']);
+});
+
 it('loses its key after a day, and registered hosts keep theirs', async () => {
   const { world } = cluster;
   for (const [afterMs, left] of [

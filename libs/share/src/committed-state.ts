@@ -4,7 +4,9 @@
 import { serviceNamesOf } from './services/backends';
 import { addHash, canonicalJson, subtractHash } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
-import type { PolicyFact, Share, ShareDelta, SharedNetwork, StateChange } from './facts';
+import type { PolicyFact, StateChange } from './facts';
+import type { SharedNetwork } from './item-schemas';
+import type { Share, ShareDelta } from './share';
 import { splitServiceId } from './facts';
 import { HostShares } from './host-shares';
 import { HostState } from './host-state';

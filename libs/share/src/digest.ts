@@ -5,8 +5,8 @@
 // without them, and such an agent gets a share without them. All later agents keep and hash the fields that they don't know, so
 // the digest must cover every new field. A new optional field counts without a change here.
 
-import type { Share, SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
-import type { SharedRecord, SharedRule } from './facts';
+import type { SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './item-schemas';
+import type { SharedRecord, SharedRule } from './item-schemas';
 import type { SharedPort } from './services/published-port';
 import type { TunnelPeer } from './tunnel/tunnel';
 
@@ -186,17 +186,4 @@ export function endpointJson(endpoint: SharedEndpoint): string {
   if (sandbox === undefined) return JSON.stringify({ ...ordered, service });
   const { interface: device, netns } = sandbox;
   return JSON.stringify({ ...ordered, sandbox: { interface: device, netns }, service });
-}
-
-/** 16 hexadecimal digits, independent of the order of items. Hashes every item; KeptShare avoids that. */
-export function digestOf(share: Share): string {
-  let sum = zeroHash;
-  for (const host of share.hosts) sum = addHash(sum, hashHost(host));
-  for (const peer of share.peers ?? []) sum = addHash(sum, hashPeer(peer));
-  for (const network of share.networks) sum = addHash(sum, hashNetwork(network));
-  for (const endpoint of share.endpoints) sum = addHash(sum, hashEndpoint(endpoint));
-  for (const service of share.services ?? []) sum = addHash(sum, hashService(service));
-  for (const rule of share.rules ?? []) sum = addHash(sum, hashRule(rule));
-  for (const record of share.records ?? []) sum = addHash(sum, hashRecord(record));
-  return hashToHex(sum);
 }

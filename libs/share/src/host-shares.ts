@@ -2,19 +2,23 @@
 
 import { addHash, early, hashNetwork, hashToHex } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
-import type { Share, ShareDelta, SharedNetwork, SharedService } from './facts';
-import { emptyDelta, emptyShare, splitServiceId } from './facts';
+import { splitServiceId } from './facts';
 import { HostState } from './host-state';
+import type { SharedEndpoint, SharedHost, SharedNetwork } from './item-schemas';
+import type { SharedRecord, SharedRule, SharedService } from './item-schemas';
 import { entryNetwork, keptEndpoint, sharedEndpoint, sharedHost } from './items';
 import type { NetworkState } from './network-state';
 import type { PeerShares } from './tunnel/peer-shares';
 import type { ServiceShares } from './services/service-shares';
+import { addChange, emptyDelta, emptyShare, shareKinds } from './share';
+import type { ItemOf, Share, ShareDelta, ShareKind } from './share';
 import { TouchedByHost, type Touched } from './touched';
 
+type AnyHost = HostState<HostFact>;
 type AnyNetwork = NetworkState<NetworkFact, EndpointFact, ServiceFact, PortsFact>;
 
 interface States {
-  readonly hosts: ReadonlyMap<string, HostState<HostFact>>;
+  readonly hosts: ReadonlyMap<string, AnyHost>;
   readonly networks: ReadonlyMap<string, AnyNetwork>;
   readonly endpoints: ReadonlyMap<string, EndpointFact>;
   readonly kept: ReadonlyMap<string, EndpointFact>;
@@ -26,6 +30,18 @@ interface States {
 
 export class HostShares {
   readonly #states: States;
+  /** Returns the item as the host gets it, or undefined if its share lacks it. */
+  readonly #itemFor: {
+    [Kind in ShareKind]: (host: AnyHost, id: string) => ItemOf<Kind> | undefined;
+  } = {
+    hosts: (host, id) => this.#hostFor(host, id),
+    peers: (host, id) => this.#states.peers.itemFor(host.id, id),
+    networks: (host, id) => this.#networkFor(host, id),
+    endpoints: (host, id) => this.#endpointFor(host, id),
+    services: (host, id) => this.#serviceFor(host, id),
+    rules: (host, id) => this.#ruleFor(host, id),
+    records: (host, id) => this.#recordFor(host, id),
+  };
 
   constructor(states: States) {
     this.#states = states;
@@ -50,53 +66,10 @@ export class HostShares {
 
   deltaOf(hostId: string, touched: Touched): ShareDelta {
     const delta = emptyDelta();
-    const { put, removed } = delta;
     const own = this.#states.hosts.get(hostId) ?? new HostState(hostId);
-    for (const id of touched.hosts) {
-      const record =
-        id === hostId || own.met.has(id) ? this.#states.hosts.get(id)?.record : undefined;
-      if (record === undefined) removed.hosts.push(id);
-      else put.hosts.push(sharedHost(record));
-    }
-    for (const id of touched.peers) {
-      const item = this.#states.peers.itemFor(hostId, id);
-      if (item === undefined) (removed.peers ??= []).push(id);
-      else (put.peers ??= []).push(item);
-    }
-    for (const id of touched.networks) {
-      const item = this.#networkFor(own, id);
-      if (item === undefined) removed.networks.push(id);
-      else put.networks.push(item);
-    }
-    for (const id of touched.endpoints) {
-      const record = this.#states.endpoints.get(id);
-      const item = record && own.networks.has(record.networkId) && sharedEndpoint(record, hostId);
-      const selectors =
-        record && this.#states.networks.get(record.networkId)?.policy.selectorsOf(id);
-      const kept = own.getsKept ? this.#states.kept.get(id) : undefined;
-      if (kept && own.networks.has(kept.networkId)) put.endpoints.push(keptEndpoint(kept));
-      else if (!item) removed.endpoints.push(id);
-      else if (own.isEarly) put.endpoints.push(early('endpoint', item));
-      else put.endpoints.push(selectors ? { ...item, selectors } : item);
-    }
-    for (const id of touched.services) {
-      const item = this.#serviceFor(own, id);
-      if (item === undefined) (removed.services ??= []).push(id);
-      else (put.services ??= []).push(item);
-    }
-    for (const id of touched.rules) {
-      const [networkId] = splitServiceId(id);
-      const isEntry = !own.networks.has(networkId);
-      const isNeeded = !own.isEarly && (!isEntry || own.entries.has(networkId));
-      const item = isNeeded && this.#states.networks.get(networkId)?.policy.rule(id, isEntry);
-      if (!item) (removed.rules ??= []).push(id);
-      else (put.rules ??= []).push(item);
-    }
-    for (const id of own.getsRecords ? touched.records : []) {
-      const [networkId] = splitServiceId(id);
-      const item = own.networks.has(networkId) && this.#states.network(networkId).records.item(id);
-      if (!item) (removed.records ??= []).push(id);
-      else (put.records ??= []).push(item);
+    for (const kind of shareKinds) {
+      if (kind === 'records' && !own.getsRecords) continue;
+      for (const id of touched[kind]) addChange(delta, kind, id, this.#itemFor[kind](own, id));
     }
     return delta;
   }
@@ -119,14 +92,43 @@ export class HostShares {
     return hashToHex(hashes.reduce(addHash));
   }
 
-  #networkFor(host: HostState<HostFact>, id: string): SharedNetwork | undefined {
+  #hostFor(host: AnyHost, id: string): SharedHost | undefined {
+    const record = this.#states.hosts.get(id)?.record;
+    return record && (id === host.id || host.met.has(id)) ? sharedHost(record) : undefined;
+  }
+
+  #endpointFor(host: AnyHost, id: string): SharedEndpoint | undefined {
+    const kept = host.getsKept ? this.#states.kept.get(id) : undefined;
+    if (kept && host.networks.has(kept.networkId)) return keptEndpoint(kept);
+    const record = this.#states.endpoints.get(id);
+    if (record === undefined || !host.networks.has(record.networkId)) return undefined;
+    const item = sharedEndpoint(record, host.id);
+    if (host.isEarly) return early('endpoint', item);
+    const selectors = this.#states.network(record.networkId).policy.selectorsOf(id);
+    return selectors ? { ...item, selectors } : item;
+  }
+
+  #ruleFor(host: AnyHost, id: string): SharedRule | undefined {
+    const [networkId] = splitServiceId(id);
+    const isEntry = !host.networks.has(networkId);
+    if (host.isEarly || (isEntry && !host.entries.has(networkId))) return undefined;
+    return this.#states.networks.get(networkId)?.policy.rule(id, isEntry);
+  }
+
+  #recordFor(host: AnyHost, id: string): SharedRecord | undefined {
+    const [networkId] = splitServiceId(id);
+    if (!host.networks.has(networkId)) return undefined;
+    return this.#states.network(networkId).records.item(id);
+  }
+
+  #networkFor(host: AnyHost, id: string): SharedNetwork | undefined {
     const item = this.#states.networks.get(id)?.shared;
     if (item === undefined) return undefined;
     if (host.networks.has(id)) return host.isEarly ? early('network', item) : item;
     return host.entries.has(id) ? entryNetwork(item, host.id) : undefined;
   }
 
-  #serviceFor(host: HostState<HostFact>, id: string): SharedService | undefined {
+  #serviceFor(host: AnyHost, id: string): SharedService | undefined {
     const [networkId, name] = splitServiceId(id);
     const service = this.#states.networks.get(networkId)?.services.get(name);
     const isNeeded = host.networks.has(networkId) || service?.accepted.has(host.id) === true;

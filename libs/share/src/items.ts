@@ -3,17 +3,14 @@
 import { withoutPrefix } from '@skein/ip';
 import { dockerNetworkLabel } from './discovery/listing';
 import { floatingAddressesOf } from './overlay/allowed-addresses';
+import type { EndpointFact, HostFact, NetworkFact, UnreadyFact } from './facts';
 import type {
   BackendState,
-  EndpointFact,
-  HostFact,
-  NetworkFact,
   SharedBackend,
   SharedEndpoint,
   SharedHost,
   SharedNetwork,
-  UnreadyFact,
-} from './facts';
+} from './item-schemas';
 import { withLabels } from './overlay/given-names';
 import { autoServiceFields, sharedOptionsOf } from './host-options';
 import { isOneOff } from './services/compose-labels';

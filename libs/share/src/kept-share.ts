@@ -1,47 +1,26 @@
-// A share that is updated by deltas and keeps its digest up to date. The cost depends on the change, not on the
-// number of endpoints.
+// A share that is updated by deltas and keeps its digest up to date. The cost depends on the
+// change, not on the number of endpoints.
 
+import { addHash, hashToHex, subtractHash, zeroHash, type Hash } from './digest';
+import type { SharedEndpoint } from './item-schemas';
 import {
-  addHash,
-  hashEndpoint,
-  hashHost,
-  hashNetwork,
-  hashPeer,
-  hashRecord,
-  hashRule,
-  hashService,
-  hashToHex,
-  subtractHash,
-  zeroHash,
-  type Hash,
-} from './digest';
-import {
+  addChange,
+  byKind,
+  changesIn,
+  emptyDelta,
   emptyShare,
-  type Share,
-  type ShareDelta,
-  type SharedRecord,
-  type SharedRule,
-} from './facts';
-import type { SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
-import type { TunnelPeer } from './tunnel/tunnel';
+  hashItem,
+  shareKinds,
+} from './share';
+import type { ItemOf, Share, ShareDelta, ShareKind } from './share';
 
-/** The items of one kind, by id. */
-class Items<Item extends { readonly id: string }> extends Map<string, Item> {
-  constructor(readonly hashOf: (item: Item) => Hash) {
-    super();
-  }
-}
+type Item = ItemOf<ShareKind>;
 
 export class KeptShare {
-  readonly #hosts = new Items<SharedHost>(hashHost);
-  readonly #peers = new Items<TunnelPeer>(hashPeer);
-  readonly #networks = new Items<SharedNetwork>(hashNetwork);
-  readonly #endpoints = new Items<SharedEndpoint>(hashEndpoint);
-  readonly #services = new Items<SharedService>(hashService);
-  readonly #rules = new Items<SharedRule>(hashRule);
-  readonly #records = new Items<SharedRecord>(hashRecord);
-  /** It stays the same list until a record changes. */
-  #recordList: SharedRecord[] | undefined;
+  /** By id. */
+  readonly #items = byKind(() => new Map<string, Item>());
+  /** Each list stays the same object until one of its items changes. */
+  readonly #lists = new Map<ShareKind, Item[]>();
   /** Number of endpoints by network and host. */
   readonly #counts = new Map<string, number>();
   #participation = 0;
@@ -61,99 +40,61 @@ export class KeptShare {
     return this.#participation;
   }
 
-  host(id: string): SharedHost | undefined {
-    return this.#hosts.get(id);
-  }
-
-  peer(id: string): TunnelPeer | undefined {
-    return this.#peers.get(id);
-  }
-
-  network(id: string): SharedNetwork | undefined {
-    return this.#networks.get(id);
-  }
-
-  endpoint(id: string): SharedEndpoint | undefined {
-    return this.#endpoints.get(id);
-  }
-
-  service(id: string): SharedService | undefined {
-    return this.#services.get(id);
-  }
-
-  rule(id: string): SharedRule | undefined {
-    return this.#rules.get(id);
-  }
-
-  record(id: string): SharedRecord | undefined {
-    return this.#records.get(id);
+  get<Kind extends ShareKind>(kind: Kind, id: string): ItemOf<Kind> | undefined {
+    return this.#items[kind].get(id);
   }
 
   replace(share: Share): void {
-    this.#hosts.clear();
-    this.#peers.clear();
-    this.#networks.clear();
-    this.#endpoints.clear();
-    this.#services.clear();
-    this.#rules.clear();
-    this.#records.clear();
-    this.#recordList = undefined;
+    for (const kind of shareKinds) this.#items[kind].clear();
+    this.#lists.clear();
     this.#counts.clear();
     this.#participation += 1;
     this.#sum = zeroHash;
-    this.#put(share);
+    this.apply({ ...emptyDelta(), put: share });
   }
 
-  apply(delta: ShareDelta): void {
-    for (const id of delta.removed.hosts) this.#drop(this.#hosts, id);
-    for (const id of delta.removed.peers ?? []) this.#drop(this.#peers, id);
-    for (const id of delta.removed.networks) this.#drop(this.#networks, id);
-    for (const id of delta.removed.endpoints) this.#dropEndpoint(id);
-    for (const id of delta.removed.services ?? []) this.#drop(this.#services, id);
-    for (const id of delta.removed.rules ?? []) this.#drop(this.#rules, id);
-    for (const id of delta.removed.records ?? []) this.#drop(this.#records, id);
-    if (delta.put.records?.length || delta.removed.records?.length) this.#recordList = undefined;
-    this.#put(delta.put);
-  }
-
-  toShare(): Share {
-    const services = [...this.#services.values()];
-    const rules = [...this.#rules.values()];
-    const records = (this.#recordList ??= [...this.#records.values()]);
-    return {
-      hosts: [...this.#hosts.values()],
-      ...(this.#peers.size > 0 && { peers: [...this.#peers.values()] }),
-      networks: [...this.#networks.values()],
-      endpoints: [...this.#endpoints.values()],
-      ...(services.length === 0 ? {} : { services }),
-      ...(rules.length === 0 ? {} : { rules }),
-      ...(records.length === 0 ? {} : { records }),
-    };
-  }
-
-  #put(share: Share): void {
-    for (const item of share.hosts) this.#keep(this.#hosts, item);
-    for (const item of share.peers ?? []) this.#keep(this.#peers, item);
-    for (const item of share.networks) this.#keep(this.#networks, item);
-    for (const item of share.services ?? []) this.#keep(this.#services, item);
-    for (const item of share.rules ?? []) this.#keep(this.#rules, item);
-    for (const item of share.records ?? []) this.#keep(this.#records, item);
-    for (const item of share.endpoints) {
-      const known = this.endpoint(item.id);
-      // An endpoint that stays where it is changes no participation, even if it is the only one there.
-      if (known?.host !== item.host || known.networkId !== item.networkId) {
-        this.#dropEndpoint(item.id);
-        this.#count(item, 1);
-      }
-      this.#keep(this.#endpoints, item);
+  apply({ put, removed }: ShareDelta): void {
+    for (const kind of shareKinds) {
+      for (const id of removed[kind] ?? []) this.#set(kind, id, undefined);
+      for (const item of put[kind] ?? []) this.#set(kind, item.id, item);
     }
   }
 
-  #dropEndpoint(id: string): void {
-    const known = this.endpoint(id);
-    if (known === undefined) return;
-    this.#count(known, -1);
-    this.#drop(this.#endpoints, id);
+  /** Returns the delta that would revert this one. To be called before it is applied. */
+  inverseOf(delta: ShareDelta): ShareDelta {
+    const inverse = emptyDelta();
+    for (const [kind, id] of changesIn(delta)) addChange(inverse, kind, id, this.get(kind, id));
+    return inverse;
+  }
+
+  toShare(): Share {
+    const present = shareKinds.filter((kind) => this.#items[kind].size > 0);
+    const lists = present.map((kind) => [kind, this.#listOf(kind)] as const);
+    return { ...emptyShare(), ...Object.fromEntries(lists) };
+  }
+
+  #listOf(kind: ShareKind): Item[] {
+    const list = this.#lists.get(kind) ?? [...this.#items[kind].values()];
+    this.#lists.set(kind, list);
+    return list;
+  }
+
+  #set(kind: ShareKind, id: string, item: Item | undefined): void {
+    const items = this.#items[kind];
+    const known = items.get(id);
+    this.#lists.delete(kind);
+    if (kind === 'endpoints') this.#move(known as SharedEndpoint, item as SharedEndpoint);
+    if (items.delete(id)) this.#sum = subtractHash(this.#sum, hashItem(kind, known!));
+    if (item === undefined) return;
+    items.set(id, item);
+    this.#sum = addHash(this.#sum, hashItem(kind, item));
+  }
+
+  /** An endpoint that stays in its place changes no participation, even as the only one there. */
+  #move(from: SharedEndpoint | undefined, to: SharedEndpoint | undefined): void {
+    if (from?.host === to?.host && from?.networkId === to?.networkId) return;
+    if (from !== undefined) this.#count(from, -1);
+    if (to !== undefined) this.#count(to, 1);
   }
 
   #count({ networkId, host }: SharedEndpoint, by: 1 | -1): void {
@@ -162,18 +103,5 @@ export class KeptShare {
     if (count === 0) this.#counts.delete(key);
     else this.#counts.set(key, count);
     if (count === 0 || (count === 1 && by === 1)) this.#participation += 1;
-  }
-
-  #keep<Item extends { readonly id: string }>(items: Items<Item>, item: Item): void {
-    this.#drop(items, item.id);
-    items.set(item.id, item);
-    this.#sum = addHash(this.#sum, items.hashOf(item));
-  }
-
-  #drop<Item extends { readonly id: string }>(items: Items<Item>, id: string): void {
-    const known = items.get(id);
-    if (known === undefined) return;
-    items.delete(id);
-    this.#sum = subtractHash(this.#sum, items.hashOf(known));
   }
 }

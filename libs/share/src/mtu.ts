@@ -1,6 +1,7 @@
 // The MTU of a network. It follows from the links of its hosts, and from the paths between them.
 
-import type { HostFact, NetworkFact, SharedNetwork } from './facts';
+import type { HostFact, NetworkFact } from './facts';
+import type { SharedNetwork } from './item-schemas';
 import { tunnelOverheadBytes, usesTunnel, type Encryption } from './tunnel/tunnel';
 
 /** Bytes that VXLAN adds to a packet: inner Ethernet 14, VXLAN 8, UDP 8 and the outer IP header. */

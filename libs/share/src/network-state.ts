@@ -16,8 +16,10 @@ import {
   zeroHash,
   type Hash,
 } from './digest';
-import type { EndpointFact, HostFact, NetworkFact, SharedNetwork } from './facts';
-import type { PortsFact, ServiceFact, SharedRoute } from './facts';
+import type { EndpointFact, HostFact, NetworkFact } from './facts';
+import type { SharedNetwork } from './item-schemas';
+import type { PortsFact, ServiceFact } from './facts';
+import type { SharedRoute } from './item-schemas';
 import {
   discoveryFields,
   keptEndpoint,

@@ -31,7 +31,8 @@ import {
   networkCreatedEvent,
   networkDeletedEvent,
   networkUpdatedEvent,
-  parseStateKey,
+  parseStoredKey,
+  type StoredKind,
   policyChangedEvent,
   problemEndedEvent,
   problemSchema,
@@ -124,11 +125,25 @@ function parsed<Value>(schema: ZodType<Value>, kv: KeyValue | undefined): Value 
   }
 }
 
-function factOf(event: StoreEvent): FactContent | FactContent[] | null {
-  if (event.kv.key.startsWith(keys.allPorts)) return portFacts(read<PortsRecord>(event));
-  if (event.kv.key.startsWith(keys.allServices)) return serviceFact(read<ServiceRecord>(event));
-  if (event.kv.key.startsWith(keys.policies)) return policyFacts(read<PolicyRecord>(event));
-  if (event.kv.key.startsWith(keys.allRecords)) return recordFact(event);
+type Found = FactContent | FactContent[] | null;
+
+const factsByKind: Readonly<Record<StoredKind, (event: StoreEvent) => Found>> = {
+  network: (event) => networkFact(read<NetworkRecord>(event)),
+  host: (event) => hostFact(read<HostRecord>(event)),
+  endpoint(event) {
+    const change = read<EndpointRecord>(event);
+    return [endpointFact(change), deviceFact(change)].filter((fact) => fact !== null);
+  },
+  service: (event) => serviceFact(read<ServiceRecord>(event)),
+  ports: (event) => portFacts(read<PortsRecord>(event)),
+  policy: (event) => policyFacts(read<PolicyRecord>(event)),
+  record: recordFact,
+  kept: () => null,
+};
+
+function factOf(event: StoreEvent): Found {
+  const stored = parseStoredKey(event.kv.key);
+  if (stored !== undefined) return factsByKind[stored.kind](event);
   if (event.kv.key.startsWith(keys.problems)) return problemFact(event);
   if (event.kv.key === keys.lastForward) return forwardFact(event);
   if (event.kv.key === keys.lastAttempt) return attemptFact(event);
@@ -136,19 +151,7 @@ function factOf(event: StoreEvent): FactContent | FactContent[] | null {
   if (event.kv.key === keys.lastRequest) return requestFact(event);
   if (event.kv.key.startsWith(keys.accessTokens)) return tokenFact(event);
   if (event.kv.key.startsWith(keys.joinTokens)) return joinTokenFact(event);
-  switch (parseStateKey(event.kv.key).kind) {
-    case 'network':
-      return networkFact(read<NetworkRecord>(event));
-    case 'host':
-      return hostFact(read<HostRecord>(event));
-    case 'endpoint': {
-      const change = read<EndpointRecord>(event);
-      return [endpointFact(change), deviceFact(change)].filter((fact) => fact !== null);
-    }
-    case 'address':
-    case 'other':
-      return null;
-  }
+  return null;
 }
 
 interface Change<Item> {

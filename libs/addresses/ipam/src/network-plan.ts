@@ -161,15 +161,7 @@ export function planNetworkDeletion(
   { keys, table, revision }: { keys: Keyspace; table: Versioned<SubnetTable>; revision: number },
 ): Transaction {
   const { id, name, vni } = network.record;
-  const spans = [
-    keys.addresses(id),
-    keys.macs(id),
-    keys.endpoints(id),
-    keys.endpointNames(id),
-    keys.services(id),
-    keys.records(id),
-    keys.detachments(id),
-  ];
+  const spans = [keys.addresses(id), keys.macs(id), keys.endpointNames(id)];
   const remaining = table.record.subnets.filter((subnet) => subnet.networkId !== id);
   return {
     compare: [
@@ -183,10 +175,10 @@ export function planNetworkDeletion(
         keys.network(id),
         keys.networkName(name),
         keys.vni(vni),
-        keys.policy(id),
         keys.actor(networkActorKind, id),
       ].map((key): Operation => ({ type: 'delete', key })),
       ...spans.map((key): Operation => ({ type: 'delete', key, prefix: true })),
+      ...keys.contentOf(id).map((range): Operation => ({ type: 'delete', ...range })),
       put(keys.subnetTable, { ...table.record, subnets: remaining }),
     ],
   };

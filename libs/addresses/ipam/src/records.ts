@@ -38,8 +38,7 @@ export interface Keyspace {
   endpointNames(networkId: string): string;
   service(networkId: string, name: string): string;
   services(networkId: string): string;
-  policy(networkId: string): string;
-  records(networkId: string): string;
+  contentOf(networkId: string): { key: string; prefix?: true }[];
   detachment(networkId: string, endpointId: string): string;
   detachments(networkId: string): string;
   idempotency(key: string): string;

@@ -35,8 +35,11 @@ export const keys: Keyspace = {
   services: (id) => `/service/${id}/`,
   detachment: (id, endpointId) => `/detachment/${id}/${endpointId}`,
   detachments: (id) => `/detachment/${id}/`,
-  policy: (id) => `/policy/${id}`,
-  records: (id) => `/record/${id}/`,
+  contentOf: (id) =>
+    [keys.endpoints(id), keys.services(id), keys.detachments(id)].map((key) => ({
+      key,
+      prefix: true,
+    })),
   idempotency: (key) => `/idempotency/${key}`,
   actor: (kind, id) => `/actor/${kind}/${id}`,
 };

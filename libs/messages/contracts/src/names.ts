@@ -1,18 +1,12 @@
 // Schemas that many contracts share: ids, names and addresses. They check the form only; the services check the
 // meaning.
 
+import { longestEndpointName } from '@skein/share';
 import * as z from 'zod';
 import { whyUnusable } from './usable-name';
 
-/** Id of a network, endpoint or request. Can be a token of a subject. */
-export const idSchema = z
-  .string()
-  .regex(/^[A-Za-z0-9_-]{1,64}$/, 'expected 1–64 of A–Z a–z 0–9 _ -');
-
-/** The stored name of a network or host: a DNS label in lower case. */
-export const nameSchema = z
-  .string()
-  .regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'expected a DNS label: a–z 0–9 -, at most 63');
+export { addressSchema, cidrSchema, macSchema } from '@skein/share';
+export { endpointNameSchema, idSchema, nameSchema } from '@skein/share';
 
 /** The name of a new network. Stored names may be older than some of these rules. */
 export const newNetworkNameSchema = z
@@ -34,14 +28,6 @@ export function networkNameIn(reference: string): string {
   return reference.toLowerCase().replaceAll('_', '-');
 }
 
-const longestEndpointName = 253;
-
-/** The stored name, alias or service of an endpoint, in lower case. Containers can have such names. */
-export const endpointNameSchema = z
-  .string()
-  .max(longestEndpointName)
-  .regex(/^[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$/, 'expected a–z 0–9 _ - and dots between them');
-
 /** An existing name, in any letter case. */
 export const anyCaseNameSchema = z
   .string()
@@ -62,15 +48,6 @@ export const newEndpointNameSchema = anyCaseNameSchema.superRefine((name, contex
 /** A name or id that refers to something existing. */
 export const referenceSchema = z.string().min(1).max(longestEndpointName);
 
-/** An IPv4 or IPv6 address as text. libs/platform/ip parses it where it is used. */
-export const addressSchema = z.string().min(2).max(45);
-export const cidrSchema = z.string().min(3).max(49);
-export const macSchema = z
-  .string()
-  .regex(
-    /^[0-9a-f]{2}(:[0-9a-f]{2}){5}$/,
-    'expected a lower-case MAC address, as in 02:42:0a:00:00:05',
-  );
 /** A requested MAC address, in any letter case and in the notations of Linux, Windows and Cisco. */
 export const newMacSchema = z
   .string()

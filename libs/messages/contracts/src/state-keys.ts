@@ -1,5 +1,7 @@
 // The keys and leases that Skein uses in the store. Keys are built and parsed only here; state.ts has the schemas of their values.
 
+import type { StateChange } from '@skein/share';
+
 export const stateRoot = '/skein/';
 
 export const keys = {
@@ -41,6 +43,16 @@ export const keys = {
   record: (networkId: string, name: string) => `${stateRoot}record/${networkId}/${name}`,
   records: (networkId: string) => `${stateRoot}record/${networkId}/`,
   allRecords: `${stateRoot}record/`,
+  /**
+   * The records of each stored kind that are deleted with a network. Ports are not among them: the
+   * registry deletes those when it sees that their network is gone.
+   */
+  contentOf: (networkId: string): { key: string; prefix?: true }[] =>
+    Object.values(storedKinds).flatMap(({ prefix, path }) => {
+      if (path === 'id' || prefix === keys.allPorts) return [];
+      const key = prefix + networkId;
+      return path === 'network' ? { key } : { key: `${key}/`, prefix: true };
+    }),
   /** Ids without an endpoint that may still hold addresses. */
   detachment: (networkId: string, endpointId: string) =>
     `${stateRoot}detachment/${networkId}/${endpointId}`,
@@ -108,6 +120,37 @@ export const keys = {
   removedHost: (hostId: string) => `${stateRoot}removed-host/${hostId}`,
   removedHosts: `${stateRoot}removed-host/`,
 } as const;
+
+export type StoredKind = StateChange['kind'];
+
+interface StoredKeys {
+  readonly prefix: string;
+  /** What follows the prefix. A record's id is the `id`, or else all of it. */
+  readonly path: 'id' | 'network' | 'network/id' | 'network/name';
+}
+
+/** The keys of the records from which shares are derived, in the order in which they are read. */
+export const storedKinds: Readonly<Record<StoredKind, StoredKeys>> = {
+  network: { prefix: keys.networks, path: 'id' },
+  host: { prefix: keys.hosts, path: 'id' },
+  endpoint: { prefix: keys.allEndpoints, path: 'network/id' },
+  service: { prefix: keys.allServices, path: 'network/name' },
+  ports: { prefix: keys.allPorts, path: 'network/name' },
+  policy: { prefix: keys.policies, path: 'network' },
+  record: { prefix: keys.allRecords, path: 'network/name' },
+  kept: { prefix: keys.allDetachments, path: 'network/id' },
+};
+export const storedKindNames = Object.keys(storedKinds) as readonly StoredKind[];
+
+/** Returns the kind and the id of the record at a key. Undefined if it is of no stored kind. */
+export function parseStoredKey(key: string): { kind: StoredKind; id: string } | undefined {
+  const kind = storedKindNames.find((name) => key.startsWith(storedKinds[name].prefix));
+  if (kind === undefined) return undefined;
+  const { prefix, path } = storedKinds[kind];
+  const rest = key.slice(prefix.length);
+  if (rest.includes('/') !== path.includes('/')) return undefined;
+  return { kind, id: path === 'network/id' ? rest.slice(rest.indexOf('/') + 1) : rest };
+}
 
 /**
  * The first write to a store that has gone back to an earlier state. It ends all activations, whose replicas know a later state, and

@@ -2,6 +2,7 @@
 // these records.
 
 import { withGivenNames, maxNarrowPaths } from '@skein/share';
+import { engineSchema, sandboxSchema, subnetRecordSchema, unreadySchema } from '@skein/share';
 import * as z from 'zod';
 import {
   deviceSchema,
@@ -28,6 +29,8 @@ import {
   timeSchema,
 } from './names';
 
+export { engineSchema, sandboxSchema, subnetRecordSchema, unreadySchema };
+
 /** The cause of a change, for P8: the request, who sent it, and when the leader committed it. */
 export const causeSchema = z.object({
   request: z.string(),
@@ -38,13 +41,6 @@ export const causeSchema = z.object({
 });
 export type Cause = z.output<typeof causeSchema>;
 
-export const subnetRecordSchema = z.object({
-  cidr: cidrSchema,
-  /** Addresses are allocated only from this part of the subnet. */
-  range: cidrSchema.optional(),
-  gateway: addressSchema,
-  reserved: z.record(z.string(), addressSchema).default({}),
-});
 export type SubnetRecord = z.output<typeof subnetRecordSchema>;
 
 export const networkRecordSchema = z.object({
@@ -195,31 +191,12 @@ export const removedHostRecordSchema = z.object({
 });
 export type RemovedHostRecord = z.output<typeof removedHostRecordSchema>;
 
-export const sandboxSchema = z.object({
-  /** Path of a network namespace on the endpoint's host, for example `/run/netns/x` or `/proc/<pid>/ns/net`. */
-  netns: z.string().regex(/^\/[\w./-]{1,255}$/, 'expected an absolute path'),
-  /** Name of the interface in the sandbox. Default: `eth0`, or the next free one. */
-  interface: z
-    .string()
-    .regex(/^[a-z][a-z0-9_.-]{0,14}$/)
-    .optional(),
-});
-
-/** Container engines that move the interface into the sandbox themselves. */
-export const engineSchema = z.literal('docker');
-
 /** The container that an endpoint belongs to, as its runtime names it. Several runtimes use CNI and do not say who they are. */
 export const containerSchema = z.object({
   runtime: z.enum(['docker', 'podman', 'cni']),
   id: z.string().min(1).max(128),
 });
 export type ContainerReference = z.output<typeof containerSchema>;
-
-/**
- * Why a container cannot serve. `starting`: its health check has not passed yet. `stopping`: it has been told to end. `stopped`: it has
- * ended, but its runtime has not released the endpoint yet.
- */
-export const unreadySchema = z.enum(['starting', 'unhealthy', 'paused', 'stopping', 'stopped']);
 
 /** The families in which the default route of a sandbox uses the endpoint. */
 export const defaultRoutesSchema = z.array(z.enum(['ipv4', 'ipv6'])).max(2);

@@ -22,7 +22,9 @@ describe('attach', () => {
     expect(behind).toEqual([]);
     expect(endpoints[0]).toMatchObject({ name: 'b', host: 'h2', revision });
     for (const id of ['h1', 'h2']) {
-      expect(world.agent(id).kept.endpoint(endpoints[0]!.id)?.addresses).toEqual(['10.1.0.3/16']);
+      expect(world.agent(id).kept.get('endpoints', endpoints[0]!.id)?.addresses).toEqual([
+        '10.1.0.3/16',
+      ]);
       expect(world.agent(id).programmed).toBe(revision);
     }
     expect(world.agent('h3').kept.toShare().networks).toEqual([]);

@@ -61,9 +61,9 @@ describe('attach', () => {
     const again = await attach('h1', 'd1');
     expect(again.endpoint).toEqual(first.endpoint);
     expect(first.endpoint).toMatchObject({ id: 'd1', host: 'h1', engine: 'docker' });
-    expect(world.agent('h1').kept.endpoint('d1')?.engine).toBe('docker');
+    expect(world.agent('h1').kept.get('endpoints', 'd1')?.engine).toBe('docker');
     await attach('h2', 'd2');
-    expect(world.agent('h2').kept.endpoint('d1')).not.toHaveProperty('engine');
+    expect(world.agent('h2').kept.get('endpoints', 'd1')).not.toHaveProperty('engine');
   });
 
   it('refuses networks that are not attachable or not for the host, and ids of others', async () => {

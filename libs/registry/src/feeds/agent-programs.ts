@@ -11,12 +11,11 @@ import {
   type RequestOf,
 } from '@skein/contracts';
 import type { Messenger, OnBehalfOf } from '@skein/messaging';
-import { emptyDelta } from '@skein/share';
+import { addChange, changesIn, emptyDelta, type ShareDelta } from '@skein/share';
 import { elapsed, type Time } from '@skein/basics';
 import type { Fence } from '../ports';
 
 type Part = Extract<RequestOf<typeof programContract>, { kind: 'part' }>;
-type Delta = Part['delta'];
 export type ProgramRequest = Exclude<RequestOf<typeof programContract>, Part>;
 export type ProgramReply = ReplyOf<typeof programContract>;
 
@@ -100,20 +99,27 @@ async function askInParts(
   });
 }
 
+/** A snapshot is the delta from an empty share. */
+export function deltaIn(push: ProgramRequest): ShareDelta {
+  return (
+    push.kind === 'snapshot' ? { ...emptyDelta(), put: push.share } : push.delta
+  ) as ShareDelta;
+}
+
 /** Size of a part without its items, in bytes. */
 const headBytes = 1_024;
 
 /** Splits a request into parts of up to `maxBytes` each, in order. The result is always the same for the same request. */
 function partsOf(push: ProgramRequest, maxBytes: number): Part[] {
-  const deltas: Delta[] = [emptyDelta()];
+  const deltas = [emptyDelta()];
   let bytes = headBytes;
-  for (const { item, addTo } of itemsOf(push)) {
-    const size = jsonBytes(item) + 1;
+  for (const [kind, id, item] of changesIn(deltaIn(push))) {
+    const size = jsonBytes(item ?? id) + 1;
     if (bytes + size > maxBytes && bytes > headBytes) {
       deltas.push(emptyDelta());
       bytes = headBytes;
     }
-    addTo(deltas.at(-1) as Delta);
+    addChange(deltas.at(-1)!, kind, id, item);
     bytes += size;
   }
   const { fencing, revision, digest } = push;
@@ -131,36 +137,4 @@ function partsOf(push: ProgramRequest, maxBytes: number): Part[] {
     delta,
     ...(fencing === undefined ? {} : { fencing }),
   }));
-}
-
-interface Item {
-  readonly item: unknown;
-  readonly addTo: (delta: Delta) => void;
-}
-
-function* itemsOf(push: ProgramRequest): Generator<Item> {
-  const { put, removed }: Delta =
-    push.kind === 'snapshot' ? { ...emptyDelta(), put: push.share } : push.delta;
-  for (const item of put.hosts) yield { item, addTo: (delta) => delta.put.hosts.push(item) };
-  for (const item of put.peers ?? []) {
-    yield { item, addTo: (delta) => (delta.put.peers ??= []).push(item) };
-  }
-  for (const item of put.networks) yield { item, addTo: (delta) => delta.put.networks.push(item) };
-  for (const item of put.endpoints) {
-    yield { item, addTo: (delta) => delta.put.endpoints.push(item) };
-  }
-  for (const item of put.services ?? []) {
-    yield { item, addTo: (delta) => (delta.put.services ??= []).push(item) };
-  }
-  for (const item of put.rules ?? []) {
-    yield { item, addTo: (delta) => (delta.put.rules ??= []).push(item) };
-  }
-  for (const item of put.records ?? []) {
-    yield { item, addTo: (delta) => (delta.put.records ??= []).push(item) };
-  }
-  for (const kind of Object.keys(removed) as (keyof Delta['removed'])[]) {
-    for (const item of removed[kind] ?? []) {
-      yield { item, addTo: (delta) => (delta.removed[kind] ??= []).push(item) };
-    }
-  }
 }

@@ -2,9 +2,10 @@
 // seconds to send, and meanwhile the registry must answer heartbeats and renew its own lease.
 
 import type { Time } from '@skein/basics';
-import type { ProgramRequest } from './agent-programs';
+import { shareKinds } from '@skein/share';
+import { deltaIn, type ProgramRequest } from './agent-programs';
 
-/** Hosts, networks, endpoints, services and backends that are sent before other work gets a turn: 10 to 20 ms. */
+/** The items and backends that are sent before other work gets a turn: 10 to 20 ms. */
 const itemsPerTurn = 5_000;
 /** A request without items costs as much as this many. */
 const itemsPerRequest = 25;
@@ -27,14 +28,11 @@ export class PushPacer {
 
   /** To be called with each request that was admitted. */
   count(request: ProgramRequest): void {
-    const lists =
-      request.kind === 'snapshot' ? [request.share] : [request.delta.put, request.delta.removed];
+    const { put, removed } = deltaIn(request);
     this.#items += itemsPerRequest;
-    for (const { hosts, networks, endpoints, records = [] } of lists) {
-      this.#items += hosts.length + networks.length + endpoints.length + records.length;
-    }
-    const { services = [] } = request.kind === 'snapshot' ? request.share : request.delta.put;
-    for (const { backends } of services) this.#items += 1 + backends.length;
+    for (const kind of shareKinds)
+      this.#items += (put[kind]?.length ?? 0) + (removed[kind]?.length ?? 0);
+    for (const { backends } of put.services ?? []) this.#items += backends.length;
     if (this.#items >= itemsPerTurn) this.#time.soon(() => this.#nextTurn());
   }
 

@@ -95,7 +95,7 @@ describe('liveness', () => {
   it('commits a silent host as down, and informs the others', async () => {
     expect(await silence('h1')).toEqual(['h1']);
     expect(world.view.state.host('h1')).toMatchObject({ state: 'down' });
-    expect(world.agent('h2').kept.host('h1')?.live).toBe(false);
+    expect(world.agent('h2').kept.get('hosts', 'h1')?.live).toBe(false);
     expect(world.agent('h2').kept.toShare().endpoints).toHaveLength(2);
     expect(world.heartbeat('h1')).toMatchObject({ registerAgain: true });
   });
@@ -109,7 +109,7 @@ describe('liveness', () => {
     await world.host('h1');
     expect(world.store.revision).toBe(before + 1);
     expect(stateOf()).toBe('live');
-    expect(world.agent('h2').kept.host('h1')?.live).toBe(true);
+    expect(world.agent('h2').kept.get('hosts', 'h1')?.live).toBe(true);
   });
 
   it('does not delay an attach because of a host that is down', async () => {

@@ -5,14 +5,15 @@ import {
   dnsRecordSchema,
   fromStoredNetwork,
   hostRecordSchema,
-  keys,
   networkRecordSchema,
   policyRecordSchema,
   portsRecordSchema,
   storedServiceSchema,
   type PortsRecord,
   type ServiceRecord,
-  parseStateKey,
+  parseStoredKey,
+  storedKindNames,
+  type StoredKind,
   storedEndpointSchema,
   type EndpointRecord,
   type HostRecord,
@@ -21,9 +22,6 @@ import {
 } from '@skein/contracts';
 import type { CommittedState, ServiceState, StateChange } from '@skein/share';
 import * as z from 'zod';
-
-/** Compiled, since most records are endpoints. */
-const endpointParser = z.compile(storedEndpointSchema);
 
 interface Written {
   /** The record's modRevision in the store. */
@@ -52,6 +50,52 @@ export type EntryState = CommittedState<
 /** A service with its records and its backends. */
 export type KnownService = ServiceState<EndpointEntry, ServiceEntry, PortsEntry>;
 
+interface Reader<Kind extends StoredKind> {
+  read(value: unknown, revision: number): Omit<Extract<EntryChange, { kind: Kind }>, 'kind' | 'id'>;
+  idsIn(state: EntryState): string[];
+}
+
+/** The spread comes last: otherwise Node 20 gives each record a hidden class, which is slow. */
+function withRevision<Fields extends object>(schema: z.ZodType<Fields>) {
+  return (value: unknown, revision: number) => ({ record: { revision, ...schema.parse(value) } });
+}
+
+const idsOf = (records: Iterable<{ id: string }>): string[] => Array.from(records, ({ id }) => id);
+
+const readers: { readonly [Kind in StoredKind]: Reader<Kind> } = {
+  network: {
+    read: withRevision(z.preprocess(fromStoredNetwork, networkRecordSchema)),
+    idsIn: (state) => idsOf(state.networks()),
+  },
+  host: { read: withRevision(hostRecordSchema), idsIn: (state) => idsOf(state.hosts()) },
+  // Its schema is compiled, since most records are endpoints.
+  endpoint: {
+    read: withRevision(z.compile(storedEndpointSchema)),
+    idsIn: (state) => idsOf(state.endpoints()),
+  },
+  service: {
+    read: withRevision(storedServiceSchema),
+    idsIn: (state) => idsOf(state.services().filter(({ record }) => record !== undefined)),
+  },
+  ports: {
+    read: withRevision(portsRecordSchema),
+    idsIn: (state) => idsOf(state.publishedServices()),
+  },
+  policy: { read: withRevision(policyRecordSchema), idsIn: (state) => state.policies() },
+  record: {
+    read: (value) => ({ record: dnsRecordSchema.parse(value) }),
+    idsIn: (state) => state.recordIds(),
+  },
+  kept: {
+    read(value, revision) {
+      const { kept, networkId, host } = detachmentRecordSchema.parse(value);
+      if (kept !== undefined) return { record: { revision, ...kept } };
+      return { record: null, detached: host === undefined ? undefined : { networkId, host } };
+    },
+    idsIn: (state) => [...idsOf(state.allKept()), ...state.allDetached()],
+  },
+};
+
 const puts = new WeakMap<KeyValue, EntryChange | null>();
 
 /** Parses the new value of a key. Null if the registry does not use the key. Throws if the value is invalid. Caches the result. */
@@ -63,51 +107,15 @@ export function changeOf(kv: KeyValue, type: 'put' | 'delete'): EntryChange | nu
 }
 
 function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
-  const key = parseStateKey(kv.key);
-  const gone = type === 'delete';
-  const revision = kv.modRevision;
-  if (kv.key.startsWith(keys.allServices)) {
-    const record = gone ? null : { ...storedServiceSchema.parse(JSON.parse(kv.value)), revision };
-    return { kind: 'service', id: kv.key.slice(keys.allServices.length), record };
-  }
-  if (kv.key.startsWith(keys.allPorts)) {
-    const record = gone ? null : { ...portsRecordSchema.parse(JSON.parse(kv.value)), revision };
-    return { kind: 'ports', id: kv.key.slice(keys.allPorts.length), record };
-  }
-  if (kv.key.startsWith(keys.policies)) {
-    const record = gone ? null : { ...policyRecordSchema.parse(JSON.parse(kv.value)), revision };
-    return { kind: 'policy', id: kv.key.slice(keys.policies.length), record };
-  }
-  if (kv.key.startsWith(keys.allRecords)) {
-    const record = gone ? null : dnsRecordSchema.parse(JSON.parse(kv.value));
-    return { kind: 'record', id: kv.key.slice(keys.allRecords.length), record };
-  }
-  if (kv.key.startsWith(keys.allDetachments)) {
-    const id = kv.key.slice(kv.key.lastIndexOf('/') + 1);
-    if (gone) return { kind: 'kept', id, record: null };
-    const { kept, networkId, host } = detachmentRecordSchema.parse(JSON.parse(kv.value));
-    if (kept !== undefined) return { kind: 'kept', id, record: { revision, ...kept } };
-    const detached = host === undefined ? undefined : { networkId, host };
-    return { kind: 'kept', id, record: null, detached };
-  }
-  switch (key.kind) {
-    case 'network': {
-      const record = gone
-        ? null
-        : { ...networkRecordSchema.parse(fromStoredNetwork(JSON.parse(kv.value))), revision };
-      return { kind: 'network', id: key.networkId, record };
-    }
-    case 'host': {
-      const record = gone ? null : { ...hostRecordSchema.parse(JSON.parse(kv.value)), revision };
-      return { kind: 'host', id: key.hostId, record };
-    }
-    case 'endpoint': {
-      // The spread comes last: otherwise Node 20 gives each record a hidden class of its own, which slows every reader.
-      const record = gone ? null : { revision, ...endpointParser.parse(JSON.parse(kv.value)) };
-      return { kind: 'endpoint', id: key.endpointId, record };
-    }
-    case 'address':
-    case 'other':
-      return null;
-  }
+  const key = parseStoredKey(kv.key);
+  if (key === undefined) return null;
+  if (type === 'delete') return { ...key, record: null };
+  return { ...key, ...readers[key.kind].read(JSON.parse(kv.value), kv.modRevision) } as EntryChange;
+}
+
+/** Returns the deletion of each record of the state, with networks and hosts last. */
+export function deletionsOf(state: EntryState): EntryChange[] {
+  return storedKindNames
+    .toReversed()
+    .flatMap((kind) => readers[kind].idsIn(state).map((id) => ({ kind, id, record: null })));
 }

@@ -8,6 +8,7 @@ import {
   networkNameIn,
   SkeinError,
   storedEndpointSchema,
+  storedKinds,
   type DetachmentRecord,
   type KeyValue,
   type RevisionEvents,
@@ -18,6 +19,7 @@ import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import {
   changeOf,
+  deletionsOf,
   type EndpointEntry,
   type EntryChange,
   type EntryState,
@@ -46,6 +48,13 @@ const deletionMs = 100;
 /** Maximum number of endpoints that are read from the store while the view is behind. As many fit into an answer with large labels. */
 const maxUnseen = 500;
 const unseenWithinMs = 1_000;
+
+/** The keys that the view holds. It needs all of them at its start, and not only their changes. */
+export const viewedPrefixes: readonly string[] = [
+  ...Object.values(storedKinds).map(({ prefix }) => prefix),
+  keys.hostIdentities,
+  keys.restored,
+];
 
 export class FreshView {
   /** Ids without an endpoint that may still hold addresses: detached, reserved or refused. */
@@ -246,7 +255,9 @@ export class FreshView {
     this.#isRestored = false;
     const present = kvs.flatMap((kv) => this.#parse(kv, 'put') ?? []);
     const keep = new Set(present.map((change) => `${change.kind}/${change.id}`));
-    const gone = this.#all().filter((change) => !keep.has(`${change.kind}/${change.id}`));
+    const gone = deletionsOf(this.state).filter(
+      (change) => !keep.has(`${change.kind}/${change.id}`),
+    );
     this.#apply([...gone, ...present], this.#revision + 1, revision);
   }
 
@@ -308,26 +319,6 @@ export class FreshView {
       const record = detachmentRecordSchema.parse(JSON.parse(value));
       this.detachments.set(endpointId, { ...record, revision: modRevision });
     }
-  }
-
-  #all(): EntryChange[] {
-    const gone = { record: null };
-    const { state } = this;
-    return [
-      ...[...state.endpoints()].map(({ id }): EntryChange => ({ kind: 'endpoint', id, ...gone })),
-      ...[...state.allKept()].map(({ id }): EntryChange => ({ kind: 'kept', id, ...gone })),
-      ...[...state.allDetached()].map((id): EntryChange => ({ kind: 'kept', id, ...gone })),
-      ...state
-        .services()
-        .flatMap(({ id, record, published }): EntryChange[] => [
-          ...(record === undefined ? [] : [{ kind: 'service', id, ...gone } as const]),
-          ...(published === undefined ? [] : [{ kind: 'ports', id, ...gone } as const]),
-        ]),
-      ...state.recordIds().map((id): EntryChange => ({ kind: 'record', id, ...gone })),
-      ...state.policies().map((id): EntryChange => ({ kind: 'policy', id, ...gone })),
-      ...state.networks().map(({ id }): EntryChange => ({ kind: 'network', id, ...gone })),
-      ...state.hosts().map(({ id }): EntryChange => ({ kind: 'host', id, ...gone })),
-    ];
   }
 }
 

@@ -5,9 +5,10 @@ import { keys, stateRoot, type KeyValue, type RevisionEvents } from '@skein/cont
 import type { Logger } from '@skein/messaging';
 import { readAll, type Store, type Watch } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import { viewedPrefixes } from './fresh-view';
 
 export interface Following {
-  /** Called with the records of networks, hosts, endpoints, services, ports, rules and detachments at `revision`. */
+  /** Called with all records that the view holds, as they are at `revision`. */
   readonly onState: (revision: number, kvs: KeyValue[]) => void;
   readonly onEvents: (revisions: RevisionEvents[]) => void;
   readonly onProgress: (revision: number) => void;
@@ -113,21 +114,7 @@ export class StoreFollower {
   async #readState(): Promise<{ revision: number; kvs: KeyValue[] }> {
     const { revision } = await this.#store.range({ key: stateRoot, prefix: true, countOnly: true });
     const kvs: KeyValue[][] = [];
-    const { networks, hosts, allEndpoints, allServices, allPorts, allDetachments, restored } = keys;
-    const prefixes = [
-      networks,
-      hosts,
-      allEndpoints,
-      allServices,
-      allPorts,
-      keys.policies,
-      keys.allRecords,
-      allDetachments,
-      restored,
-    ];
-    for (const prefix of prefixes) {
-      kvs.push(await this.#readPrefix(prefix, revision));
-    }
+    for (const prefix of viewedPrefixes) kvs.push(await this.#readPrefix(prefix, revision));
     return { revision, kvs: kvs.flat() };
   }
 

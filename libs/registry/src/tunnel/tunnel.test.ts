@@ -261,7 +261,9 @@ describe('an earlier release or state', () => {
     const [program, sent] = [agent.program.bind(agent), new Set<string>()];
     agent.program = (push) => {
       const reply = program(push);
-      sent.add(`${agent.kept.network('n1')?.encrypted} ${agent.kept.peer('h1')?.keys[0]?.slot}`);
+      sent.add(
+        `${agent.kept.get('networks', 'n1')?.encrypted} ${agent.kept.get('peers', 'h1')?.keys[0]?.slot}`,
+      );
       return reply;
     };
     const puts = backup.map((kv) => ({ type: 'put' as const, key: kv!.key, value: kv!.value }));

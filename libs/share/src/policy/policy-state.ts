@@ -2,7 +2,8 @@
 // `allow` they contain only the rules that lead to devices.
 
 import { addHash, hashRule, hashSelectors, subtractHash, zeroHash, type Hash } from '../digest';
-import type { EndpointFact, PolicyFact, SharedRule } from '../facts';
+import type { EndpointFact, PolicyFact } from '../facts';
+import type { SharedRule } from '../item-schemas';
 import { leadsToDevices, selectsEndpoints, type GroupSelector } from './policy';
 import { groupsOf, SelectorIndex } from './policy-match';
 

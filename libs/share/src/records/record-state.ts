@@ -1,7 +1,8 @@
 // The records of one network in the committed state, with the sum of their hashes.
 
 import { addHash, hashRecord, subtractHash, zeroHash, type Hash } from '../digest';
-import { serviceId, splitServiceId, type SharedRecord } from '../facts';
+import { serviceId, splitServiceId } from '../facts';
+import type { SharedRecord } from '../item-schemas';
 
 export class RecordState {
   hash: Hash = zeroHash;

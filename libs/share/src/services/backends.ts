@@ -1,6 +1,7 @@
 // Which endpoints are the backends of a service, and which of them get connections. Shares, `service show` and `explain` all ask here.
 
-import type { BackendState, EndpointFact, HostFact, UnreadyFact } from '../facts';
+import type { EndpointFact, HostFact, UnreadyFact } from '../facts';
+import type { BackendState } from '../item-schemas';
 import { sharedNamesOf } from '../items';
 import { isNamedByCompose, isOneOff } from './compose-labels';
 import type { ServiceOptions } from './service-options';

@@ -10,7 +10,8 @@ import {
 } from './backends';
 import { projectOf } from './compose-labels';
 import { hashService, zeroHash, type Hash } from '../digest';
-import type { EndpointFact, HostFact, PortsFact, ServiceFact, SharedService } from '../facts';
+import type { EndpointFact, HostFact, PortsFact, ServiceFact } from '../facts';
+import type { SharedService } from '../item-schemas';
 import { serviceId } from '../facts';
 import type { HostOptions } from '../host-options';
 import { sharedBackend } from '../items';

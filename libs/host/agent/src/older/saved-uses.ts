@@ -25,7 +25,8 @@ export function fromSaved({ storedIds, stamp, ...use }: SavedUse, share: KeptSha
   const state = storedIds.length === 0 ? 'ended' : use.state;
   if (stamp !== undefined) return { ...use, state, stamp };
   // The use is at least as new as the share that was saved with it.
-  const { grant, version } = stampOf(storedIds.flatMap((id) => share.endpoint(id) ?? [])[0] ?? use);
+  const [stored] = storedIds.flatMap((id) => share.get('endpoints', id) ?? []);
+  const { grant, version } = stampOf(stored ?? use);
   return { ...use, state, stamp: { grant, version: version + 1, writer: 'upgrade' } };
 }
 

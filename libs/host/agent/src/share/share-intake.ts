@@ -9,10 +9,10 @@ import type {
   ShareDelta,
   ShareEndpoint,
   ShareRecord,
-  ShareRule,
   ShareService,
 } from '@skein/contracts';
-import { emptyDelta, KeptShare, type TunnelPeer } from '@skein/share';
+import { addChange, changesIn, emptyDelta, KeptShare } from '@skein/share';
+import type { ItemOf, ShareKind, TunnelPeer } from '@skein/share';
 
 /** An item before and after a change. Absent where it did not exist. */
 export interface ItemChange<Item> {
@@ -21,22 +21,25 @@ export interface ItemChange<Item> {
 }
 export type EndpointChange = ItemChange<ShareEndpoint>;
 export type ServiceChange = ItemChange<ShareService>;
-export type RuleChange = ItemChange<ShareRule>;
 export type RecordChange = ItemChange<ShareRecord>;
 
-export interface ShareChanges {
-  readonly endpoints: readonly EndpointChange[];
-  readonly services: readonly ServiceChange[];
-  readonly rules?: readonly RuleChange[];
-  readonly records?: readonly RecordChange[];
-}
+/** The kinds that a host programs item by item. For any other, it programs the whole share. */
+const itemizedKinds = ['endpoints', 'services', 'rules', 'records'] as const;
+type ItemizedKind = (typeof itemizedKinds)[number];
+const isItemized = (kind: ShareKind): kind is ItemizedKind =>
+  itemizedKinds.some((name) => name === kind);
+
+type ChangesByKind = { readonly [Kind in ItemizedKind]: readonly ItemChange<ItemOf<Kind>>[] };
+export type ShareChanges = Partial<ChangesByKind> & Pick<ChangesByKind, 'endpoints' | 'services'>;
 
 /** By id: each changed item as it was before its first change. */
-interface Replaced {
-  readonly endpoints: Map<string, ShareEndpoint | undefined>;
-  readonly services: Map<string, ShareService | undefined>;
-  readonly rules: Map<string, ShareRule | undefined>;
-  readonly records: Map<string, ShareRecord | undefined>;
+type Replaced = Record<ItemizedKind, Map<string, ItemOf<ShareKind> | undefined>>;
+
+function byItemizedKind<Value>(
+  valueOf: (kind: ItemizedKind) => Value,
+): Record<ItemizedKind, Value> {
+  const entries = itemizedKinds.map((kind) => [kind, valueOf(kind)]);
+  return Object.fromEntries(entries) as Record<ItemizedKind, Value>;
 }
 
 export type ProgramRequest = ParsedRequestOf<typeof programContract>;
@@ -55,7 +58,7 @@ export class ShareIntake {
   #fencing = 0;
   #share: Share | null = null;
   #peers: readonly TunnelPeer[] | null = null;
-  /** Since the last call of `changes`. Null if not only endpoints, services and rules have changed. */
+  /** Since the last call of `changes`. Null if the whole share must be programmed. */
   #changed: Replaced | null = null;
 
   /** `amend` gives the share to program in place of the one that was received. */
@@ -92,11 +95,11 @@ export class ShareIntake {
 
   /** The committed endpoint, if it is in this share. */
   endpoint(id: string): ShareEndpoint | undefined {
-    return this.#kept.endpoint(id);
+    return this.#kept.get('endpoints', id);
   }
 
   service(id: string): ShareService | undefined {
-    return this.#kept.service(id);
+    return this.#kept.get('services', id);
   }
 
   /** Begins with the share that an earlier run has saved. The revision stays 0, so the registry's first snapshot replaces it. */
@@ -107,28 +110,16 @@ export class ShareIntake {
   }
 
   /**
-   * The changes since the last call, if only endpoints, services and rules have changed and each host still has endpoints in
-   * the same networks. Otherwise null.
+   * Returns the changes since the last call, if all are of itemized kinds and each host still has
+   * endpoints in the same networks. Otherwise null.
    */
   changes(): ShareChanges | null {
     const changed = this.#changed;
-    this.#changed = {
-      endpoints: new Map(),
-      services: new Map(),
-      rules: new Map(),
-      records: new Map(),
-    };
+    this.#changed = byItemizedKind(() => new Map());
     if (changed === null) return null;
-    const kept = this.#kept;
-    return {
-      endpoints: [...changed.endpoints].map(([id, before]) => ({
-        before,
-        after: kept.endpoint(id),
-      })),
-      services: [...changed.services].map(([id, before]) => ({ before, after: kept.service(id) })),
-      rules: [...changed.rules].map(([id, before]) => ({ before, after: kept.rule(id) })),
-      records: [...changed.records].map(([id, before]) => ({ before, after: kept.record(id) })),
-    };
+    return byItemizedKind((kind) =>
+      [...changed[kind]].map(([id, before]) => ({ before, after: this.#kept.get(kind, id) })),
+    ) as ShareChanges;
   }
 
   /** Returns false if the push doesn't fit. Then nothing has changed, and a snapshot is needed. */
@@ -153,7 +144,7 @@ export class ShareIntake {
       this.#changed = null;
     } else {
       if (this.#revision === 0 || push.base !== this.#revision) return false;
-      const back = this.#inverse(push.delta);
+      const back = this.#kept.inverseOf(push.delta);
       const { participation } = this.#kept;
       this.#kept.apply(push.delta);
       if (this.#kept.digest !== push.digest) {
@@ -170,49 +161,14 @@ export class ShareIntake {
     return true;
   }
 
-  #noteChanges({ put, removed }: ShareDelta): void {
-    if (put.peers?.length || removed.peers?.length) this.#peers = null;
-    const others = [put.hosts, put.networks, removed.hosts, removed.networks];
-    if (others.some((items) => items.length > 0)) this.#changed = null;
-    if (this.#changed === null) return;
-    noteFirst(this.#changed.endpoints, put.endpoints, removed.endpoints);
-    noteFirst(this.#changed.services, put.services, removed.services);
-    noteFirst(this.#changed.rules, put.rules, removed.rules);
-    noteFirst(this.#changed.records, put.records, removed.records);
+  #noteChanges(inverse: ShareDelta): void {
+    for (const [kind, id, before] of changesIn(inverse)) {
+      // The tunnel follows its peers by itself.
+      if (kind === 'peers') this.#peers = null;
+      else if (!isItemized(kind)) this.#changed = null;
+      else if (this.#changed?.[kind].has(id) === false) this.#changed[kind].set(id, before);
+    }
   }
-
-  /** The delta that reverts this one. */
-  #inverse({ put, removed }: ShareDelta): ShareDelta {
-    const back = emptyDelta();
-    const revert = <Item>(
-      kind: keyof Share,
-      into: Item[],
-      known: (id: string) => Item | undefined,
-    ) => {
-      for (const id of [...(put[kind] ?? []).map((item) => item.id), ...(removed[kind] ?? [])]) {
-        const item = known(id);
-        if (item === undefined) (back.removed[kind] ??= []).push(id);
-        else into.push(item);
-      }
-    };
-    revert('hosts', back.put.hosts, (id) => this.#kept.host(id));
-    revert('peers', (back.put.peers = []), (id) => this.#kept.peer(id));
-    revert('networks', back.put.networks, (id) => this.#kept.network(id));
-    revert('endpoints', back.put.endpoints, (id) => this.#kept.endpoint(id));
-    revert('services', (back.put.services = []), (id) => this.#kept.service(id));
-    revert('rules', (back.put.rules = []), (id) => this.#kept.rule(id));
-    revert('records', (back.put.records = []), (id) => this.#kept.record(id));
-    return back;
-  }
-}
-
-function noteFirst<Item extends { readonly id: string }>(
-  noted: Map<string, Item | undefined>,
-  earlier: readonly Item[] = [],
-  added: readonly string[] = [],
-): void {
-  for (const item of earlier) if (!noted.has(item.id)) noted.set(item.id, item);
-  for (const id of added) if (!noted.has(id)) noted.set(id, undefined);
 }
 
 type Part = Extract<ProgramRequest, { kind: 'part' }>;
@@ -257,31 +213,10 @@ function joined(
   parts: readonly Part[],
   { fencing, knowsPolicies, base, revision, digest }: Part,
 ): Push {
-  const all = parts.map((part) => part.delta);
-  const services = all.flatMap((delta) => delta.put.services ?? []);
-  const peers = all.flatMap((delta) => delta.put.peers ?? []);
-  const rules = all.flatMap((delta) => delta.put.rules ?? []);
-  const records = all.flatMap((delta) => delta.put.records ?? []);
-  const put = {
-    hosts: all.flatMap((delta) => delta.put.hosts),
-    ...(peers.length === 0 ? {} : { peers }),
-    networks: all.flatMap((delta) => delta.put.networks),
-    endpoints: all.flatMap((delta) => delta.put.endpoints),
-    ...(services.length === 0 ? {} : { services }),
-    ...(rules.length === 0 ? {} : { rules }),
-    ...(records.length === 0 ? {} : { records }),
-  };
+  const delta = emptyDelta();
+  for (const part of parts) for (const change of changesIn(part.delta)) addChange(delta, ...change);
   const head = { ...(fencing === undefined ? {} : { fencing }), revision, digest };
   if (base === undefined)
-    return { kind: 'snapshot', ...head, share: put, ...(knowsPolicies && { knowsPolicies }) };
-  const removed: ShareDelta['removed'] = {
-    hosts: all.flatMap((delta) => delta.removed.hosts),
-    peers: all.flatMap((delta) => delta.removed.peers ?? []),
-    networks: all.flatMap((delta) => delta.removed.networks),
-    endpoints: all.flatMap((delta) => delta.removed.endpoints),
-    services: all.flatMap((delta) => delta.removed.services ?? []),
-    rules: all.flatMap((delta) => delta.removed.rules ?? []),
-    records: all.flatMap((delta) => delta.removed.records ?? []),
-  };
-  return { kind: 'delta', ...head, base, delta: { put, removed } };
+    return { kind: 'snapshot', ...head, share: delta.put, ...(knowsPolicies && { knowsPolicies }) };
+  return { kind: 'delta', ...head, base, delta };
 }
