@@ -7,7 +7,7 @@ import { SkeinError } from '@skein/contracts';
 import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { Deadline, Messenger, type Logger, type RequestContext } from '@skein/messaging';
 import { refusingPort } from '../support/refusing-port';
-import { bulk, echo, happened, perHost, report, told, write } from './test-conversations';
+import { bulk, echo, happened, perHost, report, told, write, toAgent } from './test-conversations';
 
 const logged: { facts: Record<string, unknown>; message: string }[] = [];
 const log = (facts: object, message: string): void =>
@@ -472,6 +472,20 @@ describe('connection', () => {
     expect((await faultOf(client.request(echo, { text: 'during' }))).code).toBe('unavailable');
     const again = client.request(echo, { text: 'after' }, { retryUnavailable: true });
     expect(await again).toEqual({ text: 'after' });
+  });
+
+  it('answers each request to an agent that reconnects meanwhile', async () => {
+    const { client, provider: agent } = await openPair();
+    const instance = 'h1';
+    agent.serve(toAgent, () => ({ text: instance }), { instance });
+    await agent.flush();
+    for (let round = 0; round < 5; round += 1) {
+      const ask = () => client.request(toAgent, {}, { instance });
+      const [before, , during] = await Promise.all([ask(), agent.reconnect(), ask()]);
+      expect([before, during, await ask()]).toEqual(Array(3).fill({ text: instance }));
+    }
+    const toNobody = client.request(toAgent, {}, { instance: 'h2' });
+    expect((await faultOf(toNobody)).code).toBe('unavailable');
   });
 
   it('waits for a server that starts later, until its timeout', async () => {

@@ -41,6 +41,15 @@ export const perHost = defineContract({
   idempotent: true,
   perInstance: true,
 });
+export const toAgent = defineContract({
+  service: 'host-agent',
+  verb: 'name',
+  description: 'Says who it is.',
+  request: z.strictObject({}),
+  reply,
+  idempotent: true,
+  perInstance: true,
+});
 export const report = defineContract({
   service,
   verb: 'report',

@@ -2,6 +2,7 @@
 // checks them.
 
 import { silentLogger } from '@skein/messaging';
+import { loadLibc, OpenNamespace } from '@skein/netlink';
 import type { OverlayShare } from '@skein/dataplane';
 import { AnnouncingKernel } from '../../../apps/host-agent/src/kernel/announcing-kernel';
 import { ReconciledHost } from '../support/reconciled-host';
@@ -78,7 +79,24 @@ async function replaceWithAnotherMac() {
   return { before, after: answers() };
 }
 
+/** Counts the attaches after which the container's own end could not send yet. */
+async function countLateLinks(): Promise<number> {
+  const libc = await loadLibc();
+  let late = 0;
+  for (let attach = 0; attach < 50; attach += 1) {
+    await program([a]);
+    const sandbox = new OpenNamespace(libc, '/run/netns/c');
+    await program([a, endpoint(7, { sandbox: { netns: '/run/netns/c' } })]);
+    // Unlike the question for one link, a list does not make the kernel process pending events.
+    const links = await sandbox.links();
+    if (links.find(({ type }) => type === 'veth')?.isRunning !== true) late += 1;
+    sandbox.close();
+  }
+  return late;
+}
+
 const observed = {
+  lateLinks: await countLateLinks(),
   replaced: await replaceWithAnotherMac(),
   new: await attachWhileAsked(),
   returning: await attachWhileAsked(),

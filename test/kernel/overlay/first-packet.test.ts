@@ -14,6 +14,10 @@ describeWherePossible(await lackingNamespaces(), 'a container that waits for an 
     expect(observed[kind]).toEqual({ before: macs.map(() => 'INCOMPLETE'), after: macs });
   });
 
+  it('can send as soon as it is attached (P6)', () => {
+    expect(observed['lateLinks']).toBe(0);
+  });
+
   it('is reached from its gateway at once if its address had another MAC before', () => {
     expect(observed['replaced']).toEqual({ before: ['yes', 'yes'], after: ['yes', 'yes'] });
   });

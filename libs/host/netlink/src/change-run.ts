@@ -31,6 +31,7 @@ import {
   putPort,
   removeLinks,
   SandboxNotFound,
+  untilRunning,
   within,
 } from './write-links';
 import { rowRequests, staleRowRequests } from './write-rows';
@@ -110,11 +111,27 @@ export class ChangeRun {
       this.#machine.fastPath.forgetFlows();
       await pause();
     }
+    await this.#untilVethsRun(changes);
     this.#leave();
     return changes.flatMap((change, at) => {
       const fault = this.#faults.get(change);
       return fault === undefined ? [] : [{ at, ...fault }];
     });
+  }
+
+  /** Comes after all changes, so that the waits for many links overlap. */
+  async #untilVethsRun(changes: readonly Change[]): Promise<void> {
+    for (const change of changes) {
+      const { action, object } = change;
+      if (action !== 'put' || (object.kind !== 'port' && object.kind !== 'interface')) continue;
+      try {
+        const namespace = this.#enter(object.netns);
+        if (namespace !== undefined) await untilRunning(namespace, object.device);
+      } catch (thrown) {
+        this.#fail(change, thrown);
+      }
+      await pause();
+    }
   }
 
   #skips(change: Change): boolean {

@@ -34,6 +34,7 @@ const IFLA = {
   EXT_MASK: 29,
   LINK_NETNSID: 37,
   GSO_MAX_SEGS: 40,
+  TARGET_NETNSID: 46,
   PARENT_DEV_BUS_NAME: 57,
   TSO_MAX_SIZE: 59,
 };
@@ -54,11 +55,12 @@ const IFLA_INET6_ADDR_GEN_MODE = 8;
 const IN6_ADDR_GEN_MODE_NONE = 1;
 const RTEXT_FILTER_SKIP_STATS = 8;
 const IFF_UP = 1;
+const IFF_RUNNING = 0x40;
 const IFF_LOWER_UP = 0x1_0000;
 /** The payload of a TCP segment is larger, also in IPv6 with its least MTU. */
 const leastSegmentBytes = 1_200;
 const ifinfomsgBytes = 16;
-const { ENODEV, EAFNOSUPPORT, EOPNOTSUPP } = constants.errno;
+const { EINVAL, ENODEV, EAFNOSUPPORT, EOPNOTSUPP } = constants.errno;
 
 export const loopbackIndex = 1;
 
@@ -77,6 +79,8 @@ export interface FoundLink {
   readonly isUp: boolean;
   /** A veth has a carrier while both of its ends are up. */
   readonly hasCarrier: boolean;
+  /** The kernel has acted on the carrier. Until then, the link drops what it should send. */
+  readonly isRunning: boolean;
   /** Of a veth: the index of its other end, and the id of that end's namespace unless it is the same. Of a VXLAN device: that of its underlay. */
   readonly peerIndex: number;
   readonly peerNamespaceId: number | undefined;
@@ -222,6 +226,13 @@ export function getLink(link: Named = 0): Request {
   return { type: RTM.GETLINK, parts, tolerates: [ENODEV] };
 }
 
+/** Asks for the other end of a veth, in whichever namespace it is. That may have just ended. */
+export function getOtherEnd({ peerIndex, peerNamespaceId }: FoundLink): Request {
+  const { type, parts } = getLink(peerIndex);
+  const target = peerNamespaceId === undefined ? [] : [u32(IFLA.TARGET_NETNSID, peerNamespaceId)];
+  return { type, parts: [...parts, ...target], tolerates: [ENODEV, EINVAL] };
+}
+
 export function parseLink(body: Buffer): FoundLink {
   const found = new Attributes(body, ifinfomsgBytes);
   const info = found.nested(IFLA.LINKINFO);
@@ -245,6 +256,7 @@ export function parseLink(body: Buffer): FoundLink {
     ),
     isUp: (numberAt(body, 8, 4) & IFF_UP) !== 0,
     hasCarrier: (numberAt(body, 8, 4) & IFF_LOWER_UP) !== 0,
+    isRunning: (numberAt(body, 8, 4) & IFF_RUNNING) !== 0,
     // Older kernels leave it out if both ends have the same index.
     peerIndex: found.number(IFLA.LINK) ?? index,
     peerNamespaceId: found.number(IFLA.LINK_NETNSID),

@@ -1,5 +1,6 @@
 // Changes links, bridge ports and the other ends of veths. Each function throws if the kernel refuses.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   hostNetns,
   linkGroup,
@@ -19,7 +20,9 @@ import {
   addVxlan,
   deleteGroup,
   deleteLink,
+  getOtherEnd,
   loopbackIndex,
+  parseLink,
   setLink,
   setPortFlags,
   withoutLinkLocal,
@@ -33,6 +36,9 @@ const doomedGroup = 0x534b;
 
 /** Above the metrics that container runtimes and router advertisements give to default routes. */
 const leastGatewayMetric = 2_048;
+
+/** A little more than the kernel may delay a link's event. */
+const linkEventMs = 1_200;
 
 export class SandboxNotFound extends Error {
   constructor(sandbox: string) {
@@ -129,10 +135,21 @@ export function putPort(namespace: OpenNamespace, port: Port): void {
   socket.run(setLink(device, { bridgeIndex: existingLink(namespace, bridge).index }));
   socket.run(setPortFlags(port));
   socket.run(setLink(device, { isUp }));
-  // A bridge forwards through a port once the kernel has processed its link event. For a veth whose two ends have the same index this is
-  // delayed by up to a second, and the container's first frames are lost. Requesting the link makes the kernel process the event first
-  // (Linux 6.8, `rtnl_getlink`).
-  namespace.link(device);
+}
+
+/**
+ * Invariant (P6): a veth drops frames until the kernel has processed the link events of both ends.
+ * That takes milliseconds on a busy host, and up to a second if both ends have the same index. A
+ * lost ARP request is repeated only after a second. Since Linux 6.8, asking for a link processes
+ * its event at once.
+ */
+export async function untilRunning(namespace: OpenNamespace, device: string): Promise<void> {
+  for (const endMs = performance.now() + linkEventMs; performance.now() < endMs; await sleep(1)) {
+    const link = namespace.link(device);
+    if (link?.type !== 'veth' || !link.hasCarrier) return;
+    const otherEnd = namespace.socket.get(getOtherEnd(link), parseLink);
+    if (link.isRunning && otherEnd?.isRunning !== false) return;
+  }
 }
 
 /** Changes only the other end of the veth: the sandbox may have interfaces of other programs, with any name. */
@@ -166,8 +183,6 @@ export function putInterface(
       const all = [...wanted.routes, ...((found as PeerInterface | undefined)?.routes ?? [])];
       if (all.some(({ gateway }) => gateway))
         other.socket.run(...gatewayRoutes(other, index, wanted));
-      // As for a port: both ends send at once only if the kernel has processed their link events.
-      if (sandbox === hostNetns) void [other.link(index), namespace.link(device)];
     });
   } catch (thrown) {
     if (!(isOptional && thrown instanceof SandboxNotFound)) throw thrown;

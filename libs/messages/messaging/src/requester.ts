@@ -39,7 +39,10 @@ export interface RequestOptions {
   readonly alsoFor?: readonly string[] | undefined;
   /** The request for which this one is made. Its id is sent along, and its deadline applies. */
   readonly context?: RequestContext | undefined;
-  /** While no process serves the subject, repeat the request with pauses until the deadline. */
+  /**
+   * While no process serves the subject, repeat the request with pauses until the deadline.
+   * Default: only a request to an agent is repeated, and only for `agentAwayMs`.
+   */
   readonly retryUnavailable?: boolean | undefined;
   /** True for a request of a user, not of this service itself. */
   readonly forUser?: boolean | undefined;
@@ -69,6 +72,17 @@ interface Outgoing {
 /** The services that write the author of a request to the store. */
 const writers = new Set(['registry', 'ipam']);
 
+/**
+ * An agent is away for a moment when it changes its NATS server or renews its credentials. Unlike a
+ * service, it has no replica that would answer meanwhile.
+ */
+const agentAwayMs = 1_000;
+
+function patienceMsOf({ service }: Contract, { retryUnavailable }: RequestOptions): number {
+  if (retryUnavailable !== undefined) return retryUnavailable ? Infinity : 0;
+  return service === 'host-agent' ? agentAwayMs : 0;
+}
+
 /** Internal error: no process received the request. */
 class NoReceiver extends SkeinError {
   constructor(subject: string, message: string, cause?: unknown) {
@@ -95,6 +109,7 @@ export class Requester {
   ): Promise<ReplyOf<C>> {
     const { speaker } = contract;
     const token = speaker === undefined ? options.instance : speakerOf(speaker, body);
+    const patienceMs = patienceMsOf(contract, options);
     const outgoing: Outgoing = {
       contract,
       subject: contract.subject(token),
@@ -107,13 +122,12 @@ export class Requester {
         ? (options.author ?? options.context?.author)
         : undefined,
       traceparent: undefined,
-      mayRepeat: contract.idempotent && options.retryUnavailable === true,
+      mayRepeat: contract.idempotent && patienceMs > 0,
       onRepeat: options.onRepeat,
       lost: [],
     };
     checkBodySize(outgoing.data.length, this.#transport.maxPayloadBytes - headerRoomBytes);
-    const retry = options.retryUnavailable === true;
-    return (await this.#asSpan(outgoing, () => this.#attempt(outgoing, retry))) as ReplyOf<C>;
+    return (await this.#asSpan(outgoing, () => this.#attempt(outgoing, patienceMs))) as ReplyOf<C>;
   }
 
   /** If the request is traced, runs all its attempts as a span of the request for which it is made. */
@@ -137,12 +151,20 @@ export class Requester {
     return given.reduce((one, other) => Deadline.earlier(one, other));
   }
 
-  async #attempt(outgoing: Outgoing, retry: boolean): Promise<unknown> {
+  /** `patienceMs`: for how long the request is repeated while no process receives it. */
+  async #attempt(outgoing: Outgoing, patienceMs: number): Promise<unknown> {
     const { deadline } = outgoing;
     const { time, random } = this.#transport;
+    let givesUpAt: number | undefined;
+    const isPatient = (): boolean => {
+      givesUpAt ??= time.monotonicMs() + patienceMs;
+      return time.monotonicMs() < givesUpAt;
+    };
     try {
       return await withRetry(() => this.#once(outgoing), {
-        mayRepeat: (error) => error.cause instanceof Lost || (retry && error instanceof NoReceiver),
+        mayRepeat: (error) =>
+          error.cause instanceof Lost ||
+          (error instanceof NoReceiver && patienceMs > 0 && isPatient()),
         pause: (ms) => elapsed(time, ms),
         remainingMs: () => deadline.remainingMs(),
         random,

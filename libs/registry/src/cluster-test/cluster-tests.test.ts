@@ -69,21 +69,6 @@ it.each([
   expect(networks()).toEqual([]);
 });
 
-it.each([
-  ['open-test', 'unavailable'],
-  ['probe-test', 'deadline_exceeded'],
-] as const)('repeats the request %s if an agent that runs has lost it', async (verb, code) => {
-  const ask = world.askAgent;
-  let isLost = false;
-  world.askAgent = (contract, body, options) => {
-    if (isLost || contract.verb !== verb) return ask(contract, body, options);
-    isLost = true;
-    return Promise.reject(new SkeinError(code, 'No answer'));
-  };
-  expect(resultsOf(await runTest())).toEqual(['passed', 'passed', 'passed']);
-  expect(isLost).toBe(true);
-});
-
 it('does not judge the policy of the only host that answers', async () => {
   unanswered = /^h[23] /;
   const [own] = (await runTest()).hosts;

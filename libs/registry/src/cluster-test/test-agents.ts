@@ -5,17 +5,14 @@ import {
   openTestContract,
   probeTestContract,
   SkeinError,
-  type Contract,
   type ProbeResult,
   type ReplyOf,
-  type RequestOf,
   type TestProbe,
 } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import type { Member, TestHost } from './test-plan';
 import type { Outcome } from './verdicts';
 
-/** An agent is away for some milliseconds while it changes its NATS server. */
 const statusTimeoutMs = 2_000;
 
 export class TestAgents {
@@ -34,7 +31,10 @@ export class TestAgents {
     const opening = [...byHost(members)].map(async ([instance, own]) => {
       const request = { test, sandboxes: own.map(({ name }) => name) };
       try {
-        this.opened.set(instance, await this.#ask(instance, openTestContract, request));
+        this.opened.set(
+          instance,
+          await this.messenger.request(openTestContract, request, { instance }),
+        );
       } catch (thrown) {
         if (await this.#isOlder(instance, thrown)) {
           const detail = 'the agent is of a release without this test: upgrade it';
@@ -54,7 +54,7 @@ export class TestAgents {
       if (this.lost.has(instance)) return [];
       const request = { test, probes: own.map(({ probe }) => probe) };
       try {
-        const { results } = await this.#ask(instance, probeTestContract, request);
+        const { results } = await this.messenger.request(probeTestContract, request, { instance });
         return own.map((item, at) => ({ ...item, ...(results[at] ?? { fault: 'no result' }) }));
       } catch (thrown) {
         this.#lose(instance, thrown);
@@ -64,25 +64,8 @@ export class TestAgents {
     return (await Promise.all(asking)).flat();
   }
 
-  /**
-   * Repeats a request once if it got no answer from an agent that runs. An agent loses requests
-   * when it changes its NATS server, as that of a new manager does right after `host promote`.
-   */
-  async #ask<C extends Contract>(
-    instance: string,
-    contract: C,
-    request: RequestOf<C>,
-  ): Promise<ReplyOf<C>> {
-    try {
-      return await this.messenger.request(contract, request, { instance });
-    } catch (thrown) {
-      if (!isSilence(thrown) || !(await this.#runs(instance))) throw thrown;
-      return this.messenger.request(contract, request, { instance });
-    }
-  }
-
   async #runs(instance: string): Promise<boolean> {
-    const options = { instance, timeoutMs: statusTimeoutMs, retryUnavailable: true };
+    const options = { instance, timeoutMs: statusTimeoutMs };
     const status = this.messenger.request(agentStatusContract, {}, options);
     return (await status.catch(() => undefined)) !== undefined;
   }

@@ -50,7 +50,8 @@ export function agentPrograms(
       const remainingMs = (): number => startedAt + programTimeoutMs - time.monotonicMs();
       let timeoutMs = firstAnswerMs;
       const attempt = async (): Promise<ProgramReply> => {
-        const options = { ...onBehalf, instance, timeoutMs };
+        // The feed repeats a push to an agent that is away, with the changes since.
+        const options = { ...onBehalf, instance, timeoutMs, retryUnavailable: false };
         timeoutMs = programTimeoutMs - firstAnswerMs;
         return messenger.request(programContract, request, options);
       };

@@ -122,7 +122,11 @@ export class HeartbeatPace {
   }
 
   async #call(instance: string): Promise<void> {
-    await this.options.messenger.request(sendHeartbeatContract, {}, { instance });
+    await this.options.messenger.request(
+      sendHeartbeatContract,
+      {},
+      { instance, retryUnavailable: false },
+    );
   }
 
   #followState(): void {
