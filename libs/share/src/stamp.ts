@@ -7,7 +7,7 @@ export const stampSchema = z.object({
   /** The id of the endpoint that got the addresses. Unlike a counter, no restore repeats it. */
   grant: z.string().max(64),
   version: z.int().min(0),
-  /** The start of the agent that wrote the version. After a power cut, a version can repeat. */
+  /** The start of the agent that wrote the version. A version can repeat if a disk has lost it. */
   writer: z.string().max(16),
 });
 export type Stamp = z.output<typeof stampSchema>;

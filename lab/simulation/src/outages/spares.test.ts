@@ -111,6 +111,22 @@ describe('on Docker 26 without a manager, a database starts together with new co
   });
 });
 
+it('on Docker 26, a stopped container that a wrong guess has displaced keeps a spare', async () => {
+  await begin(26, 'n1', 1);
+  const { engine } = worker;
+  const cache = await cluster.run(worker, { name: 'cache' });
+  await cluster.wait(2_000);
+  await loseManager();
+  for (const container of [db, cache]) await cluster.finish(engine.stop(container));
+  const added = engine.create({ name: 'added', networkId: 'n1', service: 'api' });
+  await cluster.finish(Promise.all([engine.start(added), engine.start(cache)]));
+  await cluster.wait();
+  const late = await cluster.run(worker, { name: 'late' });
+  await cluster.finish(engine.start(db));
+  expect([db, cache, added].map(lossTo)).toEqual([null, null, null]);
+  expect(late.error).toContain('no spare address');
+});
+
 it('a start takes a spare with a manager too, and the stock is refilled', async () => {
   await begin(26);
   const stock = keptBy('h2', 'spare').map(({ addresses }) => addresses[0]);

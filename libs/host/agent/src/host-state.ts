@@ -34,6 +34,7 @@ export function loadHostState(ports: StatePorts) {
     committed,
     link,
     writer: hashToHex(hashText(`${bootId} ${time.wallMs()} ${time.monotonicMs()}`)).slice(0, 8),
+    leastVersion: loaded?.hasRebooted === true ? Math.floor(time.wallMs()) : 0,
     saved: loaded?.own ?? [],
     hasRebooted: loaded?.hasRebooted === true,
   });

@@ -36,6 +36,14 @@ it.each<[string, Input<Use>, string[]]>([
   expect(step(running, input, 'now').effects).toEqual(effects);
 });
 
+it('outranks the versions that a power cut has lost, and leaves those of the store alone', () => {
+  const lost = after(running, stop, start).use.stamp;
+  const stopped = step(running, stop, 'rebooted', 5_000).after;
+  expect(stopped.use.stamp.version).toBeGreaterThan(lost.version);
+  expect(step(stopped, start, 'rebooted', 5_000).after.use.stamp).toEqual(stamp(5_001, 'rebooted'));
+  expect(step(running, granted({}), 'rebooted', 5_000).after.use).toBe(running.use);
+});
+
 it('fails a refused start only while the runtime still waits (P14)', () => {
   const sent = after(running, stop, start);
   expect(after(sent, { kind: 'refused', sent }).use.state).toBe('stopped');

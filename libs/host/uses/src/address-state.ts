@@ -63,14 +63,18 @@ export type Input<Facts extends Use> =
 /** `save` the use, `program` the kernel with it, or `report` it until the store has it. */
 export type Effect = 'save' | 'program' | 'report';
 
-/** `writer` is different for each start of the agent. */
+/** `writer` is different for each start of the agent. It writes no version below `leastVersion`. */
 export function step<Facts extends Use>(
   before: AddressState<Facts>,
   input: Input<Facts>,
   writer: string,
+  leastVersion = 0,
 ): { readonly after: AddressState<Facts>; readonly effects: readonly Effect[] } {
-  const after = next(before, input, writer);
-  const isRewritten = after.use.stamp !== before.use.stamp;
+  let after = next(before, input, writer);
+  const { stamp } = after.use;
+  const isRewritten = stamp !== before.use.stamp;
+  if (isRewritten && stamp.writer === writer && stamp.version < leastVersion)
+    after = { ...after, use: { ...after.use, stamp: { ...stamp, version: leastVersion } } };
   const effects: Effect[] = [];
   if (after.use !== before.use) effects.push('save');
   if (isRewritten || isAhead(after) !== isAhead(before)) effects.push('program');

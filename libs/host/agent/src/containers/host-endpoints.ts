@@ -387,18 +387,7 @@ export class HostEndpoints {
     const isSame = known.container?.name === container.name;
     const named = { ...(isSame ? known.container : { isJob: true }), ...container };
     if (!isGuessed(known) && canonicalJson(named) === canonicalJson(known.container)) return;
-    const other = own.records.find(
-      (use) =>
-        use.networkId === known.networkId &&
-        use.container?.name === container.name &&
-        (use.state === 'stopped' || isGuessed(use)),
-    );
-    // After a wrong guess, the two containers have exchanged their addresses.
-    if (isGuessed(known) && !isSame && other) {
-      const facts = { container: known.container };
-      const kind = keptAs({ ...other, ...facts }) === keptAs(other) ? 'note' : 'describe';
-      own.apply(other, { kind, facts });
-    }
+    if (isGuessed(known) && !isSame) this.#idle.compensate(known, container);
     own.apply(known, { kind: 'note', facts: { container: named, isGuessed: undefined } });
   }
 

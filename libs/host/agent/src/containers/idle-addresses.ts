@@ -2,7 +2,8 @@
 // or go back to the store. The registry adds and takes spares to keep their number.
 
 import { address, macFromAddress, withoutPrefix } from '@skein/ip';
-import { idleUses, isRunning, keptAs, type Situation } from '@skein/uses';
+import { hasRun, idleUses, isGuessed, isRunning, keptAs } from '@skein/uses';
+import type { Container, Situation } from '@skein/uses';
 import type { UseReports } from '../managers/use-reports';
 import { keyOf } from '../share/current-share';
 import type { OwnEndpoint } from '../share/own-endpoint';
@@ -36,6 +37,27 @@ export class IdleAddresses {
     // The next container with that fixed address must find it free.
     if (spares === 0 || container?.isFixed === true) return false;
     return !hasManager || isHostStopping || idleUses(situation, networkId, 'spare').length < spares;
+  }
+
+  /**
+   * A wrong guess has given `taken` to `taker`. The container that had those addresses gets the
+   * taker's own, or else a spare. Invariant (P12): no new container can use up that spare later.
+   */
+  compensate(taken: OwnEndpoint, taker: Container): void {
+    const { own } = this.options;
+    const { networkId, container } = taken;
+    const others = own.records.filter((use) => use.networkId === networkId && use.id !== taken.id);
+    const ofTaker = others.find(
+      (use) => use.container?.name === taker.name && (use.state === 'stopped' || isGuessed(use)),
+    );
+    const isExpectedBack = keptAs({ ...taken, state: 'stopped' }) === undefined;
+    const needsSpare = container && isExpectedBack && !hasRun(others, networkId, [container]);
+    const spares = needsSpare ? idleUses(this.situationIn(networkId), networkId, 'spare') : [];
+    const heir = ofTaker ?? spares.at(-1);
+    if (heir === undefined) return;
+    const facts = { container, engine: taken.engine };
+    const kind = keptAs({ ...heir, ...facts }) === keptAs(heir) ? 'note' : 'describe';
+    own.apply(heir, { kind, facts });
   }
 
   /** To be called when the container of a stopped use has been removed. */

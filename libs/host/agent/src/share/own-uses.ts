@@ -23,6 +23,11 @@ export interface OwnUsesOptions {
   readonly hostId: string;
   /** Differs for each start of the agent. */
   readonly writer: string;
+  /**
+   * A power cut loses the last versions, which the store or another host may have. So after a boot,
+   * versions go on from the time of day. If the clock is behind, the host outbids them later.
+   */
+  readonly leastVersion?: number;
   readonly committed: ShareIntake;
   /** The uses of the agent's last run. */
   readonly saved: readonly OwnEndpoint[];
@@ -48,7 +53,7 @@ export class OwnUses implements UseSource {
     for (const use of options.saved) {
       // The addresses of a container that was never named become a spare.
       const stop = { kind: 'stop', mayReturn: isOfRuntime(use) } as const;
-      const address = options.hasRebooted ? step({ use }, stop, options.writer).after : { use };
+      const address = options.hasRebooted ? this.#step({ use }, stop).after : { use };
       this.#addresses.set(keyOf(use), address);
     }
   }
@@ -106,10 +111,10 @@ export class OwnUses implements UseSource {
 
   /** Gives an input to the addresses of `use`. Returns their use afterwards. */
   apply(use: OwnEndpoint, input: Input<OwnEndpoint>): OwnEndpoint {
-    const { writer, mailbox } = this.options;
+    const { mailbox } = this.options;
     const key = keyOf(use);
     const before = this.at(key) ?? { use };
-    const { after: address, effects } = step(before, input, writer);
+    const { after: address, effects } = this.#step(before, input);
     if (effects.includes('save')) this.#addresses.delete(key);
     this.#addresses.set(key, address);
     this.#ahead[isAhead(address) ? 'add' : 'delete'](key);
@@ -177,6 +182,10 @@ export class OwnUses implements UseSource {
       if (waits && lacksAddress(committed.share, use.networkId, use.description)) return [];
       return newerUseOf(use, stored, committed);
     });
+  }
+
+  #step(before: OwnAddress, input: Input<OwnEndpoint>): ReturnType<typeof step<OwnEndpoint>> {
+    return step(before, input, this.options.writer, this.options.leastVersion);
   }
 
   /** A device is no container: it has no use, and does not end with a boot. */
