@@ -1,7 +1,8 @@
-// Settings of one replica. The defaults are for a local network: a crashed leader is replaced within half a second.
+// Settings of one replica. The defaults are for a local network: a crashed leader is replaced within half a second,
+// or a second later if the store is idle.
 
 import { idSchema } from '@skein/contracts';
-import { replicaDefaults } from '@skein/replica';
+import { replicaDefaults, type ReplicaSettings } from '@skein/replica';
 import { commaList, oneOf, wholeNumber } from '@skein/service-boot';
 import * as z from 'zod';
 
@@ -17,10 +18,12 @@ export const consensusSchema = z
     /** For a replica that is added to an existing cluster: it has no voters and waits for the leader. */
     join: z.stringbool().default(false),
     dataDir: z.string().min(1),
-    tickMs: number(replicaDefaults.tickMs, { min: 5, max: 1_000 }),
+    tickMs: wholeNumber({ min: 5, max: 1_000 }).optional(),
     /** Ticks without a leader before an election. The actual number is random, from this to twice as many. */
-    electionTicks: number(replicaDefaults.electionTicks, { min: 4, max: 100 }),
-    heartbeatTicks: number(replicaDefaults.heartbeatTicks, { min: 1, max: 50 }),
+    electionTicks: wholeNumber({ min: 4, max: 100 }).optional(),
+    heartbeatTicks: wholeNumber({ min: 1, max: 50 }).optional(),
+    /** How long the replicas of an idle store rest between heartbeats. See `timingOf` for the defaults. */
+    restMs: wholeNumber({ min: 0, max: 1_000 }).optional(),
     /** Priority in elections. With 0, the replica never starts one by itself. */
     priority: number(replicaDefaults.priority, { min: 0, max: 100 }),
     /** Lets the leader answer reads with consistency `lease` without asking a quorum. Must be equal on all replicas. */
@@ -71,3 +74,20 @@ export const consensusSchema = z
     message: 'required unless SKEIN_JOIN is set',
   });
 export type ConsensusConfiguration = Readonly<z.output<typeof consensusSchema>>;
+
+export type Timing = Pick<
+  ReplicaSettings,
+  'tickMs' | 'electionTicks' | 'heartbeatTicks' | 'restMs'
+>;
+
+/** An operator who has chosen a timeout expects it to hold, so the store then rests only if that is set too. */
+export function timingOf(config: Pick<ConsensusConfiguration, keyof Timing>): Timing {
+  const { tickMs, electionTicks, heartbeatTicks, restMs } = config;
+  const hasOwnTimeout = (tickMs ?? electionTicks ?? heartbeatTicks) !== undefined;
+  return {
+    tickMs: tickMs ?? replicaDefaults.tickMs,
+    electionTicks: electionTicks ?? replicaDefaults.electionTicks,
+    heartbeatTicks: heartbeatTicks ?? replicaDefaults.heartbeatTicks,
+    restMs: restMs ?? (hasOwnTimeout ? 0 : replicaDefaults.restMs),
+  };
+}

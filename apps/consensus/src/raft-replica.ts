@@ -17,7 +17,7 @@ import type { ServiceLogger } from '@skein/service-boot';
 import type { Store } from '@skein/store';
 import { Bootstrap } from './bootstrap';
 import { StuckRecovery } from './stuck-recovery';
-import type { ConsensusConfiguration } from './consensus.config';
+import { timingOf, type ConsensusConfiguration } from './consensus.config';
 import { decodeKey, keyFileName, KeyFile } from './keys';
 import { LogEdge } from './log-edge';
 import { Peers } from './peers';
@@ -71,7 +71,7 @@ export class RaftReplica {
 
   private constructor(private readonly options: RaftReplicaOptions) {
     const { messenger, config, logger } = options;
-    const { clusterId, replicaId, protocolMax, tickMs, encryption, keyFile, dataDir } = config;
+    const { clusterId, replicaId, protocolMax, encryption, keyFile, dataDir } = config;
     this.peers = new Peers({
       messenger,
       clusterId,
@@ -89,7 +89,7 @@ export class RaftReplica {
       onNewerEpoch: (from, epoch) => this.newerEpoch(from, epoch),
     });
     this.stuckRecovery = new StuckRecovery(logger);
-    this.ticker = new Ticker(tickMs, (nowMs, lateMs) => this.tick(nowMs, lateMs));
+    this.ticker = new Ticker(timingOf(config).tickMs, (nowMs, lateMs) => this.tick(nowMs, lateMs));
     if (encryption === 'keyfile') {
       this.keyFile = new KeyFile(keyFile ?? join(dataDir, keyFileName));
     }
@@ -312,6 +312,10 @@ export class RaftReplica {
         send: (envelope) => this.peers.send(envelope),
         tell: (to, notice) => this.peers.tell(to, notice),
         checkConnection: (peer) => this.peers.checkConnection(peer),
+        pauseTicks: (untilMs) => {
+          this.ticker.pause(untilMs);
+          this.checkLog(performance.now());
+        },
         defer: () => queueMicrotask(() => this.core.flush()),
         trace: (fact) => logTrace(this.options.logger, fact),
         failed: (error) => this.fail(error),
@@ -355,11 +359,16 @@ export class RaftReplica {
   private tick(nowMs: number, lateMs: number): void {
     const { core, log } = this.parts;
     if (this.fencedBy === 0) core.tick(log.outstandingMs(nowMs), lateMs);
-    const { tickMs } = this.options.config;
+    const { tickMs } = timingOf(this.options.config);
     const { role, configuration } = core.status();
     const isAlone = role === 'leader' && membersOf(configuration).length === 1;
     this.ticker.intervalMs = isAlone ? Math.max(tickMs, loneTickMs) : tickMs;
+    this.checkLog(nowMs);
+  }
+
+  private checkLog(nowMs: number): void {
     if (nowMs < this.sizeAt) return;
+    const { core, log } = this.parts;
     this.sizeAt = nowMs + sizeEveryMs;
     this.stuckRecovery.check(core.status());
     log.size().then(

@@ -16,7 +16,7 @@ import { CONFIG, LOGGER, type ServiceLogger } from '@skein/service-boot';
 import { answerOf } from '@skein/store-server';
 import { elapsed } from '@skein/basics';
 import { systemTime } from '@skein/machine';
-import type { ConsensusConfiguration } from './consensus.config';
+import { timingOf, type ConsensusConfiguration } from './consensus.config';
 import { RaftReplica } from './raft-replica';
 import { configurationOf } from './replica-status';
 
@@ -121,7 +121,8 @@ export class Recovery {
     const status = core.status();
     const configuration = configurationOf(status);
     const { term, lastIndex, lastTerm, commitIndex, appliedIndex, isRecovering } = status;
-    const { electionTicks, tickMs, clusterId, replicaId } = config;
+    const { clusterId, replicaId } = config;
+    const { electionTicks, tickMs, restMs } = timingOf(config);
     const next = nextEpoch(Math.max(epoch, replica.fencedBy), this.randomPart);
     const facts = [next, term, lastIndex, lastTerm, configuration.index];
     return {
@@ -136,7 +137,7 @@ export class Recovery {
       appliedIndex,
       revision: replica.store.revision,
       configuration,
-      heard: core.heardWithin(electionTicks * tickMs),
+      heard: core.heardWithin(restMs + electionTicks * tickMs),
       isRecovering,
       confirmed: false,
       token: createHash('sha256').update(facts.join(' ')).digest('hex').slice(0, 32),

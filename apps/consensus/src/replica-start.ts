@@ -6,7 +6,7 @@ import type { Configuration, HardState, RestoredState } from '@skein/raft';
 import type { RaftLog, RepairReport } from '@skein/raft-sqlite';
 import type { ReplicaSettings } from '@skein/replica';
 import { createStore, Store } from '@skein/store';
-import type { ConsensusConfiguration } from './consensus.config';
+import { timingOf, type ConsensusConfiguration } from './consensus.config';
 
 /** Duration of the leader's lease, as a fraction of the election timeout. Below 1, because clocks drift. */
 const leaseShare = 0.9;
@@ -42,12 +42,14 @@ export function isEmpty({ hardState, entries, snapshot }: RestoredState): boolea
 }
 
 export function settingsOf(config: ConsensusConfiguration): ReplicaSettings {
-  const { replicaId, tickMs, leaseReads, autoPromote } = config;
+  const { replicaId, leaseReads, autoPromote } = config;
+  const timing = timingOf(config);
   return {
     ...config,
+    ...timing,
     id: replicaId,
     random: Math.random,
-    leaseMs: leaseReads ? config.electionTicks * tickMs * leaseShare : undefined,
+    leaseMs: leaseReads ? timing.electionTicks * timing.tickMs * leaseShare : undefined,
     promotesLearners: autoPromote,
     version: buildInfo.version,
   };

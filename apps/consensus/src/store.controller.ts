@@ -174,7 +174,9 @@ export class StoreController {
 
   @Serve(settingsContract, leader)
   async settings() {
-    const { revision, settings } = (await this.currentStore()).status;
+    // Each registry asks regularly, which must not keep the store from resting.
+    await answerOf((answer) => this.server.core.confirmLeadership(answer));
+    const { revision, settings } = this.server.core.store.status;
     return { ...settings, revision };
   }
 

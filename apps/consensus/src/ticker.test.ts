@@ -52,11 +52,24 @@ describe('ticker', () => {
     expect(later.map((at) => at % 25)).toEqual(later.map(() => 0));
   });
 
+  it('pauses until a time, or until the pause is ended', () => {
+    const { ticker, ticks, run } = ticking(25);
+    ticker.start();
+    ticker.pause(900);
+    run(925);
+    ticker.pause(2_000);
+    run(1_200);
+    ticker.pause(0);
+    run(1_250);
+    expect(ticks).toEqual([900, 925, 1_225, 1_250]);
+  });
+
   it('stops', () => {
     const { ticker, ticks, run } = ticking(25);
     ticker.start();
     run(50);
     ticker.stop();
+    ticker.pause(100);
     run(500);
     expect(ticks).toEqual([25, 50]);
   });

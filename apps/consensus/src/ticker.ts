@@ -40,6 +40,14 @@ export class Ticker {
     this.cancel = undefined;
   }
 
+  /** The next tick comes at `untilMs`, or after one interval if that is later. Does not start a ticker. */
+  pause(untilMs: number): void {
+    if (this.cancel === undefined) return;
+    this.cancel();
+    this.dueAt = Math.max(this.clock.nowMs(), untilMs - this.intervalMs);
+    this.schedule();
+  }
+
   private schedule(): void {
     const now = this.clock.nowMs();
     this.dueAt += this.intervalMs;

@@ -65,7 +65,7 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
       replicaId: config.replicaId,
       ttlMs: config.activationTtlMs,
       logger,
-      reached: (...given) => state.view.reached(...given),
+      view: state.view,
       startService: async (fence, isActive, onReplaced) =>
         this.serve(fence, { isActive, onReplaced }),
       startReading: () => {

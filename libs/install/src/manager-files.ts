@@ -35,6 +35,8 @@ const natsFolder = '/run/skein-nats';
 
 /** One second, as in etcd. Between regions, TCP alone needs more than the default to repeat a lost packet. */
 const wideElectionTicks = 40;
+/** Half of the default, since the election comes later there already. */
+const wideRestMs = 450;
 
 /**
  * Unanswered pings, one a second, after which NATS closes a connection. Until then, requests are sent into the route to a lost server,
@@ -87,7 +89,10 @@ export function managerFiles(
     'common.env': { SKEIN_NATS_URL: natsUrlsOf(place), SKEIN_NATS_CA: authorityPath },
     'consensus.env': {
       SKEIN_REPLICA_ID: replicaIdOf('consensus', hostId),
-      ...(place.isWide && { SKEIN_ELECTION_TICKS: String(wideElectionTicks) }),
+      ...(place.isWide && {
+        SKEIN_ELECTION_TICKS: String(wideElectionTicks),
+        SKEIN_REST_MS: String(wideRestMs),
+      }),
       SKEIN_VOTERS: asked?.join(','),
       SKEIN_JOIN: asked === undefined ? 'true' : undefined,
     },
@@ -118,6 +123,8 @@ function natsConfiguration(place: ManagerPlace): string {
   const certificate = `cert_file: "${natsFolder}/nats.pem", key_file: "${natsFolder}/nats.key"`;
   // An older server has one limit for both, and the routes decide.
   const pings = hasRoutePings || routes.length === 0 ? maxPings.client : maxPings.route;
+  // Such a server would open four routes to each other one, and ping them all. Skein's only account uses one.
+  const routeOptions = hasRoutePings ? `\n  ping_max: ${maxPings.route}\n  pool_size: -1` : '';
   return `server_name: "${hostId}"
 listen: "${hostAndPort(address, ports.nats)}"
 max_payload: 4MB
@@ -131,7 +138,7 @@ tls { ${certificate}, timeout: 5 }
 cluster {
   name: skein
   listen: "${hostAndPort(address, ports.routes)}"
-  no_advertise: true${hasRoutePings ? `\n  ping_max: ${maxPings.route}` : ''}
+  no_advertise: true${routeOptions}
   routes: [${routes.join(', ')}]
   tls { ${certificate}, ca_file: "${natsFolder}/ca.pem", verify: true, timeout: 5 }
 }

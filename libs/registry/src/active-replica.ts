@@ -5,6 +5,7 @@ import { keys, SkeinError, type Compare } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { Activation, replicaOf, type Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import type { FreshView } from './state/fresh-view';
 
 export interface ActiveReplicaOptions {
   readonly store: Store;
@@ -12,8 +13,7 @@ export interface ActiveReplicaOptions {
   readonly replicaId: string;
   readonly ttlMs: number;
   readonly logger: Logger;
-  /** Whether this replica's view of the store reaches the revision in time. */
-  readonly reached: (revision: number, timeoutMs: number) => Promise<boolean>;
+  readonly view: Pick<FreshView, 'reached' | 'revision' | 'state'>;
   /** Starts the service and returns an object that stops it. `isActive` is false as soon as another replica may be active. */
   readonly startService: (
     fence: () => Compare,
@@ -30,8 +30,10 @@ interface Service {
 
 const kind = 'registry';
 const id = 'main';
-/** Interval of checks while another replica is active. */
+/** Shortest interval of checks while another replica is active. */
 const pollMs = 300;
+/** The longest one, while the store does not change. */
+const idlePollMs = 600_000;
 
 export class ActiveReplica {
   readonly #options: ActiveReplicaOptions;
@@ -59,9 +61,10 @@ export class ActiveReplica {
     const { logger } = this.#options;
     while (!this.#stopped) {
       try {
+        const { revision } = this.#options.view;
         const hasServed = await this.#serveIfFree();
         await this.#stopReading();
-        if (!hasServed) await this.#pause(pollMs);
+        if (!hasServed) await this.#standBy(revision);
       } catch (thrown) {
         if (SkeinError.from(thrown).code === 'no_space') this.#startReading();
         else logger.warn({ error: String(thrown) }, 'failed to activate this replica');
@@ -69,6 +72,20 @@ export class ActiveReplica {
       }
     }
     await this.#stopReading();
+  }
+
+  /**
+   * The end of an activation is a new revision, so there is nothing to check before one comes. With a fenced network the checks go on:
+   * they keep the store from resting, because the leases of hosts would not outlast the slower election and a change of the registry.
+   */
+  async #standBy(checkedRevision: number): Promise<void> {
+    const { view } = this.#options;
+    await this.#pause(pollMs);
+    const networks = view.state.networks();
+    if (networks.some((network) => network.isFencePending ?? network.onHostLoss === 'fence'))
+      return;
+    void view.reached(checkedRevision + 1, idlePollMs).then(() => this.#wake?.());
+    await this.#pause(undefined);
   }
 
   #startReading(): void {
@@ -106,7 +123,7 @@ export class ActiveReplica {
     if (!(activation instanceof Activation)) return false;
     logger.info({ fencing: activation.fencing }, 'active');
     // With an old view it would send the agents an outdated state.
-    while (!(await this.#options.reached(activation.fencing, pollMs))) {
+    while (!(await this.#options.view.reached(activation.fencing, pollMs))) {
       if (!lost && !this.#stopped) continue;
       await activation.release().catch(() => undefined);
       return true;

@@ -68,7 +68,11 @@ class Client {
     const { queue, random, conditions } = this.world;
     queue.after(random.duration(conditions.meanThinkMs), () => {
       if (isOver()) return;
-      this.run(this.requests.draw(), (call) => {
+      const asked = this.requests.draw();
+      const { busyMs, idleMs } = conditions;
+      const isIdle = queue.nowMs % (busyMs + idleMs) >= busyMs;
+      if (isIdle && asked.kind !== 'keepAlive') return this.live(isOver);
+      this.run(asked, (call) => {
         this.requests.learned(call);
         this.live(isOver);
       });

@@ -44,6 +44,7 @@ export interface ReplicaConditions {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly leaseMs: number;
+  readonly restMs: number;
   readonly disk: DiskConditions;
   readonly historyRevisions: number;
   /** Until then some replicas support only the first protocol version. Absent: all support the newest. */
@@ -70,6 +71,9 @@ export interface ClusterConditions extends ReplicaConditions {
   readonly readShare: number;
   readonly readLevels: readonly ReadLevel[];
   readonly meanThinkMs: number;
+  /** All clients work for `busyMs` and then only renew leases for `idleMs`, in turns. */
+  readonly busyMs: number;
+  readonly idleMs: number;
   readonly maxStalenessMs: number;
   readonly clientLoss: number;
   readonly quotaBytes: number;
@@ -102,6 +106,9 @@ export function drawClusterConditions(
     meanFaultGapMs: random.pick([40, 100, 250, 600]),
     meanFaultMs: random.pick([20, 60, 200, 600]),
     clockDrift: random.pick([0, 0, 0.02, 0.045]),
+    restMs: random.pick([50, 150, 400]),
+    busyMs: random.pick([200, 600, 1_500]),
+    idleMs: random.pick([0, 0, 700, 2_000]),
     clients: random.between(2, 6),
     watchers: random.between(0, 3),
     keys: random.between(1, 5),
@@ -185,6 +192,7 @@ function withPlantedFault(
 ): ClusterConditions {
   const withFaults = (...kinds: ClusterFaultKind[]): ClusterConditions => ({
     ...conditions,
+    idleMs: 0,
     faultKinds: [...kinds, ...kinds, ...conditions.faultKinds],
     meanFaultGapMs: Math.min(conditions.meanFaultGapMs, 100),
   });

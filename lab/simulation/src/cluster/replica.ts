@@ -79,6 +79,7 @@ export class ClusterReplica extends Place {
   readonly watches: WatchServer;
   private readonly snapshots: SnapshotDisk;
   private connectionChecks = 0;
+  private restUntilMs = 0;
 
   constructor(
     private readonly identity: ReplicaIdentity,
@@ -123,6 +124,10 @@ export class ClusterReplica extends Place {
     return this.core?.status() ?? null;
   }
 
+  get isResting(): boolean {
+    return this.isUp && this.nowMs < this.restUntilMs;
+  }
+
   get store(): Store | null {
     return this.core?.store ?? null;
   }
@@ -130,6 +135,7 @@ export class ClusterReplica extends Place {
   override start(): void {
     const { planted, observer } = this.world;
     super.start();
+    this.restUntilMs = 0;
     const restored = this.stored.restore();
     observer.started(this, restored);
     this.memory = new LogView();
@@ -166,6 +172,7 @@ export class ClusterReplica extends Place {
         send: (envelope) => this.world.send(this, envelope),
         tell: (to, notice) => this.world.notify(this, to, notice),
         checkConnection: (peer) => this.checkConnection(peer),
+        pauseTicks: (untilMs) => (this.restUntilMs = untilMs),
         defer: () => this.time.soon(() => this.call('flush', (core) => core.flush())),
         trace: (fact) => observer.traced(this, fact),
         failed: (error) => observer.failed(this, error),
@@ -201,6 +208,7 @@ export class ClusterReplica extends Place {
       electionTicks,
       heartbeatTicks: 1,
       leaseMs,
+      restMs: isUpgraded ? conditions.restMs : 0,
       diskStallMs: electionTicks * tickMs,
       historyRevisions: conditions.historyRevisions,
       snapshotEntries: conditions.snapshotEntries,
@@ -262,7 +270,7 @@ export class ClusterReplica extends Place {
     const { queue, conditions } = this.world;
     queue.after(conditions.tickMs / this.rate, () => {
       if (!this.isGone) this.tickForever();
-      if (!this.isUp || this.isPaused) return;
+      if (!this.isUp || this.isPaused || this.isResting) return;
       this.call('tick', (core) => core.tick(this.disk.waitedMs));
     });
   }

@@ -48,6 +48,10 @@ interface ClusterDetails {
   readonly configurations: number;
   readonly snapshotsInstalled: number;
   readonly recoveries: number;
+  /** Campaigns of members that had last heard of a rest from their leader. */
+  readonly electionsAfterRest: number;
+  /** How often a leader has begun to rest. */
+  readonly rests: number;
   /** The linearizability search was too large for a key; the results of the other checks are still valid. */
   readonly isLinearizabilityUnknown: boolean;
 }
@@ -81,6 +85,10 @@ class ClusterWorld implements ReplicaObserver, World<ClusterFaultKind, ClusterDe
   private readonly carried = new WeakMap<RaftMessage, RaftMessage>();
   private snapshotsInstalled = 0;
   private recoveries = 0;
+  private rests = 0;
+  private electionsAfterRest = 0;
+  /** The members whose last message from a leader has announced a rest. */
+  private readonly rested = new Set<string>();
   private isLinearizabilityUnknown = false;
 
   constructor(
@@ -249,6 +257,9 @@ class ClusterWorld implements ReplicaObserver, World<ClusterFaultKind, ClusterDe
   stepped: ReplicaObserver['stepped'] = (replica, what) => {
     for (const checker of this.checkers) checker.stepped?.(replica);
     const { status } = replica;
+    if (what === 'heartbeatResponse' && replica.isResting) this.rests += 1;
+    if (what === 'heartbeat' && replica.isResting) this.rested.add(replica.id);
+    else if (['heartbeat', 'append', 'start'].includes(what)) this.rested.delete(replica.id);
     const { hash, queue } = this.simulation;
     hash.addText(replica.id);
     hash.addText(what);
@@ -269,6 +280,8 @@ class ClusterWorld implements ReplicaObserver, World<ClusterFaultKind, ClusterDe
   traced(replica: ClusterReplica, fact: RaftTrace): void {
     this.simulation.hash.addText(fact.kind);
     this.simulation.trace(`${replica.id} ! ${JSON.stringify(fact)}`);
+    if (fact.kind === 'campaignStarted' && this.rested.delete(replica.id))
+      this.electionsAfterRest += 1;
     if (fact.kind === 'snapshotInstalled') this.snapshotsInstalled += 1;
     if (fact.kind === 'roleChanged' && fact.role === 'leader') {
       for (const checker of this.checkers) checker.becameLeader?.(replica, fact.term);
@@ -325,6 +338,8 @@ class ClusterWorld implements ReplicaObserver, World<ClusterFaultKind, ClusterDe
       configurations: committed.configurations.length,
       snapshotsInstalled,
       recoveries,
+      rests: this.rests,
+      electionsAfterRest: this.electionsAfterRest,
       isLinearizabilityUnknown: this.isLinearizabilityUnknown,
     };
   }

@@ -146,6 +146,7 @@ function managerConditions(random: Random): ReplicaConditions {
     tickMs,
     electionTicks,
     leaseMs: electionTicks * tickMs * 0.9,
+    restMs: 500,
     disk: { minSyncMs: 0.2, maxSyncMs: random.pick([1, 4, 15]) },
     historyRevisions: random.pick([60, 400, 5_000]),
     snapshotEntries: random.pick([40, 200, 100_000]),

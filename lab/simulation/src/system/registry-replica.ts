@@ -94,7 +94,7 @@ export class RegistryReplica {
       ...parts,
       replicaId,
       ttlMs,
-      reached: (...given) => view.reached(...given),
+      view,
       startService: (...given) => this.startService(...given),
     });
   }

@@ -165,6 +165,18 @@ describe('raft message codec', () => {
     expect(encodeConfiguration({ ...plain, autoLeave: true })[0]).toBe(2);
   });
 
+  it('keeps the rest that a heartbeat announces', () => {
+    const message = {
+      kind: 'heartbeat',
+      from: 'n1',
+      term: 3,
+      commit: 5,
+      round: 7,
+      restMs: 900,
+    } as const;
+    expect(decodeRaftMessage(encodeRaftMessage(message))).toEqual({ message });
+  });
+
   it('returns an error for every truncated message', () => {
     fc.assert(
       fc.property(message, fc.nat(), (given, cut) => {
@@ -201,7 +213,7 @@ describe('raft message codec', () => {
 
   it.each([
     ['nothing', Uint8Array.of(), 'truncated'],
-    ['another version', Uint8Array.of(3, 0), 'version'],
+    ['another version', Uint8Array.of(4, 0), 'version'],
     ['an unknown kind', Uint8Array.of(1, 200), 'kind'],
     ['a version alone', Uint8Array.of(1), 'truncated'],
     [

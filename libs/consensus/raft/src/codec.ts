@@ -1,5 +1,6 @@
 // The binary format of messages between replicas: version, kind, sender, term and the fields of the kind. Version 2
 // adds fields at the end and is used only if one of them is set, so replicas of both versions can talk to each other.
+// Version 3 is a heartbeat that announces a rest, and is sent only to replicas that have accepted one.
 // The entries of an append have no index, as it follows from prevIndex. Malformed input returns an error and never
 // throws.
 import { ByteReader, ByteWriter } from './bytes';
@@ -8,6 +9,7 @@ import type { Configuration, EntryKind, LogEntry } from './types';
 
 const PLAIN = 1;
 const EXTENDED = 2;
+const RESTING = 3;
 
 export type CodecFault = 'version' | 'kind' | 'truncated' | 'value' | 'trailing';
 export type DecodeResult = { readonly message: RaftMessage } | { readonly error: CodecFault };
@@ -36,12 +38,15 @@ const ENTRY_HEAD_BYTES = 13;
 export function encodeRaftMessage(message: RaftMessage): Uint8Array {
   const writer = new ByteWriter(sizeHint(message));
   const isExtended = hasExtension(message);
-  writer.byte(isExtended ? EXTENDED : PLAIN);
+  const restMs = message.kind === 'heartbeat' ? message.restMs : undefined;
+  if (isExtended) writer.byte(EXTENDED);
+  else writer.byte(restMs === undefined ? PLAIN : RESTING);
   writer.byte(messageKinds.indexOf(message.kind));
   writer.name(message.from);
   writer.integer(message.term);
   writeBody(writer, message);
   if (isExtended) writeExtension(writer, message);
+  else if (restMs !== undefined) writer.integer(restMs);
   return writer.finish();
 }
 
@@ -181,12 +186,16 @@ export function decodeRaftMessage(bytes: Uint8Array): DecodeResult {
   const reader = new ByteReader(bytes);
   if (reader.left === 0) return { error: 'truncated' };
   const version = reader.byte();
-  if (version !== PLAIN && version !== EXTENDED) return { error: 'version' };
+  if (version < PLAIN || version > RESTING) return { error: 'version' };
   const code = reader.byte();
   if (reader.fault !== null) return { error: reader.fault };
   const kind = messageKinds[code];
   if (kind === undefined) return { error: 'kind' };
-  const message = readMessage(reader, kind, version === EXTENDED);
+  let message = readMessage(reader, kind, version === EXTENDED);
+  if (version === RESTING) {
+    if (message.kind !== 'heartbeat') return { error: 'version' };
+    message = { ...message, restMs: reader.integer() };
+  }
   if (reader.fault !== null) return { error: reader.fault };
   return reader.left === 0 ? { message } : { error: 'trailing' };
 }

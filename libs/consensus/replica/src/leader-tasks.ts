@@ -54,6 +54,11 @@ export class LeaderTasks {
     private readonly policy: HistoryPolicy,
   ) {}
 
+  /** When the next lease expires. */
+  get dueAtMs(): number {
+    return this.isLeading ? this.deadlines.nextMs : Infinity;
+  }
+
   start(): void {
     this.isLeading = true;
     this.turn += 1;

@@ -7,6 +7,7 @@ import { LeaderTasks } from './leader-tasks';
 import { Patience } from './patience';
 import { Proposals } from './proposals';
 import { ReadRounds } from './read-rounds';
+import { Rest } from './rest';
 import type { ReplicaSettings } from './settings';
 import { Snapshots } from './snapshots';
 import { Standings } from './standings';
@@ -38,6 +39,7 @@ export interface Parts {
   readonly transfers: Transfers;
   readonly contacts: Contacts;
   readonly patience: Patience;
+  readonly rest: Rest;
 }
 
 export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
@@ -71,6 +73,19 @@ export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
     },
     settings,
   );
+  const standings = new Standings({
+    own,
+    voters: () => status().configuration.incoming,
+    protocolVersion: () => store().status.protocolVersion,
+    hashPoints: () => store().hashPoints,
+    agreeOnProtocol: (version, done) => leaderTasks.agreeOnProtocol(version, done),
+    raiseCorrupt: (replica, done) => leaderTasks.raiseCorrupt(replica, done),
+    said,
+  });
+  const patience = new Patience({
+    electionMs: settings.electionTicks * settings.tickMs,
+    heartbeatMs: settings.heartbeatTicks * settings.tickMs,
+  });
   return {
     reads,
     leaderTasks,
@@ -100,20 +115,16 @@ export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
       },
       settings.promotesLearners,
     ),
-    standings: new Standings({
-      own,
-      voters: () => status().configuration.incoming,
-      protocolVersion: () => store().status.protocolVersion,
-      hashPoints: () => store().hashPoints,
-      agreeOnProtocol: (version, done) => leaderTasks.agreeOnProtocol(version, done),
-      raiseCorrupt: (replica, done) => leaderTasks.raiseCorrupt(replica, done),
-      said,
+    standings,
+    rest: new Rest(settings, {
+      status,
+      nowMs,
+      standingOf: (member) => standings.of(member),
+      patience: () => patience.factor,
+      pauseTicks: (untilMs) => ports.pauseTicks(untilMs),
     }),
     transfers: new Transfers(settings.id, status),
-    patience: new Patience({
-      electionMs: settings.electionTicks * settings.tickMs,
-      heartbeatMs: settings.heartbeatTicks * settings.tickMs,
-    }),
+    patience,
     contacts: new Contacts(
       settings.id,
       {

@@ -2,7 +2,8 @@
 // election does not help: the next leader is as slow, and writes in between have an unknown outcome. So a replica learns from the delays
 // that it sees. A leader whose process has ended is still replaced at once.
 
-import type { NodeId } from '@skein/raft';
+import type { NodeId, RaftMessage } from '@skein/raft';
+import { isLeaders } from './contacts';
 
 /** The timeout becomes this many times the longest recent delay. */
 const margin = 4;
@@ -27,7 +28,7 @@ export class Patience {
   #factor = 1;
   #neededAt = 0;
   #writingMs = 0;
-  #leader: { readonly id: NodeId; readonly heardAt: number } | undefined;
+  #leader: { readonly id: NodeId; readonly dueAt: number } | undefined;
 
   constructor(private readonly settings: PatienceSettings) {}
 
@@ -53,11 +54,15 @@ export class Patience {
   }
 
   /** A leader's silence ends when it is heard again, or its successor is. So each election for silence makes the next one less eager. */
-  heard(from: NodeId, isLeading: boolean, nowMs: number): void {
+  heard(message: RaftMessage, nowMs: number): void {
+    const { from, kind } = message;
+    const isLeading = isLeaders(kind);
     const last = this.#leader;
     if (!isLeading && from !== last?.id) return;
-    if (last !== undefined) this.#learn(nowMs - last.heardAt - this.settings.heartbeatMs, nowMs);
-    this.#leader = isLeading ? { id: from, heardAt: nowMs } : undefined;
+    if (last !== undefined) this.#learn(nowMs - last.dueAt, nowMs);
+    const restMs = kind === 'heartbeat' ? (message.restMs ?? 0) : 0;
+    const dueAt = nowMs + restMs + this.settings.heartbeatMs;
+    this.#leader = isLeading ? { id: from, dueAt } : undefined;
   }
 
   /** Its process has ended, so its silence is no delay. */

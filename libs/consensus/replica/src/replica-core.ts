@@ -25,7 +25,6 @@ import {
   type StoreReply,
   type StoreRequest,
 } from '@skein/store';
-import { isLeaders } from './contacts';
 import type { MemberChange, MembersReply } from './members';
 import type { LeaseTime, LeaderTasks } from './leader-tasks';
 import { partsOf, type Parts } from './parts';
@@ -115,6 +114,11 @@ export class ReplicaCore {
     return this.parts.contacts.isRemoved;
   }
 
+  /** This replica leads, and no client has read or written lately. Its ticks may then be rare. */
+  get isIdle(): boolean {
+    return this.parts.rest.isAnnounced;
+  }
+
   get snapshotIndex(): number {
     return this.parts.snapshots.index;
   }
@@ -146,16 +150,18 @@ export class ReplicaCore {
     if (userChanges.has(request.type) && this.current.quotaBytes === pausedQuotaBytes) {
       return answer(paused);
     }
+    this.parts.rest.busy();
     this.proposals.submit(request, answer);
   }
 
   /** Answers when `store` may be read at this level, on any replica. Read it inside the callback. */
   read(level: ReadLevel, options: ReadOptions, answer: Answer<Confirmation>): void {
     if (this.loop.hasEnded) return answer(takesNoPart);
+    this.parts.rest.busy();
     this.reads.at(level, options.maxStalenessMs ?? 0, answer);
   }
 
-  /** Like a linearizable read, but only the leader can answer. */
+  /** Like a linearizable read, but only the leader can answer, and the store stays idle. */
   confirmLeadership(answer: Answer<Confirmation>): void {
     this.leaderTasks.whileLeader(answer);
   }
@@ -179,12 +185,14 @@ export class ReplicaCore {
 
   /** One change at a time. Answers when the change is committed and in force. */
   changeMembers(change: MemberChange, answer: Answer<MembersReply>): void {
+    this.parts.rest.busy();
     this.parts.members.change(change, answer);
   }
 
   /** Transfers leadership to `to`, or to the most up-to-date voter. Answers when another replica leads. */
   transfer(to: NodeId | null, answer: Answer<TransferReply>): void {
     this.transferOutcome = null;
+    this.parts.rest.busy();
     this.input({ kind: 'transferLeadership', to });
     this.parts.transfers.started(this.transferOutcome, to, this.ports.clock.nowMs(), answer);
   }
@@ -225,8 +233,14 @@ export class ReplicaCore {
   receive(message: RaftMessage): void {
     const nowMs = this.ports.clock.nowMs();
     this.parts.contacts.heard(message);
-    this.parts.patience.heard(message.from, isLeaders(message.kind), nowMs);
+    this.parts.patience.heard(message, nowMs);
     this.input({ kind: 'receive', message, nowMs });
+    const restUntilMs = this.parts.rest.received(message);
+    if (restUntilMs === undefined) return;
+    // Rests may follow each other without a tick in between. Raft's tick would make a leader send a heartbeat again.
+    if (this.isLeader) this.loop.guard(() => this.everyTick(nowMs));
+    else this.tick(0);
+    this.beginRest(restUntilMs);
   }
 
   heard(notice: ReplicaNotice): void {
@@ -282,7 +296,9 @@ export class ReplicaCore {
     // A replica that catches up can wrongly believe that it was removed. Without ticks it would
     // take its last leader for alive, and refuse its vote for ever.
     this.input({ kind: 'tick', nowMs, patience, isPassive: this.isRemoved });
+    const restUntilMs = this.parts.rest.ticked();
     this.loop.guard(() => this.everyTick(nowMs));
+    if (restUntilMs !== undefined) this.beginRest(restUntilMs);
   }
 
   /** The response to `defer`: sends the writes and reads collected in this turn. */
@@ -304,6 +320,12 @@ export class ReplicaCore {
     this.ports.defer();
   }
 
+  private beginRest(untilMs: number): void {
+    // The last tick may have given the leader work.
+    if (this.isLeader && !this.isIdle) return;
+    this.parts.rest.begin(Math.min(untilMs, this.leaderTasks.dueAtMs));
+  }
+
   private everyTick(nowMs: number): void {
     this.proposals.tick(nowMs);
     this.parts.transfers.tick(nowMs);
@@ -320,7 +342,9 @@ export class ReplicaCore {
   private run(effects: RaftEffects): void {
     const { ports } = this;
     if (effects.append !== null) ports.log.write(effects.append);
-    for (const envelope of effects.send) ports.send(envelope);
+    for (const { to, message } of effects.send) {
+      ports.send({ to, message: this.parts.rest.announce(to, message) });
+    }
     if (effects.transfer !== null) this.transferOutcome = effects.transfer;
     for (const trace of effects.trace) this.trace(trace);
     for (const outcome of effects.proposals) this.settled(outcome);
@@ -342,7 +366,9 @@ export class ReplicaCore {
   private trace(trace: RaftTrace): void {
     this.ports.trace(trace);
     if (trace.kind === 'recoveryEnded') this.listener?.said({ kind: 'recovered' });
+    if (trace.kind === 'campaignStarted') this.parts.rest.end();
     if (trace.kind !== 'roleChanged') return;
+    this.parts.rest.end();
     const wasLeader = this.isLeader;
     // In a forced recovery, a leader goes from one term to the next without another role.
     const isNewTerm = trace.term !== this.term;
@@ -400,7 +426,7 @@ export class ReplicaCore {
   }
 
   private ownStanding(): MemberStanding {
-    const { id, protocolMax, version, priority } = this.settings;
+    const { id, protocolMax, version, priority, restMs } = this.settings;
     return {
       from: id,
       protocolMax,
@@ -409,6 +435,7 @@ export class ReplicaCore {
       diskLatencyMs: this.ports.log.latencyMs(),
       snapshotIndex: this.parts.snapshots.index,
       hashPoints: this.current.hashPoints.slice(-4),
+      restMs,
     };
   }
 }

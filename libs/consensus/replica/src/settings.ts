@@ -12,6 +12,8 @@ export interface ReplicaSettings extends SnapshotPolicy {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
+  /** How long the replicas of an idle store rest between heartbeats. The shortest time of all members counts. 0: no rest. */
+  readonly restMs: number;
   /** 0 to 100. Members with a higher priority campaign earlier; 0 never campaigns unless asked to. */
   readonly priority: number;
   /** How long a leader may answer reads by lease after a heartbeat round. Undefined: no lease reads. */
@@ -48,6 +50,8 @@ export const replicaDefaults = {
   electionTicks: 10,
   // With 4, a busy machine elects a new leader every few minutes, as one late heartbeat is enough.
   heartbeatTicks: 2,
+  // The lost leader of an idle store is then replaced after about 1.5 s at most.
+  restMs: 900,
   priority: 50,
   leaseMs: undefined,
   diskStallMs: 500,

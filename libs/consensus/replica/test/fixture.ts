@@ -19,6 +19,8 @@ import { replicaDefaults, type ReplicaSettings } from '../src/settings';
 import type { LogPort, ReplicaFact, ReplicaListener, ReplicaNotice } from '../src/types';
 
 export const tickMs = 25;
+/** Most tests count ticks, so their replicas do not rest. */
+const defaults = { ...replicaDefaults, restMs: 0 };
 
 interface KeptSnapshot {
   readonly header: SnapshotHeader;
@@ -140,6 +142,8 @@ export class TestReplica {
   isUp = true;
   isDeferred = false;
   stalledSince: number | undefined;
+  pausedUntilMs = 0;
+  ticks = 0;
 
   constructor(
     readonly id: NodeId,
@@ -158,6 +162,7 @@ export class TestReplica {
     disk.queue = [];
     disk.tasks = [];
     this.isUp = true;
+    this.pausedUntilMs = 0;
     const restored: RestoredState = {
       hardState,
       entries: disk.entries.filter(({ index }) => index > (snapshot?.header.index ?? 0)),
@@ -166,7 +171,7 @@ export class TestReplica {
       ...(snapshot === undefined ? {} : { snapshot: snapshot.header }),
     };
     this.core = new ReplicaCore({
-      settings: { ...replicaDefaults, id, random: () => cluster.chance(), ...this.settings },
+      settings: { ...defaults, id, random: () => cluster.chance(), ...this.settings },
       restored,
       store: snapshot === undefined ? createStore() : storeOf(snapshot.bytes),
       ports: {
@@ -175,6 +180,7 @@ export class TestReplica {
         send: (envelope) => cluster.mail.push(envelope),
         tell: (to, notice) => cluster.notices.push({ to, notice }),
         checkConnection: (peer) => this.checked.push(peer),
+        pauseTicks: (untilMs) => (this.pausedUntilMs = untilMs),
         defer: () => (this.isDeferred = true),
         trace: () => undefined,
         failed: (error) => (this.failure = error),
@@ -300,7 +306,8 @@ export class TestCluster {
   }
 
   private tick(replica: TestReplica): void {
-    if (!replica.isUp) return;
+    if (!replica.isUp || this.nowMs < replica.pausedUntilMs) return;
+    replica.ticks += 1;
     const { disk } = replica;
     const isWaiting = disk.isStalled && disk.queue.length > 0;
     replica.stalledSince = isWaiting ? (replica.stalledSince ?? this.nowMs) : undefined;

@@ -65,11 +65,12 @@ export class StoreServer {
     for (const delivery of this.watches.deliveries(monotonicMs())) publish(delivery);
   }
 
-  /** Call regularly: sends progress to idle watches and closes those that are not renewed. */
+  /** Call regularly: sends progress to watches without events, and closes those that are not renewed. */
   tick(nowMs: number): void {
     if (this.stopServing === undefined) return;
     this.deliver();
-    for (const delivery of this.watches.progress(nowMs)) this.ports.publish(delivery);
+    for (const delivery of this.watches.progress(nowMs, this.core.isIdle))
+      this.ports.publish(delivery);
   }
 
   private deliverSoon(): void {

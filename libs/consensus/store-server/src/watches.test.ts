@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { createStore, type StoreRequest } from '@skein/store';
-import { progressMs, Watches, watchTtlMs, type Delivery } from './watches';
+import { idleProgressMs, progressMs, Watches, watchTtlMs, type Delivery } from './watches';
 
 function opened() {
   const store = createStore();
@@ -50,6 +50,18 @@ describe('watches', () => {
     expect(steps(watches.progress(progressMs - 1))).toEqual([]);
     expect(steps(watches.progress(progressMs))).toEqual(['progress 0..1']);
     expect(steps(watches.progress(progressMs * 2))).toEqual(['progress 1..1']);
+  });
+
+  it('announces the long interval of an idle store at once, and ends it when the store is busy', () => {
+    const { watches } = opened();
+    watches.open(opening, 0);
+    const messages = (nowMs: number, isStoreIdle: boolean) =>
+      [...watches.progress(nowMs, isStoreIdle)].map(({ message }) => message);
+    expect(messages(1, true)).toMatchObject([{ kind: 'progress', restMs: idleProgressMs }]);
+    expect(messages(idleProgressMs, true)).toEqual([]);
+    expect(messages(idleProgressMs + 1, true)).toHaveLength(1);
+    const [busy] = messages(idleProgressMs + 1 + progressMs, false);
+    expect(busy).toEqual({ kind: 'progress', watch: opening.watch, after: 0, through: 0 });
   });
 
   it('omits filtered kinds of events', () => {

@@ -15,13 +15,15 @@ import {
 } from '@skein/store';
 
 /** Time until a watch expires after it was opened or renewed. */
-export const watchTtlMs = 10_000;
+export const watchTtlMs = 30_000;
 /** The renewal interval that clients are told. */
-export const renewWithinMs = 3_000;
+export const renewWithinMs = 15_000;
 /**
  * Interval of progress messages to a watch without events. A client that misses two assumes that the leader is gone.
  */
 export const progressMs = 500;
+/** The same while the store is idle. A client renews its watch when it gets a message, so this must stay well below the expiry. */
+export const idleProgressMs = 4_000;
 export const maxWatches = 4_096;
 /** Event queries per watch and turn. A watch that is further behind continues in the next turn. */
 const maxLooksPerTurn = 4;
@@ -68,6 +70,8 @@ interface Watch {
   told: number;
   renewedAt: number;
   toldAt: number;
+  /** Its last message has announced the long interval of an idle store. */
+  isIdle: boolean;
 }
 
 export interface Delivery {
@@ -129,6 +133,7 @@ export class Watches {
       told: Math.min(next - 1, revision),
       renewedAt: nowMs,
       toldAt: nowMs,
+      isIdle: false,
     });
   }
 
@@ -163,11 +168,20 @@ export class Watches {
     }
   }
 
-  /** Call regularly: closes watches that were not renewed, and sends progress to idle ones. */
-  *progress(nowMs: number): Generator<Delivery> {
+  /** Call regularly: closes watches that were not renewed, and sends progress to those without events. */
+  *progress(nowMs: number, isStoreIdle = false): Generator<Delivery> {
+    // The calls are rare while the store is idle, so each watch learns of that at once.
+    const intervalMsOf = ({ isIdle }: Watch): number => {
+      if (!isStoreIdle) return progressMs;
+      return isIdle ? idleProgressMs : 0;
+    };
     for (const watch of this.watches.values()) {
       if (nowMs - watch.renewedAt > watchTtlMs) this.watches.delete(watch.id);
-      else if (nowMs - watch.toldAt >= progressMs) yield tell(watch, nowMs, this.reached(watch));
+      else if (nowMs - watch.toldAt >= intervalMsOf(watch)) {
+        const { deliver, message } = tell(watch, nowMs, this.reached(watch));
+        watch.isIdle = isStoreIdle;
+        yield { deliver, message: { ...message, ...(isStoreIdle && { restMs: idleProgressMs }) } };
+      }
     }
   }
 
@@ -256,6 +270,7 @@ function tell(
   const head = { watch: watch.id, after: watch.told, through };
   watch.told = through;
   watch.toldAt = nowMs;
+  watch.isIdle = false;
   const message: WatchMessage =
     events === undefined ? { kind: 'progress', ...head } : { kind: 'events', ...head, ...events };
   return { deliver: watch.deliver, message };

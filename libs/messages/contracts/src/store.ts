@@ -213,6 +213,8 @@ export const watchMessageSchema = z.discriminatedUnion('kind', [
     watch: z.string(),
     after: revisionSchema,
     through: revisionSchema,
+    /** The store is idle, and the next message may come this much later than usual. */
+    restMs: z.int().min(0).optional(),
   }),
   z.object({
     kind: z.literal('canceled'),

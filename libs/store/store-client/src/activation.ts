@@ -30,6 +30,9 @@ interface RequestTime {
 
 export const defaultActivationTtlMs = 5_000;
 
+/** After a failed renewal. Short, because the lease must outlast the election of a leader. */
+const renewAgainMs = 50;
+
 export class Activation {
   private cancelRenewal: (() => void) | undefined;
   private isHeld = true;
@@ -108,8 +111,9 @@ export class Activation {
     return this.options.ttlMs ?? defaultActivationTtlMs;
   }
 
+  /** The activations of a process renew together, so that the leader confirms them with one heartbeat. */
   private scheduleRenewal(): void {
-    this.cancelRenewal = this.time.after(this.ttlMs / 3, () => void this.renew());
+    this.cancelRenewal = this.time.after(this.ttlMs / 3, () => void this.renew(), true);
   }
 
   private async renew(): Promise<void> {
@@ -125,7 +129,8 @@ export class Activation {
     }
     if (!this.isHeld) return;
     if (this.time.monotonicMs() >= this.validUntil) this.lose('not_renewed');
-    else this.scheduleRenewal();
+    else if (this.validUntil >= askedAt + this.ttlMs) this.scheduleRenewal();
+    else this.cancelRenewal = this.time.after(renewAgainMs, () => void this.renew());
   }
 
   private lose(reason: ActivationLoss): void {

@@ -45,6 +45,8 @@ export class ClientWatch implements Watch {
   private failures = 0;
   private cancelTimer: () => void = () => undefined;
   private renewAt = 0;
+  /** The pause that the leader's last message has announced. */
+  private restMs = 0;
   private cancelSignal: () => void = () => undefined;
 
   constructor(
@@ -91,6 +93,7 @@ export class ClientWatch implements Watch {
   private reopen(): void {
     if (this.generation > 0) this.ports.close(this.watchId);
     this.generation += 1;
+    this.restMs = 0;
     this.reader.restart();
     void this.sendOpening();
   }
@@ -169,6 +172,7 @@ export class ClientWatch implements Watch {
       this.reopen();
       return;
     }
+    this.restMs = message.kind === 'progress' ? (message.restMs ?? 0) : 0;
     if (update.revisions.length > 0) this.request.onEvents(update.revisions);
     if (this.isClosed) return;
     this.request.onProgress?.(update.through);
@@ -178,7 +182,7 @@ export class ClientWatch implements Watch {
   private expectMessage(): void {
     const untilRenewal = this.renewAt - this.ports.time.monotonicMs();
     if (untilRenewal <= 0) void this.sendOpening();
-    this.schedule(silenceMs, () => this.reopen());
+    this.schedule(this.restMs + silenceMs, () => this.reopen());
   }
 
   private schedule(ms: number, act: () => void): void {

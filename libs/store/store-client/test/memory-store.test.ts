@@ -73,8 +73,10 @@ describe('memory store', () => {
 
 describe('activation', () => {
   const lost = (reasons: ActivationLoss[]) => (reason: ActivationLoss) => reasons.push(reason);
+  // Regular calls share their timers with earlier tests, whose clock was another one.
+  const time = { ...systemTime, after: (ms: number, act: () => void) => systemTime.after(ms, act) };
   const take = (store: MemoryStore, replica: string, reasons: ActivationLoss[] = []) =>
-    Activation.take({ store, kind: 'network', id: 'n1', replica, onLost: lost(reasons) });
+    Activation.take({ store, time, kind: 'network', id: 'n1', replica, onLost: lost(reasons) });
 
   it('is held by one replica, and tells others which one', async () => {
     const store = createMemoryStore();

@@ -22,6 +22,13 @@ interface Deadline {
 export class LeaseDeadlines {
   private readonly deadlines = new Map<string, Deadline>();
 
+  /** The earliest deadline. Infinity without leases. */
+  get nextMs(): number {
+    let next = Infinity;
+    for (const { at } of this.deadlines.values()) next = Math.min(next, at);
+    return next;
+  }
+
   /** Restarts all deadlines when this replica becomes leader. */
   restart(leases: readonly Granted[], nowMs: number): void {
     this.deadlines.clear();
