@@ -120,7 +120,7 @@ export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
       status,
       nowMs,
       standingOf: (member) => standings.of(member),
-      patience: () => patience.factor,
+      patience: () => patience.electionFactor,
       pauseTicks: (untilMs) => ports.pauseTicks(untilMs),
     }),
     transfers: new Transfers(settings.id, status),

@@ -426,7 +426,7 @@ export class ReplicaCore {
   }
 
   private ownStanding(): MemberStanding {
-    const { id, protocolMax, version, priority, restMs } = this.settings;
+    const { id, protocolMax, version, priority } = this.settings;
     return {
       from: id,
       protocolMax,
@@ -435,7 +435,7 @@ export class ReplicaCore {
       diskLatencyMs: this.ports.log.latencyMs(),
       snapshotIndex: this.parts.snapshots.index,
       hashPoints: this.current.hashPoints.slice(-4),
-      restMs,
+      restMs: this.parts.rest.acceptedMs,
     };
   }
 }

@@ -139,11 +139,18 @@ it('keeps a leader that stalls for longer than a store under load would allow', 
   expect(cluster.leader().core.status().term).toBe(term);
 });
 
+it('replaces a lost leader as soon after delays have doubled the timeouts', () => {
+  for (const { core } of cluster.followers()) core.tick(0, 100);
+  cluster.pass(5_000);
+  passUntilRestBegins();
+  expect(msToReplaceLeader()).toBeLessThanOrEqual(1_600);
+});
+
 it('does not rest while the machine is busy, and rests again after some calm minutes', () => {
   passUntilRestBegins();
   stallLeader(1_100);
   cluster.pass(5_000);
   expect(leader.core.isIdle).toBe(false);
-  cluster.pass(130_000);
+  cluster.pass(200_000);
   expect(leader.core.isIdle).toBe(true);
 });

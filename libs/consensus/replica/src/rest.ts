@@ -12,7 +12,7 @@ export interface RestPorts {
   status(): RaftStatus;
   nowMs(): number;
   standingOf(member: NodeId): MemberStanding | undefined;
-  /** See `Patience`. */
+  /** The factor of the election timeout. */
   patience(): number;
   pauseTicks(untilMs: number): void;
 }
@@ -21,8 +21,6 @@ export interface RestPorts {
 const idleRests = 2;
 /** Followers rest this many times as long as the leader, so that its heartbeat has more time to arrive. */
 const followerRests = 1.1;
-/** A machine that needs more patience is busy. Its replicas do not rest, because they would miss the delays that they learn from. */
-const maxPatience = 2;
 
 export class Rest {
   #busyAt: number;
@@ -32,7 +30,10 @@ export class Rest {
   readonly #unanswered = new Set<NodeId>();
 
   constructor(
-    private readonly settings: Pick<ReplicaSettings, 'restMs' | 'tickMs' | 'random'>,
+    private readonly settings: Pick<
+      ReplicaSettings,
+      'restMs' | 'tickMs' | 'electionTicks' | 'random'
+    >,
     private readonly ports: RestPorts,
   ) {
     this.#busyAt = ports.nowMs();
@@ -41,6 +42,16 @@ export class Rest {
   /** Whether this replica leads an idle store. */
   get isAnnounced(): boolean {
     return this.#announcedUntil !== undefined;
+  }
+
+  /**
+   * The longest rest that this replica accepts now. On a busy machine it shrinks by as much as the longest election timeout grows. So a
+   * lost leader is replaced as soon, and the replicas tick often enough to notice further delays.
+   */
+  get acceptedMs(): number {
+    const { restMs, tickMs, electionTicks } = this.settings;
+    const addedMs = (this.ports.patience() - 1) * 2 * electionTicks * tickMs;
+    return Math.max(0, Math.floor(restMs - addedMs));
   }
 
   /** A client or a member needs the leader. A follower goes on resting, since only its leader can end that. */
@@ -113,7 +124,6 @@ export class Rest {
   }
 
   #isIdle(): boolean {
-    if (this.ports.patience() > maxPatience) return false;
     return this.ports.nowMs() - this.#busyAt >= this.settings.restMs * idleRests;
   }
 
@@ -125,6 +135,6 @@ export class Rest {
       const isCurrent = isActive && !isRecovering && matchIndex === lastIndex;
       return isCurrent ? (this.ports.standingOf(id)?.restMs ?? 0) : 0;
     });
-    return Math.min(this.settings.restMs, ...accepted);
+    return Math.min(this.acceptedMs, ...accepted);
   }
 }
