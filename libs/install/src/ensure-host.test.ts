@@ -59,6 +59,7 @@ describe('the files of a host', () => {
     writeHost({ ...manager, host }, machine);
     expect(allText()).toContain('SKEIN_PUBLIC_ADDRESS=203.0.113.1');
     expect(allText()).toContain('SKEIN_ELECTION_TICKS=40');
+    expect(allText()).toContain('SKEIN_REST_MS=450');
     expect(allText()).not.toContain('nats://203.0.113.1');
     const { secrets, access } = cluster;
     const { certificate } = await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
@@ -89,12 +90,14 @@ describe('the files of a host', () => {
     [
       'a current server',
       { managers: [h1, h2], hasRoutePings: true },
-      ['ping_max: 10', '  ping_max: 3'],
+      ['ping_max: 10', '  ping_max: 3', '  pool_size: -1'],
     ],
     ['a server with one limit', { managers: [h1, h2] }, ['ping_max: 3']],
   ])('let NATS wait for a stalled client, but not for a lost route, on %s', (_, more, lines) => {
     writeHost({ ...manager, host: { ...manager.host, ...more } as HostSetup['host'] }, machine);
-    expect(readFileSync(pathOf('nats.conf'), 'utf8').match(/^ *ping_max.*/gm)).toEqual(lines);
+    expect(readFileSync(pathOf('nats.conf'), 'utf8').match(/^ *(ping_max|pool_size).*/gm)).toEqual(
+      lines,
+    );
   });
 
   it('are read back as they were written, and a second run changes nothing', () => {

@@ -1,15 +1,18 @@
-// What a cluster costs while nothing happens: three booted hosts with a container each, first as a Swarm and then with Skein.
+// What a cluster costs while nothing happens: three booted hosts with a container each, first as a Swarm and then with Skein, each with
+// one manager and with three.
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { addSmallHost, Hosts, joinCommandIn, system, withPackage } from '@skein/application';
 import { eventually } from '@skein/waiting';
 import type { BenchRun } from '../bench-run';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
+import { measureIdleFailover } from './idle-failover';
 import { usageOf, type Usage } from './host-usage';
 
 export interface RestOptions extends BenchRun {
   readonly hasSwarm: boolean;
   readonly seconds: number;
+  readonly failovers: number;
   readonly signal: AbortSignal;
 }
 
@@ -18,20 +21,26 @@ export interface RestReport {
   /** No goal of `rows` is missed. */
   readonly passed: boolean;
   readonly rows: readonly FigureRow[];
-  /** Three managers beside one. */
-  readonly managerRows: readonly FigureRow[];
-  readonly usage: Readonly<Record<string, readonly Usage[]>>;
+  readonly usage: Readonly<Record<'swarm' | 'skein', ByManagers>>;
 }
+
+/** Of each host, by the number of managers. */
+interface ByManagers {
+  readonly one: readonly Usage[];
+  readonly three: readonly Usage[];
+}
+
+type Measuring = (what: string) => Promise<Usage[]>;
 
 const ids = ['h1', 'h2', 'h3'] as const;
 const workers = ['h2', 'h3'] as const;
 
 export async function benchRest(options: RestOptions): Promise<RestReport> {
-  const { home, signal, hasSwarm, seconds, progress } = options;
+  const { home, signal, hasSwarm, seconds, failovers, progress } = options;
   const run = { home, signal, step: progress, detail: progress };
   const hostSystem = await system('host', 'debian-13', run);
   const hosts = new Hosts({ home, system: hostSystem, hasSites: false, signal });
-  const measure = async (what: string): Promise<Usage[]> => {
+  const measure: Measuring = async (what) => {
     progress(`${what}: let it settle, and measure for ${seconds} s`);
     await delay(seconds * 500, undefined, { signal });
     return usageOf(hosts, ids, seconds);
@@ -39,12 +48,19 @@ export async function benchRest(options: RestOptions): Promise<RestReport> {
   return withPackage(run, async (debianPackage) => {
     await hosts.start();
     await Promise.all(ids.map((host) => addSmallHost(hosts, host, debianPackage)));
-    const swarm = hasSwarm ? await inSwarm(hosts, () => measure('Swarm')) : [];
+    const swarm = hasSwarm ? await measureSwarm(hosts, measure) : { one: [], three: [] };
     await startSkein(hosts);
     const one = await measure('one manager');
     for (const host of workers) await hosts.on('h1', `skein host promote ${host}`);
     const three = await measure('three managers');
-    return reportOf(swarm, one, three);
+    const world = { hosts, ids, rounds: failovers, progress, signal };
+    const failoverRows = await measureIdleFailover({
+      ...world,
+      startContainers: () => startContainers(hosts),
+    });
+    const usage = { swarm, skein: { one, three } };
+    const rows = [...usageRows(usage), ...failoverRows];
+    return { what: 'rest' as const, passed: rows.every(({ met }) => met !== false), rows, usage };
   }).finally(() => hosts.stop());
 }
 
@@ -57,18 +73,19 @@ async function startContainers(hosts: Hosts): Promise<void> {
 }
 
 /** The engines restart afterwards, so that nothing of Swarm stays in them. */
-async function inSwarm<Result>(hosts: Hosts, work: () => Promise<Result>): Promise<Result> {
+async function measureSwarm(hosts: Hosts, measure: Measuring): Promise<ByManagers> {
   await hosts.on('h1', 'docker swarm init; docker network create -d overlay --attachable rest');
   const join = await hosts.on('h1', "docker swarm join-token worker | grep 'swarm join'");
   for (const host of workers) await hosts.on(host, join);
   await startContainers(hosts);
-  const result = await work();
+  const one = await measure('Swarm with one manager');
+  await hosts.on('h1', `docker node promote ${workers.join(' ')}`);
+  const three = await measure('Swarm with three managers');
+  // A manager cannot remove its container while the others leave.
+  for (const host of ids) await hosts.on(host, `docker rm -f on-${host}`);
   for (const host of ids.toReversed())
-    await hosts.on(
-      host,
-      `docker rm -f on-${host}; docker swarm leave -f; systemctl restart docker`,
-    );
-  return result;
+    await hosts.on(host, 'docker swarm leave -f; systemctl restart docker');
+  return { one, three };
 }
 
 async function startSkein(hosts: Hosts): Promise<void> {
@@ -78,7 +95,23 @@ async function startSkein(hosts: Hosts): Promise<void> {
   await startContainers(hosts);
 }
 
-function reportOf(swarm: Usage[], one: Usage[], three: Usage[]): RestReport {
+/** Counts each byte once, and only the time of Docker's engine and of Skein. */
+function sumOf(usage: readonly Usage[]): Usage[] {
+  if (usage.length === 0) return [];
+  const sum = (values: number[]): number => values.reduce((total, value) => total + value, 0);
+  const units = usage.flatMap(({ cpuSecondsByUnit }) => Object.entries(cpuSecondsByUnit));
+  const counted = units.filter(([unit]) => unit === 'docker.service' || unit.startsWith('skein'));
+  return [
+    {
+      kilobytes: sum(usage.map(({ kilobytes }) => kilobytes)) / 2,
+      cpuSeconds: sum(counted.map(([, seconds]) => seconds)),
+      cpuSecondsByUnit: {},
+      privateMib: sum(usage.map(({ privateMib }) => privateMib)),
+    },
+  ];
+}
+
+function usageRows({ swarm, skein: { one, three } }: RestReport['usage']): FigureRow[] {
   const samples = (usage: readonly Usage[]): Sample[] =>
     usage.map(({ kilobytes, cpuSeconds, privateMib }) => ({
       'bytes a minute': kilobytes,
@@ -99,16 +132,19 @@ function reportOf(swarm: Usage[], one: Usage[], three: Usage[]): RestReport {
   const rows = (title: string, measures: Measure[], skein: Usage[], peer: Usage[]): FigureRow[] =>
     rowsOf({ figure: title, title }, measures, { skein: samples(skein), peer: samples(peer) });
   const fewBytes: Measure = { ...bytes, goal: { of: 'ratio', atMost: 2 } };
-  const [manager, peer] = [one.slice(0, 1), swarm.slice(0, 1)];
-  const compared = [
-    ...rows('manager', [fewBytes, cpu(3), memory(170)], manager, peer),
-    ...rows('worker', [fewBytes, cpu(2), memory(80)], one.slice(1), swarm.slice(1)),
+  return [
+    ...rows(
+      'only manager',
+      [fewBytes, cpu(3), memory(170)],
+      one.slice(0, 1),
+      swarm.one.slice(0, 1),
+    ),
+    ...rows('worker', [fewBytes, cpu(2), memory(80)], one.slice(1), swarm.one.slice(1)),
+    ...rows(
+      'three managers together',
+      [fewBytes, cpu(3), memory(730)],
+      sumOf(three),
+      sumOf(swarm.three),
+    ),
   ];
-  return {
-    what: 'rest',
-    passed: compared.every(({ met }) => met !== false),
-    rows: compared,
-    managerRows: rows('each of three managers', [bytes, cpu(2)], three, manager),
-    usage: { swarm, one, three },
-  };
 }
