@@ -4,7 +4,7 @@ import { beforeEach, expect, it } from '@jest/globals';
 import { drainHostContract, updateNetworkContract } from '@skein/contracts';
 import { lostBetween, pluggedOn } from '../system/reach';
 import { natsName } from '../system/simulated-nats';
-import type { Container } from './docker/container';
+import { addressesOf, type Container } from './docker/container';
 import type { DockerHost } from './docker/docker-host';
 import { Scenario } from './scenario';
 
@@ -226,4 +226,28 @@ it('keeps the address of a container from a new one whose start waits for a lost
   const added = engine.create({ name: 'added', networkId: 'n1', service: 'api' });
   await cluster.finish(Promise.all([engine.start(added), engine.start(db)]));
   expect([added.error, db.error]).toEqual([expect.stringContaining('no spare address'), '']);
+});
+
+it('gives a container its address again after Docker has given up a start without the agent', async () => {
+  cluster = await Scenario.start([29, 29]);
+  worker = cluster.host('h2');
+  const { engine } = worker;
+  await cluster.run(cluster.host('h1'), { name: 'client' });
+  db = await cluster.run(worker, { name: 'db' });
+  const addresses = addressesOf(db.run);
+  await cluster.wait(2_000);
+  cluster.turnManagersOff();
+  await cluster.finish(engine.stop(db));
+  // The start waits for this host, and so is still under way when the agent ends.
+  cluster.overlay.cut('h2', 'h1');
+  const givenUp = engine.start(db);
+  cluster.simulation.ran();
+  await cluster.wait(200);
+  worker.killAgent();
+  cluster.overlay.heal('h2', 'h1');
+  await cluster.finish(givenUp);
+  expect(db.run).toBeUndefined();
+  worker.startAgent();
+  await cluster.finish(engine.start(db));
+  expect(addressesOf(db.run)).toEqual(addresses);
 });

@@ -126,6 +126,12 @@ export class HostEndpoints {
     return hasRun(this.options.own.records, networkId, containers);
   }
 
+  /** Returns the name of the container that the endpoint is certainly of. */
+  containerNameOf(endpointId: string): string | undefined {
+    const use = this.options.own.running(endpointId);
+    return use?.isGuessed === true ? undefined : use?.container?.name;
+  }
+
   /** Whether a guess may have given the endpoint the addresses of another container. */
   mayDisplace(endpointId: string): boolean {
     const use = this.options.own.running(endpointId);

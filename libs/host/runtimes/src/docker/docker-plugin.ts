@@ -425,6 +425,7 @@ export class DockerPlugin implements RuntimePlugin {
     const { engine } = await this.#demandCluster();
     if (instead !== undefined)
       await endpoints.detach({ endpointId: instead, network, waitMs: programWaitMs }, deadline);
+    if (name !== undefined) await this.#endAbandonedStart(network, name);
     const guess = () =>
       engine?.starting.find(endpoints.idleContainers(network), !endpoints.cluster.hasManager);
     const asker = {
@@ -442,6 +443,19 @@ export class DockerPlugin implements RuntimePlugin {
       deadline,
       isRepeated,
     );
+  }
+
+  /**
+   * The engine has one start of a container under way at a time. So it has given up an earlier one
+   * that never got its interface, and its calls about that were lost while the agent was away.
+   */
+  async #endAbandonedStart(network: string, name: string): Promise<void> {
+    const { endpoints } = this.#options;
+    for (const hold of [...this.#plugin.pluginState.holds.values()]) {
+      const isOpen = hold.network === network && !hold.isPlugged && !this.#attaching.has(hold.id);
+      if (isOpen && endpoints.containerNameOf(hold.id) === name)
+        await this.#detach(hold.id, network);
+    }
   }
 
   async #plug(id: string, deadline: TimeLimit): Promise<void> {
