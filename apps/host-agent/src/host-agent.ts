@@ -338,7 +338,7 @@ export class HostAgent {
     this.forwards.stop();
     this.#problems.stop();
     await Promise.all([runtimes.stop(), traces.stop(), agent.heartbeats.announceStop()]);
-    // The package leaves this file before it goes back to an earlier release.
+    // The package leaves this file before it goes back to a release before 0.6.0.
     const goingBack = join(this.config.stateDir, 'going-back');
     const isGoingBack = existsSync(goingBack);
     if (isGoingBack) await this.#dockerBridge.giveBack().then(() => rmSync(goingBack));
