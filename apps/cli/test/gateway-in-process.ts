@@ -119,6 +119,9 @@ export class GatewayInProcess {
       'change-policy': () => domain.policies.change(request, asked),
       policy: () => domain.policies.get(request['network'], asked),
       'list-problems': () => this.world.problemList.list(request, asked),
+      'list-endpoints': async () =>
+        queries.endpoints((await view.findNetwork(request['network'], asked.deadline)).id, request),
+      'list-services': () => services.list(request, asked),
       'get-service': () => services.get(request, asked),
       'declare-service': () => services.declare(request, asked),
       'update-service': () => services.update(request, asked),

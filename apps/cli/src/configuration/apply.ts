@@ -7,6 +7,7 @@ import { parseSelector, ruleText, selectorKey } from '@skein/share';
 import { untilInterrupt } from '../framework/interrupt';
 import { invalidField, invalidOption } from '../framework/invalid-field';
 import { canAsk, demandConsent, type Session } from '../framework/session';
+import { lostAddressWarnings } from '../network/lost-addresses';
 import { awaitRuntimes, maxWaitMs, stagesWaitMs, warnOfPolicy } from '../network/network';
 import { reportFailure } from '../output/failure';
 import { Steps } from '../output/steps';
@@ -115,6 +116,11 @@ async function makePlan(session: Session, { file, prune }: DiffOptions, checkRol
   try {
     const steps = planCluster(wanted, cluster, prune);
     await checkSteps(api, steps, checkRole);
+    for (const { name, action } of steps) {
+      if (action.kind !== 'change') continue;
+      for (const warning of await lostAddressWarnings(api, name, action.change.services))
+        progress.warn(warning);
+    }
     const plan = { wanted, cluster, steps, notPruned, progress, located };
     return { ...plan, refused: await refusedFlows(session, plan) };
   } catch (thrown) {

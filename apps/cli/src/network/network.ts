@@ -9,6 +9,7 @@ import { downHostAdvice, hostsText } from '../output/network-hosts';
 import { causeText, labelsText, programmedText, warn } from '../output/texts';
 import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
+import { lostAddressWarnings } from './lost-addresses';
 import { optionLines } from './network-options';
 import { demandConsent, type Session } from '../framework/session';
 import { wayOutWarnings } from '../output/ways-out';
@@ -97,7 +98,9 @@ export async function update(session: Session, network: string, options: UpdateO
   const { mtu, label, removeLabel, ...rest } = given;
   const labels = labelChanges({ label, removeLabel });
   const body = { ...rest, mtu: mtu === 'auto' ? null : mtu, labels };
+  const lostAddresses = await lostAddressWarnings(session.api, network, options.services);
   const made = await change(session, network, body, wait);
+  for (const warning of lostAddresses) warn(session.out, warning);
   if (options.encrypted !== undefined && wait !== 0) demandStagesPassed(made);
   session.out.show(made, () => describe(made, made.behind));
   if (made.behind.length > 0 && wait !== 0) session.out.note(downHostAdvice);
