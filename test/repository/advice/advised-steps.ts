@@ -29,7 +29,7 @@ export function sourcesBelow(...folders: string[]): [path: string, text: string]
 }
 
 /** Returns the strings of a file, with `X` for each value that is filled in. */
-function stringsIn(path: string, text: string): string[] {
+export function stringsIn(path: string, text: string): string[] {
   const strings: string[] = [];
   const visit = (node: ts.Node): void => {
     if (ts.isPropertyAssignment(node) && descriptions.includes(node.name.getText(file))) return;
