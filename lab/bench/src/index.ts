@@ -21,7 +21,7 @@ export type { FigureRow } from './figure';
 export { benchFootprint, type FootprintReport } from './footprint/bench-footprint';
 export { hostCountsOf, type HostsReport } from './hosts/bench-hosts';
 export { benchInstalled } from './installed/bench-installed';
-export { installedGroups } from './installed/figures';
+export { installedGroups } from './installed/installed-figure';
 export { benchKills, killTargets, type KillRow, type KillsReport } from './kills/bench-kills';
 export type { LimitRow } from './limit-rows';
 export { benchMembership, type MembershipReport } from './membership/bench-membership';

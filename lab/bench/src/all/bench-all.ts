@@ -8,7 +8,7 @@ import type { EtcdPrograms } from '../etcd-clients';
 import type { FigureRow } from '../figure';
 import { benchFootprint, type ProcessFootprint } from '../footprint/bench-footprint';
 import { benchInstalled } from '../installed/bench-installed';
-import { installedGroups } from '../installed/figures';
+import { installedGroups } from '../installed/installed-figure';
 import { measureLeaderLoss } from '../kills/leader-loss';
 import type { LimitRow } from '../limit-rows';
 import type { Machine } from '../machine';

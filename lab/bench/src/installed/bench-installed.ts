@@ -6,13 +6,14 @@ import type { BenchRun } from '../bench-run';
 import { inAnyOrder } from '../dataplane/turns';
 import { rowsOf, type FigureRow, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
-import { figures, installedGroups, type Figure } from './figures';
+import { figures } from './figures';
+import { installedGroups, type Figure } from './installed-figure';
 import { preparePaths } from './paths';
 import { bootSides, sides } from './sides';
 
 export interface InstalledOptions extends BenchRun {
   readonly only: readonly Figure['group'][];
-  /** Of lookups and transfers. Compose and the boot get half as many. */
+  /** Of lookups and transfers. The other figures get half as many. */
   readonly rounds: number;
   readonly seconds: number;
   readonly signal: AbortSignal;
@@ -48,18 +49,22 @@ export async function benchInstalled(options: InstalledOptions): Promise<Install
 
 async function inTurns(
   hosts: Hosts,
-  { figure, title, peerName = 'bridge', group, measures, measure }: Figure,
+  { figure, title, peerName = 'bridge', group, measures, prepare, measure }: Figure,
   { rounds, seconds, progress }: InstalledOptions,
 ): Promise<FigureRow[]> {
   const samples = { skein: [] as Sample[], peer: [] as Sample[] };
   const random = seededRandom(1);
-  const isLong = group === 'compose' || group === 'boot';
+  const isLong = group !== 'lookups' && group !== 'tcp';
+  const measured = sides.filter(({ name }) => name === 'skein' || peerName !== null);
+  const undo = await prepare?.(hosts);
   // A resolver is slower in its first seconds.
   if (group === 'lookups') for (const side of sides) await measure(hosts, side, seconds);
   for (let round = 1; round <= (isLong ? Math.ceil(rounds / 2) : rounds); round += 1) {
-    for (const side of inAnyOrder(random, sides))
+    for (const side of inAnyOrder(random, measured))
       samples[side.name].push(await measure(hosts, side, seconds));
     progress(`${title}, round ${round}`);
   }
-  return rowsOf({ figure, title: `${title} (${peerName})` }, measures, samples, ofPairs);
+  await undo?.();
+  const rowTitle = peerName === null ? title : `${title} (${peerName})`;
+  return rowsOf({ figure, title: rowTitle }, measures, samples, ofPairs);
 }

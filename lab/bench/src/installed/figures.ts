@@ -1,21 +1,10 @@
 // What `bench installed` measures on each side. A figure returns one sample.
 
 import { addressOf, type Hosts } from '@skein/application';
-import type { Measure, Sample } from '../figure';
+import { departures } from './departures';
+import { secondsOf, type Figure } from './installed-figure';
 import { betweenHosts, gigabitsIn, measurePath, onHost, toOutside, type Path } from './paths';
 import { inNetworkOf, outside, outsideName, ports, type Side } from './sides';
-
-export const installedGroups = ['lookups', 'tcp', 'compose', 'boot'] as const;
-
-export interface Figure {
-  readonly figure: string;
-  readonly title: string;
-  /** Default: the bridge. */
-  readonly peerName?: string;
-  readonly group: (typeof installedGroups)[number];
-  readonly measures: readonly Measure[];
-  readonly measure: (hosts: Hosts, side: Side, seconds: number) => Promise<Sample>;
-}
 
 const atMost = (atMost: number) => ({ of: 'ratio', atMost }) as const;
 const atLeast = (atLeast: number) => ({ of: 'ratio', atLeast }) as const;
@@ -77,12 +66,6 @@ function toPort(figure: string, title: string, port: number): Figure {
   };
 }
 
-async function secondsOf(work: () => Promise<unknown>): Promise<number> {
-  const startMs = performance.now();
-  await work();
-  return (performance.now() - startMs) / 1_000;
-}
-
 const compose: Figure = {
   figure: 'compose',
   title: 'Compose with ten services',
@@ -119,7 +102,6 @@ const boot: Figure = {
   },
 };
 
-/** The boot comes last, since it ends the servers of the other figures. */
 export const figures: readonly Figure[] = [
   lookups('own-name', "lookup of a container's name", 'server', 1, 1),
   lookups('outside-name', 'lookup of an outside name', outsideName, 1.2, 0.8),
@@ -135,5 +117,6 @@ export const figures: readonly Figure[] = [
   toPort('tcp-mapped', 'to a port of -p', ports.mapped),
   toPort('tcp-published', 'to a published port', ports.published),
   compose,
+  ...departures,
   boot,
 ];
