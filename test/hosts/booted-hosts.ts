@@ -54,10 +54,13 @@ export class BootedHosts {
     await Promise.all(ids.map((host) => addSmallHost(this.hosts, host, this.#package)));
   }
 
-  /** Installs this clone's package on a host that has another. */
-  async upgrade(host: HostId): Promise<void> {
-    await this.hosts.outside('cp "$2" "$world/$1/root/root/new.deb"', host, this.#package);
-    await this.on(host, 'dpkg --install /root/new.deb');
+  /** Replaces the package of a host, by default with that of this clone. */
+  async install(host: HostId, debianPackage = this.#package): Promise<void> {
+    await this.hosts.outside('cp "$2" "$world/$1/root/root/skein.deb"', host, debianPackage);
+    await this.on(
+      host,
+      'apt-get -qq install --no-install-recommends --allow-downgrades /root/skein.deb',
+    );
   }
 
   on(host: HostId, script: string): Promise<string> {
@@ -72,6 +75,12 @@ export class BootedHosts {
   async cutAndBoot(host: HostId): Promise<void> {
     await this.hosts.cutPower(host);
     await this.hosts.boot(host);
+  }
+
+  /** Returns the ports on which each host listens, and those in Skein's settings. */
+  portsOf(ids: readonly HostId[]): Promise<string[]> {
+    const ports = "ss -Htuln | awk '{ print $1, $5 }' | sort; grep -h _PORT= /etc/skein/*.env";
+    return Promise.all(ids.map((host) => this.on(host, ports)));
   }
 
   /** The host's faults, as the manager h1 has them. */

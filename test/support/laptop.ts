@@ -19,13 +19,13 @@ export class Laptop {
     readonly file: string,
   ) {}
 
-  /** `file` is what `skein device add` has printed. */
-  static async enter(stack: World, file: string): Promise<Laptop> {
+  /** `file` is what `skein device add` has printed. `bridge` connects the hosts. */
+  static async enter(stack: World, file: string, bridge = 'underlay'): Promise<Laptop> {
     const netns = `laptop${(count += 1)}`;
     const path = `${stack.dataDir}/${netns}.conf`;
     writeFileSync(path, file.replace(/^DNS = .*\n/m, ''), { mode: 0o600 });
     await stack.sh(`ip netns add ${netns}
-      ip link add ${netns} master underlay up type veth peer name eth0 netns ${netns}
+      ip link add ${netns} master ${bridge} up type veth peer name eth0 netns ${netns}
       ip -n ${netns} address add ${underlayAddress.replace(/\d+$/, String(200 + count))}/24 dev eth0
       ip -n ${netns} link set eth0 up; ip -n ${netns} link set lo up
       nsenter --net=/run/netns/${netns} wg-quick up ${path} >${path}.log 2>&1 || cat ${path}.log >&2`);

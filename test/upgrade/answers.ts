@@ -3,7 +3,18 @@
 
 import type { Json, RunningBuild } from '../compatibility/running-build';
 
-const networks = ['web', 'dual', 'six', 'fenced', 'inside', 'own', 'pooled'];
+const networks = [
+  'web',
+  'dual',
+  'six',
+  'fenced',
+  'inside',
+  'own',
+  'pooled',
+  'shop',
+  'secret',
+  'app-default',
+];
 
 export const explainPath = '/v1/explain?network=web&from=web-1&to=web-2';
 
@@ -15,6 +26,13 @@ const reads = [
     `/v1/networks/${name}/addresses?limit=1000`,
     `/v1/networks/${name}/services?limit=1000`,
   ]),
+  '/v1/networks/shop/policy',
+  '/v1/devices',
+  '/v1/networks/shop/records',
+  '/v1/networks/web/endpoints?stopped=true',
+  '/v1/cluster/defaults',
+  '/v1/cluster/backup-schedule',
+  '/v1/host-keys',
   '/v1/networks/gone',
   '/v1/networks/web/endpoints/chosen',
   '/v1/exclusions',
@@ -49,6 +67,7 @@ const commands = [
   'kv history app/config/7',
   'lease show app',
   'cluster members',
+  'export',
 ];
 
 export interface Answers {

@@ -1,11 +1,12 @@
-// Every release can open the data of earlier ones. `data/` contains a file for each data format, written by a release and kept permanently.
-// SKEIN_RECORD=/path/to/build, the folder of a built release, writes the file of the current format again.
+// Every release can open the data of earlier ones. Each file in `data/` was written by a release,
+// and is kept for ever. SKEIN_RECORD=0.6.0 builds that release, and writes its file, which takes
+// a quarter of an hour.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { dataFormat } from '@skein/machine';
+import type { Release } from '@skein/application';
 import { eventually } from '@skein/waiting';
 import { RunningBuild, type Json } from '../compatibility/running-build';
 import { askAll, explainPath, type Answers } from './answers';
@@ -13,37 +14,44 @@ import { differences } from './differences';
 import { agentSettings, engineOf, record, recordedFiles, unpack, type Recorded } from './record';
 import { lackingNamespaces } from '../kernel/support/run-scenario';
 import { skipFileIf } from '../support/where-possible';
+import { lackingWireguard } from '../support/wireguard';
 
-skipFileIf(await lackingNamespaces());
+skipFileIf((await lackingNamespaces()) ?? (await lackingWireguard()));
 
-const data = join(import.meta.dirname, 'data');
 const root = join(import.meta.dirname, '..', '..');
 const released = process.env['SKEIN_RECORD'];
-if (released !== undefined) await record(released, join(data, `format-${dataFormat}.tar.br`));
+if (released !== undefined) await record(released as Release);
 
 /** Fields that may differ: texts may be reworded, and the others change with time. `members` are the managers with their roles. */
 const changing = new Set([
   ...['title', 'detail', 'requestId', 'revision', 'remainingMs', 'leftMs', 'lastUsedAt', 'resting'],
   ...['programmed', 'acked', 'rttMs', 'triedAgoMs', 'answeredAgoMs', 'leaderId', 'members'],
+  // The hosts are now other namespaces, and run this release.
+  ...['machine', 'version', 'protocolVersion'],
 ]);
 
 interface Hosts {
   readonly hosts: readonly { readonly lease?: object }[];
 }
 
-describe.each(recordedFiles(data))('the data of %s', (file) => {
+describe.each(recordedFiles())('the data of %s', (file) => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-data-'));
   let recorded: Recorded;
   let build: RunningBuild;
   let now: Answers;
 
   beforeAll(async () => {
-    recorded = unpack(join(data, file), folder);
+    recorded = unpack(file, folder);
     const cluster = join(folder, 'cluster');
     const { bootId } = JSON.parse(readFileSync(join(cluster, 'layout.json'), 'utf8'));
     // Keeps the hosts' boot ids, because the endpoints of a rebooted host are released.
     const SKEIN_BOOT_ID = `${bootId}-{SKEIN_HOST_ID}`;
-    const settings = { 'host-agent': { ...agentSettings(folder), SKEIN_BOOT_ID } };
+    // The data gets older, but its keys must not rotate, and its history must stay.
+    const registry = {
+      SKEIN_TUNNEL_KEY_MAX_AGE_MS: '0',
+      SKEIN_HISTORY_MAX_AGE_MS: '3153600000000',
+    };
+    const settings = { registry, 'host-agent': { ...agentSettings(folder), SKEIN_BOOT_ID } };
     build = await RunningBuild.start(root, { data: cluster, settings });
     // A host's lease begins with its first answered heartbeat.
     await eventually(async () => {

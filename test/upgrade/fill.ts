@@ -1,5 +1,7 @@
-// Uses a cluster of four hosts so that its data contains a record of every kind.
+// Uses a cluster of four hosts so that its data contains a record of every kind. It runs on the
+// release that is recorded.
 
+import { setTimeout as delay } from 'node:timers/promises';
 import type { ControlClient } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import type { Json, RunningBuild } from '../compatibility/running-build';
@@ -25,6 +27,9 @@ export async function fill(
   await write(build, writes);
   await attachAll(build, post);
   await engine.startContainer({ name: 'web', pool: '10.61.0.0/24', gateway: '10.61.0.1' });
+  await useFeatures(build, post);
+  await reportAsHost(build);
+  await tryConnections(build, control, post);
   await control.call('kill', { process: 'agent-h4' });
   await removeHost(build, 'h4');
   await post('/v1/hosts/h3:drain', {});
@@ -32,6 +37,7 @@ export async function fill(
   await post('/v1/leases', { lease: 'app', ttlMs: monthMs });
   const put = { type: 'put', key: 'app/instance/1', value: 'here', lease: 'app' };
   await post('/v1/kv/txn', { success: [put] });
+  await untilUsesAreNoted(build);
   // Written after the last snapshot, so that the log contains a snapshot and later entries.
   await write(build, 40);
   return tokens;
@@ -80,6 +86,100 @@ async function attachAll(build: RunningBuild, post: Post): Promise<void> {
   await post('/v1/networks/web/endpoints', { host: 'h4', name: 'lost' });
 }
 
+/** Fills the networks `shop` and `secret`, and changes the settings of the cluster. */
+async function useFeatures(build: RunningBuild, post: Post): Promise<void> {
+  const patch = async (path: string, body: object) => done(await build.rest('PATCH', path, body));
+  await post('/v1/networks', {
+    ...{ name: 'shop', subnets: [{ cidr: '10.67.0.0/24' }, { cidr: 'fd67::/64' }] },
+    ...{ services: 'auto', policy: 'deny', outbound: true, hostAccess: true, fastPath: true },
+    ...{ flows: true, discovery: true, discoveryEnv: 'VIRTUAL_HOST', allowsAddressLabels: true },
+  });
+  await post('/v1/networks', { name: 'secret', encrypted: true, services: 'vip' });
+  for (const network of ['shop', 'secret']) {
+    const endpoints = hostIds.map((host) => ({ host, name: `app-${host}`, service: 'app' }));
+    await post(`/v1/networks/${network}/endpoints:batch`, { endpoints });
+  }
+  await patch('/v1/networks/shop/services/app', { options: { affinity: 'client' } });
+  await post('/v1/networks/shop/services/app/ports', { ports: ['8080:80', '5300-5302/udp'] });
+  await post('/v1/networks/shop/policy', {
+    rules: [
+      { from: 'outside', to: 'service=app', ports: [80] },
+      { from: 'device=laptop', to: 'service=app' },
+      { from: 'service=app', to: 'domain=*.example.com', ports: [443] },
+      { from: 'label:tier=front', to: '192.168.0.0/24', ports: ['53/udp'] },
+    ],
+  });
+  const publicKey = 'uCPTzQ0nDkHmY3S6Wq1ZbR8xJf5vLtE2aGo7iKd9c1Y=';
+  await post('/v1/networks/shop/devices', {
+    name: 'laptop',
+    publicKey,
+    host: 'h1',
+    labels: { team: 'dev' },
+  });
+  await post('/v1/networks/shop/records', {
+    add: [
+      { name: '*.apps.example.com', targets: ['app'] },
+      { name: 'printer', targets: ['192.168.7.20', 'fd07::20'] },
+      { name: 'payments', targets: ['api.example.com'] },
+    ],
+  });
+  await patch('/v1/networks/shop/endpoints/app-h1', { allowedAddresses: ['10.67.0.100'] });
+  await patch('/v1/networks/shop', { routes: { '192.168.8.0/24': 'app-h2' } });
+  // The host of the engine's container gets them.
+  await patch('/v1/networks/web', { spares: 2 });
+  await patch('/v1/hosts/h2', { trustedLabels: { zone: 'a' } });
+  await post('/v1/hosts/h2:start-relay', {});
+  await patch('/v1/cluster/defaults', { services: 'auto', outbound: true });
+  await patch('/v1/cluster/backup-schedule', { keep: 14 });
+}
+
+/** Sends the requests that an agent sends for Compose, and after a time without managers. */
+async function reportAsHost(build: RunningBuild): Promise<void> {
+  const host = 'h2';
+  const report = async (verb: string, body: object): Promise<void> => {
+    const reply = await build.ask(`skein.v1.registry.${host}.${verb}`, { host, ...body });
+    if (reply.error !== undefined) throw new Error(`${verb}: ${JSON.stringify(reply)}`);
+  };
+  const labels = { 'skein.docker-network': 'app_default' };
+  await report('declare-network', { network: { name: 'app-default', mtu: 1300, labels } });
+  await report('report-start', { name: 'app-web-1' });
+  const { id, networkId, addresses } = done(
+    await build.rest('GET', '/v1/networks/web/endpoints/web-1'),
+  );
+  const run = { endpointId: id, networkId, addresses, name: 'web-1', since: Date.now() };
+  await report('report-runs', { runs: [run] });
+}
+
+/** The containers end with the cluster, so their network is deleted again. */
+async function tryConnections(
+  build: RunningBuild,
+  control: ControlClient,
+  post: Post,
+): Promise<void> {
+  await post('/v1/networks', { name: 'tried' });
+  const { netns } = await control.call('addContainer', { name: 'server' });
+  await post('/v1/networks/tried/endpoints', { host: 'h1', name: 'server', sandbox: { netns } });
+  const argv = [process.execPath, '-e', 'net.createServer((socket) => socket.end()).listen(80)'];
+  const serving = control.call('run', {
+    container: 'server',
+    argv,
+    tag: 'server',
+    timeoutMs: 600_000,
+  });
+  await eventually(() => post('/v1/networks/tried/forwards', { target: 'server', port: 80 }));
+  await post('/v1/explain:connect', { network: 'tried', from: 'server', to: 'server', port: 80 });
+  await control.call('interrupt', { tag: 'server' });
+  await serving;
+  done(await build.rest('DELETE', '/v1/networks/tried/endpoints/server'));
+  await eventually(async () => done(await build.rest('DELETE', '/v1/networks/tried')));
+}
+
+/** The registry notes which hosts use their spares only every ten minutes. */
+async function untilUsesAreNoted(build: RunningBuild): Promise<void> {
+  const notes = async () => done(await build.rest('GET', '/v1/kv?prefix=/skein/last-uses/')).kvs;
+  while ((await notes()).length === 0) await delay(5_000);
+}
+
 /** A tombstone remains, which refuses this boot of the host. */
 async function removeHost(build: RunningBuild, host: string): Promise<void> {
   const stateOf = async () => (await build.rest('GET', `/v1/hosts/${host}`)).body.state;
@@ -92,6 +192,8 @@ async function makeTokens(build: RunningBuild, post: Post): Promise<Tokens> {
   for (const role of ['viewer', 'operator', 'admin']) {
     const made = await post('/v1/tokens', { name: `the-${role}`, role });
     tokens[role] = made.token;
+    const authorization = `Bearer ${made.token}`;
+    done(await build.rest('GET', '/v1/networks', undefined, { authorization }));
   }
   const revoked = await post('/v1/tokens', { name: 'revoked', role: 'admin' });
   done(await build.rest('DELETE', `/v1/tokens/${revoked.id}`));

@@ -2,6 +2,7 @@
 
 import {
   cpSync,
+  lstatSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -11,10 +12,12 @@ import {
 } from 'node:fs';
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
+import { earlierRelease, type Release } from '@skein/application';
 import { ControlClient } from '@skein/local-cluster';
 import { RunningBuild } from '../compatibility/running-build';
+import { home } from '../support/skein-command';
 import { askAll, type Answers } from './answers';
 import { fill, type Tokens } from './fill';
 import { SimulatedEngine } from './simulated-engine';
@@ -26,8 +29,11 @@ export interface Recorded {
   readonly interface: unknown;
 }
 
+const dataFolder = join(import.meta.dirname, 'data');
+export const fileOf = (release: string): string => `${release}.tar.br`;
+
 /** Files that each start creates again or does not need. */
-const temporary = /^(logs|keys|nats\.conf|run\.json|supervisor\.json|control\.sock)$|-shm$/;
+const temporary = /^(logs|keys|nats\.conf|run\.json|supervisor\.json)$|-shm$/;
 /** Limits that cause a snapshot and a compaction after few writes. */
 const smallLimits = {
   SKEIN_SNAPSHOT_ENTRIES: '300',
@@ -44,8 +50,9 @@ export const agentSettings = (folder: string) => ({
 export const engineOf = (folder: string, host: string) =>
   new SimulatedEngine(socketOf(folder, host));
 
-/** `build` is a folder with `dist/` of the release. */
-export async function record(build: string, file: string): Promise<void> {
+export async function record(release: Release): Promise<void> {
+  const { signal } = new AbortController();
+  const build = await earlierRelease('build', release, { home, signal });
   const folder = mkdtempSync(join(tmpdir(), 'skein-record-'));
   const settings = { consensus: smallLimits, 'host-agent': agentSettings(folder) };
   const running = await RunningBuild.start(build, { settings, hosts: 4 });
@@ -63,11 +70,11 @@ export async function record(build: string, file: string): Promise<void> {
     const data = join(folder, 'data');
     cpSync(running.dataDir, join(data, 'cluster'), {
       recursive: true,
-      filter: (path) => !temporary.test(path.split('/').at(-1) ?? ''),
+      filter: (path) => !temporary.test(basename(path)) && !lstatSync(path).isSocket(),
     });
     removeHost(join(data, 'cluster', 'layout.json'), 'h4');
     writeFileSync(join(data, 'recorded.json'), JSON.stringify(recorded));
-    writeFileSync(file, packed(data));
+    writeFileSync(join(dataFolder, fileOf(release)), packed(data));
   } finally {
     await running.stop();
     rmSync(folder, { recursive: true, force: true });
@@ -95,11 +102,11 @@ function packed(folder: string): Buffer {
 /** Unpacks the cluster's data into `folder`. */
 export function unpack(file: string, folder: string): Recorded {
   const params = { [constants.BROTLI_DECODER_PARAM_LARGE_WINDOW]: 1 };
-  const tar = brotliDecompressSync(readFileSync(file), { params });
+  const tar = brotliDecompressSync(readFileSync(join(dataFolder, file)), { params });
   mkdirSync(folder, { recursive: true });
   execFileSync('tar', ['-C', folder, '-x'], { input: tar });
   return JSON.parse(readFileSync(join(folder, 'recorded.json'), 'utf8')) as Recorded;
 }
 
-export const recordedFiles = (folder: string): string[] =>
-  readdirSync(folder).filter((name) => name.endsWith('.tar.br'));
+export const recordedFiles = (): string[] =>
+  readdirSync(dataFolder).filter((name) => name.endsWith('.tar.br'));

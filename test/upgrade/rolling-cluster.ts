@@ -1,9 +1,8 @@
 // A local cluster of an earlier release, with traffic, for the trials of a rolling upgrade.
 
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect } from '@jest/globals';
+import { earlierRelease, isOlder, type Release } from '@skein/application';
 import type { HostView } from '@skein/contracts';
 import { ControlClient, createLayout } from '@skein/local-cluster';
 import { RunningBuild } from '../compatibility/running-build';
@@ -21,6 +20,7 @@ class RollingCluster {
   readonly runbook: Runbook;
 
   constructor(
+    readonly release: Release,
     /** The folder of the earlier release. */
     readonly old: string,
     readonly cluster: RunningBuild,
@@ -62,8 +62,9 @@ class RollingCluster {
   }
 
   async #replaceAgents(build: string, whileMixed?: () => Promise<void>): Promise<void> {
+    const isBefore060 = build === this.old && isOlder(this.release, '0.6.0');
     for (const hosts of [['h1'], ['h2', 'h3']]) {
-      await this.runbook.agents(build, hosts, build === this.old);
+      await this.runbook.agents(build, hosts, isBefore060);
       await whileMixed?.();
     }
   }
@@ -100,16 +101,16 @@ class RollingCluster {
   }
 }
 
-/** Starts a cluster of this commit before the tests of the current group, and stops it after them. */
-export function clusterOf(commit: string, { engines = false } = {}): () => RollingCluster {
+/** Starts a cluster of this release before the tests of the current group, and stops it after them. */
+export function clusterOf(release: Release, { engines = false } = {}): () => RollingCluster {
   let rolling: RollingCluster;
   beforeAll(async () => {
-    const script = join(thisBuild, 'lab/application/previous-release.sh');
-    const old = (await promisify(execFile)(script, ['build', commit])).stdout.trim();
+    const { signal } = new AbortController();
+    const old = await earlierRelease('build', release, { home: thisBuild, signal });
     const layout = createLayout({ managers: 3, hosts: 3, replicas: 2, engines });
     const cluster = await RunningBuild.start(old, { layout });
     const control = await ControlClient.connect(join(cluster.dataDir, 'control.sock'));
-    rolling = new RollingCluster(old, cluster, control);
+    rolling = new RollingCluster(release, old, cluster, control);
     await rolling.traffic.prepare();
   }, startLimitMs);
   afterAll(async () => {

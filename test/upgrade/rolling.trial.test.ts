@@ -4,23 +4,21 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, describe, expect, it } from '@jest/globals';
+import { lastRelease } from '@skein/application';
 import { hostProtocolVersion } from '@skein/contracts';
 import { lackingForEngines } from '@skein/docker-engines';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
-import { lackingWireguard } from '../support/wireguard';
 import { ConfinedContainers } from './confined-containers';
-import { EnteringTraffic } from './entering-traffic';
 import { RestartedContainers } from './restarted-containers';
 import { clusterOf, thisBuild } from './rolling-cluster';
 
 describe.each([
-  ['the last build of 0.1.0', '5db8bd9', undefined],
-  ['0.2.0', 'e3d91f2f', expect.stringMatching(/^0\.2\.0/)],
-])('a cluster of %s', (_release, commit, oldVersion) => {
-  const rolling = clusterOf(commit);
+  ['0.1.0', undefined],
+  ['0.2.0', expect.stringMatching(/^0\.2\.0/)],
+] as const)('a cluster of %s', (release, oldVersion) => {
+  const rolling = clusterOf(release);
   const untilHostsAre = (version: unknown, protocolVersion: unknown): Promise<void> =>
     eventually(async () => {
       const found = (await rolling().hosts()).map((host) => [
@@ -102,8 +100,8 @@ describe.each([
   });
 });
 
-describeWherePossible(lackingForEngines(), 'a cluster of ad98e7bc whose containers restart', () => {
-  const rolling = clusterOf('ad98e7bc', { engines: true });
+describeWherePossible(lackingForEngines(), 'a cluster of 0.3.0 whose containers restart', () => {
+  const rolling = clusterOf('0.3.0', { engines: true });
   let containers: RestartedContainers;
   const takeTurns = (): Promise<void> => containers.takeTurns();
 
@@ -150,12 +148,12 @@ describeWherePossible(lackingForEngines(), 'a cluster of ad98e7bc whose containe
   });
 });
 
-for (const commit of ['2a4a7073', '01cdf29d'])
+for (const release of ['0.4.0', '0.5.0'] as const)
   describeWherePossible(
     lackingForEngines(),
-    `a cluster of ${commit} with confined containers`,
+    `a cluster of ${release} with confined containers`,
     () => {
-      const rolling = clusterOf(commit, { engines: true });
+      const rolling = clusterOf(release, { engines: true });
       let containers: ConfinedContainers;
       const check = (): Promise<void> => containers.check();
 
@@ -178,38 +176,17 @@ for (const commit of ['2a4a7073', '01cdf29d'])
     },
   );
 
-describeWherePossible(
-  await lackingWireguard(),
-  'a cluster of 0.6.0 with ports and a device',
-  () => {
-    const rolling = clusterOf('7377d458');
-    let entering: EnteringTraffic;
+// test/hosts/upgrade takes this release through the same with every feature.
+describe(`a cluster of ${lastRelease}`, () => {
+  const rolling = clusterOf(lastRelease);
 
-    beforeAll(async () => {
-      entering = new EnteringTraffic(rolling().cluster, rolling().control);
-      await entering.prepare();
-    });
+  it('is upgraded without losing a ping or an endpoint', () => rolling().upgradeUnharmed());
 
-    const mixed = (): Promise<void> => delay(3_000);
+  it('goes back without losing a ping or an endpoint', () => rolling().returnUnharmed());
+});
 
-    it('is upgraded without losing a message', async () => {
-      expect(await entering.lostDuring(() => rolling().upgradeUnharmed(mixed))).toEqual({});
-    });
-
-    it('goes back without breaking a connection, and finds nothing that it cannot remove', async () => {
-      const lost = await entering.lostDuring(() => rolling().returnUnharmed(mixed));
-      process.stderr.write(`lost while going back: ${JSON.stringify(lost)}\n`);
-      expect(Object.keys(lost).filter((flow) => flow.endsWith('/tcp'))).toEqual([]);
-      const repairs = async () => (await rolling().hosts()).map((host) => host.repairs);
-      const before = await repairs();
-      expect(await entering.lostDuring(() => delay(10_000))).toEqual({});
-      expect(await repairs()).toEqual(before);
-    });
-  },
-);
-
-describe('a cluster of ad98e7bc whose links shrink during its upgrade', () => {
-  const rolling = clusterOf('ad98e7bc');
+describe('a cluster of 0.3.0 whose links shrink during its upgrade', () => {
+  const rolling = clusterOf('0.3.0');
 
   const untilWorksWith = (mtu: number): Promise<void> =>
     eventually(async () => {
@@ -241,7 +218,7 @@ describe('a cluster of ad98e7bc whose links shrink during its upgrade', () => {
 });
 
 describe('a cluster of an early build of 0.1.0', () => {
-  const rolling = clusterOf('33750fd');
+  const rolling = clusterOf('an early 0.1.0');
 
   it('is upgraded without losing a ping or an endpoint', () => rolling().upgradeUnharmed());
 

@@ -78,12 +78,13 @@ export class Runbook {
   async agents(
     build: string,
     hosts: readonly string[] = hostIds,
-    isEarlier = false,
+    isBefore060 = false,
   ): Promise<void> {
     this.cluster.installation.use('host-agent', build);
     const hasResolver = existsSync(join(build, 'dist', 'resolver.js'));
     for (const host of hosts) {
-      if (isEarlier) writeFileSync(join(identityDir(this.cluster.dataDir, host), 'going-back'), '');
+      if (isBefore060)
+        writeFileSync(join(identityDir(this.cluster.dataDir, host), 'going-back'), '');
       await this.control.call('stop', { process: `agent-${host}` });
       const socket = resolverSocket(undefined, agentNetnsPrefix(host));
       if (!hasResolver) await this.control.call('run', { world: true, argv: ['rm', '-f', socket] });

@@ -12,6 +12,8 @@ export interface Part {
   readonly name: string;
   /** Programs of this machine, besides those of all booted hosts. */
   readonly programs: readonly string[];
+  /** Puts further Debian packages into the folder, before it becomes the repository. */
+  readonly addPackages?: (folder: string, options: RunOptions) => Promise<void>;
   readonly run: (repository: Repository, options: RunOptions) => Promise<readonly StepReport[]>;
 }
 

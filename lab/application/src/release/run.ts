@@ -9,9 +9,9 @@ import { arm64Part } from './arm64-part';
 import { examplesPart } from './examples-part';
 import { installPart } from './install-part';
 import { makeRepository } from './repository';
-import { addPreviousPackage, upgradePart } from './upgrade-part';
+import { upgradeParts } from './upgrade-part';
 
-const parts = [installPart, examplesPart, upgradePart, arm64Part];
+const parts = [installPart, examplesPart, ...upgradeParts, arm64Part];
 export const releasePartNames = parts.map(({ name }) => name);
 
 export const programsForRelease = (only?: readonly string[]): string[] => [
@@ -30,7 +30,7 @@ export async function runRelease(options: RunOptions): Promise<ApplicationReport
   const work = mkdtempSync(join(tmpdir(), 'skein-repository-'));
   const steps: StepReport[] = [];
   try {
-    if (wanted.includes(upgradePart)) await addPreviousPackage(join(work, 'release'), options);
+    for (const part of wanted) await part.addPackages?.(join(work, 'release'), options);
     const repository = await makeRepository(work, [...architectures], options);
     for (const part of wanted) steps.push(...(await part.run(repository, options)));
   } finally {

@@ -1,34 +1,19 @@
-// apt takes a cluster of three managers from the previous release to this one and back, while the example application gets requests.
+// apt takes a cluster of three managers from an earlier release to this one and back, while the
+// example application gets requests.
 
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { untilAgentWorks } from '../agent-steps';
 import { demand, demandEqual, soon } from '../checks';
+import { earlierRelease, lastRelease, type Release } from '../earlier-releases';
 import { execute, succeeded } from '../execute';
 import { hostIds, type HostId } from '../hosts';
 import { promote } from '../member-steps';
 import { runSteps } from '../run';
 import type { Operator, Step } from '../step';
-import { system, type RunOptions } from '../systems';
+import { system, type Distribution } from '../systems';
 import type { Part } from './part';
 import { demandHosts, downloadUrl, forgetMirrors, serve } from './repository';
-
-/** The last build that was called 0.1.0. It does not run on Debian 13. */
-const previous = { commit: '5db8bd9', version: '0.1.0', distribution: 'debian-12' } as const;
-const buildTimeoutMs = 1_800_000;
-
-async function previousPackage({ home, signal }: RunOptions): Promise<string> {
-  const command = [join(home, 'lab/application/previous-release.sh'), 'package', previous.commit];
-  return succeeded(await execute(command, { signal, timeoutMs: buildTimeoutMs }));
-}
-
-/** A maintainer keeps the earlier packages in the release's folder. */
-export async function addPreviousPackage(folder: string, options: RunOptions): Promise<void> {
-  options.step(`prepare the package of ${previous.version}; the first time takes some minutes`);
-  const file = await previousPackage(options);
-  mkdirSync(folder, { recursive: true });
-  copyFileSync(file, join(folder, basename(file)));
-}
 
 /** Waits as the runbook says. */
 async function apt(operator: Operator, host: HostId, args: string): Promise<void> {
@@ -38,15 +23,24 @@ async function apt(operator: Operator, host: HostId, args: string): Promise<void
   await soon(() => operator.hosts.on(host, "skein cluster status | grep 'tolerates 1 more'"));
 }
 
-export const upgradePart: Part = {
-  name: 'upgrade',
+const upgradeFrom = (name: string, release: Release, distribution: Distribution): Part => ({
+  name,
   programs: [],
+  // A maintainer keeps the earlier packages in the release's folder.
+  addPackages: async (folder, options) => {
+    options.step(`prepare the package of ${release}; the first time takes some minutes`);
+    const file = await earlierRelease('package', release, options);
+    mkdirSync(folder, { recursive: true });
+    copyFileSync(file, join(folder, basename(file)));
+  },
   run: async (repository, options) => {
-    const { distribution } = previous;
+    const debianPackage = await earlierRelease('package', release, options);
+    // A commit without a tag has a version such as 0.6.0~dev.20270104161728.
+    const version = succeeded(await execute(['dpkg-deb', '-f', debianPackage, 'Version'], options));
     const hostSystem = await system('host', distribution, options);
     const up: Step = {
       name: 'apt-upgrade',
-      title: `apt upgrade from ${previous.version} to ${repository.version}, one host after the other`,
+      title: `apt upgrade from ${release} to ${repository.version}, one host after the other`,
       prepare: async ({ hosts }) => {
         await serve(hosts, repository, hostSystem);
         for (const host of hostIds) await forgetMirrors(hosts, host);
@@ -59,7 +53,7 @@ export const upgradePart: Part = {
       run: async (operator) => {
         const before = await operator.hostStates();
         for (const host of ['h1', 'h2'] as const) await apt(operator, host, 'upgrade');
-        const warning = await untilDoctorNamesLastHost(operator);
+        const warning = await untilDoctorNamesLastHost(operator, release);
         await apt(operator, 'h3', 'upgrade');
         demandEqual('the state of the hosts', await operator.hostStates(), before);
         const listed = await soon(() => demandHosts(operator.hosts, hostIds, repository.version));
@@ -68,33 +62,38 @@ export const upgradePart: Part = {
     };
     const back: Step = {
       name: 'apt-back',
-      title: `go back to ${previous.version}`,
+      title: `go back to ${release}`,
       run: async (operator) => {
         const before = await operator.hostStates();
         for (const host of hostIds.toReversed())
-          await apt(operator, host, `install --allow-downgrades skein=${previous.version}`);
+          await apt(operator, host, `install --allow-downgrades skein=${version}`);
         demandEqual('the state of the hosts', await operator.hostStates(), before);
-        await operator.hosts.onAll(`skein --version | grep '^${previous.version} '`);
+        await operator.hosts.onAll(`skein --version | grep '^${release}[ -]'`);
         return ['no host went down'];
       },
     };
     const variant = { distribution, swarm: false, adopt: false, sites: false };
-    const debianPackage = await previousPackage(options);
     const run = { ...options, only: undefined, variant, debianPackage };
     const [installed, ...others] = (await runSteps([promote, up, back], run)).steps;
-    const title = `install ${previous.version} and the application`;
+    const title = `install ${release} and the application`;
     return installed === undefined ? [] : [{ ...installed, name: 'previous', title }, ...others];
   },
-};
+});
 
-/** Only a registry of this release records versions, so that of the last host makes way for one. */
-async function untilDoctorNamesLastHost(operator: Operator): Promise<string> {
-  await operator.hosts.on('h3', 'systemctl restart skein@registry');
+export const upgradeParts: readonly Part[] = [
+  upgradeFrom('upgrade', lastRelease, 'debian-13'),
+  // The oldest package does not run on Debian 13.
+  upgradeFrom('oldest-upgrade', '0.1.0', 'debian-12'),
+];
+
+/** An older registry may have no list of problems, so that of the last host makes way for another. */
+async function untilDoctorNamesLastHost(operator: Operator, release: Release): Promise<string> {
+  const units = await operator.serviceUnits('h3');
+  const unit = units.includes('skein@registry') ? 'skein@registry' : 'skein@services';
+  await operator.hosts.on('h3', `systemctl restart ${unit}`);
   return soon(async () => {
     const report = await operator.skein('doctor');
-    const line = report
-      .split('\n')
-      .find((each) => each.includes(`h3 still runs ${previous.version}`));
+    const line = report.split('\n').find((printed) => printed.includes(`h3 still runs ${release}`));
     demand(line !== undefined, `doctor does not name h3: ${report}`);
     return `doctor: ${line}`;
   });

@@ -1,0 +1,93 @@
+// Runs probe-program.mjs in network namespaces of booted hosts, and collects what has failed.
+
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Hosts } from '@skein/application';
+
+/** A network namespace, with the name server that its programs use. */
+export interface Place {
+  readonly name: string;
+  /** The path of the namespace, as the hosts' internet sees it. */
+  readonly netns: string;
+  readonly nameServer: string;
+}
+
+export interface Client {
+  readonly place: Place;
+  /** As probe-program.mjs describes them. */
+  readonly targets: readonly string[];
+}
+
+type Kind = 'request' | 'tcp' | 'udp' | 'forbidden';
+
+export interface Failure {
+  readonly client: string;
+  readonly target: string;
+  readonly kind: Kind;
+  readonly reason: string;
+  readonly atMs: number;
+}
+
+export interface Outcome {
+  readonly sent: Readonly<Record<Kind, number>>;
+  readonly failures: readonly Failure[];
+}
+
+const program = [process.execPath, join(import.meta.dirname, 'probe-program.mjs')];
+
+/** Resolves when the program is ready. The function ends its input, and returns its next line. */
+async function start(hosts: Hosts, place: Place, args: string[]): Promise<() => Promise<string>> {
+  const child = hosts.startOutside(['nsenter', `--net=${place.netns}`, ...program, ...args]);
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const nextLine = async (): Promise<string> => {
+    const { done, value } = await lines.next();
+    if (done === true) throw new Error(`the probe in ${place.name} has ended`);
+    return value;
+  };
+  await nextLine();
+  return () => {
+    child.stdin.end();
+    return nextLine();
+  };
+}
+
+/** The server ends with the hosts. */
+export async function serveIn(
+  hosts: Hosts,
+  place: Place,
+  addresses = ['0.0.0.0', '::'],
+): Promise<void> {
+  await start(hosts, place, ['serve', ...addresses]);
+}
+
+/** Begins the work when all targets answer. */
+export async function probeDuring(
+  hosts: Hosts,
+  clients: readonly Client[],
+  work: () => Promise<unknown>,
+): Promise<Outcome> {
+  const stops = await Promise.all(
+    clients.map(async ({ place, targets }) => {
+      const stop = await start(hosts, place, ['talk', place.nameServer, ...targets]);
+      return async () => ({ client: place.name, ...(JSON.parse(await stop()) as Outcome) });
+    }),
+  );
+  const stopAll = () => Promise.all(stops.map((stop) => stop()));
+  await work().catch(async (thrown: unknown) => {
+    await stopAll();
+    throw thrown;
+  });
+  const reports = await stopAll();
+  const total = (kind: Kind): number => reports.reduce((sum, { sent }) => sum + sent[kind], 0);
+  return {
+    sent: {
+      request: total('request'),
+      tcp: total('tcp'),
+      udp: total('udp'),
+      forbidden: total('forbidden'),
+    },
+    failures: reports.flatMap(({ client, failures }) =>
+      failures.map((failure) => ({ ...failure, client })),
+    ),
+  };
+}
