@@ -90,9 +90,17 @@ async function attachAll(build: RunningBuild, post: Post): Promise<void> {
 async function useFeatures(build: RunningBuild, post: Post): Promise<void> {
   const patch = async (path: string, body: object) => done(await build.rest('PATCH', path, body));
   await post('/v1/networks', {
-    ...{ name: 'shop', subnets: [{ cidr: '10.67.0.0/24' }, { cidr: 'fd67::/64' }] },
-    ...{ services: 'auto', policy: 'deny', outbound: true, hostAccess: true, fastPath: true },
-    ...{ flows: true, discovery: true, discoveryEnv: 'VIRTUAL_HOST', allowsAddressLabels: true },
+    name: 'shop',
+    subnets: [{ cidr: '10.67.0.0/24' }, { cidr: 'fd67::/64' }],
+    services: 'auto',
+    policy: 'deny',
+    outbound: true,
+    hostAccess: true,
+    fastPath: true,
+    flows: true,
+    discovery: true,
+    discoveryEnv: 'VIRTUAL_HOST',
+    allowsAddressLabels: true,
   });
   await post('/v1/networks', { name: 'secret', encrypted: true, services: 'vip' });
   for (const network of ['shop', 'secret']) {

@@ -101,7 +101,7 @@ class RollingCluster {
   }
 }
 
-/** Starts a cluster of this release before the tests of the current group, and stops it after them. */
+/** Starts a cluster of this release for the tests of the current group. */
 export function clusterOf(release: Release, { engines = false } = {}): () => RollingCluster {
   let rolling: RollingCluster;
   beforeAll(async () => {

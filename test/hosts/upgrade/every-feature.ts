@@ -32,7 +32,7 @@ const configuration = `
   skein record add shop '*.shop.example' web
   skein record add shop payments api.test
   skein network create secret --ipv4 --ipv6 --encrypted --services vip --multicast
-  skein network create routed --subnet 10.83.0.0/24 --policy audit --mtu 1400
+  skein network create routed --subnet 10.83.0.0/24 --policy audit --mtu 1400 --allows-address-labels
   skein network create fenced --on-host-loss fence --internal
   # Frames of this network pass no br_netfilter.
   skein network create plain --services dns --no-fast-path --no-confined
@@ -100,6 +100,13 @@ export class EveryFeature {
     await serve('h2', 'vault', '--network secret --label skein.publish=8001:80,8001:80/udp');
     await serve('h3', 'plain', '--network plain --label skein.publish=8002:80,8002:80/udp');
     await serve('h3', 'closed', '--network closed --label skein.publish=8003:80,8003:80/udp');
+    // Compose creates its networks in this way, on each host of the project.
+    for (const host of ['h1', 'h3'] as const)
+      await hosts.on(
+        host,
+        'docker network create -d skein --ipam-driver skein -o mtu=1300 project',
+      );
+    await serve('h3', 'database', '--network project');
     await serve('h4', 'leased', '--network fenced');
     const router = await serve('h2', 'router', '--network routed');
     const holder = await serve('h3', 'holder', '--network routed');
@@ -129,6 +136,7 @@ export class EveryFeature {
       '[vault]:80',
       'other.test:80',
     ]);
+    add(await this.run('h1', 'job', '--network project'), ['database:80']);
     add(await this.run('h1', 'tenant', '--network fenced'), ['leased:80']);
     add(await this.run('h4', 'roamer', '--network routed'), [
       `${behindRouter}:80`,

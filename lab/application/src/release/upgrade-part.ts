@@ -86,7 +86,7 @@ export const upgradeParts: readonly Part[] = [
   upgradeFrom('oldest-upgrade', '0.1.0', 'debian-12'),
 ];
 
-/** An older registry may have no list of problems, so that of the last host makes way for another. */
+/** An older registry has no list of problems, so a newer one must become active. */
 async function untilDoctorNamesLastHost(operator: Operator, release: Release): Promise<string> {
   const units = await operator.serviceUnits('h3');
   const unit = units.includes('skein@registry') ? 'skein@registry' : 'skein@services';
