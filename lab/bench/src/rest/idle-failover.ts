@@ -20,6 +20,10 @@ const idleMs = 10_000;
 /** Ten a second, until well after the leases of hosts would have ended. */
 const pings = 120;
 
+/** The link of a manager that does not rest carries twice as many. */
+const maxRestingPacketsPerSecond = 40;
+const restWithinMs = 300_000;
+
 const measures: Measure[] = [
   { name: 'next write', unit: 'ms', goal: { of: 'value', atMost: 2_000 } },
   { name: 'lost pings', unit: 'count', goal: { of: 'value', atMost: 0 } },
@@ -33,6 +37,7 @@ export async function measureIdleFailover(world: FailoverWorld): Promise<FigureR
     const title = `leader's host lost, ${onHostLoss}`;
     const samples: Sample[] = [];
     while (samples.length < world.rounds) {
+      if (onHostLoss === 'keep') await untilResting(world);
       const sample = await loseLeader(world);
       world.progress(`${title}: ${JSON.stringify(sample)}`);
       samples.push(sample);
@@ -44,6 +49,20 @@ export async function measureIdleFailover(world: FailoverWorld): Promise<FigureR
     rows.push(...rowsOf({ figure: title, title }, measures, { skein: [worst], peer: [] }));
   }
   return rows;
+}
+
+/** The restart makes the managers forget the last failover, after which they would not rest for some minutes. */
+async function untilResting({ hosts, ids }: FailoverWorld): Promise<void> {
+  await Promise.all(ids.map((host) => hosts.on(host, 'systemctl restart skein@consensus')));
+  await untilWhole(hosts);
+  const count = 'cat /sys/class/net/eth0/statistics/[rt]x_packets';
+  const sum = `$(${count} | paste -s -d +)`;
+  const isQuiet = `before=$((${sum})); sleep 5; [ $((${sum} - before)) -lt ${5 * maxRestingPacketsPerSecond} ]`;
+  await eventually(() => hosts.on('h1', isQuiet), restWithinMs);
+}
+
+function untilWhole(hosts: Hosts): Promise<string> {
+  return eventually(() => hosts.on('h1', "skein cluster status | grep '3 of 3'"));
 }
 
 async function loseLeader({ hosts, ids, startContainers, signal }: FailoverWorld): Promise<Sample> {
@@ -68,7 +87,7 @@ async function loseLeader({ hosts, ids, startContainers, signal }: FailoverWorld
   const [, received = 0] = /(\d+) packets received/.exec(await pinged) ?? [];
   const after = await upSince();
   await hosts.bootAgain(leaderId);
-  await eventually(() => hosts.on(client, "skein cluster status | grep '3 of 3'"));
+  await untilWhole(hosts);
   await startContainers();
   return {
     'next write': Number(writtenAt) - Number(lostAt),

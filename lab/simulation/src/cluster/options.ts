@@ -107,8 +107,8 @@ export function drawClusterConditions(
     meanFaultMs: random.pick([20, 60, 200, 600]),
     clockDrift: random.pick([0, 0, 0.02, 0.045]),
     restMs: random.pick([50, 150, 400]),
-    busyMs: random.pick([200, 600, 1_500]),
-    idleMs: random.pick([0, 0, 700, 2_000]),
+    busyMs: faultMs,
+    idleMs: 0,
     clients: random.between(2, 6),
     watchers: random.between(0, 3),
     keys: random.between(1, 5),
@@ -140,7 +140,28 @@ export function drawClusterConditions(
   };
   const focused =
     options.focus === 'consensus' ? withFocusOnConsensus(drawn, random, options) : drawn;
-  return options.planted === undefined ? focused : withPlantedFault(focused, options.planted);
+  if (options.planted !== undefined) return withPlantedFault(focused, options.planted);
+  return random.chance(1 / 3) ? withIdleTimes(focused, random) : focused;
+}
+
+const silences = ['crash', 'pause', 'isolation', 'split'] as const;
+
+/**
+ * A rest needs all members and an idle store, so faults are rarer and the run is longer. They last long enough to outlast a rest,
+ * and delays cannot use up the longest rest.
+ */
+function withIdleTimes(drawn: ClusterConditions, random: Random): ClusterConditions {
+  const restMs = random.pick([300, 1_100, 1_100]);
+  return {
+    ...drawn,
+    restMs,
+    faultMs: drawn.faultMs * 5,
+    faultKinds: drawn.faultKinds.flatMap((kind) => [kind, random.pick(silences)]),
+    meanFaultGapMs: random.pick([1_500, 3_000]),
+    meanFaultMs: restMs * random.pick([1, 2]),
+    busyMs: random.pick([50, 300]),
+    idleMs: restMs * random.pick([3, 5]),
+  };
 }
 
 const consensusFaultKinds: readonly ClusterFaultKind[] = [
@@ -192,7 +213,6 @@ function withPlantedFault(
 ): ClusterConditions {
   const withFaults = (...kinds: ClusterFaultKind[]): ClusterConditions => ({
     ...conditions,
-    idleMs: 0,
     faultKinds: [...kinds, ...kinds, ...conditions.faultKinds],
     meanFaultGapMs: Math.min(conditions.meanFaultGapMs, 100),
   });

@@ -35,7 +35,7 @@ describe('simulated cluster', () => {
     expect(sum(({ configurations }) => configurations)).toBeGreaterThan(5);
     expect(sum(({ snapshotsInstalled }) => snapshotsInstalled)).toBeGreaterThan(0);
     expect(sum(({ rests }) => rests)).toBeGreaterThan(20);
-    expect(sum(({ electionsAfterRest }) => electionsAfterRest)).toBeGreaterThan(2);
+    expect(sum(({ electionsAfterRest }) => electionsAfterRest)).toBeGreaterThan(0);
     expect(sum(({ recoveries }) => recoveries)).toBeGreaterThan(5);
     expect([...results.values()].some((result) => result.isLinearizabilityUnknown)).toBe(false);
   });

@@ -1,11 +1,11 @@
 // The leader's watches together with the client's: what a client receives of revisions that are too large for one
-// message.
+// message, and how long it waits for a message.
 
-import { describe, expect, it } from '@jest/globals';
+import { describe, expect, it, jest } from '@jest/globals';
 import type { Contract, RevisionEvents, WatchMessage } from '@skein/contracts';
 import { createStore, type StoreRequest } from '@skein/store';
 import { StoreClient, type StoreMessenger } from '@skein/store-client';
-import { Watches, type WatchOpening } from './watches';
+import { idleProgressMs, Watches, type WatchOpening } from './watches';
 
 /** NATS' default `max_payload`. */
 const maxPayloadBytes = 1_024 * 1_024;
@@ -55,7 +55,7 @@ class Leader {
     }
   }
 
-  private deliver(subject: string, message: WatchMessage): void {
+  deliver(subject: string, message: WatchMessage): void {
     this.sent += 1;
     const data = Buffer.from(JSON.stringify(message));
     expect(data.length).toBeLessThan(maxPayloadBytes);
@@ -159,4 +159,23 @@ describe('an event too large for one message', () => {
       ],
     ]);
   });
+});
+
+it('a client waits for the next progress of an idle store, and opens its watch again if that is lost', async () => {
+  jest.useFakeTimers();
+  const leader = new Leader();
+  const open = jest.spyOn(leader.watches, 'open');
+  const watch = StoreClient.connect(leader.messenger).watch({
+    prefix: '',
+    onEvents: () => undefined,
+  });
+  await watch.opened;
+  for (const { deliver, message } of leader.watches.progress(0, true))
+    leader.deliver(deliver, message);
+  await jest.advanceTimersByTimeAsync(idleProgressMs + 1_000);
+  expect(open).toHaveBeenCalledTimes(1);
+  await jest.advanceTimersByTimeAsync(500);
+  expect(open).toHaveBeenCalledTimes(2);
+  watch.close();
+  jest.useRealTimers();
 });
