@@ -3,7 +3,7 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Agent, FlowCollector, limitReports, loadHostState, Mailbox } from '@skein/agent';
+import { Agent, EgressChecks, FlowCollector, limitReports, loadHostState, Mailbox } from '@skein/agent';
 import {
   lostPortOf,
   Prober,
@@ -51,6 +51,7 @@ import { serveStatus, serveWithdrawals } from './status/local-sockets';
 import { LostPorts, type LostPort } from './status/lost-ports';
 import { PublicAddress } from './tunnel/public-address';
 import { Sites } from './tunnel/sites';
+import { askEgressHost, ownAddresses } from './uplink/egress-sockets';
 import { HostServices } from './uplink/host-services';
 import { OpenBridges } from './uplink/open-bridges';
 
@@ -67,6 +68,7 @@ export class HostAgent {
   readonly links: ContainerLinks;
   readonly report: AgentReport;
   readonly names: NameFeed;
+  readonly #egress: EgressChecks;
   readonly #mailbox = new Mailbox();
   readonly #messenger = new LateMessenger(this.#mailbox);
   readonly #firewallWatch = new NetlinkWatch((netns) => netns);
@@ -164,6 +166,13 @@ export class HostAgent {
       onChange: renew,
       onFrame: (networkId, from, bytes) => mailbox.post({ kind: 'frame', networkId, from, bytes }),
     }));
+    this.#egress = new EgressChecks({
+      ...base,
+      ownAddresses,
+      hasJoined: (id) => current.hasJoined(id),
+      ask: (check, timeoutMs) => askEgressHost(check, pathOf(check.netns), timeoutMs),
+      onChange: () => mailbox.post({ kind: 'program' }),
+    });
     this.#swarm = new SwarmWatch(vtep, () => void this.#gossip.leavePortToSwarm());
     const port = (this.#gossipPort = new GossipPort({
       ...base,
@@ -220,6 +229,7 @@ export class HostAgent {
       },
       dockerBridge: this.#dockerBridge,
       openBridges: this.#openBridges,
+      egress: this.#egress,
       peers: prober,
       sealing: sealingWith(gossip),
       listeners: this.#listeners(state),
@@ -236,6 +246,7 @@ export class HostAgent {
     this.#problems = new ProblemWatch(
       [
         () => this.runtimes.problems(),
+        () => this.#egress.problems(),
         containerProblems({ ...base, resolver: names.process, flows: this.flows }),
         () => tasks.lasting().map((detail) => ({ code: 'task_failing', detail })),
       ],
@@ -342,7 +353,7 @@ export class HostAgent {
     const goingBack = join(this.config.stateDir, 'going-back');
     const isGoingBack = existsSync(goingBack);
     if (isGoingBack) await this.#dockerBridge.giveBack().then(() => rmSync(goingBack));
-    const parts = [agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
+    const parts = [agent, this.#underlay, this.#hostServices, this.flows, this.#prober, this.#egress];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.names]) part.stop();
     for (const part of [this.#openBridges, this.#dockerBridge, this.#discovery]) part?.stop();
     if (isGoingBack) await this.#kernel.removeFastPath();
@@ -371,7 +382,9 @@ export class HostAgent {
           this.forwards.closeForbidden();
           void this.traces.cleanUp();
           this.#discovery?.follow(changes?.endpoints ?? null);
-          if (changes === null) this.#prober.follow(current.whole);
+          if (changes !== null) return;
+          this.#prober.follow(current.whole);
+          this.#egress.follow();
         },
         programmed: () => this.#discovery?.started(),
         faults: () => [...domainLimitFaults(limited()), ...this.#prober.cardTrials.faults],

@@ -12,12 +12,13 @@ import { sharedHost } from './items';
 import { NetworkHosts } from './network-hosts';
 import { NetworkState, ownHashes } from './network-state';
 import { PeerShares } from './tunnel/peer-shares';
-import { hasPolicy } from './host-options';
 import { ServiceShares } from './services/service-shares';
 import type { ServiceState } from './services/service-state';
 import { SitePeers } from './tunnel/site-peers';
 import { TouchedByHost, type Touched } from './touched';
 import { isProtected, usesTunnel } from './tunnel/tunnel';
+import { hasEgress } from './uplink/egress-routes';
+import { EgressShares } from './uplink/egress-shares';
 
 type Place = Pick<EndpointFact, 'networkId' | 'host'>;
 
@@ -38,6 +39,12 @@ export class CommittedState<
   readonly #services = new ServiceShares({
     peers: this.peers,
     hostIds: () => this.#hosts.keys(),
+    host: (id) => this.#hostState(id),
+    network: (id) => this.#networkState(id),
+  });
+  readonly #egress = new EgressShares({
+    peers: this.peers,
+    hostOf: (id) => this.host(id),
     host: (id) => this.#hostState(id),
     network: (id) => this.#networkState(id),
   });
@@ -124,10 +131,10 @@ export class CommittedState<
 
   /** The ids of the networks that have the host among their hosts, for whatever reason. */
   networksWith(hostId: string): string[] {
-    const { networks = [], entries } = this.#hosts.get(hostId) ?? {};
+    const { networks = [], entries, egressNetworks = [] } = this.#hosts.get(hostId) ?? {};
     const detached = [...this.#detached.values()].filter(({ host }) => host === hostId);
     const left = detached.map(({ networkId }) => networkId);
-    return [...new Set([...networks, ...(entries?.keys() ?? []), ...left])];
+    return [...new Set([...networks, ...(entries?.keys() ?? []), ...egressNetworks, ...left])];
   }
 
   /** Number of the network's attached endpoints on this host. */
@@ -146,11 +153,12 @@ export class CommittedState<
     return this.#hosts.get(hostId)?.networks ?? new Set();
   }
 
-  /** Whether the host's agent is of a release that would program one of its networks without encryption or without its rules. */
+  /** Whether the host's agent is of a release that would program one of its networks without its protections. */
   wouldOpen(hostId: string): boolean {
-    if (this.#hosts.get(hostId)?.isEarly !== true) return false;
-    const networks = [...this.networksOf(hostId)].flatMap((id) => this.network(id) ?? []);
-    return networks.some(isProtected);
+    const host = this.#hosts.get(hostId);
+    if (host === undefined || host.knowsEgress) return false;
+    const networks = [...host.networks].flatMap((id) => this.network(id) ?? []);
+    return networks.some(host.isEarly ? isProtected : hasEgress);
   }
 
   /** The endpoint with this name or alias. */
@@ -260,6 +268,7 @@ export class CommittedState<
       networks.add(id);
     }
     for (const id of networks) {
+      if (this.#egress.settle(id, touched)) this.#refreshNetwork(id, touched);
       const { record = {}, hosts: ofNetwork } = this.#networkState(id);
       const members = usesTunnel(record) ? [...ofNetwork.withAddresses] : [];
       this.peers.setGroup(`network ${id}`, members, members, touched);
@@ -282,7 +291,7 @@ export class CommittedState<
 
   #refreshPolicy(id: string, touched?: TouchedByHost): void {
     const { record = {}, policy, endpoints, hosts } = this.#networkState(id);
-    const changes = policy.refresh(id, hasPolicy(record), endpoints.values());
+    const changes = policy.refresh(id, record, endpoints.values());
     for (const endpoint of changes.endpoints) {
       touched?.touchOnAll(hosts.withAddresses, 'endpoints', endpoint.id);
       this.#services.endpointChanged(endpoint);
@@ -314,9 +323,9 @@ export class CommittedState<
         touched?.touch(other.id, 'hosts', id);
       }
     }
-    for (const networkId of [...host.networks, ...host.entries.keys()]) {
+    for (const networkId of [...host.networks, ...host.entries.keys(), ...host.egressNetworks])
       this.#refreshNetwork(networkId, touched);
-    }
+    for (const networkId of this.#egress.networksNaming(id)) this.#left.networks.add(networkId);
     if (host.isEarly !== isEarly || host.getsKept !== getsKept || host.getsRecords !== getsRecords)
       for (const each of host.networks) this.#networkState(each).touchAll(id, each, touched);
     this.#services.hostChanged(id);
@@ -456,6 +465,7 @@ export class CommittedState<
     if (!network.refresh((hostId) => this.host(hostId))) return;
     touched?.touchOnAll(network.hosts.withAddresses, 'networks', networkId);
     touched?.touchOnAll(network.hosts.withPorts, 'networks', networkId);
+    touched?.touchOnAll(network.hosts.withEgress, 'networks', networkId);
   }
 
   #serviceState(networkId: string, name: string): ServiceState<Endpoint, Service, Ports> {

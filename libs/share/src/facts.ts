@@ -8,6 +8,7 @@ import type { PolicyRule } from './policy/policy';
 import type { PublishedPort, SharedPort } from './services/published-port';
 import type { ServiceOptions } from './services/service-options';
 import type { Stamp } from './stamp';
+import type { EgressRoutes } from './uplink/egress-routes';
 import type { EncryptionStage, StoredStage, TunnelFact, TunnelPeer } from './tunnel/tunnel';
 
 export type AddressFamily = 'ipv4' | 'ipv6';
@@ -33,6 +34,7 @@ export interface NetworkFact extends Readonly<HostOptions> {
   readonly subnets: SubnetFact[];
   /** For each prefix, the name of an endpoint or a floating address. */
   readonly routes?: Readonly<Record<string, string>> | undefined;
+  readonly egressRoutes?: EgressRoutes | undefined;
   readonly isFencePending?: true | undefined;
   readonly encryptionStage?: StoredStage | undefined;
   readonly timesDecrypted?: number | undefined;
@@ -53,6 +55,8 @@ export interface HostFact {
   readonly trustedLabels?: Readonly<Record<string, string>> | undefined;
   /** Absent: its agent reports none. */
   readonly features?: readonly string[] | undefined;
+  /** By feature: why the host lacks it. */
+  readonly missingFeatures?: Readonly<Record<string, string>> | undefined;
   readonly tunnel?: TunnelFact | undefined;
   readonly gossip?: string | undefined;
   /** Absent: it is not behind NAT. */
@@ -158,6 +162,10 @@ export interface SharedNetwork extends HostOptions {
   routes?: SharedRoute[] | undefined;
   /** For each prefix that is routed through an endpoint, that endpoint's name. */
   routers?: Record<string, string> | undefined;
+  /** With only the hosts that can serve. */
+  egressRoutes?: EgressRoutes | undefined;
+  /** Only for an egress host without endpoints in the network: the hosts that have some. */
+  egressClients?: string[] | undefined;
   /** `services` is `vip` then, but only some services have addresses. */
   hasAutoServices?: true | undefined;
   hasFloatingAddresses?: true | undefined;

@@ -5,11 +5,12 @@ import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from
 import type { Share, ShareDelta, SharedNetwork, SharedService } from './facts';
 import { emptyDelta, emptyShare, splitServiceId } from './facts';
 import { HostState } from './host-state';
-import { entryNetwork, keptEndpoint, sharedEndpoint, sharedHost } from './items';
+import { bareNetwork, entryNetwork, keptEndpoint, sharedEndpoint, sharedHost } from './items';
 import type { NetworkState } from './network-state';
 import type { PeerShares } from './tunnel/peer-shares';
 import type { ServiceShares } from './services/service-shares';
 import { TouchedByHost, type Touched } from './touched';
+import { egressFields } from './uplink/egress-shares';
 
 type AnyNetwork = NetworkState<NetworkFact, EndpointFact, ServiceFact, PortsFact>;
 
@@ -38,6 +39,7 @@ export class HostShares {
     all.touchAll(hostId, 'hosts', [hostId, ...own.met.keys()]);
     all.touchAll(hostId, 'peers', this.#states.peers.peersOf(hostId));
     for (const id of own.networks) this.#states.network(id).touchAll(hostId, id, all);
+    all.touchAll(hostId, 'networks', own.egressNetworks);
     for (const id of own.entries.keys()) {
       all.touch(hostId, 'networks', id);
       all.touchAll(hostId, 'rules', this.#states.network(id).policy.ruleIds(true));
@@ -116,6 +118,10 @@ export class HostShares {
       if (item !== undefined)
         hashes.push(hash, hashNetwork(item), this.#states.network(networkId).policy.entryHash);
     }
+    for (const networkId of own.egressNetworks) {
+      if (own.networks.has(networkId) || own.entries.has(networkId)) continue;
+      hashes.push(hashNetwork(this.#networkFor(own, networkId) as SharedNetwork));
+    }
     return hashToHex(hashes.reduce(addHash));
   }
 
@@ -123,7 +129,10 @@ export class HostShares {
     const item = this.#states.networks.get(id)?.shared;
     if (item === undefined) return undefined;
     if (host.networks.has(id)) return host.isEarly ? early('network', item) : item;
-    return host.entries.has(id) ? entryNetwork(item, host.id) : undefined;
+    const entry = host.entries.has(id) ? entryNetwork(item, host.id) : undefined;
+    if (!host.egressNetworks.has(id)) return entry;
+    const clients = this.#states.network(id).hosts.withAddresses;
+    return { ...(entry ?? bareNetwork(item)), ...egressFields(item, host.id, clients) };
   }
 
   #serviceFor(host: HostState<HostFact>, id: string): SharedService | undefined {

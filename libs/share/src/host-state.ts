@@ -11,6 +11,8 @@ export class HostState<Host extends HostFact> {
   readonly networks = new Set<string>();
   /** By network: the number of services for which it accepts ports, and the sum of their hashes. */
   readonly entries = new Map<string, { services: number; hash: Hash }>();
+  /** The networks of which it is an egress host. */
+  readonly egressNetworks = new Set<string>();
   /** For each other host in its share, the number of reasons, such as a network that both are on. Invariant: no count is zero. */
   readonly met = new Map<string, number>();
   /** Number of other hosts that have it in their share. */
@@ -47,6 +49,12 @@ export class HostState<Host extends HostFact> {
   /** Older agents would drop the records, and then have another digest. */
   get getsRecords(): boolean {
     return this.#record?.features?.includes('records') === true;
+  }
+
+  /** Its agent is of a release with egress routes, even if its kernel can't program them. */
+  get knowsEgress(): boolean {
+    const { features = [], missingFeatures = {} } = this.#record ?? {};
+    return features.includes('egress') || 'egress' in missingFeatures;
   }
 
   /** Adds a reason to have the other host in its share. */

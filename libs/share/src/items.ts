@@ -56,8 +56,14 @@ export function discoveryFields(
 
 /** For a host that accepts ports of the network but has no endpoint in it. It needs no option that concerns endpoints. */
 export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetwork {
-  const { id, name, vni, mtu, internal, subnets, services, policy, flows } = network;
+  const { services, policy, flows } = network;
   const options = sharedOptionsOf({ services, policy, flows });
+  return { ...bareNetwork(network), ...options, entryHosts: [hostId] };
+}
+
+/** What a host needs to exchange frames with the hosts of the network. */
+export function bareNetwork(network: SharedNetwork): SharedNetwork {
+  const { id, name, vni, mtu, internal, subnets } = network;
   return {
     id,
     name,
@@ -66,9 +72,7 @@ export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetw
     ...(network.pathMtu !== undefined && { pathMtu: network.pathMtu }),
     internal,
     subnets,
-    ...options,
     ...sharedEncryption(network),
-    entryHosts: [hostId],
     ...(network.drainedHosts && { drainedHosts: network.drainedHosts }),
   };
 }

@@ -12,6 +12,7 @@ import { isOfRuntime } from './overlay/runtime-endpoints';
  * - `stopped`: it keeps the addresses of stopped containers.
  * - `spares`: it has addresses for new containers.
  * - `ports`: it accepts a published port.
+ * - `egress`: a route leads the network's outbound traffic to it.
  * - `detached`: it has not confirmed that it has unplugged its last endpoints.
  */
 export const hostReasons = [
@@ -20,6 +21,7 @@ export const hostReasons = [
   'stopped',
   'spares',
   'ports',
+  'egress',
   'detached',
 ] as const;
 export type HostReason = (typeof hostReasons)[number];
@@ -32,7 +34,7 @@ export const withAddresses: readonly HostReason[] = [
   'spares',
 ];
 /** The other hosts exchange frames with such a host, so its underlay limits the MTU. */
-export const withTraffic: readonly HostReason[] = [...withAddresses, 'ports'];
+export const withTraffic: readonly HostReason[] = [...withAddresses, 'ports', 'egress'];
 
 export function reasonOfAttached(endpoint: Parameters<typeof isOfRuntime>[0]): HostReason {
   return isOfRuntime(endpoint) ? 'containers' : 'endpoints';
@@ -47,6 +49,8 @@ export class NetworkHosts {
   readonly withAddresses = new Set<string>();
   /** The hosts with the reason `ports`. */
   readonly withPorts = new Set<string>();
+  /** The hosts with the reason `egress`. */
+  readonly withEgress = new Set<string>();
   /** By host. Invariant: each host has a count above zero. */
   readonly #counts = new Map<string, Partial<Record<HostReason, number>>>();
 
@@ -63,6 +67,7 @@ export class NetworkHosts {
     const { size } = this.withAddresses;
     this.withAddresses[this.has(hostId, withAddresses) ? 'add' : 'delete'](hostId);
     this.withPorts[this.has(hostId, ['ports']) ? 'add' : 'delete'](hostId);
+    this.withEgress[this.has(hostId, ['egress']) ? 'add' : 'delete'](hostId);
     return this.withAddresses.size !== size;
   }
 
@@ -93,6 +98,7 @@ export const hostReasonTexts: Readonly<Record<HostReason, string>> = {
   stopped: 'stopped containers',
   spares: 'spare addresses',
   ports: 'published ports',
+  egress: 'egress routes',
   detached: 'detached endpoints',
 };
 
@@ -106,6 +112,7 @@ export function leavingRemedy(host: string, reason: HostReason, isDown: boolean)
     stopped: `remove the stopped containers on ${host}`,
     spares: `run 'skein host drain ${host}', which takes its spares back, and undrain it later`,
     ports: `publish the ports with --hosts that leave ${host} out`,
+    egress: `add the routes again with --via-hosts that leave ${host} out`,
     detached: `wait until ${host} has unplugged them`,
   }[reason];
 }

@@ -30,6 +30,7 @@ import { PolicyState } from './policy/policy-state';
 import { RecordState } from './records/record-state';
 import { ServiceState, type Surroundings } from './services/service-state';
 import type { TouchedByHost } from './touched';
+import { withEgressHosts } from './uplink/egress-shares';
 
 /** No host has this id, so endpoints are converted without their sandbox. */
 const elsewhere = '';
@@ -113,7 +114,7 @@ export class NetworkState<
 
   /** Updates the shared item. Returns true if it has changed. */
   refresh(hostOf: (hostId: string) => HostFact | undefined): boolean {
-    const { withAddresses, withPorts } = this.hosts;
+    const { withAddresses, withPorts, withEgress } = this.hosts;
     const hosts = this.hosts.ids(withTraffic).flatMap((hostId) => hostOf(hostId) ?? []);
     const before = this.shared;
     this.shared = this.record && sharedNetwork(this.record, hosts);
@@ -127,6 +128,8 @@ export class NetworkState<
       const withEndpoints = hosts.filter(({ id }) => withAddresses.has(id));
       Object.assign(this.shared, discoveryFields(this.record, withEndpoints));
     }
+    if (this.shared && this.record?.egressRoutes !== undefined)
+      this.shared.egressRoutes = withEgressHosts(this.record.egressRoutes, withEgress);
     const routes = this.#routes();
     if (this.shared && routes.length > 0) this.shared.routes = routes;
     const routers = Object.entries(this.record?.routes ?? {}).filter(

@@ -12,6 +12,7 @@ import {
 } from '@skein/contracts';
 import {
   canonicalJson,
+  egressRouteText,
   formatPort,
   portsOverlap,
   type HostOptions,
@@ -92,6 +93,7 @@ function closedNetwork(before: NetworkRecord, now: NetworkRecord): Correction[] 
       `for hosts without ${demands.join()}`,
     ]);
   }
+  closings.push(...closedRoutes(before, now));
   if (closings.length === 0) return [];
   const { encryptionStage, encryptedSince, timesDecrypted } = now;
   const stage = now.encrypted ? { encryptionStage, encryptedSince, timesDecrypted } : {};
@@ -100,6 +102,35 @@ function closedNetwork(before: NetworkRecord, now: NetworkRecord): Correction[] 
     storedNetwork({ ...closed(before, closings), ...stage }),
   );
   return [{ write, texts: closings.map(([, text]) => `network ${before.name} ${text}`) }];
+}
+
+/**
+ * A route through egress hosts closes each container's own host, and opens what those hosts reach.
+ * So the network keeps today's routes. Of the backup's others, only a default route returns.
+ */
+function closedRoutes(before: NetworkRecord, now: NetworkRecord): Closing<NetworkRecord>[] {
+  const former = before.egressRoutes ?? {};
+  const returning = Object.entries(former).filter(([to]) => to.endsWith('/0') && now.outbound);
+  const kept = { ...Object.fromEntries(returning), ...now.egressRoutes };
+  const routes = Object.entries(before.routes ?? {}).filter(([prefix]) => !(prefix in kept));
+  const fields: Partial<NetworkRecord> =
+    Object.keys(kept).length === 0
+      ? { egressRoutes: undefined }
+      : {
+          egressRoutes: kept,
+          routes: routes.length === 0 ? undefined : Object.fromEntries(routes),
+          outbound: true,
+          confined: true,
+        };
+  return Object.keys({ ...former, ...kept })
+    .filter((prefix) => canonicalJson(former[prefix]) !== canonicalJson(kept[prefix]))
+    .map((prefix) => {
+      const route = former[prefix];
+      const text = route
+        ? `with the route ${prefix} ${egressRouteText(route)}`
+        : `without the egress hosts for ${prefix}`;
+      return [fields, text];
+    });
 }
 
 function closed<Fields extends object>(

@@ -123,7 +123,7 @@ function unknownSince(takenAt: number, backup: Records, hasOldSecrets: boolean):
     ),
     ...warning(`These devices work if their host has missed a removal or change ${since}`, devices),
     ...warning(`These ports are published, even if they were closed ${since}`, ports),
-    `Networks have the policies, rules and options of the backup, even if they were closed ${since}`,
+    `Networks have the policies, rules, routes and options of the backup, even if they were closed ${since}`,
     ...(hasOldSecrets ? [secrets] : []),
   ];
 }

@@ -15,7 +15,7 @@ import { dockerNetworkLabel, optionsOff, sharedOptionsOf } from '@skein/share';
 import type { PolicyRule } from '@skein/share';
 import { explainOlderManager } from '../client/older-manager';
 import { flagsOf } from '../service/service';
-import { type DeviceSettings, type Labels, type ServiceSettings } from './file-format';
+import { type DeviceSettings, type Labels, type Routes, type ServiceSettings } from './file-format';
 
 export type Options = typeof optionsOff;
 
@@ -26,7 +26,7 @@ export interface NetworkContent {
   readonly pending: readonly string[];
   readonly subnets: readonly Pick<SubnetRecord, 'cidr'>[];
   readonly labels: Labels;
-  readonly routes: Labels;
+  readonly routes: Routes;
   readonly rules: readonly PolicyRule[];
   /** The services that are declared, or for which an operator has published ports. */
   readonly services: ReadonlyMap<string, ServiceSettings>;
@@ -142,7 +142,7 @@ function networkOf({
   services,
   ...rest
 }: NetworkSettingsView): Omit<NetworkState, 'devices' | 'records'> {
-  const { subnets, routes = {}, mtu = 'auto', isFencePending, encryptionStage } = record;
+  const { subnets, routes, egressRoutes, mtu = 'auto', isFencePending, encryptionStage } = record;
   const { [dockerNetworkLabel]: _, ...labels } = record.labels;
   const onHostLoss = isFencePending ? 'fence' : record.onHostLoss;
   const declarations = services.flatMap(({ name, declaration }) =>
@@ -154,7 +154,7 @@ function networkOf({
     pending: [...(isFencePending ? ['onHostLoss'] : []), ...(encryptionStage ? ['encrypted'] : [])],
     subnets,
     labels,
-    routes,
+    routes: { ...routes, ...egressRoutes },
     services: new Map(services.map((service) => [service.name, serviceOf(service)])),
     declarations: new Map(declarations),
     record,

@@ -28,6 +28,9 @@ import {
 } from './fields';
 
 export type Labels = Readonly<Record<string, string>>;
+/** A text is the name of an endpoint, or a floating address. */
+export type Route = string | share.EgressRoute;
+export type Routes = Readonly<Record<string, Route>>;
 export type Configuration = ValueOf<typeof fileFormat>;
 export type NetworkSettings = ValueOf<typeof network>;
 export type ServiceSettings = ValueOf<typeof service>;
@@ -111,11 +114,33 @@ const subnet = orShort<{ cidr: string; range?: string; gateway?: string; reserve
   ),
 );
 
+const egressRoute = converted(
+  record({
+    viaHosts: list(scalar(text('a host by which the traffic leaves, best first'), String)),
+    from: list(scalar(text('only for this service, or name=NAME'), String)),
+    source: ipAddress,
+  }),
+  ({ viaHosts, ...rest }): Route => ({ ...rest, hosts: viaHosts ?? refuse('the key `via-hosts`') }),
+  (route) => {
+    const { hosts: viaHosts, ...rest } = route as share.EgressRoute;
+    return { viaHosts, ...rest };
+  },
+);
+
+const routeVia = scalar<Route>(text('name of an endpoint, or a floating address'), String, (route) =>
+  typeof route === 'string' ? route : undefined,
+);
+
 const routes = converted(
-  textMap(share.routePrefixOf, scalar(text('name of an endpoint, or a floating address'), String)),
-  (given): Labels =>
-    Object.fromEntries(Object.entries(given).map(([to, via]) => [to, share.routeViaOf(to, via)])),
-  (given) => given,
+  named(share.routePrefixOf, orShort(egressRoute, routeVia)),
+  (given): Routes => {
+    const entries = [...given].map(([to, route]) => [
+      to,
+      typeof route === 'string' ? share.routeViaOf(to, route) : share.parseEgressRoute(to, route),
+    ]);
+    return Object.fromEntries(entries);
+  },
+  (given) => new Map(Object.entries(given)),
 );
 
 const selector = { type: ['string', 'object'], description: 'as --from of `skein policy allow`' };

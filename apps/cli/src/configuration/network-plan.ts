@@ -1,6 +1,6 @@
 // Plans the steps for one network. Pure.
 
-import { hostsLabel, type NetworkChange } from '@skein/contracts';
+import { hostsLabel, SkeinError, type NetworkChange } from '@skein/contracts';
 import {
   hasPolicy,
   leadsToDevices,
@@ -13,6 +13,7 @@ import type { PolicyRule } from '@skein/share';
 import type { NetworkContent, NetworkState } from './cluster-state';
 import { planDevices, planRecords } from './device-plan';
 import type { NetworkSettings } from './file-format';
+import { hasEgressRoute, isClosingRoute, routeChanges, routePatch } from './route-plan';
 import { planServices } from './service-plan';
 import { differences, optionChanges, patchOf, stepFor } from './step';
 import type { Change, Draft, Phase } from './step';
@@ -83,12 +84,28 @@ export function planNetwork(
 ): Draft[] {
   const changes = recordChanges(has, wanted);
   const isDecrypting = changes.some(({ name, opens }) => name === 'encrypted' && opens);
-  const inGroup = (group: Group) => changes.filter((each) => groupOf(each, isDecrypting) === group);
+  const { routes = has.routes } = wanted;
+  const outbound = { before: has.options.outbound, after: wanted.outbound ?? has.options.outbound };
+  const groupOfRoute = (change: Change): Group =>
+    isClosingRoute(change, routes, outbound) ? 'closing' : 'opening';
+  const inGroup = (group: Group) =>
+    changes.filter(
+      (change) =>
+        (change.kind === 'route' ? groupOfRoute(change) : groupOf(change, isDecrypting)) === group,
+    );
   const update = (phase: Phase, group: Group, more: NetworkChange = {}) =>
     stepFor(phase, inGroup(group), {
       kind: 'change',
-      change: { ...bodyOf(inGroup(group)), ...more },
+      change: {
+        ...bodyOf(inGroup(group)),
+        ...routePatch(inGroup(group), has.routes, routes),
+        ...more,
+      },
     });
+  if (wanted.confined === false && hasEgressRoute(routes)) {
+    const message = 'A route through egress hosts needs the option `confined`';
+    throw new SkeinError('invalid_request', message, { field: 'confined' });
+  }
 
   const rules = wanted.rules ? parseRules(wanted.rules, has.rules) : has.rules;
   const setRules = stepFor('policy', ruleChanges(has, rules), {
@@ -150,13 +167,12 @@ function recordChanges(has: NetworkContent, wanted: NetworkSettings): Change[] {
       ...change,
       opens: change.name === hostsLabel && change.from !== undefined,
     })),
-    ...differences('route', has.routes, routes),
+    ...routeChanges(has.routes, routes),
   ];
 }
 
-function groupOf({ kind, name, to, opens }: Change, isDecrypting: boolean): Group {
+function groupOf({ kind, name, opens }: Change, isDecrypting: boolean): Group {
   if (kind === 'label') return name === hostsLabel ? 'hosts' : 'closing';
-  if (kind === 'route') return to === undefined ? 'closing' : 'opening';
   if (name === 'policy') return 'policy';
   if (name === 'encrypted') return 'encryption';
   // The new MTU may be too large for the tunnel.
@@ -165,13 +181,11 @@ function groupOf({ kind, name, to, opens }: Change, isDecrypting: boolean): Grou
 }
 
 function bodyOf(changes: readonly Change[]): NetworkChange {
-  const has = (kind: Change['kind']) => changes.some((change) => change.kind === kind);
   const options = patchOf('option', changes);
   return {
     ...options,
     ...(options['mtu'] === 'auto' && { mtu: null }),
-    ...(has('label') && { labels: patchOf('label', changes) }),
-    ...(has('route') && { routes: patchOf('route', changes) }),
+    ...(changes.some(({ kind }) => kind === 'label') && { labels: patchOf('label', changes) }),
   };
 }
 

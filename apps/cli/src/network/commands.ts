@@ -95,15 +95,23 @@ export function registerNetworkCommands(program: SkeinCommand): void {
 }
 
 function routes(network: SkeinCommand): void {
-  const route = network.command('route').description('send prefixes through endpoints');
+  const route = network.command('route').description('send prefixes through endpoints or egress hosts');
   const load = () => import('./network-route');
   const wait = 'how long to wait until all hosts have programmed it';
   route
     .command('add <network> <prefix>')
-    .description("send the containers' traffic to a prefix through an endpoint")
-    .requiredOption('--via <endpoint>', 'name of an endpoint, or a floating address')
+    .description("send the containers' traffic to a prefix through an endpoint or egress hosts")
+    .option('--via <endpoint>', 'name of an endpoint, or a floating address')
+    .option('--via-hosts <hosts>', 'hosts by which the traffic leaves, best first', collect)
+    .option('--from <service>', 'only for this service or name=NAME; may be repeated', collect)
+    .option('--source <address>', 'leave with this address, by the egress host that has it')
+    .option('--replace', 'replace a route with --via-hosts by one for fewer containers')
     .option('--wait <ms>', wait, milliseconds)
-    .examples('skein network route add web 192.168.7.0/24 --via vpn')
+    .examples(
+      'skein network route add web 192.168.7.0/24 --via vpn',
+      'skein network route add shop 0.0.0.0/0 --via-hosts h1,h2',
+      'skein network route add shop 192.168.7.0/24 --via-hosts nas --from backup',
+    )
     .runs(load, 'add');
   route
     .command('list <network>')

@@ -3,32 +3,78 @@
 import type { NetworkView } from '@skein/contracts';
 import { colors } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { routePrefixOf } from '@skein/share';
+import { egressRouteText, leavesOutSenders, parseEgressRoute, routePrefixOf } from '@skein/share';
+import type { EgressRoute } from '@skein/share';
 import type { Session } from '../framework/session';
 import { programmedText } from '../output/texts';
-import { change } from './network';
+import { change, warnOfEgress } from './network';
 
-export async function add(
-  session: Session,
-  network: string,
-  prefix: string,
-  { via, wait }: { via: string; wait?: number },
-) {
-  const made = await change(session, network, { routes: { [prefix]: via } }, wait);
-  const text = `${routePrefixOf(prefix)} goes through ${via}`;
+interface AddOptions {
+  readonly via?: string;
+  readonly viaHosts?: string[];
+  readonly from?: string[];
+  readonly source?: string;
+  readonly replace?: boolean;
+  readonly wait?: number;
+}
+
+export async function add(session: Session, network: string, given: string, options: AddOptions) {
+  const prefix = routePrefixOf(given);
+  const route = egressRouteIn(prefix, options);
+  const { routes = {}, egressRoutes = {} } = await session.api.get('/v1/networks/{network}', {
+    network,
+  });
+  const former = egressRoutes[prefix];
+  if (former && leavesOutSenders(former, route) && !options.replace) {
+    const message = `Network ${network} has the route ${prefix} ${egressRouteText(former)}, and a prefix has only one. Some of its containers would leave through their own hosts again: name them too, or add --replace`;
+    throw new SkeinError('invalid_request', message);
+  }
+  // An older manager knows only `routes`.
+  const body = {
+    ...((options.via ?? routes[prefix]) !== undefined && { routes: { [prefix]: options.via ?? null } }),
+    ...((route ?? former) && { egressRoutes: { [prefix]: route ?? null } }),
+  };
+  const made = await change(session, network, body, options.wait);
+  const text = `${prefix} ${route ? egressText(route) : `goes through ${options.via}`}`;
   session.out.show(made, () => `${text}, programmed ${programmedText(made.behind)}`);
+  if (route !== undefined) await warnOfEgress(session, made);
+}
+
+/** Undefined if the route leads through an endpoint. */
+function egressRouteIn(prefix: string, { via, viaHosts, from, source }: AddOptions) {
+  if ((via === undefined) === (viaHosts === undefined))
+    throw new SkeinError('invalid_request', 'Give either --via or --via-hosts');
+  if (viaHosts !== undefined) return parseEgressRoute(prefix, { hosts: viaHosts, from, source });
+  if ((from ?? source) === undefined) return undefined;
+  throw new SkeinError('invalid_request', `--${from ? 'from' : 'source'} needs --via-hosts`);
+}
+
+function egressText({ hosts, from, source }: EgressRoute): string {
+  return [
+    ...(from ? [`from ${from.join(', ')}`] : []),
+    `leaves through ${hosts.join(' or ')}`,
+    ...(source ? [`as ${source}`] : []),
+  ].join(' ');
 }
 
 export async function list({ api, out }: Session, network: string) {
-  const routes = routesOf(await api.get('/v1/networks/{network}', { network }));
-  out.show({ routes }, () =>
+  const found = await api.get('/v1/networks/{network}', { network });
+  const routes = routesOf(found);
+  const egressRoutes = Object.entries(found.egressRoutes ?? {}).map(([prefix, route]) => {
+    return { prefix, ...route };
+  });
+  const rows = [
+    ...routes.map(({ prefix, via, address }) => {
+      return [prefix, via, address ?? colors.yellow('none: not attached'), 'any'];
+    }),
+    ...egressRoutes.map(({ prefix, hosts, from = ['any'], source = "the egress host's" }) => {
+      return [prefix, `hosts ${hosts.join()}`, source, from.join(', ')];
+    }),
+  ];
+  out.show({ routes, egressRoutes }, () =>
     out.table(
-      ['prefix', 'via', 'address'],
-      routes.map(({ prefix, via, address }) => [
-        prefix,
-        via,
-        address ?? colors.yellow('none: not attached'),
-      ]),
+      ['prefix', 'via', 'address', 'from'],
+      rows,
       `no routes; add one with \`skein network route add ${network} <prefix> --via <endpoint>\``,
     ),
   );
@@ -41,12 +87,13 @@ export async function remove(
   { wait }: { wait?: number },
 ) {
   const prefix = routePrefixOf(given);
-  const { routes = {} } = await session.api.get('/v1/networks/{network}', { network });
-  if (routes[prefix] === undefined) {
+  const found = await session.api.get('/v1/networks/{network}', { network });
+  const field = (['routes', 'egressRoutes'] as const).find((kind) => found[kind]?.[prefix]);
+  if (field === undefined) {
     const message = `Network ${network} has no route to ${prefix}: see \`skein network route list ${network}\``;
     throw new SkeinError('invalid_request', message);
   }
-  const made = await change(session, network, { routes: { [prefix]: null } }, wait);
+  const made = await change(session, network, { [field]: { [prefix]: null } }, wait);
   session.out.show(
     made,
     () => `deleted the route to ${prefix}, programmed ${programmedText(made.behind)}`,

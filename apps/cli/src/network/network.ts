@@ -3,7 +3,7 @@
 import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { heldText, type HostOptions } from '@skein/share';
+import { heldText, openFamilyTexts, type HostOptions } from '@skein/share';
 import { subnetUsage } from '../client/subnet-usage';
 import { downHostAdvice, hostsText } from '../output/network-hosts';
 import { causeText, labelsText, programmedText, warn } from '../output/texts';
@@ -121,6 +121,11 @@ export async function warnOfPolicy({ api, out }: Session, network: NetworkView):
     );
   }
   for (const warning of policy === 'deny' ? await wayOutWarnings(api, name) : [])
+    warn(out, warning);
+}
+
+export async function warnOfEgress({ api, out }: Session, network: NetworkView): Promise<void> {
+  for (const warning of [...openFamilyTexts(network), ...(await wayOutWarnings(api, network.name))])
     warn(out, warning);
 }
 

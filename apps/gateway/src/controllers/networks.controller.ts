@@ -186,6 +186,7 @@ export class NetworksController {
     errors: [
       'network_not_found',
       'endpoint_not_found',
+      'host_not_found',
       'feature_missing',
       'host_not_up',
       'network_in_use',

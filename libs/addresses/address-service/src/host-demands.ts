@@ -75,7 +75,7 @@ export async function demandOfHosts(
   };
   // Usually all hosts can follow, and the endpoints need not be read.
   if (!demands.some(({ failsOn }) => hosts.some(failsOn))) return unlessWritten([keys.hosts]);
-  const read = await readNetworkHosts(store, { network: before, hosts, revision }, options);
+  const read = await readNetworkHosts(store, { network: { ...before, egressRoutes: after.egressRoutes }, hosts, revision }, options);
   const unmet = demands
     .map((demand) => ({ demand, obstacles: obstaclesTo(demand, hosts, read.found) }))
     .filter(({ obstacles }) => obstacles.length > 0);

@@ -17,12 +17,9 @@ import { checkMtu, put, type Plan, type Versioned } from '@skein/ipam';
 import {
   canonicalJson,
   demandOutsideReserved,
-  demandRoutable,
   hasPolicy,
   needsReservedRange,
   optionsOff,
-  routePrefixOf,
-  routingLimits,
   sharedOptionsOf,
   withOptions,
 } from '@skein/share';
@@ -30,6 +27,7 @@ import type { HostOptions } from '@skein/share';
 import { parseValue } from '@skein/store-client';
 import { replyOrThrow } from './address-router';
 import type { Reading } from './host-demands';
+import { changedRoutes, demandFitForEgress, merged } from './network-routes';
 
 export async function readDefaults({ store, options }: Reading): Promise<Versioned<HostOptions>> {
   const kv = await store.get(keys.networkDefaults, options);
@@ -62,29 +60,31 @@ export function planChange(
   { change, ifRevisions, isFenceProgrammed }: ParsedRequestOf<typeof changeNetworkContract>,
 ): Plan<NetworkRecord> {
   demandRevision(network.modRevision, ifRevisions);
-  const { mtu: formerMtu, isFencePending: wasPending, routes: _, ...before } = network.record;
+  const { mtu: formerMtu, isFencePending: wasPending, ...former } = network.record;
+  const { routes: _routes, egressRoutes: _egressRoutes, ...before } = former;
   const { mtu = formerMtu, onHostLoss = wasPending ? 'fence' : before.onHostLoss } = change;
   // Invariant (P1): addresses of a lost host are freed only in a network whose hosts all have the guard.
   const isPending = onHostLoss === 'fence' && before.onHostLoss !== 'fence' && !isFenceProgrammed;
   // A network that got its policy in an older release stays as it is until that policy changes.
   const isPolicyNew = hasPolicy(change) && change.policy !== before.policy;
-  const { confined = isPolicyNew || before.confined } = change;
+  const isEgressNew = Object.values(change.egressRoutes ?? {}).some((route) => route !== null);
+  const { confined = isPolicyNew || isEgressNew || before.confined } = change;
   const options = {
     ...before,
     ...change,
     confined,
     onHostLoss: isPending ? 'keep' : onHostLoss,
   } as const;
-  const routes = changedRoutes(network.record, change.routes);
   const after: NetworkRecord = {
     ...withOptions(before, options),
     ...encryptionAfter(network.record, change.encrypted),
     labels: merged(before.labels, change.labels),
     ...(typeof mtu === 'number' && { mtu }),
-    ...(Object.keys(routes).length > 0 && { routes }),
+    ...changedRoutes(network.record, change),
     ...(isPending && { isFencePending: true }),
   };
   demandCompatible(after);
+  demandFitForEgress(after);
   if (needsReservedRange(after)) demandOutsideReserved(after, 'network');
   if (change.mtu !== undefined) replyOrThrow(checkMtu(after.mtu, after.subnets, 'mtu'));
   if (change.labels !== undefined) demandSmall(after.labels);
@@ -109,26 +109,6 @@ function demandCompatible(network: Pick<NetworkSpec, 'name' | 'internal' | 'outb
   if (!network.internal || network.outbound !== true) return;
   const message = `Network ${network.name} cannot be both internal and outbound: an internal network never reaches the outside`;
   throw new SkeinError('invalid_request', message, { field: 'outbound' });
-}
-
-function changedRoutes(network: NetworkRecord, change: Record<string, string | null> = {}) {
-  const given = Object.entries(change).map(([text, via]) => [routePrefixOf(text), via] as const);
-  for (const [prefix, via] of given) if (via !== null) demandRoutable(network, prefix);
-  const routes = merged(network.routes ?? {}, Object.fromEntries(given));
-  const [wanted, limit] = [Object.keys(routes).length, routingLimits.routesOfNetwork];
-  if (wanted <= limit) return routes;
-  const message = `Network ${network.name} would have ${wanted} routes: the limit is ${limit}`;
-  throw new SkeinError('limit_reached', message, { field: 'routes', facts: { limit, wanted } });
-}
-
-function merged(
-  before: Record<string, string>,
-  change: Record<string, string | null> = {},
-): Record<string, string> {
-  const entries = Object.entries({ ...before, ...change });
-  return Object.fromEntries(
-    entries.filter((entry): entry is [string, string] => entry[1] !== null),
-  );
 }
 
 /** With `unchangedAt`, the record's revision, if there is nothing to write. */

@@ -8,7 +8,7 @@ import {
   type NetworkRecord,
   type PortsRecord,
 } from '@skein/contracts';
-import { acceptedPorts, NetworkHosts, reasonOfAttached, reasonOfKept } from '@skein/share';
+import { acceptedPorts, egressHostsOf, NetworkHosts, reasonOfAttached, reasonOfKept } from '@skein/share';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
 
 interface AtRevision {
@@ -42,5 +42,6 @@ export async function readNetworkHosts(
   const ports = published.flatMap((record) => record.ports);
   for (const host of hosts)
     if (acceptedPorts(ports, host, network).length > 0) found.change(host.id, 'ports', 1);
+  for (const id of egressHostsOf(network)) found.change(id, 'egress', 1);
   return { found, prefixes };
 }

@@ -41,3 +41,4 @@ export type { KeyPair, StoredKey } from './tunnel/own-keys';
 export { pingEveryMs } from './tunnel/path-finder';
 export { Tunnel, type TunnelStorage } from './tunnel/tunnel';
 export { planTunnel } from './tunnel/tunnel-plan';
+export { EgressChecks, type CheckAnswer } from './peers/egress-checks';

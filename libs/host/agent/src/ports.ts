@@ -12,6 +12,7 @@ import type {
   OpenBridges,
   UnderlayFacts,
 } from './kernel/kernel-ports';
+import type { ReconcilerOptions } from './kernel/reconciler';
 import type { AgentEvent, Mailbox } from './mailbox';
 import type { Heartbeat, Registration } from './managers/heartbeat-loop';
 import type { HostStatus } from './managers/host-status';
@@ -53,6 +54,7 @@ export interface AgentPorts {
   readonly names: Names;
   readonly dockerBridge?: BridgeGuardSource;
   readonly openBridges?: OpenBridges;
+  readonly egress?: ReconcilerOptions['egress'];
   readonly peers: PeerLink;
   readonly sealing: Sealing;
   readonly registration: () => Omit<Registration, 'id' | 'bootId' | 'vtep'>;

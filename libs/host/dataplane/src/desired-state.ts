@@ -2,12 +2,14 @@
 // parts that were added or removed.
 
 import { withPrefix } from '@skein/ip';
-import { KernelState, type KernelObject } from '@skein/kernel';
-import { usesTunnel } from '@skein/share';
-import { canonical } from './address-text';
+import { KernelState, type KernelObject, type Opening } from '@skein/kernel';
+import { egressHostsOf, hasEgress, usesTunnel } from '@skein/share';
+import { canonical, canonicalAddress } from './address-text';
 import { onDevice } from './fast-path';
 import { Devices } from './devices/devices';
 import { features } from './features';
+import { egressChoiceObjects } from './uplink/egress-choice';
+import { emptyEgressView, leavingAddress, type EgressView } from './uplink/egress-plan';
 import { uplinkHost } from './uplink/uplink-host';
 import { Policies } from './policy/policies';
 import { hasPort } from './share';
@@ -27,7 +29,7 @@ import type {
 } from './share';
 import type { TunnelPlan } from './tunnel/tunnel-plan';
 import { TunnelState } from './tunnel/tunnel-state';
-import { hasUplink } from './uplink-plan';
+import { hasUplink, isUplinkAddress } from './uplink-plan';
 import { bridgeGuardObjects, dockerBridge, type BridgeGuard } from './policy/bridge-guard';
 import { mappedPortObjects, mappedPortsLink } from './services/mapped-ports';
 
@@ -73,6 +75,7 @@ export class DesiredState {
   /** Undefined if the networks have changed since `#ofBridge` was derived. */
   #bridgeGuard: BridgeGuard | undefined;
   #ofBridge: readonly KernelObject[] = [];
+  #egressView = emptyEgressView;
   /** All by id. */
   readonly #networks = new Map<string, KnownNetwork>();
   readonly #endpoints = new Map<string, OverlayEndpoint>();
@@ -105,7 +108,7 @@ export class DesiredState {
     const endpoints = new Set(share.endpoints);
     const services = new Set(share.services);
     const stale = [...this.#networks.values()].filter(
-      ({ network }) => !networks.has(network) || network.entryHosts?.some(hasMoved) === true,
+      ({ network }) => !networks.has(network) || entryMembers(network).some(({ host }) => hasMoved(host)),
     );
     const staleIds = new Set(stale.map(({ network }) => network.id));
     this.#deriveMembers('drop', this.#members);
@@ -178,6 +181,31 @@ export class DesiredState {
       }),
     ];
     for (const object of this.#ofBridge) this.kernel.want(object);
+  }
+
+  setEgressView(view: EgressView): void {
+    if (view === this.#egressView) return;
+    for (const part of this.networks) this.#deriveEgressChoice('drop', part);
+    this.#egressView = view;
+    for (const part of this.networks) this.#deriveEgressChoice('want', part);
+  }
+
+  /** Returns the outbound connections that a new one would not leave with the same address. */
+  reroutedAmong(netns: string, openings: readonly Opening[]): Opening[] {
+    const known = [...this.#networks.values()].find((part) => part.netns === netns);
+    if (known === undefined) return [];
+    const selectorsOf = new Map(
+      [...known.local].flatMap((id) => {
+        const { addresses = [], selectors } = this.#endpoints.get(id) ?? {};
+        return addresses.map((text) => [canonicalAddress(text), selectors] as const);
+      }),
+    );
+    const host = { vtep: this.#settings.vtep, ownAddresses: this.#egressView.ownAddresses };
+    return openings.filter(({ client, server, sentAs = client }) => {
+      if (!selectorsOf.has(client) || !isUplinkAddress(sentAs)) return false;
+      const selectors = selectorsOf.get(client);
+      return sentAs !== leavingAddress(known.network, host, { server, selectors });
+    });
   }
 
   /** For the settings that change while the agent runs. Returns whether they differ from those before. */
@@ -300,7 +328,13 @@ export class DesiredState {
     this.#bridgeGuard = undefined;
     this.#isTunnelDue ||= known.hasTunnel;
     this.#derive(verb, networkPart(known));
+    this.#deriveEgressChoice(verb, known);
     this.#deriveMembers(verb, entryMembers(known.network));
+  }
+
+  #deriveEgressChoice(verb: Verb, part: NetworkPart): void {
+    if (!hasEgress(part.network)) return;
+    for (const object of egressChoiceObjects(part, this.#egressView)) this.kernel[verb](object);
   }
 
   #deriveMembers(verb: Verb, members: readonly Member[]): void {
@@ -363,8 +397,11 @@ function networkPart({ network, netns, hasTunnel }: NetworkPart): SharePart {
   return { type: 'network', network, netns, ...(hasTunnel && { hasTunnel }) };
 }
 
-function entryMembers({ id: networkId, entryHosts = [] }: OverlayNetwork): Member[] {
-  return entryHosts.map((host) => ({ networkId, host }));
+/** Returns the hosts that the network's item names, which need not have endpoints in the share. */
+function entryMembers(network: OverlayNetwork): Member[] {
+  const { id: networkId, entryHosts = [], egressClients = [] } = network;
+  const hosts = [...entryHosts, ...egressHostsOf(network), ...egressClients];
+  return hosts.map((host) => ({ networkId, host }));
 }
 
 function publishedMembers({ networkId, ports = [], backendHosts = [] }: OverlayService): Member[] {

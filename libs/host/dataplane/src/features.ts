@@ -3,6 +3,7 @@
 import type { Feature } from './share';
 import { balancer } from './services/balancer';
 import { containerPorts } from './services/container-ports';
+import { egress } from './uplink/egress';
 import { fastPath } from './fast-path';
 import { deviceEntry } from './devices/device-entry';
 import { fencing } from './overlay/fencing';
@@ -34,6 +35,7 @@ export const features: readonly Feature[] = [
   uplinkHost,
   hopLimit,
   returnPath,
+  egress,
   policy,
   fastPath,
   deviceEntry,

@@ -4,6 +4,17 @@ export { canonicalAddress } from './address-text';
 export { slotsOf } from './services/backend-slots';
 export { DesiredState, type EndpointChange, type ServiceChange } from './desired-state';
 export { devicePurpose } from './devices/device-entry';
+export {
+  egressCheckPort,
+  egressChecksOf,
+  egressChoice,
+  egressPurpose,
+  emptyEgressView,
+  plannedRoutes,
+  type EgressCheck,
+  type EgressState,
+  type EgressView,
+} from './uplink/egress-plan';
 export { entriesOf } from './services/entry-plan';
 export { targetsIn } from './services/balancer';
 export {

@@ -5,7 +5,10 @@
 export const marks = {
   /** The connection came from a host's uplink, not from an endpoint. */
   outside: 0x4000_0000,
-  /** That was the uplink of another host, whose number is in `hostBits`. */
+  /**
+   * That was the uplink of another host, whose number is in `hostBits`.
+   * Without `outside`: the connection takes an egress route.
+   */
   otherHost: 0x2000_0000,
   /** Free for other uses during destination NAT. */
   hostBits: 0x1fff_ffff,
@@ -29,6 +32,7 @@ export const priorities = {
   destinationNat: -100,
   /** In the host's namespace, after the ports of Docker and CNI, which keep theirs. */
   publishedPorts: -99,
+  egress: -90,
   balancerFilter: -10,
   /** The check of connections to devices. */
   toDevices: -6,
@@ -36,6 +40,7 @@ export const priorities = {
   policy: -5,
   filter: 0,
   balancerSourceNat: 90,
+  egressSourceNat: 95,
   /** Before the source NAT of other programs. */
   sourceNat: 99,
   /** In the bridge, after `br_netfilter`. */

@@ -40,6 +40,12 @@ export const sampleNetwork = {
 const sampleKey = `${'A'.repeat(43)}=`;
 export const sampleDeviceHosts = [{ host: 'h1', hostKey: sampleKey, port: 51_840 }];
 
+export const sampleEgressRoutes = {
+  '0.0.0.0/0': { hosts: ['h2', 'h1'], source: '203.0.113.10' },
+  '2001:db8:7::/48': { hosts: ['h1'], from: ['service=app'] },
+  '192.168.7.0/24': { hosts: [] },
+};
+
 const sampleNetworks: OverlayNetwork[] = [
   {
     ...sampleNetwork,
@@ -47,6 +53,7 @@ const sampleNetworks: OverlayNetwork[] = [
     outbound: true,
     hostAccess: true,
     entryHosts: ['h1', 'h2'],
+    egressRoutes: sampleEgressRoutes,
     policy: 'audit',
     hasFloatingAddresses: true,
     fastPath: true,

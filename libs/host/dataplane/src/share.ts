@@ -1,7 +1,7 @@
 // What the features are derived from: a host's share, one part at a time, so that a change of the share costs only its own parts.
 
 import type { Family, KernelObject, LanDevice } from '@skein/kernel';
-import type { Device, DeviceHost, EncryptionStage, HostOptions, SharedRule } from '@skein/share';
+import type { Device, DeviceHost, EgressRoutes, EncryptionStage, HostOptions, SharedRule } from '@skein/share';
 
 /** Any share with these fields. It contains only committed, validated state. */
 export interface OverlayShare {
@@ -45,6 +45,10 @@ export interface OverlayNetwork extends Readonly<HostOptions> {
   /** The largest packet that gets to all its hosts in one piece. Absent: at least `mtu`. */
   readonly pathMtu?: number | undefined;
   readonly routes?: readonly { readonly prefix: string; readonly gateway: string }[] | undefined;
+  readonly egressRoutes?: EgressRoutes | undefined;
+  /** Only on an egress host without endpoints in the network: the hosts that have some. */
+  readonly egressClients?: readonly string[] | undefined;
+  readonly drainedHosts?: readonly string[] | undefined;
   readonly hasFloatingAddresses?: true | undefined;
   readonly internal?: boolean;
   readonly encryptionStage?: EncryptionStage | undefined;

@@ -7,6 +7,7 @@ import { bridgeName, vxlanName } from './names';
 import {
   sampleChanges,
   sampleDeviceHosts,
+  sampleEgressRoutes,
   sampleNetwork,
   sampleSettings,
   sampleShareOf,
@@ -25,6 +26,7 @@ const networksOf = {
   outbound: [{ outbound: true, pathMtu: 1_300 }],
   'host-access': [{ hostAccess: true }],
   ports: [{ entryHosts: ['h1', 'h2'] }],
+  egress: [{ outbound: true, egressRoutes: sampleEgressRoutes }],
   routing: [{ hasFloatingAddresses: true }],
   policy: [{ policy: 'audit' }, { policy: 'deny' }],
   flows: [{ flows: true }],

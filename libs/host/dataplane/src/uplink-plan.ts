@@ -11,7 +11,7 @@ import {
   withoutPrefix,
 } from '@skein/ip';
 import { hostLinkPrefix, markText, type Family } from '@skein/kernel';
-import { hasPolicy, type DeviceHost } from '@skein/share';
+import { hasEgress, hasPolicy, type DeviceHost } from '@skein/share';
 import { isIpv6 } from './address-text';
 import { marks } from './marks';
 import { hash32 } from './names';
@@ -33,9 +33,9 @@ export const hostRanges = { ipv4: '240.0.0.0/5', ipv6: 'fd53:6b65:6970::/48' } a
 export const hasOutbound = ({ outbound, internal }: OverlayNetwork): boolean =>
   outbound === true && internal !== true;
 
-/** Connections may enter the network on one host and be served on another. */
-export const hasEntries = ({ hostAccess, entryHosts = [] }: OverlayNetwork): boolean =>
-  hostAccess === true || entryHosts.length > 0;
+/** Connections may enter or leave the network on another host than that of their container. */
+export const hasEntries = (network: OverlayNetwork): boolean =>
+  network.hostAccess === true || (network.entryHosts ?? []).length > 0 || hasEgress(network);
 
 export const hasUplink = (network: OverlayNetwork): boolean =>
   hasOutbound(network) || hasEntries(network);

@@ -28,6 +28,8 @@ export interface Opening {
   readonly protocol: Protocol;
   /** The server's. */
   readonly port: number;
+  /** The client's address after source NAT. Only for `forgetOutbound`. */
+  readonly sentAs?: string | undefined;
   /** The numbers of the domain patterns under which the server is open for the client. */
   readonly learned?: readonly number[] | undefined;
 }
@@ -62,5 +64,10 @@ export interface Connections {
   endRefused(
     scope: ConnectionScope,
     refusedAmong: (openings: readonly Opening[]) => readonly Opening[],
+  ): Promise<void>;
+  /** Deletes the entries that `staleAmong` returns, of those whose source alone is translated. */
+  forgetOutbound(
+    netns: string,
+    staleAmong: (openings: readonly Opening[]) => readonly Opening[],
   ): Promise<void>;
 }

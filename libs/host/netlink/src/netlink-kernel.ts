@@ -24,7 +24,7 @@ import { NamespaceFiles, type KernelSettings } from './namespace-files';
 /** Lists of changes and results travel as JSON. */
 export type Call =
   | { readonly verb: 'read'; readonly request: ReadRequest }
-  | { readonly verb: 'peers'; readonly netns: string }
+  | { readonly verb: 'peers' | 'forget'; readonly netns: string }
   | { readonly verb: 'apply'; readonly changes: string; readonly privateKeys: PrivateKeys }
   | { readonly verb: 'flows'; readonly request: FlowRequest }
   | { readonly verb: 'end'; readonly scope: ConnectionScope }
@@ -61,6 +61,7 @@ export interface Answer {
 export class NetlinkKernel implements Kernel, FlowReader {
   readonly connections: Connections = {
     endRefused: (scope, refusedAmong) => this.#call({ verb: 'end', scope }, refusedAmong),
+    forgetOutbound: (netns, staleAmong) => this.#call({ verb: 'forget', netns }, staleAmong),
   };
   #settings: WorkerSettings;
   readonly #files: NamespaceFiles;

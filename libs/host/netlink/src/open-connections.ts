@@ -94,6 +94,29 @@ export async function endRefused(
   );
 }
 
+export async function forgetOutbound(machine: Machine, netns: string, ask: AskJudge) {
+  const parse = (body: Buffer): Connection | undefined => {
+    const found = parseConnection(body, () => true);
+    return found?.target || found?.source.address === found?.client.address ? undefined : found;
+  };
+  await inside(machine, netns, (namespace) =>
+    namespace.withSocket(NETLINK.NETFILTER, async (listing) => {
+      for await (const part of listing.parts(getConnections, parse)) {
+        const openings = part.map(({ protocol, client, destination, source }) => {
+          return { ...opening(protocol, client, destination), sentAs: source.address };
+        });
+        const verdicts = openings.length === 0 ? [] : await ask(openings);
+        const stale = part.filter((_, at) => verdicts[at]);
+        if (stale.length === 0) continue;
+        await namespace.withSocket(NETLINK.NETFILTER, async (socket) =>
+          socket.run(...stale.map(removalOf)),
+        );
+        machine.fastPath.forgetFlows();
+      }
+    }),
+  );
+}
+
 class Judge {
   constructor(
     private readonly maps: LearnedMaps,

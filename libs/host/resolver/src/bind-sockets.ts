@@ -50,6 +50,7 @@ const SO_REUSEADDR = 2;
 const SO_REUSEPORT = 15;
 const SO_PEERCRED = 17;
 const SO_BINDTODEVICE = 25;
+const SO_MARK = 36;
 const SOL_IP = 0;
 const IP_FREEBIND = 15;
 
@@ -93,7 +94,7 @@ export function clientSocket(
   libc: Libc,
   via: Via,
   source: string,
-  to: { readonly address: string; readonly port: number },
+  to: { readonly address: string; readonly port: number; readonly mark?: number },
 ): number {
   const family = source.includes(':') ? AF_INET6 : AF_INET;
   const socket = openSocket(libc, family, via === 'stream' ? SOCK_STREAM : SOCK_DGRAM);
@@ -101,6 +102,10 @@ export function clientSocket(
     const from = socketAddress(family, source, 0);
     const peer = socketAddress(family, to.address, to.port);
     check(libc, `bind ${source}`, libc.bind(socket, from, from.length));
+    if (to.mark !== undefined) {
+      const mark = Buffer.from(Uint32Array.of(to.mark).buffer);
+      check(libc, 'mark', libc.setsockopt(socket, SOL_SOCKET, SO_MARK, mark, mark.length));
+    }
     if (via === 'datagram') return socket;
     const result = libc.connect(socket, peer, peer.length);
     if (libc.errno() !== constants.errno.EINPROGRESS) check(libc, 'connect', result);

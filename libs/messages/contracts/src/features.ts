@@ -2,12 +2,12 @@
 // an option that it does not enforce. Therefore a network takes endpoints only on hosts that report the features of its options.
 
 import { SkeinError } from '@skein/errors';
-import { hasPolicy, hasServiceAddresses, usesTunnel, type HostOptions } from '@skein/share';
+import { hasEgress, hasPolicy, hasServiceAddresses, usesTunnel, type HostOptions } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
 type NetworkOptions = Pick<
   NetworkRecord,
-  keyof HostOptions | 'subnets' | 'isFencePending' | 'encryptionStage' | 'routes'
+  keyof HostOptions | 'subnets' | 'isFencePending' | 'encryptionStage' | 'routes' | 'egressRoutes'
 >;
 type Network = NetworkOptions & Pick<NetworkRecord, 'name'>;
 type Host = Pick<HostRecord, 'id' | 'name' | 'features' | 'missingFeatures'>;
@@ -83,6 +83,12 @@ export const featureNeeds = [
     option: 'further addresses and routes',
     isNeededBy: ({ allowsAddressLabels, routes }) => allowsAddressLabels === true || !!routes,
     remedy: 'upgrade the agent',
+  },
+  {
+    feature: 'egress',
+    option: 'routes with --via-hosts',
+    isNeededBy: hasEgress,
+    remedy: 'upgrade the agent, since an older one would let that traffic out through its own host',
   },
   {
     feature: 'policy',

@@ -1,6 +1,6 @@
 // Requests that change a network or an endpoint in use, and the options of new networks. `ipam` commits a change; `registry` waits for the hosts.
 
-import { sharedOptionsShape } from '@skein/share';
+import { egressRouteSchema, sharedOptionsShape } from '@skein/share';
 import * as z from 'zod';
 import { defineContract } from './contract';
 import { networkFaultSchema } from './faults';
@@ -22,6 +22,10 @@ export const networkChangeSchema = z.strictObject({
   routes: z.record(z.string().max(64), referenceSchema.nullable()).optional().meta({
     description:
       'Sends each prefix through an endpoint or a floating address. Null deletes the route.',
+  }),
+  egressRoutes: z.record(z.string().max(64), egressRouteSchema.strict().nullable()).optional().meta({
+    description:
+      'Lets the traffic to each prefix leave through the first of `hosts` that answers, and never through another host. Null deletes the route.',
   }),
 });
 export type NetworkChange = z.output<typeof networkChangeSchema>;

@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { serviceOptionsSchema, sharedOptionsShape, sharedPortSchema } from '@skein/share';
 import { deviceHostSchema, deviceSchema, listingsSchema, stampSchema } from '@skein/share';
-import { encryptionStageSchema, policyRuleSchema, tunnelPeerSchema } from '@skein/share';
+import { egressRouteSchema, encryptionStageSchema, policyRuleSchema, tunnelPeerSchema } from '@skein/share';
 import {
   addressSchema,
   cidrSchema,
@@ -37,6 +37,10 @@ export const shareNetworkSchema = z.object({
   routes: z.array(z.object({ prefix: cidrSchema, gateway: addressSchema })).optional(),
   /** For each prefix that is routed through an endpoint, that endpoint's name. */
   routers: z.record(z.string(), z.string()).optional(),
+  /** With only the hosts that can serve. */
+  egressRoutes: z.record(z.string(), egressRouteSchema.loose()).optional(),
+  /** Only for an egress host without endpoints in the network: the hosts that have some. */
+  egressClients: z.array(idSchema).optional(),
   /** `services` is `vip` then, but only some services have addresses. */
   hasAutoServices: z.literal(true).optional(),
   hasFloatingAddresses: z.literal(true).optional(),

@@ -6,7 +6,7 @@ import * as z from 'zod';
 import {
   deviceSchema,
   sharedPortSchema,
-  hostOptionsSchema,
+  egressRouteSchema, hostOptionsSchema,
   listingsSchema,
   publicKeySchema,
   policyRuleSchema,
@@ -57,6 +57,8 @@ export const networkRecordSchema = z.object({
   ...hostOptionsSchema.shape,
   /** For each prefix, the name of the endpoint or the floating address through which containers send it. */
   routes: z.record(cidrSchema, z.string()).optional(),
+  /** For each prefix, the hosts through which the containers' traffic leaves. */
+  egressRoutes: z.record(cidrSchema, egressRouteSchema).optional(),
   /** The hosts already apply the fence, but `onHostLoss` is `keep` until all have confirmed that. */
   isFencePending: z.literal(true).optional(),
   /** The current stage of turning encryption on or off. Absent: all hosts have applied `encrypted`. */

@@ -20,6 +20,7 @@ import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { EncryptionStages } from '../tunnel/encryption-stages';
 import { withDownHosts } from '../state/down-hosts';
+import { checkedEgressRoutes } from './egress-changes';
 
 export interface NetworkUpdatesOptions {
   readonly view: FreshView;
@@ -44,7 +45,12 @@ export class NetworkUpdates {
     context: RequestContext,
   ): Promise<Updated> {
     const { view, feeds, enforcement, stages } = this.options;
-    const { routes, encrypted } = request.change;
+    const { routes, egressRoutes, encrypted } = request.change;
+    if (egressRoutes !== undefined) {
+      const found = await view.findNetwork(request.network, context.deadline);
+      const checked = await checkedEgressRoutes(view, found, egressRoutes, context);
+      request.change = { ...request.change, egressRoutes: checked };
+    }
     if (routes !== undefined && allowAbsent) {
       request.change = { ...request.change, routes: asGiven(routes) };
     } else if (routes !== undefined) {
@@ -71,7 +77,9 @@ export class NetworkUpdates {
     );
     const updated = { ...programmed, network };
     const behind = withDownHosts(view, programmed.behind, hosts());
-    if (network.isFencePending !== true) return isOfPolicy ? { ...updated, behind } : updated;
+    // The containers of a host that is down may still run, without the new protection.
+    const mayProtect = isOfPolicy || egressRoutes !== undefined;
+    if (network.isFencePending !== true) return mayProtect ? { ...updated, behind } : updated;
     if (behind.length > 0 || view.revision < revision) return { ...updated, behind };
     return { ...updated, network: await this.#confirmFence(updated.network, context) };
   }

@@ -103,10 +103,10 @@ export function routeViaOf(prefix: string, text: string): string {
   throw new SkeinError('invalid_request', message, { field: 'routes' });
 }
 
-export function demandRoutable(network: Network, text: string): void {
+export function demandRoutable(network: Network, text: string, isEgress = false): void {
   const prefix = cidr(text);
   const subnet = subnetAround(network, prefix);
-  if (subnet === undefined && prefix.prefixLength > 0) return;
+  if (subnet === undefined && (isEgress || prefix.prefixLength > 0)) return;
   const halves = prefix.family === 4 ? '0.0.0.0/1 and 128.0.0.0/1' : '::/1 and 8000::/1';
   const message =
     subnet === undefined

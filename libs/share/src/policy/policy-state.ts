@@ -1,8 +1,11 @@
 // The policy of one network in the committed state: its record, and what shares contain of it. With
-// `allow` they contain only the rules that lead to devices.
+// `allow` they contain only the rules that lead to devices. Endpoints also get the selectors of
+// the network's egress routes.
 
 import { addHash, hashRule, hashSelectors, subtractHash, zeroHash, type Hash } from '../digest';
-import type { EndpointFact, PolicyFact, SharedRule } from '../facts';
+import type { EndpointFact, NetworkFact, PolicyFact, SharedRule } from '../facts';
+import { hasPolicy } from '../host-options';
+import { egressGroupsOf } from '../uplink/egress-routes';
 import { leadsToDevices, selectsEndpoints, type GroupSelector } from './policy';
 import { groupsOf, SelectorIndex } from './policy-match';
 
@@ -53,9 +56,10 @@ export class PolicyState {
   /** Call when the record or the network's option has changed. */
   refresh<Endpoint extends EndpointFact>(
     networkId: string,
-    isOn: boolean,
+    network: Pick<NetworkFact, 'policy' | 'egressRoutes'>,
     endpoints: Iterable<Endpoint>,
   ): PolicyChanges<Endpoint> {
+    const isOn = hasPolicy(network);
     const before = this.#rules;
     const rules = this.record?.rules.filter((rule) => isOn || leadsToDevices(rule)) ?? [];
     this.#rules = new Map();
@@ -79,7 +83,8 @@ export class PolicyState {
         this.entryHash = operation(this.entryHash, hash);
       }
     }
-    const matched = changed.size === 0 ? [] : this.#setGroups(groupsOf(rules), endpoints);
+    const groups = new Map([...groupsOf(rules), ...egressGroupsOf(network)]);
+    const matched = this.#setGroups(groups, endpoints);
     return { rules: [...changed], entryRules: [...entryRules], endpoints: matched };
   }
 

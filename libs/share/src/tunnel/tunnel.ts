@@ -76,9 +76,9 @@ export function usesTunnel(network: Encryption): boolean {
 
 /** Whether release 0.1 would serve the network with less protection than it must have. */
 export function isProtected(
-  network: Encryption & { readonly policy?: string | undefined },
+  network: Encryption & { readonly policy?: string | undefined; readonly egressRoutes?: unknown },
 ): boolean {
-  return usesTunnel(network) || network.policy === 'deny';
+  return usesTunnel(network) || network.policy === 'deny' || network.egressRoutes !== undefined;
 }
 
 /** Hosts get either `encrypted` or a stage. A stage means the same in both directions. */

@@ -10,7 +10,7 @@ import type { Logger } from '@skein/messaging';
 
 export interface ForbiddenConnectionsOptions {
   /** Undefined if the kernel carries no traffic. */
-  readonly connections: Connections | undefined;
+  readonly connections: Pick<Connections, 'endRefused'> | undefined;
   readonly desired: () => DesiredState;
   readonly logger: Logger;
 }
@@ -49,7 +49,7 @@ export class ForbiddenConnections {
     await this.#last.get(networks.find(({ network }) => network.id === networkId)?.netns ?? '');
   }
 
-  async #sweep(connections: Connections, netns: string): Promise<void> {
+  async #sweep(connections: Pick<Connections, 'endRefused'>, netns: string): Promise<void> {
     const { desired } = this.options;
     const isNew = this.#due.get(netns) === true;
     this.#due.delete(netns);

@@ -69,6 +69,7 @@ function reasonsOf(facts: HostFacts): Record<NeededFeature, string | undefined> 
     'auto-services': undefined,
     devices: refusals.devices ?? (wireguard === undefined ? noWireguard : undefined),
     domains: refusals.policy,
+    egress: refusals.egress,
     encryption: refusals.encryption ?? (wireguard === undefined ? noWireguard : undefined),
     fencing: refusals.fencing,
     flows: refusals.flows,

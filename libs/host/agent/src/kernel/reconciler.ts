@@ -26,6 +26,7 @@ import {
   spoofedIn,
   strangersIn,
   tablePrefixIn,
+  type EgressView,
   type GuardedNetwork,
   type Narrowed,
   type OverlaySettings,
@@ -46,6 +47,7 @@ import type {
   UnderlayFacts,
 } from './kernel-ports';
 import { repairsOf, type Repair } from './repairs';
+import { forgetRerouted } from './rerouted-connections';
 import type { ShareChanges } from '../share/share-intake';
 
 /** The objects that were found, by namespace. */
@@ -63,6 +65,8 @@ export interface ReconcilerOptions {
   readonly settings: OverlaySettings;
   readonly underlay?: Partial<UnderlayFacts>;
   readonly openBridges?: OpenBridges;
+  /** Absent: each egress host counts as ready. */
+  readonly egress?: { readonly view: EgressView } | undefined;
   readonly kernel: Kernel;
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;
@@ -363,7 +367,8 @@ export class Reconciler {
   }
 
   async #pass(): Promise<Pass> {
-    const { kernel, settings, dockerBridge, logger } = this.#options;
+    const { kernel, settings, dockerBridge, egress, logger } = this.#options;
+    if (egress !== undefined) this.#desired.setEgressView(egress.view);
     if (dockerBridge !== undefined) this.#desired.setBridgeGuard(dockerBridge.guard);
     const narrowed = this.#desired.policies.settle();
     this.#desired.devices.settle();
@@ -402,6 +407,7 @@ export class Reconciler {
       else this.#failed.delete(netns);
     }
     await this.#closeUnfiltered();
+    forgetRerouted(changes, { connections: kernel.connections, desired: this.#desired, logger });
     this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
       this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),
     );

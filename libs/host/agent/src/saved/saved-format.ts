@@ -1,7 +1,7 @@
 // The text of a host's saved state. The first line has all of it, and each further line one change.
 
 import { shareDeltaSchema, shareSchema, type Share, type ShareDelta } from '@skein/contracts';
-import { KeptShare } from '@skein/share';
+import { hasEgress, KeptShare } from '@skein/share';
 import * as z from 'zod';
 import { fromSaved, savedUseSchema, toSaved } from '../older/saved-uses';
 import { keyOf } from '../share/current-share';
@@ -31,7 +31,7 @@ export type Change =
 
 /** Release 0.3.0 has statements in `heard`. They have no order, so they are asked for again. */
 const wholeSchema = z.object({
-  format: z.literal(1),
+  format: z.literal([1, 2]),
   hostId: z.string(),
   bootId: z.string(),
   confirmedBootId: z.string().optional(),
@@ -49,7 +49,9 @@ const changeSchema = z.union([
 ]);
 
 export function wholeLine({ own, heard, ...state }: WholeState): string {
-  return line({ format: 1, ...state, own: own.map(toSaved), heard: [], heardUses: heard });
+  // Invariant (P13): release 0.6.0 reads only format 1. It would run without the egress routes.
+  const format = state.share.networks.some(hasEgress) ? 2 : 1;
+  return line({ format, ...state, own: own.map(toSaved), heard: [], heardUses: heard });
 }
 
 export function changeLine(change: Change): string {

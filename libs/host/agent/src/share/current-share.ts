@@ -83,6 +83,10 @@ export class CurrentShare {
     return this.#members;
   }
 
+  hasJoined(networkId: string): boolean {
+    return this.#joined.has(networkId);
+  }
+
   get whole(): HostShare {
     return { ...this.share, members: this.#members };
   }

@@ -4,6 +4,7 @@ import type { Share, ShareEndpoint, ShareService } from '@skein/contracts';
 import {
   addressWishOf,
   allowedByLabel,
+  egressGroupsOf,
   groupsOf,
   projectOf,
   SelectorIndex,
@@ -83,7 +84,8 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
     listings: (network?.discovery === true && listings) || undefined,
   };
   const rules = (share.rules ?? []).filter((rule) => rule.networkId === networkId);
-  const matching = (): string[] => new SelectorIndex(groupsOf(rules)).keysOf(fact);
+  const matching = (): string[] =>
+    new SelectorIndex([...groupsOf(rules), ...egressGroupsOf(network ?? {})]).keysOf(fact);
   const selectors = unlessEmpty(base && said.labels === undefined ? base.selectors : matching());
   // The name of a new service must not resolve to its backend, whose address a client might keep.
   const service = lacksAddress(share, networkId, fact) ? undefined : fact.service;

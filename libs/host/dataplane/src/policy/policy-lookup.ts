@@ -10,11 +10,12 @@
 import { address as parsedAddress, cidr, cidrText, contains, familyBits } from '@skein/ip';
 import { formatAddress, lastAddress, type Cidr } from '@skein/ip';
 import { learnedMap, markText, type Family, type KernelObject } from '@skein/kernel';
-import { policyLimits, prefixOfPeer, type RulePort } from '@skein/share';
+import { hasEgress, policyLimits, prefixOfPeer, type RulePort } from '@skein/share';
 import type { InNetwork, OverlayNetwork } from '../share';
 import { familyOfAddress, nftNames, uplinkName, uplinkRanges } from '../uplink-plan';
 import { policyChains, policyPurpose, policyTable } from './policy';
 import { hash32 } from '../names';
+import { isEgress, isNoEgress } from '../uplink/egress-plan';
 
 /** Lower numbers stand for the lengths of prefixes. */
 export const selectorNumbers = { any: 0x100, host: 0x101, firstFree: 0x1000 } as const;
@@ -130,6 +131,7 @@ function walk(
   const step = (key: string): string =>
     `${variable} set ${key} . ${variable} map @sk-${side}-${family}`;
   const isOpening = side === 'servers' && field === 'daddr';
+  const staysInside = `oifname != "${uplinkName}"${hasEgress(network) ? ` ${isNoEgress}` : ''}`;
   const first = [
     `${set(0)} ${step(address)} goto ${name}-list`,
     // Any endpoint may receive it.
@@ -139,7 +141,7 @@ function walk(
     `${address} ${uplinkRanges[family]} ${set(selectorNumbers.host)} goto ${next}`,
     ...insideOf(network, family).map((own) => `${address} ${own} return`),
     // An endpoint would accept a packet to an address that it has in another network.
-    ...(isOpening ? [`oifname != "${uplinkName}" ether daddr != @sk-routers return`] : []),
+    ...(isOpening ? [`${staysInside} ether daddr != @sk-routers return`] : []),
     ...shape.lengths[`${side} ${family}`].map(
       (length) =>
         `${set(length + 1)} ${step(`${address} & ${maskOf(family, length)}`)} jump ${next}`,
@@ -152,14 +154,17 @@ function walk(
   const list = [`jump ${next}`, ...Array.from({ length: shape.depth }, () => further).flat()];
   if (side === 'clients' || !shape.hasDomains) return { [name]: first, [`${name}-list`]: list };
   // Only the client's own host knows what it has learned, so no name leads through a router.
-  const toDomains = `${isOpening ? 'oifname' : 'iifname'} "${uplinkName}" goto ${name}-domains`;
+  const toDomains = [
+    `${isOpening ? 'oifname' : 'iifname'} "${uplinkName}"`,
+    ...(hasEgress(network) ? [isEgress] : []),
+  ].map((match) => `${match} goto ${name}-domains`);
   const client = `${nftNames[family].header} ${isOpening ? 'saddr' : 'daddr'}`;
   const domains = Array.from({ length: policyLimits.patternsOfAddress }, (_, slot) => [
     `${set(slot)} ${variable} set ${client} . ${address} . ${variable} map @${learnedMap(family)} jump ${next}`,
     // The slot was empty, and so are all later ones.
     `${variable} ${markText(slot)} return`,
   ]).flat();
-  return { [name]: [...first, toDomains], [`${name}-list`]: list, [`${name}-domains`]: domains };
+  return { [name]: [...first, ...toDomains], [`${name}-list`]: list, [`${name}-domains`]: domains };
 }
 
 function maskOf(family: Family, length: number): string {

@@ -20,6 +20,7 @@ import { isMapped } from '../services/mapped-ports';
 import { marks, priorities } from '../marks';
 import { probePrefix } from '../overlay/probes';
 import { tableWith } from '../tables';
+import { transitExemptions } from '../uplink/egress';
 import { tags } from '../overlay/underlay-rules';
 
 export const policyTable = 'inet skein-policy';
@@ -30,7 +31,7 @@ const families = ['ipv4', 'ipv6'] as const;
 const flowLimits = { maxElements: 8_192, timeoutSeconds: 30 };
 type Verdict = 'allowed' | 'audited' | 'denied' | typeof calledFlows;
 
-export const policy: Feature = (part, { lacksHeaderWrites }) => {
+export const policy: Feature = (part, { self, lacksHeaderWrites }) => {
   if (part.type !== 'network' || !isWatched(part.network)) return [];
   const { netns, network } = part;
   const isDeny = network.policy === 'deny';
@@ -47,15 +48,16 @@ export const policy: Feature = (part, { lacksHeaderWrites }) => {
     : hasPolicy(network)
       ? auditing
       : [noteMidway];
+  const exempt = [`${isMapped} accept`, ...transitExemptions(part, self)];
   const passed = [
-    `${isMapped} accept`,
+    ...exempt,
     ...(countsAllowed ? [`${isFirstPacket} meta mark != ${audited} jump sk-count-allowed`] : []),
     ...(countsCalled ? [`${isFirstPacket} ${isToService} jump sk-count-${calledFlows}`] : []),
     ...(hasPolicy(network) ? tidying : []),
   ];
   return [
     ...tableWith(isDeny ? own : { ...own, protects: 'nothing' }, {
-      'sk-check': ['filter', 'forward', priorities.policy, [`${isMapped} accept`, ...check]],
+      'sk-check': ['filter', 'forward', priorities.policy, [...exempt, ...check]],
       // Not a jump from the lookups: the kernel checks every path through a table when a chain changes.
       'sk-passed': ['filter', 'forward', priorities.policy + 1, passed],
     }),

@@ -11,6 +11,7 @@
 
 import { formatAddress, withPrefix } from '@skein/ip';
 import { mainTable, markText, pickUpSetting, type Family, type KernelObject } from '@skein/kernel';
+import { egressHostsOf } from '@skein/share';
 import { canonicalAddress } from '../address-text';
 import { gatewayMac } from '../names';
 import { rowTo, vxlanMatch } from '../overlay/paths';
@@ -53,7 +54,7 @@ export const returnPath: Feature = (part, settings) => {
     case 'network':
       return [...routingRules(part), ...frameRules(part, settings), ...packetRules(part)];
     case 'member':
-      return [...ofMember(part), ...(hasEntryAt(part.network, part.host.id) ? replies(part) : [])];
+      return [...ofMember(part), ...(isRoutedTo(part, settings.self) ? replies(part) : [])];
     case 'local':
       return masqueraded(part.netns, part.endpoint);
     case 'remote': {
@@ -66,6 +67,12 @@ export const returnPath: Feature = (part, settings) => {
       return [];
   }
 };
+
+/** Whether marks lead packets to the host: replies, or the connections of an egress route. */
+function isRoutedTo({ network, host }: ToHost, self: string): boolean {
+  const egressHosts = egressHostsOf(network);
+  return hasEntryAt(network, host.id) || egressHosts.some((id) => id === self || id === host.id);
+}
 
 function routingRules({ netns, network }: InNetwork): KernelObject[] {
   return familiesOf(network).flatMap((family): KernelObject[] => {

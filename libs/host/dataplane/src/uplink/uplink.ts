@@ -3,6 +3,7 @@
 
 import { cidr, cidrText } from '@skein/ip';
 import { hostNetns, type KernelObject } from '@skein/kernel';
+import { hasEgress } from '@skein/share';
 import type { Feature, InNetwork, OverlayNetwork, OverlaySettings } from '../share';
 import {
   defaultPrefix,
@@ -18,6 +19,7 @@ import {
 import { priorities } from '../marks';
 import { clampSegments } from '../segment-size';
 import { tableWith } from '../tables';
+import { uplinkRouteTable } from './egress';
 import { uplinkTable } from './uplink-host';
 
 const purpose = 'uplink';
@@ -45,6 +47,7 @@ function link(
   const onLink = { ...own, device: uplinkName };
   const sizes = { mtu: network.mtu, ...(gsoMaxBytes !== undefined && { gsoMaxBytes }) };
   const peer = { netns: hostNetns, name: hostDevice, mac: hostMac };
+  const table = hasEgress(network) && { routeTable: uplinkRouteTable };
   const hostSettings = {
     'ipv4/conf/%/forwarding': '1',
     // For ports that are published on 127.0.0.1. The host's guard drops what a network sends to that range.
@@ -78,7 +81,7 @@ function link(
       return [
         { kind: 'address', ...onLink, address },
         { kind: 'route', ...onLink, address, prefix: `${outer}/${prefixLength}` },
-        { kind: 'route', ...onLink, address, prefix: defaultPrefix[family], gateway: outer },
+        { kind: 'route', ...onLink, address, prefix: defaultPrefix[family], gateway: outer, ...table },
         { kind: 'neighbor', ...onLink, address: outer, mac: hostMac },
       ];
     }),

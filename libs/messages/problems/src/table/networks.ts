@@ -176,6 +176,26 @@ export const networkProblems = {
     // Each rolling deploy of a single container ends like this.
     patienceMs: Infinity,
   },
+  egress_host_unusable: told(
+    'A route names an egress host that has been removed, or that lacks a feature.',
+    'Upgrade that host, or add the route again without it.',
+  ),
+  egress_refused: {
+    severity: 'broken',
+    text: 'A host reaches no egress host of a route, so it refuses those connections.',
+    remedy:
+      'Start an egress host, or check the path to it with `skein cluster test`. If the route has a source, one of its hosts must have that address.',
+  },
+  egress_host_unreachable: {
+    severity: 'warning',
+    text: 'A host does not reach an egress host, and uses another one.',
+    remedy: 'Start that host, or check the path to it with `skein cluster test`.',
+    patienceMs: rebootMs,
+  },
+  egress_bypassed: told(
+    'A container has another network, through which it can leave without the egress hosts.',
+    'Disconnect it from that network, or give that network the same routes.',
+  ),
   route_without_gateway: {
     severity: 'warning',
     text: 'A route leads to a container that does not run.',

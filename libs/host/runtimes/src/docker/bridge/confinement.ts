@@ -4,6 +4,7 @@ import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { canonicalAddress, hasOutbound } from '@skein/dataplane';
 import { address, cidr, contains, formatAddress } from '@skein/ip';
 import type { Exit } from '@skein/netlink';
+import { hasEgress } from '@skein/share';
 import type { JoinedSandbox } from '../plugin-core';
 
 export interface Confinement {
@@ -49,7 +50,7 @@ export function confinementOf({ endpoints }: JoinedSandbox, share: ShareFacts): 
       name: gatewayRank?.network ?? network.name,
     }),
   );
-  const isClosed = confining.some(({ network }) => network.policy === 'deny');
+  const isClosed = confining.some(({ network }) => network.policy === 'deny' || hasEgress(network));
   const isUnknown = attachments.some(({ network }) => network === undefined);
   const otherwise = confining.length > 0 ? 'routed' : 'free';
   return {

@@ -1,6 +1,6 @@
 // Confines the containers that Docker gives its own bridge: those with `-p`, and all of a network
 // without outbound traffic. In a confined network, their address and their default route are
-// Skein's. Under `deny`, their port on that bridge may only reply.
+// Skein's. Under `deny` or with egress routes, their port on that bridge may only reply.
 //
 // Docker creates a port after its last call to the plugin, and without any call when it disconnects
 // one of its own networks. So while a container must be closed, the kernel holds each new port

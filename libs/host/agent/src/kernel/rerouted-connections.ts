@@ -1,0 +1,32 @@
+// Forgets the tracked connections whose egress route has changed. Their packets take the new path
+// at once, but with the source address of the old one. So a UDP flow would never get an answer
+// again, and a TCP client would not get the reset of its server.
+
+import { egressPurpose, type DesiredState } from '@skein/dataplane';
+import type { Change, Connections } from '@skein/kernel';
+import type { Logger } from '@skein/messaging';
+
+interface Parts {
+  /** Undefined if the kernel carries no traffic. */
+  readonly connections: Connections | undefined;
+  readonly desired: DesiredState;
+  readonly logger: Logger;
+}
+
+/** The choice of another egress host changes no source address. */
+function mayReroute({ object }: Change): boolean {
+  if (object.kind === 'element') return object.set.startsWith('sk-from-');
+  if (object.kind === 'table') return object.table.endsWith(egressPurpose);
+  return object.kind === 'chain' && object.purpose === egressPurpose && object.name === 'prerouting';
+}
+
+/** Call with the changes that were made. It does not wait, since its time grows with the traffic. */
+export function forgetRerouted(made: readonly Change[], { connections, desired, logger }: Parts) {
+  for (const netns of new Set(made.filter(mayReroute).map(({ object }) => object.netns))) {
+    connections
+      ?.forgetOutbound(netns, (openings) => desired.reroutedAmong(netns, openings))
+      .catch((thrown: unknown) => {
+        logger.warn({ netns, fault: String(thrown) }, 'failed to reroute connections');
+      });
+  }
+}

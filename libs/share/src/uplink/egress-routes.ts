@@ -1,0 +1,145 @@
+// The routes of a network that lead to egress hosts: as people type them, as they are stored, and
+// which of them a connection takes.
+
+import { plainValue } from '@skein/basics';
+import { SkeinError } from '@skein/errors';
+import { address, cidr, contains, formatAddress, parseAddress } from '@skein/ip';
+import * as z from 'zod';
+import { specialPrefixes } from '../overlay/allowed-addresses';
+import { deviceOf, isForward, selectorKey, selectsEndpoints } from '../policy/policy';
+import type { GroupSelector } from '../policy/policy';
+import { parseSelector } from '../policy/policy-text';
+
+/** Each host of the network checks each egress host once a second. */
+const maxEgressHosts = 8;
+const maxSelectors = 16;
+
+export const egressRouteSchema = z.object({
+  /** The ids of the egress hosts, in the order in which they are chosen. */
+  hosts: z.array(z.string().max(253)).max(maxEgressHosts),
+  /** The containers that use the route, as `service=NAME` or `name=NAME`. Absent: all. */
+  from: z.array(z.string().max(2_048)).max(maxSelectors).optional(),
+  /** The address with which the traffic leaves. Absent: that of the egress host. */
+  source: z.string().max(64).optional(),
+});
+export type EgressRoute = z.output<typeof egressRouteSchema>;
+
+/** By prefix. */
+export type EgressRoutes = Readonly<Record<string, EgressRoute>>;
+
+interface WithEgress {
+  readonly egressRoutes?: EgressRoutes | undefined;
+}
+
+export const hasEgress = ({ egressRoutes }: WithEgress): boolean => egressRoutes !== undefined;
+
+/** Returns the ids of the hosts that the network's routes name, each once. */
+export function egressHostsOf({ egressRoutes = {} }: WithEgress): string[] {
+  return [...new Set(Object.values(egressRoutes).flatMap(({ hosts }) => hosts))];
+}
+
+/** Returns the selectors of the network's routes, by their keys. */
+export function egressGroupsOf({ egressRoutes = {} }: WithEgress): [string, GroupSelector][] {
+  const keys = Object.values(egressRoutes).flatMap(({ from = [] }) => from);
+  return keys.map((key) => [key, parseSelector(key, 'from') as GroupSelector]);
+}
+
+/** Returns the routes in the order in which they are tried: the longest prefix first. */
+export function orderedEgressRoutes({ egressRoutes = {} }: WithEgress): [string, EgressRoute][] {
+  return Object.entries(egressRoutes).sort(
+    ([one], [other]) =>
+      cidr(other).prefixLength - cidr(one).prefixLength || one.localeCompare(other),
+  );
+}
+
+export function isRouteFor({ from }: EgressRoute, selectors: readonly string[] = []): boolean {
+  return from?.some((key) => selectors.includes(key)) ?? true;
+}
+
+const special = specialPrefixes.map((text) => cidr(text));
+const isSpecial = (text: string): boolean => special.some((own) => contains(own, address(text)));
+
+/** Returns the route that a container with these selectors takes to an outside address. */
+export function egressRouteTo(
+  network: WithEgress,
+  destination: string,
+  selectors: readonly string[] | undefined,
+): [prefix: string, route: EgressRoute] | undefined {
+  if (isSpecial(destination)) return undefined;
+  return orderedEgressRoutes(network).find(
+    ([prefix, route]) =>
+      contains(cidr(prefix), address(destination)) && isRouteFor(route, selectors),
+  );
+}
+
+/** Returns the stored form. Throws `invalid_request`. It does not check that the hosts exist. */
+export function parseEgressRoute(prefix: string, given: EgressRoute): EgressRoute {
+  const words = given.hosts.flatMap((text) => plainValue(text).split(/[\s,]+/));
+  const hosts = [...new Set(words.filter((word) => word !== '').map((word) => word.toLowerCase()))];
+  if (hosts.length === 0 || hosts.length > maxEgressHosts)
+    refuse(`The route to ${prefix} needs 1 to ${maxEgressHosts} egress hosts`);
+  if (given.from?.length === 0) refuse(`The route to ${prefix} is for no container`);
+  const from = [...new Set(given.from?.map(senderKey) ?? ['any'])].sort();
+  return {
+    hosts,
+    ...(!from.includes('any') && { from }),
+    ...(given.source !== undefined && { source: sourceFor(prefix, given.source) }),
+  };
+}
+
+function senderKey(text: string): string {
+  const selector = parseSelector(text, 'from');
+  const isOfContainers =
+    selectsEndpoints(selector) && !isForward(selector) && deviceOf(selector) === undefined;
+  if (!isOfContainers) refuse(`A route is for containers, not for '${text}': give a service or a name`);
+  // Podman tells the labels only after the start, when the first connection may have left.
+  if ('labels' in selector) refuse(`A route cannot select by label, as in '${text}': give a service or a name`);
+  return selectorKey(selector);
+}
+
+function sourceFor(prefix: string, text: string): string {
+  const parsed = parseAddress(plainValue(text));
+  if (!parsed.ok) return refuse(`The source '${text}' is not an address: ${parsed.message}`);
+  const source = formatAddress(parsed.value);
+  if (parsed.value.family !== cidr(prefix).family)
+    refuse(`The source ${source} is not of the address family of ${prefix}`);
+  if (parsed.value.value === 0n || isSpecial(source)) refuse(`The source ${source} is reserved`);
+  return source;
+}
+
+function refuse(message: string): never {
+  throw new SkeinError('invalid_request', message, { field: 'egressRoutes' });
+}
+
+/** Returns the options of `skein network route add` that make this route. */
+export function egressRouteText({ hosts, from = [], source }: EgressRoute): string {
+  return [
+    `--via-hosts ${hosts.join()}`,
+    ...from.map((key) => `--from ${key}`),
+    ...(source === undefined ? [] : [`--source ${source}`]),
+  ].join(' ');
+}
+
+/** Whether some containers that use the route `before` may not use the one that replaces it. */
+export function leavesOutSenders(before: EgressRoute, after: EgressRoute | undefined): boolean {
+  if (after?.from === undefined) return after === undefined;
+  return before.from?.some((key) => !isRouteFor(after, [key])) ?? true;
+}
+
+/** Tells of a family that has no default route through egress hosts, while the other has one. */
+export function openFamilyTexts(
+  network: WithEgress & { readonly name: string; readonly subnets: readonly { cidr: string }[] },
+): string[] {
+  const { name, subnets, egressRoutes = {} } = network;
+  const families = [
+    { family: 'IPv4', own: '0.0.0.0/0', other: '::/0' },
+    { family: 'IPv6', own: '::/0', other: '0.0.0.0/0' },
+  ];
+  return families.flatMap(({ family, own, other }) => {
+    const route = egressRoutes[other];
+    const isUsed = subnets.some((subnet) => cidr(subnet.cidr).family === cidr(own).family);
+    if (route === undefined || own in egressRoutes || !isUsed) return [];
+    const command = `skein network route add ${name} ${own} ${egressRouteText({ ...route, source: undefined })}`;
+    return `The ${family} traffic of ${name} still leaves through each container's own host: run \`${command}\``;
+  });
+}
