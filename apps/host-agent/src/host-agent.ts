@@ -3,7 +3,14 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Agent, EgressChecks, FlowCollector, limitReports, loadHostState, Mailbox } from '@skein/agent';
+import {
+  Agent,
+  EgressChecks,
+  FlowCollector,
+  limitReports,
+  loadHostState,
+  Mailbox,
+} from '@skein/agent';
 import {
   lostPortOf,
   Prober,
@@ -241,6 +248,7 @@ export class HostAgent {
       reconciler,
       resolver: names.process,
       bridge: this.#dockerBridge,
+      egress: this.#egress,
     });
     this.report = new AgentReport({ ...base, reconciler, status, gossip, prober });
     this.#problems = new ProblemWatch(
@@ -353,7 +361,14 @@ export class HostAgent {
     const goingBack = join(this.config.stateDir, 'going-back');
     const isGoingBack = existsSync(goingBack);
     if (isGoingBack) await this.#dockerBridge.giveBack().then(() => rmSync(goingBack));
-    const parts = [agent, this.#underlay, this.#hostServices, this.flows, this.#prober, this.#egress];
+    const parts = [
+      agent,
+      this.#underlay,
+      this.#hostServices,
+      this.flows,
+      this.#prober,
+      this.#egress,
+    ];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.names]) part.stop();
     for (const part of [this.#openBridges, this.#dockerBridge, this.#discovery]) part?.stop();
     if (isGoingBack) await this.#kernel.removeFastPath();

@@ -39,6 +39,7 @@ import { networkRecord, settled } from './records';
 /** What the agent of a current release reports. */
 export const features = [
   ...['services', 'auto-services', 'routing', 'ports', 'policy', 'outbound', 'host-access'],
+  'egress',
   ...['encryption', 'fencing', 'ipv6', 'multicast', 'flows', 'domains'],
   ...['devices', 'records'],
 ];

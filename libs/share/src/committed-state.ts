@@ -2,9 +2,12 @@
 // not on the total size. Each step returns which hosts' shares it affected. Apply changes in revision order.
 
 import { serviceNamesOf } from './services/backends';
+import { keptFirstAndLast } from './change-order';
 import { addHash, canonicalJson, subtractHash } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
-import type { PolicyFact, Share, ShareDelta, SharedNetwork, StateChange } from './facts';
+import type { PolicyFact, StateChange } from './facts';
+import type { SharedNetwork } from './item-schemas';
+import type { Share, ShareDelta } from './share';
 import { splitServiceId } from './facts';
 import { HostShares } from './host-shares';
 import { HostState } from './host-state';
@@ -483,23 +486,6 @@ export class CommittedState<
     if (host === undefined) this.#hosts.set(id, (host = new HostState(id)));
     return host;
   }
-}
-
-/**
- * A container that stops or starts moves between the attached and the kept endpoints. In this order its host stays on the network
- * meanwhile, and is not sent the whole network again.
- */
-function keptFirstAndLast<Change extends StateChange>(changes: Iterable<Change>): Change[] {
-  const others: Change[] = [];
-  const kept = new Map<string, Change>();
-  for (const change of changes) {
-    if (change.kind === 'kept') kept.set(change.id, change);
-    else others.push(change);
-  }
-  if (kept.size === 0) return others;
-  const added = [...kept.values()].filter(({ record }) => record !== null);
-  const deleted = [...kept.values()].filter(({ record }) => record === null);
-  return [...added, ...others, ...deleted];
 }
 
 function recordsOf<Fact>(states: Iterable<{ readonly record: Fact | undefined }>): Fact[] {

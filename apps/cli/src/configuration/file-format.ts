@@ -127,8 +127,10 @@ const egressRoute = converted(
   },
 );
 
-const routeVia = scalar<Route>(text('name of an endpoint, or a floating address'), String, (route) =>
-  typeof route === 'string' ? route : undefined,
+const routeVia = scalar<Route>(
+  text('name of an endpoint, or a floating address'),
+  String,
+  (route) => (typeof route === 'string' ? route : undefined),
 );
 
 const routes = converted(

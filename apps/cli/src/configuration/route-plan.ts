@@ -10,7 +10,8 @@ const egressIn = (route: Route | undefined): EgressRoute | undefined =>
 const endpointIn = (route: Route | undefined): string | undefined =>
   typeof route === 'string' ? route : undefined;
 
-export const hasEgressRoute = (routes: Routes = {}): boolean => Object.values(routes).some(egressIn);
+export const hasEgressRoute = (routes: Routes = {}): boolean =>
+  Object.values(routes).some(egressIn);
 
 export function routeChanges(has: Routes, wanted: Routes): Change[] {
   const textsOf = (routes: Routes) =>

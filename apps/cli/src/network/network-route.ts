@@ -31,7 +31,9 @@ export async function add(session: Session, network: string, given: string, opti
   }
   // An older manager knows only `routes`.
   const body = {
-    ...((options.via ?? routes[prefix]) !== undefined && { routes: { [prefix]: options.via ?? null } }),
+    ...((options.via ?? routes[prefix]) !== undefined && {
+      routes: { [prefix]: options.via ?? null },
+    }),
     ...((route ?? former) && { egressRoutes: { [prefix]: route ?? null } }),
   };
   const made = await change(session, network, body, options.wait);

@@ -3,7 +3,7 @@
 import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { heldText, openFamilyTexts, type HostOptions } from '@skein/share';
+import { egressRouteText, heldText, openFamilyTexts, type HostOptions } from '@skein/share';
 import { subnetUsage } from '../client/subnet-usage';
 import { downHostAdvice, hostsText } from '../output/network-hosts';
 import { causeText, labelsText, programmedText, warn } from '../output/texts';
@@ -11,7 +11,7 @@ import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
 import { optionLines } from './network-options';
 import { demandConsent, type Session } from '../framework/session';
-import { wayOutWarnings } from '../output/ways-out';
+import { egressWarnings, wayOutWarnings } from '../output/ways-out';
 import { showWithProblems } from '../problem/shown-problems';
 
 export interface CreateOptions extends HostOptions {
@@ -125,8 +125,8 @@ export async function warnOfPolicy({ api, out }: Session, network: NetworkView):
 }
 
 export async function warnOfEgress({ api, out }: Session, network: NetworkView): Promise<void> {
-  for (const warning of [...openFamilyTexts(network), ...(await wayOutWarnings(api, network.name))])
-    warn(out, warning);
+  const bypasses = await egressWarnings(api, network.name);
+  for (const warning of [...openFamilyTexts(network), ...bypasses]) warn(out, warning);
 }
 
 export async function change({ api, out }: Session, network: string, body: object, wait?: number) {
@@ -276,6 +276,9 @@ function describe(
     ...optionLines(network).filter(([name]) => name !== 'encrypted'),
     ['encrypted', encryptionText(network)],
     ['fence pending', network.isFencePending && pendingFence(network)],
+    ...Object.entries(network.egressRoutes ?? {}).map(
+      ([prefix, route]) => ['egress', `${prefix} ${egressRouteText(route)}`] as const,
+    ),
     ['labels', labelsText(network.labels)],
     ['endpoints', network.endpoints],
     ...pools.map((text) => ['addresses', text] as const),

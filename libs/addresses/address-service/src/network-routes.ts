@@ -42,7 +42,8 @@ export function demandFitForEgress(network: NetworkRecord): void {
     };
     if (internal) refuse(`outbound traffic, but network ${name} is internal`);
     for (const option of ['outbound', 'confined'] as const)
-      if (network[option] !== true) refuse(`the option --${option} of network ${name}, which would be off`);
+      if (network[option] !== true)
+        refuse(`the option --${option} of network ${name}, which would be off`);
   }
 }
 

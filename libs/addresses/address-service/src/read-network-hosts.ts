@@ -8,7 +8,13 @@ import {
   type NetworkRecord,
   type PortsRecord,
 } from '@skein/contracts';
-import { acceptedPorts, egressHostsOf, NetworkHosts, reasonOfAttached, reasonOfKept } from '@skein/share';
+import {
+  acceptedPorts,
+  egressHostsOf,
+  NetworkHosts,
+  reasonOfAttached,
+  reasonOfKept,
+} from '@skein/share';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
 
 interface AtRevision {

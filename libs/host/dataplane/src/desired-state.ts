@@ -9,7 +9,7 @@ import { onDevice } from './fast-path';
 import { Devices } from './devices/devices';
 import { features } from './features';
 import { egressChoiceObjects } from './uplink/egress-choice';
-import { emptyEgressView, leavingAddress, type EgressView } from './uplink/egress-plan';
+import { emptyEgressView, routeTaken, type EgressView } from './uplink/egress-plan';
 import { uplinkHost } from './uplink/uplink-host';
 import { Policies } from './policy/policies';
 import { hasPort } from './share';
@@ -29,7 +29,7 @@ import type {
 } from './share';
 import type { TunnelPlan } from './tunnel/tunnel-plan';
 import { TunnelState } from './tunnel/tunnel-state';
-import { hasUplink, isUplinkAddress } from './uplink-plan';
+import { hasUplink, isUplinkAddress, uplinkOf } from './uplink-plan';
 import { bridgeGuardObjects, dockerBridge, type BridgeGuard } from './policy/bridge-guard';
 import { mappedPortObjects, mappedPortsLink } from './services/mapped-ports';
 
@@ -108,7 +108,8 @@ export class DesiredState {
     const endpoints = new Set(share.endpoints);
     const services = new Set(share.services);
     const stale = [...this.#networks.values()].filter(
-      ({ network }) => !networks.has(network) || entryMembers(network).some(({ host }) => hasMoved(host)),
+      ({ network }) =>
+        !networks.has(network) || entryMembers(network).some(({ host }) => hasMoved(host)),
     );
     const staleIds = new Set(stale.map(({ network }) => network.id));
     this.#deriveMembers('drop', this.#members);
@@ -200,11 +201,13 @@ export class DesiredState {
         return addresses.map((text) => [canonicalAddress(text), selectors] as const);
       }),
     );
-    const host = { vtep: this.#settings.vtep, ownAddresses: this.#egressView.ownAddresses };
+    const { ownAddresses } = this.#egressView;
+    const ofUplink = uplinkOf(known.network, this.#settings).families.map(({ inner }) => inner);
     return openings.filter(({ client, server, sentAs = client }) => {
       if (!selectorsOf.has(client) || !isUplinkAddress(sentAs)) return false;
       const selectors = selectorsOf.get(client);
-      return sentAs !== leavingAddress(known.network, host, { server, selectors });
+      const route = routeTaken(known.network, ownAddresses, { server, selectors });
+      return route ? sentAs !== route.transitAddress : !ofUplink.includes(sentAs);
     });
   }
 

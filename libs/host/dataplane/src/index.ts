@@ -11,6 +11,7 @@ export {
   egressPurpose,
   emptyEgressView,
   plannedRoutes,
+  routeTaken,
   type EgressCheck,
   type EgressState,
   type EgressView,

@@ -1,7 +1,14 @@
 // What the features are derived from: a host's share, one part at a time, so that a change of the share costs only its own parts.
 
 import type { Family, KernelObject, LanDevice } from '@skein/kernel';
-import type { Device, DeviceHost, EgressRoutes, EncryptionStage, HostOptions, SharedRule } from '@skein/share';
+import type {
+  Device,
+  DeviceHost,
+  EgressRoutes,
+  EncryptionStage,
+  HostOptions,
+  SharedRule,
+} from '@skein/share';
 
 /** Any share with these fields. It contains only committed, validated state. */
 export interface OverlayShare {

@@ -2,7 +2,13 @@
 // an option that it does not enforce. Therefore a network takes endpoints only on hosts that report the features of its options.
 
 import { SkeinError } from '@skein/errors';
-import { hasEgress, hasPolicy, hasServiceAddresses, usesTunnel, type HostOptions } from '@skein/share';
+import {
+  hasEgress,
+  hasPolicy,
+  hasServiceAddresses,
+  usesTunnel,
+  type HostOptions,
+} from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
 type NetworkOptions = Pick<

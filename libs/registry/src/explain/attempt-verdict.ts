@@ -29,7 +29,8 @@ const purposes: Readonly<Record<string, string>> = {
   policy: "The network's policy does not allow it",
   services: 'The service has no backend that serves',
   sources: 'The container sends from an address that is not its own',
-  confined: "The policy deny closes Docker's bridge for this container",
+  confined: "The policy deny or an egress route closes Docker's bridge for this container",
+  egress: 'Its route has no egress host that this host reaches',
   uplink: 'The network lacks --outbound or --host-access',
   uplinks: 'Containers reach other networks and bridges only through published ports',
 };

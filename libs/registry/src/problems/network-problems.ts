@@ -8,6 +8,7 @@ import type { RequestContext } from '@skein/messaging';
 import { listed, ofNetwork, raise, rebootMs, wayOutTexts } from '@skein/problems';
 import type { RaisedProblem } from '@skein/problems';
 import { append, heldText, isAddress, recordFor, shortNameIn, withAddresses } from '@skein/share';
+import { lackedForEgress, openFamilyTexts } from '@skein/share';
 import type { Domain } from '../domain';
 import type { EntryState, NetworkEntry } from '../state/entries';
 
@@ -27,6 +28,7 @@ export function networkProblems(
   const isUsed = network.endpoints > 0;
   return [
     ...overlapProblems(network, taking),
+    ...egressProblems(state, network),
     ...(isUsed ? [...routeProblems(network), ...recordProblems(state, network)] : []),
   ];
 }
@@ -53,6 +55,31 @@ function routeProblems({ name, routes = {}, routeGateways = {} }: NetworkView): 
       const detail = `The route to ${prefix} has no effect, since ${via} is not attached`;
       return raise('route_without_gateway', ofNetwork(name), detail);
     });
+}
+
+function egressProblems(state: EntryState, network: NetworkView): RaisedProblem[] {
+  const { name, egressRoutes = {} } = network;
+  const subject = ofNetwork(name);
+  const reasonOf = (id: string): string | [] => {
+    const host = state.host(id);
+    if (host === undefined) return `${id} is not in the cluster`;
+    const [lacked] = lackedForEgress(host, network);
+    return lacked === undefined ? [] : `${host.name} lacks the feature ${lacked}`;
+  };
+  const unusable = Object.entries(egressRoutes).flatMap(([prefix, { hosts }]) => {
+    const reasons = hosts.flatMap(reasonOf);
+    if (reasons.length === 0) return [];
+    const isRefused = reasons.length === hosts.length;
+    const effect = isRefused
+      ? 'has no egress host, so its connections are refused'
+      : 'has fewer egress hosts than it names';
+    const detail = `The route to ${prefix} ${effect}: ${listed(reasons)}`;
+    return isRefused
+      ? raise('egress_refused', subject, detail)
+      : raise('egress_host_unusable', subject, detail);
+  });
+  const open = openFamilyTexts(network).map((text) => raise('egress_bypassed', subject, text));
+  return [...unusable, ...open];
 }
 
 function recordProblems(state: EntryState, { id, name }: NetworkView): RaisedProblem[] {
@@ -87,17 +114,23 @@ export function poolProblems(
 /** Never rejects: a failed check is a problem too, since ways may then be missing. */
 export async function bypassProblems(
   { view, waysOut }: Domain,
-  { id, name, policy }: NetworkEntry,
+  { id, name, policy, egressRoutes }: NetworkEntry,
   context: RequestContext,
 ): Promise<RaisedProblem[]> {
-  if (policy !== 'deny' || view.state.endpointsOf(id).size === 0) return [];
+  const isProtected = policy === 'deny' || egressRoutes !== undefined;
+  if (!isProtected || view.state.endpointsOf(id).size === 0) return [];
   const found = await waysOut.list(id, context).catch((thrown: unknown) => SkeinError.from(thrown));
   const problemOf = (detail: string) => raise('policy_bypassed', ofNetwork(name), detail);
+  const pastEgress = (found instanceof SkeinError ? [] : (found.pastEgress ?? [])).map((detail) =>
+    raise('egress_bypassed', ofNetwork(name), detail),
+  );
+  if (policy !== 'deny') return pastEgress;
   if (found instanceof SkeinError) return wayOutTexts(found).map(problemOf);
   // A host that was not checked, or has an older release, is most often in its maintenance.
   const unchecked = wayOutTexts({ ...found, ways: [] }).map(problemOf);
   const hosts = found.silent.flatMap((host) => view.host(host)?.id ?? []);
   return [
+    ...pastEgress,
     ...found.ways.map(({ detail }) => problemOf(detail)),
     ...unchecked.map((problem) => ({ ...problem, hosts, patienceMs: rebootMs })),
   ];

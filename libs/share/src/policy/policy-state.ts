@@ -3,8 +3,9 @@
 // the network's egress routes.
 
 import { addHash, hashRule, hashSelectors, subtractHash, zeroHash, type Hash } from '../digest';
-import type { EndpointFact, NetworkFact, PolicyFact, SharedRule } from '../facts';
+import type { EndpointFact, NetworkFact, PolicyFact } from '../facts';
 import { hasPolicy } from '../host-options';
+import type { SharedRule } from '../item-schemas';
 import { egressGroupsOf } from '../uplink/egress-routes';
 import { leadsToDevices, selectsEndpoints, type GroupSelector } from './policy';
 import { groupsOf, SelectorIndex } from './policy-match';

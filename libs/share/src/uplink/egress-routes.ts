@@ -25,7 +25,7 @@ export const egressRouteSchema = z.object({
 export type EgressRoute = z.output<typeof egressRouteSchema>;
 
 /** By prefix. */
-export type EgressRoutes = Readonly<Record<string, EgressRoute>>;
+export type EgressRoutes = Record<string, EgressRoute>;
 
 interface WithEgress {
   readonly egressRoutes?: EgressRoutes | undefined;
@@ -91,9 +91,11 @@ function senderKey(text: string): string {
   const selector = parseSelector(text, 'from');
   const isOfContainers =
     selectsEndpoints(selector) && !isForward(selector) && deviceOf(selector) === undefined;
-  if (!isOfContainers) refuse(`A route is for containers, not for '${text}': give a service or a name`);
+  if (!isOfContainers)
+    refuse(`A route is for containers, not for '${text}': give a service or a name`);
   // Podman tells the labels only after the start, when the first connection may have left.
-  if ('labels' in selector) refuse(`A route cannot select by label, as in '${text}': give a service or a name`);
+  if ('labels' in selector)
+    refuse(`A route cannot select by label, as in '${text}': give a service or a name`);
   return selectorKey(selector);
 }
 

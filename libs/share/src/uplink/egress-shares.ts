@@ -2,8 +2,8 @@
 // the network's subnets, the prefixes that it serves, and the hosts that may send to it (P5).
 
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from '../facts';
-import type { SharedNetwork } from '../facts';
 import type { HostState } from '../host-state';
+import type { SharedNetwork } from '../item-schemas';
 import type { NetworkState } from '../network-state';
 import { lackedForPorts } from '../services/entry-hosts';
 import type { TouchedByHost } from '../touched';

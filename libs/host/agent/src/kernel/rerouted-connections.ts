@@ -17,7 +17,9 @@ interface Parts {
 function mayReroute({ object }: Change): boolean {
   if (object.kind === 'element') return object.set.startsWith('sk-from-');
   if (object.kind === 'table') return object.table.endsWith(egressPurpose);
-  return object.kind === 'chain' && object.purpose === egressPurpose && object.name === 'prerouting';
+  return (
+    object.kind === 'chain' && object.purpose === egressPurpose && object.name === 'prerouting'
+  );
 }
 
 /** Call with the changes that were made. It does not wait, since its time grows with the traffic. */

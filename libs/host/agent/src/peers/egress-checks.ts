@@ -3,8 +3,9 @@
 // fails on a host that has rebooted, or that lacks the route's source address.
 
 import { every, type Time } from '@skein/basics';
-import type { ReportedProblem, Share, ShareNetwork } from '@skein/contracts';
-import { egressChecksOf, egressChoice, emptyEgressView, plannedRoutes } from '@skein/dataplane';
+import type { ReportedProblem, Share, ShareEndpoint, ShareNetwork } from '@skein/contracts';
+import { egressChecksOf, egressChoice, emptyEgressView } from '@skein/dataplane';
+import { plannedRoutes, routeTaken } from '@skein/dataplane';
 import type { EgressCheck, EgressState, EgressView, OverlaySettings } from '@skein/dataplane';
 import type { Logger } from '@skein/messaging';
 import { hasEgress } from '@skein/share';
@@ -59,6 +60,14 @@ export class EgressChecks {
   stop(): void {
     this.#cancel?.();
     this.#cancel = undefined;
+  }
+
+  /** Returns the route that a new connection of the endpoint takes, and its host. */
+  routeOf({ networkId, selectors }: ShareEndpoint, server: string) {
+    const network = this.#networks().find(({ id }) => id === networkId);
+    const route = network && routeTaken(network, this.#ownAddresses, { server, selectors });
+    if (network === undefined || route === undefined) return undefined;
+    return { prefix: route.prefix, host: egressChoice(network, route, this.#states).chosen };
   }
 
   problems(): ReportedProblem[] {

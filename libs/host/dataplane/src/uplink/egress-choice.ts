@@ -2,11 +2,10 @@
 // answer, and which addresses are its own.
 
 import type { KernelObject } from '@skein/kernel';
-import { canonical } from '../address-text';
 import type { InNetwork } from '../share';
 import { familiesOf, familyOfAddress } from '../uplink-plan';
 import { connectionMark, egressChoice, egressPurpose, egressTable } from './egress-plan';
-import { plannedRoutes, type EgressView } from './egress-plan';
+import { localAddresses, plannedRoutes, type EgressView } from './egress-plan';
 
 const refusing = [
   'meta l4proto tcp reject with tcp reset',
@@ -30,11 +29,8 @@ export function egressChoiceObjects(
     ];
     return { kind: 'chain', ...place, name: `sk-route-${route.name}`, rules };
   });
-  const own = ownAddresses
-    .map(canonical)
+  const own = localAddresses(network, ownAddresses)
     .filter((address) => familiesOf(network).includes(familyOfAddress(address)))
-    // A source may move to another host at any time, also while this agent is away.
-    .filter((address) => routes.every(({ source }) => source !== address))
     .map((key): KernelObject => {
       return { kind: 'element', ...place, set: `sk-own-${familyOfAddress(key)}`, key };
     });

@@ -138,15 +138,19 @@ export function egressChecksOf(
   return [...new Map(checks.map((check) => [check.key, check])).values()];
 }
 
-/** Returns the source address with which a container's connection leaves the network's namespace. */
-export function leavingAddress(
+/** A source may move to another host at any time, also while this host's agent is away. */
+export function localAddresses(network: OverlayNetwork, own: readonly string[]): string[] {
+  const sources = Object.values(network.egressRoutes ?? {}).map(({ source }) => source);
+  return own.map(canonical).filter((address) => !sources.includes(address));
+}
+
+/** Returns the route that the rules of egress.ts choose for a container's connection. */
+export function routeTaken(
   network: OverlayNetwork,
-  { vtep, ownAddresses }: Pick<OverlaySettings, 'vtep'> & Pick<EgressView, 'ownAddresses'>,
+  ownAddresses: readonly string[],
   { server, selectors }: { server: string; selectors: readonly string[] | undefined },
-): string {
-  const routes = plannedRoutes(network);
-  const isOwn = ownAddresses.includes(server) && routes.every(({ source }) => source !== server);
-  const [prefix] = (isOwn ? undefined : egressRouteTo(network, server, selectors)) ?? [];
-  const route = routes.find((planned) => planned.prefix === prefix);
-  return route?.transitAddress ?? uplinkAddresses(network, vtep, familyOfAddress(server)).inner;
+): PlannedRoute | undefined {
+  if (localAddresses(network, ownAddresses).includes(server)) return undefined;
+  const [prefix] = egressRouteTo(network, server, selectors) ?? [];
+  return plannedRoutes(network).find((route) => route.prefix === prefix);
 }

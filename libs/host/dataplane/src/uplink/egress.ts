@@ -86,7 +86,10 @@ function firewall(part: InNetwork, settings: OverlaySettings): KernelObject[] {
       `${ip} saddr ${transitAddress} ${snat}`,
     ];
   });
-  const ownErrors = [`ct state invalid oifname "${uplinkName}" drop`, `ct direction original ${toExit}`];
+  const ownErrors = [
+    `ct state invalid oifname "${uplinkName}" drop`,
+    `ct direction original ${toExit}`,
+  ];
   const set = (name: string, type: string): KernelObject => ({ kind: 'set', ...place, name, type });
   return [
     ...tableWith(place, {
@@ -203,7 +206,12 @@ function hostSide(
   const snat = `oifname != "${hostLinkPrefix}*" snat ${ip} to ${ip} saddr map @${sources}`;
   const element = { kind: 'element', ...place } as const;
   const chains = tableWith(place, {
-    [`sk-check-${family}`]: ['filter', 'input', priorities.raw, [`${isCheck} reject with tcp reset`]],
+    [`sk-check-${family}`]: [
+      'filter',
+      'input',
+      priorities.raw,
+      [`${isCheck} reject with tcp reset`],
+    ],
     // The source address is on another machine.
     [`sk-absent-${family}`]: ['filter', 'forward', priorities.raw, [`${isCheck} drop`]],
     [`sk-source-${family}`]: ['nat', 'postrouting', priorities.egressSourceNat, [snat]],
@@ -213,7 +221,9 @@ function hostSide(
     { kind: 'set', ...place, name: checks, type },
     { kind: 'set', ...place, name: sources, type: `${type} : ${type}` },
     { ...element, set: checks, key: checkedAddress(network, route, vtep) },
-    ...(source === undefined ? [] : [{ ...element, set: sources, key: transitAddress, value: source }]),
+    ...(source === undefined
+      ? []
+      : [{ ...element, set: sources, key: transitAddress, value: source }]),
     {
       kind: 'route',
       netns,

@@ -81,7 +81,14 @@ function link(
       return [
         { kind: 'address', ...onLink, address },
         { kind: 'route', ...onLink, address, prefix: `${outer}/${prefixLength}` },
-        { kind: 'route', ...onLink, address, prefix: defaultPrefix[family], gateway: outer, ...table },
+        {
+          kind: 'route',
+          ...onLink,
+          address,
+          prefix: defaultPrefix[family],
+          gateway: outer,
+          ...table,
+        },
         { kind: 'neighbor', ...onLink, address: outer, mac: hostMac },
       ];
     }),
