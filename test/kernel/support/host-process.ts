@@ -3,7 +3,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { FastCount, Peer } from '@skein/kernel';
-import type { OverlayShare, TunnelPlan } from '@skein/dataplane';
+import type { EgressState, OverlayShare, TunnelPlan } from '@skein/dataplane';
 import type { Outcome } from './reconciled-host';
 
 export interface Tunnel {
@@ -16,6 +16,8 @@ export type HostRequest =
   | { share: OverlayShare; tunnel: Tunnel | undefined }
   | 'check'
   | 'peers'
+  | 'withdraw'
+  | 'egressStates'
   | 'fastCounts';
 
 export class HostProcess {
@@ -47,6 +49,16 @@ export class HostProcess {
 
   fastCounts(): Promise<FastCount[]> {
     return this.#ask('fastCounts');
+  }
+
+  /** As at the start of a shutdown. */
+  withdraw(): Promise<Outcome> {
+    return this.#ask('withdraw');
+  }
+
+  /** By `egressCheckKey`. */
+  egressStates(): Promise<Record<string, EgressState>> {
+    return this.#ask('egressStates');
   }
 
   stop(): void {

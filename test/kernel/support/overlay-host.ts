@@ -1,8 +1,14 @@
 // The program of a `HostProcess`. It gets its requests over Node's IPC.
 
-import type { KernelLimits } from '@skein/dataplane';
+import { EgressChecks } from '@skein/agent';
+import { Mutex } from '@skein/basics';
+import type { Share } from '@skein/contracts';
+import type { KernelLimits, OverlayShare } from '@skein/dataplane';
 import { tunnelNetns } from '@skein/kernel';
+import { systemTime } from '@skein/machine';
+import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
+import { askEgressHost, ownAddresses } from '../../../apps/host-agent/src/uplink/egress-sockets';
 import type { HostRequest, Tunnel } from './host-process';
 import { ReconciledHost } from './reconciled-host';
 
@@ -12,21 +18,41 @@ let tunnel: Tunnel | undefined;
 const privateKeyOf = (publicKey: string) => tunnel?.privateKeys[publicKey];
 const settings = { self, vtep, vxlanPort: Number(port), netnsPrefix };
 const kernel = new NetlinkKernel({ netnsDir: '/run/netns', netnsPrefix, privateKeyOf });
-const host = new ReconciledHost({ ...settings, ...(JSON.parse(limits) as KernelLimits) }, kernel);
+let share: OverlayShare = { hosts: [], networks: [], endpoints: [] };
+const mutex = new Mutex();
+const egress = new EgressChecks({
+  settings,
+  share: () => share as Share,
+  hasJoined: (id) => share.endpoints.some(({ networkId }) => networkId === id),
+  ask: (check, timeoutMs) => askEgressHost(check, kernel.pathOf(check.netns), timeoutMs),
+  ownAddresses,
+  onChange: () => void mutex.pass(() => host.program(share)),
+  time: systemTime,
+  logger: silentLogger,
+});
+const host = new ReconciledHost({ ...settings, ...(JSON.parse(limits) as KernelLimits) }, kernel, {
+  egress,
+});
 
 async function answer(request: HostRequest): Promise<unknown> {
   if (request === 'check') return host.check();
   if (request === 'peers') return host.kernel.peers(tunnelNetns(netnsPrefix));
   if (request === 'fastCounts') return kernel.fastCounts();
+  if (request === 'withdraw') {
+    host.reconciler.arePortsClosed = true;
+    return host.program(share);
+  }
+  if (request === 'egressStates') return Object.fromEntries(egress.view.states);
   if (request.share.networks.some(({ fastPath }) => fastPath))
     await host.useFastPath(request.share);
-  tunnel = request.tunnel;
+  ({ share, tunnel } = request);
+  egress.follow();
   host.reconciler.tunnelPlan = tunnel?.plan;
   return host.program(request.share);
 }
 
 process.on('message', (request: HostRequest) => {
-  answer(request).then(
+  mutex.pass(() => answer(request)).then(
     (outcome) => process.send?.({ outcome }),
     (thrown: Error) => process.send?.({ fault: thrown.stack }),
   );

@@ -6,7 +6,7 @@ import { keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel, underlayLinkOf } from '@skein/netlink';
-import { guardRenewal, type OverlaySettings, type OverlayShare } from '@skein/dataplane';
+import { guardRenewal, type EgressView, type OverlaySettings, type OverlayShare } from '@skein/dataplane';
 import { namespacesPerCheck } from '../../../libs/host/agent/src/kernel/drift-schedule';
 import { kernelLimits } from './kernel-limits';
 
@@ -43,7 +43,7 @@ export class ReconciledHost {
   constructor(
     private readonly settings: OverlaySettings,
     readonly kernel = new NetlinkKernel({ netnsDir: '/run/netns', ...settings }),
-    { hasLease = true } = {},
+    { hasLease = true, egress }: { hasLease?: boolean; egress?: { view: EgressView } } = {},
   ) {
     const recording: Kernel = {
       connections: kernel.connections,
@@ -59,6 +59,7 @@ export class ReconciledHost {
     this.reconciler = new Reconciler({
       settings: { ...kernelLimits(), ...settings },
       underlay: this.#underlay,
+      egress,
       ...ports,
     });
     // With a lease, the reconciler opens the guards that it takes over from an earlier release.

@@ -6,6 +6,7 @@ import type { Call, PeerRequest } from './peer';
 
 const [, , name = ''] = process.argv;
 const heard = new Set<string>();
+const held: (() => void)[] = [];
 const plain = (address = ''): string => address.replace('::ffff:', '');
 
 createServer({ allowHalfOpen: true }, (socket) => {
@@ -39,6 +40,7 @@ function call({
   from,
   fromPort,
   waitMs = 5_000,
+  isHeld,
 }: Call): Promise<string> {
   return new Promise((resolve) => {
     const payload = text.padEnd(bytes);
@@ -62,12 +64,15 @@ function call({
       let answer = '';
       close = () => socket.destroy();
       socket.on('error', fail).on('data', (part) => (answer += String(part)));
-      socket.on('end', () => end(answer)).end(payload);
+      socket.on('end', () => end(answer));
+      if (isHeld) held.push(() => socket.end(payload));
+      else socket.end(payload);
     }
   });
 }
 
 process.on('message', ({ id, request }: { id: number; request: PeerRequest }) => {
-  if (request === 'heard') process.send?.({ id, answer: [...heard].join('\n') });
+  if (request === 'release') for (const send of held.splice(0)) send();
+  if (typeof request === 'string') process.send?.({ id, answer: [...heard].join('\n') });
   else void call(request).then((answer) => process.send?.({ id, answer }));
 });

@@ -12,9 +12,11 @@ export interface Call {
   readonly from?: string;
   readonly fromPort?: number;
   readonly waitMs?: number;
+  /** The TCP connection sends its text only at `release`. */
+  readonly isHeld?: boolean;
 }
 
-export type PeerRequest = Call | 'heard';
+export type PeerRequest = Call | 'heard' | 'release';
 
 export class Peer {
   readonly #child: ChildProcess;
@@ -38,6 +40,10 @@ export class Peer {
   /** The texts of all datagrams so far. */
   async heard(): Promise<string[]> {
     return (await this.#ask('heard')).split('\n');
+  }
+
+  async release(): Promise<void> {
+    await this.#ask('release');
   }
 
   stop(): void {

@@ -29,7 +29,7 @@ function open() {
   desired.policies.setRules([rule]);
   desired.policies.settle();
   const sweeps: { netns: string; refused: () => number; finish: () => void }[] = [];
-  const connections: Connections = {
+  const connections: Pick<Connections, 'endRefused'> = {
     endRefused: ({ netns }, refusedAmong) =>
       new Promise((finish) => {
         sweeps.push({ netns, refused: () => refusedAmong([opening]).length, finish });

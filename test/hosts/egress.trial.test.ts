@@ -1,0 +1,168 @@
+// Egress hosts on booted hosts. A server outside logs the address of each request, while the hosts
+// reboot and lose their power. The outages are printed, and no test judges them.
+
+import { createInterface } from 'node:readline';
+import { beforeAll, expect, it } from '@jest/globals';
+import { addressOf, internetAddress, joinCommandIn, type HostId } from '@skein/application';
+import { describeWherePossible, stopAtFirstFailure } from '../support/where-possible';
+import { BootedHosts, lacking, soon, webServer } from './booted-hosts';
+
+stopAtFirstFailure();
+
+interface Request {
+  readonly atMs: number;
+  readonly address: string;
+  /** The name of the container. */
+  readonly client: string;
+}
+
+/** The server outside, and what it has seen. */
+class Bank {
+  readonly requests: Request[] = [];
+
+  constructor({ hosts }: BootedHosts) {
+    const server = `http.createServer(({ socket, url }, reply) => {
+      console.log(socket.remoteAddress, url.slice(1)); reply.end(socket.remoteAddress);
+    }).listen(80, '${internetAddress}')`;
+    const { stdout } = hosts.startOutside([process.execPath, '--eval', server]);
+    createInterface(stdout).on('line', (line) => {
+      const [address = '', client = ''] = line.split(' ');
+      this.requests.push({ atMs: performance.now(), address, client });
+    });
+  }
+
+  get addresses(): string[] {
+    return [...new Set(this.requests.map(({ address }) => address))].sort();
+  }
+
+  /** Waits for a new request of the client from this address. */
+  async sees(client: string, address: string): Promise<void> {
+    const { length } = this.requests;
+    await soon(async () =>
+      expect(this.requests.slice(length).slice(-20)).toContainEqual(
+        expect.objectContaining({ client, address }),
+      ),
+    );
+  }
+
+  /** Prints the longest time without a request of the client. */
+  async timing(title: string, client: string, work: () => Promise<void>): Promise<void> {
+    const startMs = performance.now();
+    await work();
+    const own = this.requests.filter((seen) => seen.client === client && seen.atMs > startMs);
+    const gaps = own.map(({ atMs }, at) => atMs - (own[at - 1]?.atMs ?? startMs));
+    process.stderr.write(`${title}: ${client} paused ${(Math.max(...gaps) / 1_000).toFixed(1)} s\n`);
+  }
+}
+
+const ask = (name: string): string => `timeout 1 wget -qO- http://${internetAddress}/${name}`;
+/** Its first instruction is a request. */
+const client = (name: string, options = ''): string =>
+  `docker run -d --restart always --stop-signal KILL --name ${name} --network shop ${options} ` +
+  `busybox sh -c 'while :; do ${ask(name)}; sleep 0.1; done'`;
+const once = (network: string, options = ''): string =>
+  `docker run --rm --network ${network} ${options} busybox wget -qO- http://${internetAddress}/once`;
+const [h1, h2, h3] = [addressOf('h1'), addressOf('h2'), addressOf('h3')];
+
+describeWherePossible(lacking, 'egress hosts', () => {
+  // h2 has no containers, and boots like an LXC guest.
+  const world = new BootedHosts('host', 'debian-13', ['h2']);
+  const skein = (command: string): Promise<string> => world.on('h1', `skein ${command} 2>&1`);
+  let bank: Bank;
+
+  beforeAll(async () => {
+    bank = new Bank(world);
+    await world.add('h1', 'h2', 'h3');
+    const join = joinCommandIn(await skein('init'));
+    await Promise.all([world.on('h2', join), world.on('h3', join)]);
+    await skein('network create shop');
+  }, 600_000);
+
+  it('carry the first request of a container, also with -p', async () => {
+    await skein('network route add shop 0.0.0.0/0 --via-hosts h2,h1');
+    await world.on('h1', client('near'));
+    await world.on('h3', `${client('far')}; ${client('mapped', '-p 8081:80')}`);
+    for (const name of ['near', 'far', 'mapped']) await bank.sees(name, h2);
+    expect(bank.addresses).toEqual([h2]);
+    expect(await skein(`explain shop far ${internetAddress}`)).toContain('egress host h2');
+    expect(await skein('problems --fresh')).not.toContain('egress');
+  });
+
+  it('leave the replies of published ports and of -p alone', async () => {
+    await world.on('h3', `docker run -d --name web --network shop -p 8080:80 ${webServer('web')}`);
+    await skein('service publish shop web 8082:80');
+    for (const target of [`${h3}:8080`, `${h1}:8082`, `${h2}:8082`, `${h3}:8082`])
+      expect(await soon(() => world.hosts.outside(`timeout 3 busybox wget -qO- ${target}`))).toBe('web');
+    await skein('service unpublish shop web 8082');
+    await world.on('h3', 'docker rm -f web');
+  });
+
+  const losses = {
+    reboot: (host: HostId) => world.hosts.shutDown(host),
+    'power cut': (host: HostId) => world.hosts.cutPower(host),
+  };
+
+  it.each(Object.entries(losses))('are all that the server sees in a %s of each host', async (loss, lose) => {
+    for (const host of ['h2', 'h1', 'h3'] as const) {
+      const watched = host === 'h3' ? 'near' : 'far';
+      await bank.timing(`${loss} of ${host}`, watched, async () => {
+        await lose(host);
+        await bank.sees(watched, host === 'h2' ? h1 : h2);
+        await world.hosts.boot(host);
+        for (const name of ['near', 'far', 'mapped']) await bank.sees(name, h2);
+      });
+      await soon(async () => expect(await skein('host list')).not.toMatch(/down|off/));
+    }
+    expect(bank.addresses).toEqual([h1, h2]);
+  }, 900_000);
+
+  it('move and return without a manager', async () => {
+    await world.on('h1', "systemctl stop 'skein@*'");
+    await bank.timing('power cut of h2 without a manager', 'far', async () => {
+      await world.hosts.cutPower('h2');
+      await bank.sees('far', h1);
+    });
+    await world.cutAndBoot('h3');
+    for (const name of ['far', 'mapped']) await bank.sees(name, h1);
+    await world.hosts.boot('h2');
+    await bank.sees('far', h2);
+    expect(bank.addresses).toEqual([h1, h2]);
+    await world.on('h1', 'systemctl start skein.target');
+    await soon(async () => expect(await skein('host list')).not.toMatch(/down|off/));
+  }, 600_000);
+
+  it('hold with a dead agent and a flushed firewall', async () => {
+    await world.on('h3', 'systemctl stop skein-agent; nft flush ruleset');
+    for (const name of ['far', 'mapped']) await bank.sees(name, h2);
+    await world.on('h3', 'systemctl start skein-agent; systemctl restart docker');
+    for (const name of ['far', 'mapped']) await bank.sees(name, h2);
+    expect(bank.addresses).toEqual([h1, h2]);
+  });
+
+  it('refuse connections while none has the source, and say so', async () => {
+    const source = '192.0.2.100';
+    await skein(`network route add shop 0.0.0.0/0 --via-hosts h2,h1 --source ${source}`);
+    await soon(async () => expect(await skein('problems')).toContain('reaches no egress host'));
+    expect(await world.refused('h3', once('shop'))).toContain('refused');
+    expect(await world.refused('h1', `skein explain shop far ${internetAddress}`)).toContain(source);
+    await world.on('h1', `ip address add ${source}/32 dev eth0`);
+    await bank.sees('far', source);
+    await soon(async () => expect(await skein('problems --fresh')).not.toContain('egress'));
+    expect(bank.addresses).toEqual([h1, source, h2]);
+  });
+
+  it('carry an encrypted network, and only the named service from its first request', async () => {
+    await skein('network create safe --encrypted --mtu 1200');
+    await skein(`network route add safe ${internetAddress} --via-hosts h2 --from backup`);
+    expect(await world.on('h3', once('safe', '--name backup'))).toBe(h2);
+    expect(await world.on('h3', once('safe', '--name other'))).toBe(h3);
+    expect(await world.on('h3', once('safe', '--network-alias backup -p 8083:80'))).toBe(h2);
+  });
+
+  it('name a container that leaves through a bridge', async () => {
+    await world.on('h3', 'docker network create plain; docker network connect plain far');
+    await soon(async () =>
+      expect(await skein('problems --fresh')).toMatch(/far on h3 can reach 0.0.0.0\/0 without/),
+    );
+  });
+});
