@@ -26,6 +26,7 @@ describeWherePossible(lacking, 'a booted host with Docker and Podman', () => {
         'table',
         'explain',
         'outside',
+        'egress',
         'manual',
         'device',
         'own-ports',

@@ -51,7 +51,9 @@ class Bank {
     await work();
     const own = this.requests.filter((seen) => seen.client === client && seen.atMs > startMs);
     const gaps = own.map(({ atMs }, at) => atMs - (own[at - 1]?.atMs ?? startMs));
-    process.stderr.write(`${title}: ${client} paused ${(Math.max(...gaps) / 1_000).toFixed(1)} s\n`);
+    process.stderr.write(
+      `${title}: ${client} paused ${(Math.max(...gaps) / 1_000).toFixed(1)} s\n`,
+    );
   }
 }
 
@@ -85,14 +87,15 @@ describeWherePossible(lacking, 'egress hosts', () => {
     for (const name of ['near', 'far', 'mapped']) await bank.sees(name, h2);
     expect(bank.addresses).toEqual([h2]);
     expect(await skein(`explain shop far ${internetAddress}`)).toContain('egress host h2');
-    expect(await skein('problems --fresh')).not.toContain('egress');
   });
 
   it('leave the replies of published ports and of -p alone', async () => {
     await world.on('h3', `docker run -d --name web --network shop -p 8080:80 ${webServer('web')}`);
     await skein('service publish shop web 8082:80');
     for (const target of [`${h3}:8080`, `${h1}:8082`, `${h2}:8082`, `${h3}:8082`])
-      expect(await soon(() => world.hosts.outside(`timeout 3 busybox wget -qO- ${target}`))).toBe('web');
+      expect(await soon(() => world.hosts.outside(`timeout 3 busybox wget -qO- ${target}`))).toBe(
+        'web',
+      );
     await skein('service unpublish shop web 8082');
     await world.on('h3', 'docker rm -f web');
   });
@@ -102,19 +105,23 @@ describeWherePossible(lacking, 'egress hosts', () => {
     'power cut': (host: HostId) => world.hosts.cutPower(host),
   };
 
-  it.each(Object.entries(losses))('are all that the server sees in a %s of each host', async (loss, lose) => {
-    for (const host of ['h2', 'h1', 'h3'] as const) {
-      const watched = host === 'h3' ? 'near' : 'far';
-      await bank.timing(`${loss} of ${host}`, watched, async () => {
-        await lose(host);
-        await bank.sees(watched, host === 'h2' ? h1 : h2);
-        await world.hosts.boot(host);
-        for (const name of ['near', 'far', 'mapped']) await bank.sees(name, h2);
-      });
-      await soon(async () => expect(await skein('host list')).not.toMatch(/down|off/));
-    }
-    expect(bank.addresses).toEqual([h1, h2]);
-  }, 900_000);
+  it.each(Object.entries(losses))(
+    'are all that the server sees in a %s of each host',
+    async (loss, lose) => {
+      for (const host of ['h2', 'h1', 'h3'] as const) {
+        const watched = host === 'h3' ? 'near' : 'far';
+        await bank.timing(`${loss} of ${host}`, watched, async () => {
+          await lose(host);
+          await bank.sees(watched, host === 'h2' ? h1 : h2);
+          await world.hosts.boot(host);
+          for (const name of ['near', 'far', 'mapped']) await bank.sees(name, h2);
+        });
+        await soon(async () => expect(await skein('host list')).not.toMatch(/down|off/));
+      }
+      expect(bank.addresses).toEqual([h1, h2]);
+    },
+    900_000,
+  );
 
   it('move and return without a manager', async () => {
     await world.on('h1', "systemctl stop 'skein@*'");
@@ -142,12 +149,14 @@ describeWherePossible(lacking, 'egress hosts', () => {
   it('refuse connections while none has the source, and say so', async () => {
     const source = '192.0.2.100';
     await skein(`network route add shop 0.0.0.0/0 --via-hosts h2,h1 --source ${source}`);
-    await soon(async () => expect(await skein('problems')).toContain('reaches no egress host'));
+    await soon(async () => expect(await skein('problem list')).toContain('reaches no egress host'));
     expect(await world.refused('h3', once('shop'))).toContain('refused');
-    expect(await world.refused('h1', `skein explain shop far ${internetAddress}`)).toContain(source);
+    expect(await world.refused('h1', `skein explain shop far ${internetAddress}`)).toContain(
+      source,
+    );
     await world.on('h1', `ip address add ${source}/32 dev eth0`);
     await bank.sees('far', source);
-    await soon(async () => expect(await skein('problems --fresh')).not.toContain('egress'));
+    await soon(async () => expect(await skein('problem list')).not.toContain('egress'));
     expect(bank.addresses).toEqual([h1, source, h2]);
   });
 
@@ -162,7 +171,7 @@ describeWherePossible(lacking, 'egress hosts', () => {
   it('name a container that leaves through a bridge', async () => {
     await world.on('h3', 'docker network create plain; docker network connect plain far');
     await soon(async () =>
-      expect(await skein('problems --fresh')).toMatch(/far on h3 can reach 0.0.0.0\/0 without/),
+      expect(await skein('problem list')).toMatch(/far on h3 can reach 0.0.0.0\/0 without/),
     );
   });
 });

@@ -34,7 +34,7 @@ async function isAccepted(work: () => unknown, ...refusals: string[]): Promise<b
   }
 }
 
-const ofNetworks = /Networks have the policies, rules and options of the backup/;
+const ofNetworks = /Networks have the policies, rules, routes and options of the backup/;
 
 const option = (
   open: NetworkChange,
@@ -222,6 +222,22 @@ export const protections: Readonly<Record<string, Protection>> = {
   ),
   encryption: option({}, { encrypted: true }, ({ encrypted }) => !encrypted),
   'no outbound traffic': option({ outbound: true }, { outbound: false }, (it) => !!it.outbound),
+  'a route through egress hosts': {
+    ...option(
+      { outbound: true },
+      { egressRoutes: { '0.0.0.0/0': { hosts: ['h1'] } } },
+      ({ confined, egressRoutes }) => !confined || egressRoutes?.['0.0.0.0/0'] === undefined,
+    ),
+    isConfirmed: true,
+  },
+  'a deleted route to the LAN of a host': {
+    ...option(
+      { outbound: true, egressRoutes: { '192.168.7.0/24': { hosts: ['h1'] } } },
+      { egressRoutes: { '192.168.7.0/24': null } },
+      ({ egressRoutes }) => egressRoutes !== undefined,
+    ),
+    isConfirmed: true,
+  },
   'no host access': option({ hostAccess: true }, { hostAccess: false }, (it) => !!it.hostAccess),
   'no discovery': option({ discovery: true }, { discovery: false }, (it) => !!it.discovery),
   'a deleted rule': deletedRule('service=db'),

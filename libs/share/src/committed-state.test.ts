@@ -225,6 +225,10 @@ const changes: fc.Arbitrary<StateChange> = fc.oneof(
       services: maybe('vip' as const, 'auto' as const),
       policy: maybe('deny' as const),
       internal: fc.boolean(),
+      egressRoutes: maybe<NetworkFact['egressRoutes']>(
+        { '0.0.0.0/0': { hosts: ['h4', 'h1'] } },
+        { '192.168.7.0/24': { hosts: ['h2'], from: ['service=web'] }, '::/0': { hosts: ['h4'] } },
+      ),
     })
     .map(({ id, ...fields }) => network(id, fields)),
   removal('network', names),
@@ -234,7 +238,13 @@ const changes: fc.Arbitrary<StateChange> = fc.oneof(
       state: fc.constantFrom('up' as const, 'down' as const),
       underlayMtu: fc.constantFrom(1400, 1500),
       labels: maybe({ role: 'edge' }),
-      features: fc.constantFrom(undefined, [], ['ports'], ['ports', 'policy']),
+      features: fc.constantFrom(
+        undefined,
+        [],
+        ['ports'],
+        ['egress'],
+        ['ports', 'policy', 'egress'],
+      ),
     })
     .map(({ id, ...fields }) => host(id, fields)),
   removal('host', hostNames),
@@ -268,7 +278,7 @@ describe('random histories', () => {
             network('n1'),
             network('n2', { policy: 'deny' }),
             ports('n2/web', { protocol: 'tcp', port: 80, targetPort: 80 }),
-            ...all.map((id) => host(id, { features: ['ports', 'policy'] })),
+            ...all.map((id) => host(id, { features: ['ports', 'policy', 'egress'] })),
           ];
           const steps = [first, ...later];
           const state = new CommittedState();

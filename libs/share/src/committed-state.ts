@@ -21,7 +21,7 @@ import { SitePeers } from './tunnel/site-peers';
 import { TouchedByHost, type Touched } from './touched';
 import { isProtected, usesTunnel } from './tunnel/tunnel';
 import { hasEgress } from './uplink/egress-routes';
-import { EgressShares } from './uplink/egress-shares';
+import { EgressShares, knowsEgress } from './uplink/egress-shares';
 
 type Place = Pick<EndpointFact, 'networkId' | 'host'>;
 
@@ -159,7 +159,7 @@ export class CommittedState<
   /** Whether the host's agent is of a release that would program one of its networks without its protections. */
   wouldOpen(hostId: string): boolean {
     const host = this.#hosts.get(hostId);
-    if (host === undefined || host.knowsEgress) return false;
+    if (host === undefined || knowsEgress(host.record)) return false;
     const networks = [...host.networks].flatMap((id) => this.network(id) ?? []);
     return networks.some(host.isEarly ? isProtected : hasEgress);
   }

@@ -51,12 +51,6 @@ export class HostState<Host extends HostFact> {
     return this.#record?.features?.includes('records') === true;
   }
 
-  /** Its agent is of a release with egress routes, even if its kernel can't program them. */
-  get knowsEgress(): boolean {
-    const { features = [], missingFeatures = {} } = this.#record ?? {};
-    return features.includes('egress') || 'egress' in missingFeatures;
-  }
-
   /** Adds a reason to have the other host in its share. */
   meet(other: HostState<HostFact>, touched?: TouchedByHost): void {
     if (other.id === this.id) return;

@@ -60,6 +60,10 @@ const changes: Record<string, (container: Container) => unknown> = {
   backend: (name) => (setup.backends = toggled(setup.backends, name)),
   mtu: () => (setup.mtu = pick([1_300, 1_450])),
   outbound: () => (setup.outbound = below(3) > 0),
+  egress: (name) => {
+    const only = pick([undefined, undefined, name]);
+    return (setup.egress = pick([undefined, { host: 'h1', only }, { host: 'h2', only }]));
+  },
   move: (name) => {
     const taken = Object.entries(setup.attached).filter(([other]) => other !== name);
     const free = [10, 11, 12, 13, 14].filter((n) => taken.every(([, { number }]) => number !== n));

@@ -21,6 +21,8 @@ export interface Setup {
   mtu: number;
   policy: 'allow' | 'deny';
   outbound: boolean;
+  /** The only egress host. Absent: each container leaves through its own host. */
+  egress?: { host: string; only?: Container | undefined } | undefined;
   /** `FROM TO`. */
   rules: string[];
   backends: Container[];
@@ -69,7 +71,8 @@ const addressesOf = (number: number): string[] => [false, true].map((v6) => ownA
 
 function shareOf(twin: Twin, setup: Setup): Required<Omit<OverlayShare, 'hosts' | 'members'>> {
   const { id: networkId, vni, publishedPort: port } = twin;
-  const { mtu, policy, outbound } = setup;
+  const { mtu, policy, outbound, egress } = setup;
+  const route = egress && { hosts: [egress.host], from: egress.only && [`name=${egress.only}`] };
   const attached = containers.flatMap((name) => {
     const { host, number = 0 } = setup.attached[name] ?? {};
     const own = { mac: macOf(name), selectors: [`name=${name}`], addresses: addressesOf(number) };
@@ -79,6 +82,7 @@ function shareOf(twin: Twin, setup: Setup): Required<Omit<OverlayShare, 'hosts' 
     mtu,
     policy,
     outbound,
+    egressRoutes: outbound ? route && { '0.0.0.0/0': route, '::/0': route } : undefined,
     services: 'vip',
     fastPath: networkId === 'fast',
   } as const;

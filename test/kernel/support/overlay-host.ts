@@ -52,8 +52,10 @@ async function answer(request: HostRequest): Promise<unknown> {
 }
 
 process.on('message', (request: HostRequest) => {
-  mutex.pass(() => answer(request)).then(
-    (outcome) => process.send?.({ outcome }),
-    (thrown: Error) => process.send?.({ fault: thrown.stack }),
-  );
+  mutex
+    .pass(() => answer(request))
+    .then(
+      (outcome) => process.send?.({ outcome }),
+      (thrown: Error) => process.send?.({ fault: thrown.stack }),
+    );
 });

@@ -6,7 +6,12 @@ import { keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel, underlayLinkOf } from '@skein/netlink';
-import { guardRenewal, type EgressView, type OverlaySettings, type OverlayShare } from '@skein/dataplane';
+import {
+  guardRenewal,
+  type EgressView,
+  type OverlaySettings,
+  type OverlayShare,
+} from '@skein/dataplane';
 import { namespacesPerCheck } from '../../../libs/host/agent/src/kernel/drift-schedule';
 import { kernelLimits } from './kernel-limits';
 

@@ -33,7 +33,12 @@ async function use(egressRoutes: EgressRoutes | undefined, more: Options = {}): 
   const base = shareWith({ outbound: true, services: 'vip', egressRoutes, ...more });
   const [web] = base.networks as [OverlayShare['networks'][number]];
   const [ofA, ofB, ofC] = base.endpoints as OverlayShare['endpoints'][number][];
-  const ofT = { ...ofC!, id: 't', sandbox: { netns: '/run/netns/t' }, selectors: ['service=backup'] };
+  const ofT = {
+    ...ofC!,
+    id: 't',
+    sandbox: { netns: '/run/netns/t' },
+    selectors: ['service=backup'],
+  };
   const hosts = Object.entries(vteps).map(([id, vtep]) => ({ id, vtep }));
   const rule = parseRule({ from: 'backup', to: internet.ipv4, ports: ['9'] });
   const rules = [{ ...rule, id: 'web/out', networkId: 'web', name: 'out' }];
@@ -41,7 +46,8 @@ async function use(egressRoutes: EgressRoutes | undefined, more: Options = {}): 
   const served = Object.entries(egressRoutes ?? {}).filter(([, to]) => to.hosts.includes('lan'));
   const { id, vni, mtu, subnets } = web;
   const bare = { id, vni, mtu, subnets, outbound: true, egressClients: ['h1', 'h2'] };
-  const networks = served.length === 0 ? [] : [{ ...bare, egressRoutes: Object.fromEntries(served) }];
+  const networks =
+    served.length === 0 ? [] : [{ ...bare, egressRoutes: Object.fromEntries(served) }];
   const outcomes = await Promise.all([
     agents.h1.program(whole),
     agents.h2.program(whole),
@@ -71,7 +77,10 @@ async function all(calls: Record<string, Promise<unknown>>): Promise<Record<stri
 /** Resolves when the server has the connection. */
 async function hold(): Promise<() => Promise<string>> {
   const answer = b.call(internet.ipv4, { isHeld: true, waitMs: 60_000 });
-  await eventually(async () => inside('net', 'ss -Htn state established sport = 9 | grep .'), 30_000);
+  await eventually(
+    async () => inside('net', 'ss -Htn state established sport = 9 | grep .'),
+    30_000,
+  );
   return () => b.release().then(() => answer);
 }
 
@@ -88,9 +97,9 @@ observed['before'] = await flow();
 const openedBefore = await hold();
 await use(everything({ hosts: ['lan', 'h1'] }));
 observed['opened before'] = { udp: await flow(), tcp: await openedBefore() };
-observed['settled'] = (await Promise.all(Object.values(agents).map((agent) => agent.check()))).flatMap(
-  ({ changes }) => changes,
-);
+observed['settled'] = (
+  await Promise.all(Object.values(agents).map((agent) => agent.check()))
+).flatMap(({ changes }) => changes);
 observed['through a host without containers'] = await all({
   tcp4: b.call(internet.ipv4, large),
   tcp6: b.call(internet.ipv6, large),
@@ -174,10 +183,16 @@ observed['left'] = inside('lan', 'nft list tables; ip route | grep -c skup || tr
 await use(everything({ hosts: ['lan'] }));
 for (const agent of Object.values(agents)) agent.stop();
 observed['without agents'] = await outside();
-inside('net', `nft 'add table ip seen; add counter ip seen sent; add chain ip seen in { type filter hook prerouting priority 0; }; add rule ip seen in ip daddr ${internet.ipv4} counter name sent'`);
+inside(
+  'net',
+  `nft 'add table ip seen; add counter ip seen sent; add chain ip seen in { type filter hook prerouting priority 0; }; add rule ip seen in ip daddr ${internet.ipv4} counter name sent'`,
+);
 // Another program of the host masquerades all that it forwards.
 sh(`for netns in h2 sk-h2-100; do ip netns exec $netns nft flush ruleset; done`);
-inside('h2', `nft 'add table ip other; add chain ip other out { type nat hook postrouting priority 100; }; add rule ip other out masquerade'`);
+inside(
+  'h2',
+  `nft 'add table ip other; add chain ip other out { type nat hook postrouting priority 100; }; add rule ip other out masquerade'`,
+);
 observed['flushed'] = {
   tcp: await outside(),
   packets: /packets (\d+)/.exec(inside('net', 'nft list counter ip seen sent'))?.[1],

@@ -16,7 +16,12 @@ describe('egress hosts', () => {
   let seen: Record<string, unknown>;
   beforeAll(async () => {
     const programs = ['support/overlay-host', 'uplink/peer-program'];
-    seen = await runScenario('uplink/egress-scenario', programs, {}, await inUserNamespaceIfPossible());
+    seen = await runScenario(
+      'uplink/egress-scenario',
+      programs,
+      {},
+      await inUserNamespaceIfPossible(),
+    );
   });
 
   it('are programmed without faults, and then need no change', () => {

@@ -4,7 +4,7 @@ import type { NetworkView } from '@skein/contracts';
 import { colors } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { egressRouteText, leavesOutSenders, parseEgressRoute, routePrefixOf } from '@skein/share';
-import type { EgressRoute } from '@skein/share';
+import { egressSentence } from '@skein/share';
 import type { Session } from '../framework/session';
 import { programmedText } from '../output/texts';
 import { change, warnOfEgress } from './network';
@@ -37,7 +37,7 @@ export async function add(session: Session, network: string, given: string, opti
     ...((route ?? former) && { egressRoutes: { [prefix]: route ?? null } }),
   };
   const made = await change(session, network, body, options.wait);
-  const text = `${prefix} ${route ? egressText(route) : `goes through ${options.via}`}`;
+  const text = `${prefix} ${route ? egressSentence(route) : `goes through ${options.via}`}`;
   session.out.show(made, () => `${text}, programmed ${programmedText(made.behind)}`);
   if (route !== undefined) await warnOfEgress(session, made);
 }
@@ -49,14 +49,6 @@ function egressRouteIn(prefix: string, { via, viaHosts, from, source }: AddOptio
   if (viaHosts !== undefined) return parseEgressRoute(prefix, { hosts: viaHosts, from, source });
   if ((from ?? source) === undefined) return undefined;
   throw new SkeinError('invalid_request', `--${from ? 'from' : 'source'} needs --via-hosts`);
-}
-
-function egressText({ hosts, from, source }: EgressRoute): string {
-  return [
-    ...(from ? [`from ${from.join(', ')}`] : []),
-    `leaves through ${hosts.join(' or ')}`,
-    ...(source ? [`as ${source}`] : []),
-  ].join(' ');
 }
 
 export async function list({ api, out }: Session, network: string) {

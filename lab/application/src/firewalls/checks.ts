@@ -4,6 +4,7 @@ import { advised, commandsIn, isStep } from '@skein/advice';
 import { demand, demandEqual, soon } from '../checks';
 import { busyboxArchive } from '../host-setup';
 import { checkDevice } from './devices';
+import { checkEgress } from './egress';
 import { explainCells } from './explained';
 import { followManual } from './manual';
 import { openOwnPorts } from './own-ports';
@@ -185,6 +186,7 @@ export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
     { name: 'explain', run: () => explainCells(site, found) },
     ...(untilMended.length > 0 ? [{ name: 'remedy', run: mend }] : []),
     { name: 'outside', run: countAsOutside },
+    { name: 'egress', run: () => checkEgress(site, found) },
     { name: 'manual', run: () => followManual(site, row) },
     { name: 'device', run: () => checkDevice(site) },
     { name: 'own-ports', run: () => openOwnPorts(site, row, printedByInit) },

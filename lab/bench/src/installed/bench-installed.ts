@@ -6,6 +6,7 @@ import type { BenchRun } from '../bench-run';
 import { inAnyOrder } from '../dataplane/turns';
 import { rowsOf, type FigureRow, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
+import { prepareEgress } from './egress';
 import { figures, installedGroups, type Figure } from './figures';
 import { preparePaths } from './paths';
 import { bootSides, sides } from './sides';
@@ -26,6 +27,11 @@ export interface InstalledReport {
   readonly rows: readonly FigureRow[];
 }
 
+const preparations: Partial<Record<Figure['group'], typeof preparePaths>> = {
+  tcp: preparePaths,
+  egress: prepareEgress,
+};
+
 export async function benchInstalled(options: InstalledOptions): Promise<InstalledReport> {
   const { home, signal, only, progress } = options;
   const run = { home, signal, step: progress, detail: progress };
@@ -37,7 +43,7 @@ export async function benchInstalled(options: InstalledOptions): Promise<Install
     const versions = await versionsOf(hosts, 'h2');
     const rows: FigureRow[] = [];
     for (const group of installedGroups.filter((name) => only.includes(name))) {
-      const removePaths = group === 'tcp' ? await preparePaths(hosts, home) : undefined;
+      const removePaths = await preparations[group]?.(hosts, home);
       for (const figure of figures.filter((other) => other.group === group))
         rows.push(...(await inTurns(hosts, figure, options)));
       await removePaths?.();

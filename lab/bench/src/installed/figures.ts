@@ -2,10 +2,11 @@
 
 import { addressOf, type Hosts } from '@skein/application';
 import type { Measure, Sample } from '../figure';
+import { throughSecondHost } from './egress';
 import { betweenHosts, gigabitsIn, measurePath, onHost, toOutside, type Path } from './paths';
 import { inNetworkOf, outside, outsideName, ports, type Side } from './sides';
 
-export const installedGroups = ['lookups', 'tcp', 'compose', 'boot'] as const;
+export const installedGroups = ['lookups', 'tcp', 'egress', 'compose', 'boot'] as const;
 
 export interface Figure {
   readonly figure: string;
@@ -63,6 +64,17 @@ function path(
     measure: (hosts, side, seconds) => measurePath(hosts, pathOf(side), seconds),
   };
 }
+
+const egress: Figure = {
+  ...path(['tcp-egress', 'through an egress host', 'a plain router'], throughSecondHost),
+  group: 'egress',
+  measures: [
+    { name: 'TCP', unit: 'Gbit/s', goal: atLeast(0.8) },
+    { name: 'packets', unit: 'per second' },
+    { name: 'request', unit: 'µs' },
+    { name: 'iperf3', unit: 'Gbit/s', goal: atLeast(0.8) },
+  ],
+};
 
 function toPort(figure: string, title: string, port: number): Figure {
   return {
@@ -134,6 +146,7 @@ export const figures: readonly Figure[] = [
   path(['tcp-outside', 'to the outside', 'bridge'], toOutside, { rate: 0.9, time: 1.1 }),
   toPort('tcp-mapped', 'to a port of -p', ports.mapped),
   toPort('tcp-published', 'to a published port', ports.published),
+  egress,
   compose,
   boot,
 ];

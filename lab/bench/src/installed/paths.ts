@@ -18,6 +18,8 @@ export interface Path {
   readonly server: End;
   /** The name that the client looks up. Default: it uses the server's address. */
   readonly service?: string;
+  /** Default: the first address of the server. */
+  readonly address?: string;
 }
 
 /** Skein's networks beside `bench`, with their options. */
@@ -52,12 +54,16 @@ async function start(hosts: Hosts, network: string, { client, server }: Path): P
   await hosts.on(server.host, `systemd-run -q ${inNetworkOf(`${network}-server`, 'iperf3 -s')}`);
 }
 
-/** Returns the function that removes it all again. */
-export async function preparePaths(hosts: Hosts, home: string): Promise<() => Promise<void>> {
-  const [manager, worker] = swarmHosts;
+export async function prepareMeasuring(hosts: Hosts, home: string): Promise<void> {
   await hosts.outside('cc -O2 -Wall -o "$world/both-ends" "$1/lab/bench/both-ends.c"', home);
   // The bridge between the hosts stands for a switch, which would run no firewall.
   await hosts.outside('sysctl -qew net.bridge.bridge-nf-call-iptables=0');
+}
+
+/** Returns the function that removes it all again. */
+export async function preparePaths(hosts: Hosts, home: string): Promise<() => Promise<void>> {
+  const [manager, worker] = swarmHosts;
+  await prepareMeasuring(hosts, home);
   for (const [network, options] of Object.entries(networks)) {
     await hosts.on('h1', `skein network create ${network} ${options}`);
     await start(hosts, network, between(network, 'h2', 'h1'));
@@ -95,7 +101,7 @@ export async function measurePath(hosts: Hosts, path: Path, seconds: number): Pr
     ? await hosts.on(client.host, lookUp)
     : server.container
       ? await inspect(server, '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}')
-      : addressOf(server.host);
+      : (path.address ?? addressOf(server.host));
   const [one, other] = ownProcessors() ?? [0, 0];
   const bothEnds = `taskset -c ${other} "$world/both-ends" ${ends} ${address} ${seconds * 300}`;
   const sample = JSON.parse(await hosts.outside(bothEnds)) as Sample;

@@ -21,6 +21,8 @@ const fencing = revisionSchema.optional();
 
 /** The registry knows policies. Only in snapshots, and only for agents that do too. */
 const knowsPolicies = z.literal(true).optional();
+/** The same for egress routes. */
+const knowsEgress = knowsPolicies;
 
 /** Maximum number of parts of one push that an agent stores. */
 export const maxPushParts = 256;
@@ -39,6 +41,7 @@ export const programContract = defineContract({
       kind: z.literal('snapshot'),
       fencing,
       knowsPolicies,
+      knowsEgress,
       revision: revisionSchema,
       digest: digestSchema,
       share: shareSchema,
@@ -60,6 +63,7 @@ export const programContract = defineContract({
       kind: z.literal('part'),
       fencing,
       knowsPolicies,
+      knowsEgress,
       /** For a delta. Absent: the parts are a snapshot. */
       base: revisionSchema.optional(),
       revision: revisionSchema,

@@ -3,7 +3,12 @@
 import type { FlowCoverage } from '@skein/contracts';
 import type { Flow } from '@skein/share';
 
-export function verdictText({ verdict, rule }: Flow): string {
+export function verdictText(flow: Flow): string {
+  const via = flow.viaHosts ? `, via ${flow.viaHosts.join(' or ')}` : '';
+  return `${judgementText(flow)}${via}`;
+}
+
+function judgementText({ verdict, rule }: Flow): string {
   if (verdict === 'audited') return 'would be denied';
   if (rule === undefined) return verdict;
   return verdict === 'denied' ? `denied, now allowed by ${rule}` : `allowed by ${rule}`;

@@ -127,7 +127,10 @@ function partsOf(push: ProgramRequest, maxBytes: number): Part[] {
   const base =
     push.kind === 'delta'
       ? { base: push.base }
-      : push.knowsPolicies && { knowsPolicies: true as const };
+      : {
+          ...(push.knowsPolicies && { knowsPolicies: true as const }),
+          ...(push.knowsEgress && { knowsEgress: true as const }),
+        };
   return deltas.map((delta, at) => ({
     kind: 'part',
     ...base,

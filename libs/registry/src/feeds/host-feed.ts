@@ -3,7 +3,7 @@
 
 import { maxListedFaults, SkeinError, type AgentFault } from '@skein/contracts';
 import { onBehalfOf, type Logger, type OnBehalfOf } from '@skein/messaging';
-import { isUntouched, mergeTouched, nothingTouched, type Touched } from '@skein/share';
+import { isUntouched, knowsEgress, mergeTouched, nothingTouched, type Touched } from '@skein/share';
 import type { Time } from '@skein/basics';
 import { RevisionWaiters } from '../state/revision-waiters';
 import type { FreshView } from '../state/fresh-view';
@@ -230,8 +230,10 @@ export class HostFeed {
     const { revision, state } = view;
     const digest = state.digestOf(hostId);
     if (this.#base === null) {
-      const mark = state.host(hostId)?.features?.includes('policy') && {
-        knowsPolicies: true as const,
+      const host = state.host(hostId);
+      const mark = {
+        ...(host?.features?.includes('policy') && { knowsPolicies: true as const }),
+        ...(knowsEgress(host) && { knowsEgress: true as const }),
       };
       return { kind: 'snapshot', revision, digest, share: state.shareOf(hostId), ...mark };
     }

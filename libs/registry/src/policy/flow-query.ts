@@ -19,12 +19,13 @@ import {
   flowsByService,
   hasPolicy,
   peerText,
-  withTraffic,
+  withAddresses,
 } from '@skein/share';
 import { policyLimits, prefixOfPeer, ruleText } from '@skein/share';
 import type { Flow, FlowPeer, PolicyRule } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import { withViaHosts } from './egress-flows';
 import { FlowJudge } from './flow-judge';
 import { unroutedTest, withReason } from './left-out-flows';
 import { endedNames, suggestedRules } from './suggested-rules';
@@ -67,7 +68,9 @@ export class FlowQuery {
     const network = await this.#options.view.findNetwork(asked.network, context.deadline);
     const { flows, coverage } = await this.#gather(network, context);
     const judged = this.#judged(network, flows, this.#rulesOf(network), hasPolicy(network));
-    const wanted = judged.filter(({ verdict }) => asked.denied !== true || verdict !== 'allowed');
+    const wanted = judged
+      .filter(({ verdict }) => asked.denied !== true || verdict !== 'allowed')
+      .map((flow) => withViaHosts(this.#options.view, network, flow));
     return listOf(asked.endpoints === true ? wanted : flowsByService(wanted), coverage);
   }
 
@@ -154,7 +157,8 @@ export class FlowQuery {
     if (collected === 'none')
       return { flows: [], called: [], coverage: { collected, silent, restarted: [], missed: 0 } };
     const { state } = view;
-    const present = new Set(state.hostsOf(networkId).ids(withTraffic));
+    // The container's own host counts what leaves through an egress host.
+    const present = new Set(state.hostsOf(networkId).ids([...withAddresses, 'ports']));
     const met = this.#met.get(networkId) ?? new Set<string>();
     this.#met.set(networkId, met);
     const ask = async (instance: string) => {

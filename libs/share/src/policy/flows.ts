@@ -34,6 +34,8 @@ export const flowSchema = z.object({
   verdict: z.enum(['allowed', 'audited', 'denied']),
   /** The rule that allows it now. */
   rule: z.string().optional(),
+  /** The egress hosts of the route that it takes now. */
+  viaHosts: z.array(z.string()).optional(),
   /** Connections. Of a denied flow, packets. */
   count: z.int(),
   firstAt: z.number(),

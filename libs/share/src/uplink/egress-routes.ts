@@ -122,6 +122,15 @@ export function egressRouteText({ hosts, from = [], source }: EgressRoute): stri
   ].join(' ');
 }
 
+/** Returns the words that follow a route's prefix in a sentence. */
+export function egressSentence({ hosts, from, source }: EgressRoute): string {
+  return [
+    ...(from ? [`from ${from.join(', ')}`] : []),
+    `leaves through ${hosts.join(' or ')}`,
+    ...(source ? [`as ${source}`] : []),
+  ].join(' ');
+}
+
 /** Whether some containers that use the route `before` may not use the one that replaces it. */
 export function leavesOutSenders(before: EgressRoute, after: EgressRoute | undefined): boolean {
   if (after?.from === undefined) return after === undefined;

@@ -1,5 +1,6 @@
 // The networks as a table, with their actions.
 
+import { egressSentence } from '@skein/share';
 import { useSource } from '../../gateway/live-context';
 import { createNetwork, deleteNetwork } from '../../actions/network-actions';
 import { byName, type World } from '../../model/world';
@@ -42,6 +43,11 @@ export function NetworkCard({ world }: { readonly world: World }) {
                 <th scope="row">{network.name}</th>
                 <td className="mono">
                   {network.subnets?.map(({ cidr }) => cidr).join(', ') ?? '–'}
+                  {Object.entries(network.egressRoutes ?? {}).map(([prefix, route]) => (
+                    <div key={prefix}>
+                      {prefix} {egressSentence(route)}
+                    </div>
+                  ))}
                 </td>
                 <td className="number spare">{network.vni ?? '–'}</td>
                 <td className="number">{counts.get(network.id) ?? 0}</td>

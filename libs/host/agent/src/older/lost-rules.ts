@@ -1,12 +1,15 @@
 // Invariant (P10): a registry that knows no policies does not open a network with `deny`. It sends
 // the network as it was before, or only its endpoints. Such a share is refused, so the kernel stays
-// as it is.
+// as it is. The same holds for a registry that knows no egress routes (P13).
 
 import type { Share } from '@skein/contracts';
+import { hasEgress } from '@skein/share';
 import type { Push, ShareIntake } from '../share/share-intake';
 
 export function losesRules(push: Push, committed: ShareIntake): boolean {
-  if (push.kind !== 'snapshot' || push.knowsPolicies) return false;
+  if (push.kind !== 'snapshot') return false;
+  if (!push.knowsEgress && committed.received.networks.some(hasEgress)) return true;
+  if (push.knowsPolicies) return false;
   const after = push.share;
   const denying = committed.received.networks.filter(({ policy }) => policy === 'deny');
   const isOpen = (id: string): boolean =>

@@ -211,12 +211,12 @@ function isOlder(one: Part, other: Part): boolean {
 
 function joined(
   parts: readonly Part[],
-  { fencing, knowsPolicies, base, revision, digest }: Part,
+  { fencing, knowsPolicies, knowsEgress, base, revision, digest }: Part,
 ): Push {
   const delta = emptyDelta();
   for (const part of parts) for (const change of changesIn(part.delta)) addChange(delta, ...change);
   const head = { ...(fencing === undefined ? {} : { fencing }), revision, digest };
-  if (base === undefined)
-    return { kind: 'snapshot', ...head, share: delta.put, ...(knowsPolicies && { knowsPolicies }) };
+  const marks = { ...(knowsPolicies && { knowsPolicies }), ...(knowsEgress && { knowsEgress }) };
+  if (base === undefined) return { kind: 'snapshot', ...head, share: delta.put, ...marks };
   return { kind: 'delta', ...head, base, delta };
 }
