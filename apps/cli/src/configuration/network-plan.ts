@@ -85,7 +85,11 @@ export function planNetwork(
   const changes = recordChanges(has, wanted);
   const isDecrypting = changes.some(({ name, opens }) => name === 'encrypted' && opens);
   const { routes = has.routes } = wanted;
-  const outbound = { before: has.options.outbound, after: wanted.outbound ?? has.options.outbound };
+  const outbound = {
+    // A new network does not exist yet while others close.
+    before: has.record !== undefined && has.options.outbound,
+    after: wanted.outbound ?? has.options.outbound,
+  };
   const groupOfRoute = (change: Change): Group =>
     isClosingRoute(change, routes, outbound) ? 'closing' : 'opening';
   const inGroup = (group: Group) =>

@@ -17,6 +17,7 @@ const optionalTables: Readonly<Record<string, string>> = {
   floating: 'floating addresses',
   services: 'service addresses',
   ports: 'published ports or --outbound',
+  egress: 'egress hosts',
   return: 'published ports',
   policy: 'policies',
   confined: 'policies',
