@@ -11,8 +11,10 @@ import { Peer } from './peer';
 import { inside, internet, publishByHand, shareWith, type Options } from './uplink-world';
 
 const floating = '192.0.2.100';
-const metadata = '169.254.7.7';
-sh(`ip -n h1 route add default via 2001:db8::254; ip -n net addr add ${metadata}/32 dev lo
+/** The addresses from which `net` answers datagrams. */
+const router = { ipv4: '192.0.2.254', ipv6: '2001:db8::254' };
+const linkLocal = '169.254.7.7';
+sh(`ip -n h1 route add default via 2001:db8::254; ip -n net addr add ${linkLocal}/32 dev lo
   for gateway in 192.0.2.254 2001:db8::254; do ip -n lan route replace default via $gateway; done`);
 
 const names = ['h2', 'net', 'back', 'a', 'b', 't'] as const;
@@ -86,7 +88,7 @@ async function hold(): Promise<() => Promise<string>> {
 
 const outside = () => b.call(internet.ipv4);
 /** It keeps its port, and so its tracked connection. */
-const flow = () => b.call(internet.ipv4, { isUdp: true, fromPort: 40_000 });
+const flow = () => b.call(router.ipv4, { isUdp: true, fromPort: 40_000 });
 const large = { bytes: 200_000 };
 const fragments = { isUdp: true, bytes: 5_000 };
 const setCable = (host: string, state: 'up' | 'down') =>
@@ -103,15 +105,15 @@ observed['settled'] = (
 observed['through a host without containers'] = await all({
   tcp4: b.call(internet.ipv4, large),
   tcp6: b.call(internet.ipv6, large),
-  udp4: b.call(internet.ipv4, fragments),
-  udp6: b.call(internet.ipv6, fragments),
-  'same port on h1': a.call(internet.ipv4, { isUdp: true, fromPort: 41_000, bytes: 30 }),
-  'same port on h2': b.call(internet.ipv4, { isUdp: true, fromPort: 41_000, bytes: 40 }),
+  udp4: b.call(router.ipv4, fragments),
+  udp6: b.call(router.ipv6, fragments),
+  'same port on h1': a.call(router.ipv4, { isUdp: true, fromPort: 41_000, bytes: 30 }),
+  'same port on h2': b.call(router.ipv4, { isUdp: true, fromPort: 41_000, bytes: 40 }),
 });
 observed['local'] = await all({
   overlay: b.call('10.1.0.5'),
   'own host': b.call(vteps.h2).then((answer) => answer.split(' ')[0]),
-  'link-local': b.call(metadata),
+  'link-local': b.call(linkLocal),
 });
 
 await use(everything({ hosts: ['lan', 'h1'] }), { entryHosts: ['h1'] });

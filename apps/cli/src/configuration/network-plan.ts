@@ -13,13 +13,13 @@ import type { PolicyRule } from '@skein/share';
 import type { NetworkContent, NetworkState } from './cluster-state';
 import { planDevices, planRecords } from './device-plan';
 import type { NetworkSettings } from './file-format';
-import { hasEgressRoute, isClosingRoute, routeChanges, routePatch } from './route-plan';
+import { hasEgressRoute, groupOfRoute, routeChanges, routePatch } from './route-plan';
 import { planServices } from './service-plan';
 import { differences, optionChanges, patchOf, stepFor } from './step';
 import type { Change, Draft, Phase } from './step';
 
 /** The changes of a network's record are made in these requests. */
-type Group = 'closing' | 'encryption' | 'policy' | 'hosts' | 'opening' | 'last';
+type Group = 'closing' | 'encryption' | 'egress' | 'policy' | 'hosts' | 'opening' | 'last';
 
 /** The network has its policy and all its options from the start. */
 export function planCreation(name: string, wanted: NetworkSettings): Draft[] {
@@ -85,17 +85,13 @@ export function planNetwork(
   const changes = recordChanges(has, wanted);
   const isDecrypting = changes.some(({ name, opens }) => name === 'encrypted' && opens);
   const { routes = has.routes } = wanted;
-  const outbound = {
-    // A new network does not exist yet while others close.
-    before: has.record !== undefined && has.options.outbound,
-    after: wanted.outbound ?? has.options.outbound,
-  };
-  const groupOfRoute = (change: Change): Group =>
-    isClosingRoute(change, routes, outbound) ? 'closing' : 'opening';
+  const outbound = changes.find(({ kind, name }) => kind === 'option' && name === 'outbound');
   const inGroup = (group: Group) =>
     changes.filter(
       (change) =>
-        (change.kind === 'route' ? groupOfRoute(change) : groupOf(change, isDecrypting)) === group,
+        (change.kind === 'route'
+          ? groupOfRoute(change, routes, outbound)
+          : groupOf(change, isDecrypting)) === group,
     );
   const update = (phase: Phase, group: Group, more: NetworkChange = {}) =>
     stepFor(phase, inGroup(group), {
@@ -140,6 +136,7 @@ export function planNetwork(
     ...update('close', 'closing'),
     ...update(isDecrypting ? 'decrypt' : 'close', 'encryption'),
     ...addSubnets,
+    ...update('policy', 'egress'),
     ...policySteps,
     ...update(isHostsEarly ? 'policy' : 'open', 'hosts'),
     ...update('open', 'opening'),

@@ -29,16 +29,17 @@ export function routeChanges(has: Routes, wanted: Routes): Change[] {
 }
 
 /**
- * Whether the change belongs to the request that closes. A route through egress hosts comes as
- * early and goes as late as possible, but it needs outbound traffic for as long as it exists.
+ * Returns the request that makes the change. A route through egress hosts comes before the rules
+ * open anything, and goes last. But it needs outbound traffic, so it comes and goes with that.
  */
-export function isClosingRoute(
+export function groupOfRoute(
   { name, to, opens }: Change,
   wanted: Routes,
-  outbound: { readonly before: boolean; readonly after: boolean },
-): boolean {
-  if (opens === true) return !outbound.after;
-  return egressIn(wanted[name]) ? outbound.before : to === undefined;
+  outbound: Change | undefined,
+): 'closing' | 'egress' | 'opening' {
+  if (opens === true) return outbound?.to === false ? 'closing' : 'opening';
+  if (egressIn(wanted[name])) return outbound?.to === true ? 'opening' : 'egress';
+  return to === undefined ? 'closing' : 'opening';
 }
 
 export function routePatch(changes: readonly Change[], has: Routes, wanted: Routes): NetworkChange {
