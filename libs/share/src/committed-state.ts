@@ -9,6 +9,7 @@ import type { PolicyFact, StateChange } from './facts';
 import type { SharedNetwork } from './item-schemas';
 import type { Share, ShareDelta } from './share';
 import { splitServiceId } from './facts';
+import { hasPolicy } from './host-options';
 import { HostShares } from './host-shares';
 import { HostState } from './host-state';
 import { sharedHost } from './items';
@@ -22,6 +23,7 @@ import { TouchedByHost, type Touched } from './touched';
 import { isProtected, usesTunnel } from './tunnel/tunnel';
 import { hasEgress } from './uplink/egress-routes';
 import { EgressShares, knowsEgress } from './uplink/egress-shares';
+import { egressGroupsOf } from './uplink/egress-text';
 
 type Place = Pick<EndpointFact, 'networkId' | 'host'>;
 
@@ -294,7 +296,8 @@ export class CommittedState<
 
   #refreshPolicy(id: string, touched?: TouchedByHost): void {
     const { record = {}, policy, endpoints, hosts } = this.#networkState(id);
-    const changes = policy.refresh(id, record, endpoints.values());
+    const ofRoutes = egressGroupsOf(record);
+    const changes = policy.refresh(id, hasPolicy(record), endpoints.values(), ofRoutes);
     for (const endpoint of changes.endpoints) {
       touched?.touchOnAll(hosts.withAddresses, 'endpoints', endpoint.id);
       this.#services.endpointChanged(endpoint);

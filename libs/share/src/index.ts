@@ -67,6 +67,7 @@ export * from './policy/policy-verdict';
 export * from './services/port-text';
 export * from './services/published-port';
 export * from './uplink/egress-routes';
+export * from './uplink/egress-text';
 export { knowsEgress, lackedForEgress } from './uplink/egress-shares';
 export * from './uplink/reserved-range';
 export * from './services/address-rule';

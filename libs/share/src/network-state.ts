@@ -32,7 +32,7 @@ import { PolicyState } from './policy/policy-state';
 import { RecordState } from './records/record-state';
 import { ServiceState, type Surroundings } from './services/service-state';
 import type { TouchedByHost } from './touched';
-import { withEgressHosts } from './uplink/egress-shares';
+import { withEgressHosts } from './uplink/egress-routes';
 
 /** No host has this id, so endpoints are converted without their sandbox. */
 const elsewhere = '';

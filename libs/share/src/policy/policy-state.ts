@@ -3,10 +3,8 @@
 // the network's egress routes.
 
 import { addHash, hashRule, hashSelectors, subtractHash, zeroHash, type Hash } from '../digest';
-import type { EndpointFact, NetworkFact, PolicyFact } from '../facts';
-import { hasPolicy } from '../host-options';
+import type { EndpointFact, PolicyFact } from '../facts';
 import type { SharedRule } from '../item-schemas';
-import { egressGroupsOf } from '../uplink/egress-routes';
 import { leadsToDevices, selectsEndpoints, type GroupSelector } from './policy';
 import { groupsOf, SelectorIndex } from './policy-match';
 
@@ -54,13 +52,13 @@ export class PolicyState {
     this.hash = addHash(this.hash, hashSelectors(id, after));
   }
 
-  /** Call when the record or the network's option has changed. */
+  /** Call when the record or the network has changed. */
   refresh<Endpoint extends EndpointFact>(
     networkId: string,
-    network: Pick<NetworkFact, 'policy' | 'egressRoutes'>,
+    isOn: boolean,
     endpoints: Iterable<Endpoint>,
+    egressGroups: readonly [string, GroupSelector][],
   ): PolicyChanges<Endpoint> {
-    const isOn = hasPolicy(network);
     const before = this.#rules;
     const rules = this.record?.rules.filter((rule) => isOn || leadsToDevices(rule)) ?? [];
     this.#rules = new Map();
@@ -84,7 +82,7 @@ export class PolicyState {
         this.entryHash = operation(this.entryHash, hash);
       }
     }
-    const groups = new Map([...groupsOf(rules), ...egressGroupsOf(network)]);
+    const groups = new Map([...groupsOf(rules), ...egressGroups]);
     const matched = this.#setGroups(groups, endpoints);
     return { rules: [...changed], entryRules: [...entryRules], endpoints: matched };
   }

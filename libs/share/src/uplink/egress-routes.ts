@@ -1,17 +1,11 @@
-// The routes of a network that lead to egress hosts: as people type them, as they are stored, and
-// which of them a connection takes.
+// The routes of a network that lead to egress hosts, and which of them a connection takes.
 
-import { plainValue } from '@skein/basics';
-import { SkeinError } from '@skein/errors';
-import { address, cidr, contains, formatAddress, parseAddress } from '@skein/ip';
+import { address, cidr, contains } from '@skein/ip';
 import * as z from 'zod';
 import { specialPrefixes } from '../overlay/allowed-addresses';
-import { deviceOf, isForward, selectorKey, selectsEndpoints } from '../policy/policy';
-import type { GroupSelector } from '../policy/policy';
-import { parseSelector } from '../policy/policy-text';
 
 /** Each host of the network checks each egress host once a second. */
-const maxEgressHosts = 8;
+export const maxEgressHosts = 8;
 const maxSelectors = 16;
 
 export const egressRouteSchema = z.object({
@@ -27,7 +21,7 @@ export type EgressRoute = z.output<typeof egressRouteSchema>;
 /** By prefix. */
 export type EgressRoutes = Record<string, EgressRoute>;
 
-interface WithEgress {
+export interface WithEgress {
   readonly egressRoutes?: EgressRoutes | undefined;
 }
 
@@ -36,12 +30,6 @@ export const hasEgress = ({ egressRoutes }: WithEgress): boolean => egressRoutes
 /** Returns the ids of the hosts that the network's routes name, each once. */
 export function egressHostsOf({ egressRoutes = {} }: WithEgress): string[] {
   return [...new Set(Object.values(egressRoutes).flatMap(({ hosts }) => hosts))];
-}
-
-/** Returns the selectors of the network's routes, by their keys. */
-export function egressGroupsOf({ egressRoutes = {} }: WithEgress): [string, GroupSelector][] {
-  const keys = Object.values(egressRoutes).flatMap(({ from = [] }) => from);
-  return keys.map((key) => [key, parseSelector(key, 'from') as GroupSelector]);
 }
 
 /** Returns the routes in the order in which they are tried: the longest prefix first. */
@@ -57,7 +45,8 @@ export function isRouteFor({ from }: EgressRoute, selectors: readonly string[] =
 }
 
 const special = specialPrefixes.map((text) => cidr(text));
-const isSpecial = (text: string): boolean => special.some((own) => contains(own, address(text)));
+export const isSpecialAddress = (text: string): boolean =>
+  special.some((own) => contains(own, address(text)));
 
 /** Returns the route that a container with these selectors takes to an outside address. */
 export function egressRouteTo(
@@ -65,70 +54,11 @@ export function egressRouteTo(
   destination: string,
   selectors: readonly string[] | undefined,
 ): [prefix: string, route: EgressRoute] | undefined {
-  if (isSpecial(destination)) return undefined;
+  if (isSpecialAddress(destination)) return undefined;
   return orderedEgressRoutes(network).find(
     ([prefix, route]) =>
       contains(cidr(prefix), address(destination)) && isRouteFor(route, selectors),
   );
-}
-
-/** Returns the stored form. Throws `invalid_request`. It does not check that the hosts exist. */
-export function parseEgressRoute(prefix: string, given: EgressRoute): EgressRoute {
-  const words = given.hosts.flatMap((text) => plainValue(text).split(/[\s,]+/));
-  const hosts = [...new Set(words.filter((word) => word !== '').map((word) => word.toLowerCase()))];
-  if (hosts.length === 0 || hosts.length > maxEgressHosts)
-    refuse(`The route to ${prefix} needs 1 to ${maxEgressHosts} egress hosts`);
-  if (given.from?.length === 0) refuse(`The route to ${prefix} is for no container`);
-  const from = [...new Set(given.from?.map(senderKey) ?? ['any'])].sort();
-  return {
-    hosts,
-    ...(!from.includes('any') && { from }),
-    ...(given.source !== undefined && { source: sourceFor(prefix, given.source) }),
-  };
-}
-
-function senderKey(text: string): string {
-  const selector = parseSelector(text, 'from');
-  const isOfContainers =
-    selectsEndpoints(selector) && !isForward(selector) && deviceOf(selector) === undefined;
-  if (!isOfContainers)
-    refuse(`A route is for containers, not for '${text}': give a service or a name`);
-  // Podman tells the labels only after the start, when the first connection may have left.
-  if ('labels' in selector)
-    refuse(`A route cannot select by label, as in '${text}': give a service or a name`);
-  return selectorKey(selector);
-}
-
-function sourceFor(prefix: string, text: string): string {
-  const parsed = parseAddress(plainValue(text));
-  if (!parsed.ok) return refuse(`The source '${text}' is not an address: ${parsed.message}`);
-  const source = formatAddress(parsed.value);
-  if (parsed.value.family !== cidr(prefix).family)
-    refuse(`The source ${source} is not of the address family of ${prefix}`);
-  if (parsed.value.value === 0n || isSpecial(source)) refuse(`The source ${source} is reserved`);
-  return source;
-}
-
-function refuse(message: string): never {
-  throw new SkeinError('invalid_request', message, { field: 'egressRoutes' });
-}
-
-/** Returns the options of `skein network route add` that make this route. */
-export function egressRouteText({ hosts, from = [], source }: EgressRoute): string {
-  return [
-    `--via-hosts ${hosts.join()}`,
-    ...from.map((key) => `--from ${key}`),
-    ...(source === undefined ? [] : [`--source ${source}`]),
-  ].join(' ');
-}
-
-/** Returns the words that follow a route's prefix in a sentence. */
-export function egressSentence({ hosts, from, source }: EgressRoute): string {
-  return [
-    ...(from ? [`from ${from.join(', ')}`] : []),
-    `leaves through ${hosts.join(' or ')}`,
-    ...(source ? [`as ${source}`] : []),
-  ].join(' ');
 }
 
 /** Whether some containers that use the route `before` may not use the one that replaces it. */
@@ -137,20 +67,10 @@ export function leavesOutSenders(before: EgressRoute, after: EgressRoute | undef
   return before.from?.some((key) => !isRouteFor(after, [key])) ?? true;
 }
 
-/** Tells of a family that has no default route through egress hosts, while the other has one. */
-export function openFamilyTexts(
-  network: WithEgress & { readonly name: string; readonly subnets: readonly { cidr: string }[] },
-): string[] {
-  const { name, subnets, egressRoutes = {} } = network;
-  const families = [
-    { family: 'IPv4', own: '0.0.0.0/0', other: '::/0' },
-    { family: 'IPv6', own: '::/0', other: '0.0.0.0/0' },
-  ];
-  return families.flatMap(({ family, own, other }) => {
-    const route = egressRoutes[other];
-    const isUsed = subnets.some((subnet) => cidr(subnet.cidr).family === cidr(own).family);
-    if (route === undefined || own in egressRoutes || !isUsed) return [];
-    const command = `skein network route add ${name} ${own} ${egressRouteText({ ...route, source: undefined })}`;
-    return `The ${family} traffic of ${name} still leaves through each container's own host: run \`${command}\``;
+/** Returns the routes with only some of their hosts. A route without a host refuses its traffic. */
+export function withEgressHosts(routes: EgressRoutes, usable: ReadonlySet<string>): EgressRoutes {
+  const entries = Object.entries(routes).map(([prefix, route]) => {
+    return [prefix, { ...route, hosts: route.hosts.filter((id) => usable.has(id)) }] as const;
   });
+  return Object.fromEntries(entries);
 }

@@ -37,14 +37,6 @@ export function lackedForEgress(host: HostFact, network: NetworkFact) {
   return host.features?.includes('egress') ? ofNetwork : (['egress', ...ofNetwork] as const);
 }
 
-/** Returns the routes with only some of their hosts. A route without a host refuses its traffic. */
-export function withEgressHosts(routes: EgressRoutes, usable: ReadonlySet<string>): EgressRoutes {
-  const entries = Object.entries(routes).map(([prefix, route]) => {
-    return [prefix, { ...route, hosts: route.hosts.filter((id) => usable.has(id)) }] as const;
-  });
-  return Object.fromEntries(entries);
-}
-
 /** The fields that an egress host gets if it has no endpoints in the network. */
 export function egressFields(
   { egressRoutes = {}, fastPath }: SharedNetwork,
