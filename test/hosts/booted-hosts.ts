@@ -35,12 +35,13 @@ export class BootedHosts {
     kind: Parameters<typeof system>[0] = 'host',
     distribution: Distribution = 'debian-13',
     unprivileged: readonly HostId[] = [],
+    hasSites = false,
   ) {
     beforeAll(async () => {
       this.#folder = mkdtempSync(join(tmpdir(), 'skein-deb-'));
       this.#package = await quickPackage(this.#folder, { home, signal });
       const root = await system(kind, distribution, { home, signal, step: () => undefined });
-      this.hosts = new Hosts({ home, system: root, hasSites: false, unprivileged, signal });
+      this.hosts = new Hosts({ home, system: root, hasSites, unprivileged, signal });
       await this.hosts.start();
     }, prepareMs);
     afterAll(async () => {

@@ -1,61 +1,17 @@
 // Egress hosts on booted hosts. A server outside logs the address of each request, while the hosts
 // reboot and lose their power. The outages are printed, and no test judges them.
 
-import { createInterface } from 'node:readline';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { beforeAll, expect, it } from '@jest/globals';
 import { addressOf, internetAddress, joinCommandIn, type HostId } from '@skein/application';
+import { home } from '../support/skein-command';
 import { describeWherePossible, stopAtFirstFailure } from '../support/where-possible';
 import { BootedHosts, lacking, soon, webServer } from './booted-hosts';
+import { OutsideServer } from './outside-server';
 
 stopAtFirstFailure();
-
-interface Request {
-  readonly atMs: number;
-  readonly address: string;
-  /** The name of the container. */
-  readonly client: string;
-}
-
-/** The server outside, and what it has seen. */
-class Bank {
-  readonly requests: Request[] = [];
-
-  constructor({ hosts }: BootedHosts) {
-    const server = `http.createServer(({ socket, url }, reply) => {
-      console.log(socket.remoteAddress, url.slice(1)); reply.end(socket.remoteAddress);
-    }).listen(80, '${internetAddress}')`;
-    const { stdout } = hosts.startOutside([process.execPath, '--eval', server]);
-    createInterface(stdout).on('line', (line) => {
-      const [address = '', client = ''] = line.split(' ');
-      this.requests.push({ atMs: performance.now(), address, client });
-    });
-  }
-
-  get addresses(): string[] {
-    return [...new Set(this.requests.map(({ address }) => address))].sort();
-  }
-
-  /** Waits for a new request of the client from this address. */
-  async sees(client: string, address: string): Promise<void> {
-    const { length } = this.requests;
-    await soon(async () =>
-      expect(this.requests.slice(length).slice(-20)).toContainEqual(
-        expect.objectContaining({ client, address }),
-      ),
-    );
-  }
-
-  /** Prints the longest time without a request of the client. */
-  async timing(title: string, client: string, work: () => Promise<void>): Promise<void> {
-    const startMs = performance.now();
-    await work();
-    const own = this.requests.filter((seen) => seen.client === client && seen.atMs > startMs);
-    const gaps = own.map(({ atMs }, at) => atMs - (own[at - 1]?.atMs ?? startMs));
-    process.stderr.write(
-      `${title}: ${client} paused ${(Math.max(...gaps) / 1_000).toFixed(1)} s\n`,
-    );
-  }
-}
 
 const ask = (name: string): string => `timeout 1 wget -qO- http://${internetAddress}/${name}`;
 /** Its first instruction is a request. */
@@ -70,13 +26,13 @@ describeWherePossible(lacking, 'egress hosts', () => {
   // h2 has no containers, and boots like an LXC guest.
   const world = new BootedHosts('host', 'debian-13', ['h2']);
   const skein = (command: string): Promise<string> => world.on('h1', `skein ${command} 2>&1`);
-  let bank: Bank;
+  let bank: OutsideServer;
 
   beforeAll(async () => {
-    bank = new Bank(world);
+    bank = new OutsideServer(world);
     await world.add('h1', 'h2', 'h3');
-    const join = joinCommandIn(await skein('init'));
-    await Promise.all([world.on('h2', join), world.on('h3', join)]);
+    const joining = joinCommandIn(await skein('init'));
+    await Promise.all([world.on('h2', joining), world.on('h3', joining)]);
     await skein('network create shop');
   }, 600_000);
 
@@ -160,6 +116,47 @@ describeWherePossible(lacking, 'egress hosts', () => {
     expect(bank.addresses).toEqual([h1, source, h2]);
   });
 
+  it('let nothing out of a host that goes back to 0.6.0, also after a boot', async () => {
+    const script = join(home, 'lab/application/previous-release.sh');
+    const { stdout } = await promisify(execFile)(script, ['package', '7377d458']);
+    await skein('network route add shop 0.0.0.0/0 --via-hosts h2,h1');
+    await world.hosts.outside('cp "$1" "$world/h3/root/root/old.deb"', stdout.trim());
+    await world.on('h3', 'dpkg --install /root/old.deb');
+    await soon(async () =>
+      expect(await world.faultsOf('h3')).toContain('lacks the feature egress'),
+    );
+    await bank.sees('far', h2);
+    await world.cutAndBoot('h3');
+    await soon(() => world.on('h3', 'docker info'));
+    await world.refused('h3', once('shop'));
+    expect(
+      await world.refused('h1', 'skein network route add shop 10.9.0.0/16 --via-hosts h3'),
+    ).toContain('upgrade the agent');
+    await world.on('h3', 'dpkg --install /root/skein.deb');
+    await soon(() => world.on('h3', 'docker start far mapped'));
+    for (const name of ['far', 'mapped']) await bank.sees(name, h2);
+    expect(bank.addresses).not.toContain(h3);
+  }, 600_000);
+
+  it('carry what a rule by domain name allows, and count it once', async () => {
+    const address = '198.18.0.1';
+    await world.hosts.outside(`ip address add ${address}/32 dev br0`);
+    world.hosts.serveNames(internetAddress, `bank.test=${address}`);
+    await skein('network create strict --policy deny --flows');
+    await skein('policy allow strict --from any --to domain=bank.test --port 80');
+    await skein('network route add strict 0.0.0.0/0 --via-hosts h2');
+    await world.on('h3', 'docker run -d --name payer --network strict --init busybox sleep 1d');
+    const fetch = (target: string): string => `docker exec payer wget -qO- http://${target}/payer`;
+    expect(await world.refused('h3', fetch(address))).toContain('refused');
+    expect(await world.on('h3', fetch('bank.test'))).toBe(h2);
+    await soon(async () =>
+      expect(await skein('flows strict')).toMatch(/bank\.test.* 1 .*allowed by .*, via h2/),
+    );
+    expect(await skein('flows strict')).not.toContain('no answer');
+    await world.on('h3', 'docker rm -f payer');
+    await soon(() => skein('network delete strict --yes'));
+  });
+
   it('carry an encrypted network, and only the named service from its first request', async () => {
     await skein('network create safe --encrypted --mtu 1200');
     await skein(`network route add safe ${internetAddress} --via-hosts h2 --from backup`);
@@ -174,4 +171,28 @@ describeWherePossible(lacking, 'egress hosts', () => {
       expect(await skein('problem list')).toMatch(/far on h3 can reach 0.0.0.0\/0 without/),
     );
   });
+});
+
+describeWherePossible(lacking, 'an egress host behind NAT', () => {
+  const world = new BootedHosts('host', 'debian-13', [], true);
+
+  it('serves a host behind another NAT, also with large packets', async () => {
+    new OutsideServer(world);
+    await world.add('h1', 'h2', 'h3');
+    const joining = joinCommandIn(await world.on('h1', `skein init --public-address ${h1}`));
+    await world.on('h1', 'skein host relay h1');
+    await Promise.all([world.on('h2', joining), world.on('h3', joining)]);
+    for (const [network, option] of Object.entries({
+      safe: '--encrypted',
+      clear: '--no-encrypted',
+    })) {
+      await world.on(
+        'h1',
+        `skein network create ${network} ${option}
+         skein network route add ${network} 0.0.0.0/0 --via-hosts h2`,
+      );
+      const large = `${once(network)} --post-data $(head -c 50000 /dev/zero | tr '\\0' x)`;
+      expect(await soon(() => world.on('h3', large))).toBe(h2);
+    }
+  }, 600_000);
 });

@@ -3,7 +3,8 @@
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { advised } from '@skein/advice';
-import { features } from '../../../../libs/registry/test/world';
+import { settled } from '../../../../libs/registry/test/records';
+import { context, features } from '../../../../libs/registry/test/world';
 import { applied, differences, everything, exported, gateway } from '../../test/applied-cluster';
 import { matching, startContainer, useCluster, world } from '../../test/applied-cluster';
 import { update } from './network';
@@ -71,6 +72,21 @@ describe('network route add --via-hosts', () => {
     await add(words[5] ?? '', { viaHosts: words.slice(7) });
     expect(await world.problems('egress_bypassed')).toEqual([]);
   });
+});
+
+it('a removed egress host is a problem, and its route stays (P13)', async () => {
+  await add(all, { viaHosts: ['h1', 'h2'] });
+  for (const [host, code] of [
+    ['h2', 'egress_host_unusable'],
+    ['h1', 'egress_refused'],
+  ] as const) {
+    await world.domain.registry.takeDown([{ host, reason: 'it is off' }]);
+    await world.domain.removal.remove(host, context());
+    await settled();
+    const [problem] = await world.problems(code);
+    expect(problem?.detail).toContain(`${host} is not in the cluster`);
+  }
+  expect(stored()).toEqual({ [all]: { hosts: ['h1', 'h2'] } });
 });
 
 describe('a host of release 0.6.0', () => {
