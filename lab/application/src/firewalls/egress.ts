@@ -31,7 +31,7 @@ export async function checkEgress(site: Site, before: readonly Cell[]): Promise<
   await route(publicAddresses);
   await soon(() => demandTable(() => false));
   await route(absentAddresses);
-  await demandTable(isOutbound);
+  await soon(() => demandTable(isOutbound));
   for (const prefix of Object.values(prefixes))
     await site.on(`skein network route delete shop ${prefix}`);
   const closed = before.filter((cell) => cell.isOpen && isOutbound(cell)).length;

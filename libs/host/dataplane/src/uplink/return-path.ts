@@ -11,7 +11,7 @@
 
 import { formatAddress, withPrefix } from '@skein/ip';
 import { mainTable, markText, pickUpSetting, type Family, type KernelObject } from '@skein/kernel';
-import { egressHostsOf } from '@skein/share';
+import { egressHostsOf, hasEgress } from '@skein/share';
 import { canonicalAddress } from '../address-text';
 import { gatewayMac } from '../names';
 import { rowTo, vxlanMatch } from '../overlay/paths';
@@ -23,6 +23,7 @@ import type {
   OverlaySettings,
   RemoteHost,
 } from '../share';
+import { isNoEgress } from './egress-plan';
 import { hasEntryAt, zoneOf } from './entry-zones';
 import {
   defaultPrefix,
@@ -152,6 +153,8 @@ function packetRules(part: NetworkPart): KernelObject[] {
   const { netns, network } = part;
   const place = { netns, purpose, table: packets, protects: 'nothing' } as const;
   const families = familiesOf(network);
+  // The VXLAN device turns a packet that is too big into an error, which keeps its direction.
+  const unlessEgress = hasEgress(network) ? ` ${isNoEgress}` : '';
   const restore = `${isOutside('ct mark')} meta mark set ct mark`;
   return [
     ...families.map((family): KernelObject => ({
@@ -177,7 +180,7 @@ function packetRules(part: NetworkPart): KernelObject[] {
         [
           `iifname "${uplinkName}" meta mark set ${markText(marks.outside)}`,
           // With each packet, since a host's mark changes with its address.
-          `${isOutside('meta mark')} ct direction original ct mark set meta mark`,
+          `${isOutside('meta mark')} ct direction original${unlessEgress} ct mark set meta mark`,
           `${isOutside('meta mark')} meta mark set 0`,
           `ct direction reply ${restore}`,
         ],

@@ -186,7 +186,6 @@ export const networkProblems = {
     text: 'A host reaches no egress host of a route, so it refuses those connections.',
     remedy:
       'Start an egress host, repair the path to it, or add the route again with other hosts. With a source, one of them must have that address.',
-    settleMs: usualPatienceMs,
   },
   egress_host_unreachable: {
     severity: 'warning',
