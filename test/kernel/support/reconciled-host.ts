@@ -111,6 +111,7 @@ export class ReconciledHost {
     this.#made = [];
     const repairs = await work();
     for (const id of this.#networks) await this.reconciler.forbidden.ended(id);
+    await this.reconciler.rerouted;
     const { faults, dropped } = this.reconciler;
     return {
       tookMs: performance.now() - startMs,

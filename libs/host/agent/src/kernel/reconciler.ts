@@ -99,6 +99,8 @@ export class Reconciler {
   lostHosts: ReadonlySet<string> = new Set();
   /** Takes effect with the next share or changes. */
   tunnelPlan: TunnelPlan | undefined;
+  /** Resolves when the open connections follow the egress routes that were programmed so far. */
+  rerouted: Promise<void> = Promise.resolve();
   #downHosts: ReadonlySet<string> = new Set();
   /** The endpoints with port mappings, and by service id the faults that they cause. */
   #mapping: readonly ShareEndpoint[] = [];
@@ -407,7 +409,8 @@ export class Reconciler {
       else this.#failed.delete(netns);
     }
     await this.#closeUnfiltered();
-    forgetRerouted(changes, { connections: kernel.connections, desired: this.#desired, logger });
+    const parts = { connections: kernel.connections, desired: this.#desired, logger };
+    this.rerouted = this.rerouted.then(() => forgetRerouted(changes, parts));
     this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
       this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),
     );

@@ -22,10 +22,11 @@ function mayReroute({ object }: Change): boolean {
   );
 }
 
-/** Call with the changes that were made. It does not wait, since its time grows with the traffic. */
-export function forgetRerouted(made: readonly Change[], { connections, desired, logger }: Parts) {
+/** Call with the changes that were made. Its time grows with the traffic. Never rejects. */
+export async function forgetRerouted(made: readonly Change[], parts: Parts): Promise<void> {
+  const { connections, desired, logger } = parts;
   for (const netns of new Set(made.filter(mayReroute).map(({ object }) => object.netns))) {
-    connections
+    await connections
       ?.forgetOutbound(netns, (openings) => desired.reroutedAmong(netns, openings))
       .catch((thrown: unknown) => {
         logger.warn({ netns, fault: String(thrown) }, 'failed to reroute connections');
