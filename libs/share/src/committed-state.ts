@@ -2,24 +2,28 @@
 // not on the total size. Each step returns which hosts' shares it affected. Apply changes in revision order.
 
 import { serviceNamesOf } from './services/backends';
+import { keptFirstAndLast } from './change-order';
 import { addHash, canonicalJson, subtractHash } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
 import type { PolicyFact, StateChange } from './facts';
 import type { SharedNetwork } from './item-schemas';
 import type { Share, ShareDelta } from './share';
 import { splitServiceId } from './facts';
+import { hasPolicy } from './host-options';
 import { HostShares } from './host-shares';
 import { HostState } from './host-state';
 import { sharedHost } from './items';
 import { NetworkHosts } from './network-hosts';
 import { NetworkState, ownHashes } from './network-state';
 import { PeerShares } from './tunnel/peer-shares';
-import { hasPolicy } from './host-options';
 import { ServiceShares } from './services/service-shares';
 import type { ServiceState } from './services/service-state';
 import { SitePeers } from './tunnel/site-peers';
 import { TouchedByHost, type Touched } from './touched';
 import { isProtected, usesTunnel } from './tunnel/tunnel';
+import { hasEgress } from './uplink/egress-routes';
+import { EgressShares, knowsEgress } from './uplink/egress-shares';
+import { egressGroupsOf } from './uplink/egress-text';
 
 type Place = Pick<EndpointFact, 'networkId' | 'host'>;
 
@@ -40,6 +44,12 @@ export class CommittedState<
   readonly #services = new ServiceShares({
     peers: this.peers,
     hostIds: () => this.#hosts.keys(),
+    host: (id) => this.#hostState(id),
+    network: (id) => this.#networkState(id),
+  });
+  readonly #egress = new EgressShares({
+    peers: this.peers,
+    hostOf: (id) => this.host(id),
     host: (id) => this.#hostState(id),
     network: (id) => this.#networkState(id),
   });
@@ -126,10 +136,10 @@ export class CommittedState<
 
   /** The ids of the networks that have the host among their hosts, for whatever reason. */
   networksWith(hostId: string): string[] {
-    const { networks = [], entries } = this.#hosts.get(hostId) ?? {};
+    const { networks = [], entries, egressNetworks = [] } = this.#hosts.get(hostId) ?? {};
     const detached = [...this.#detached.values()].filter(({ host }) => host === hostId);
     const left = detached.map(({ networkId }) => networkId);
-    return [...new Set([...networks, ...(entries?.keys() ?? []), ...left])];
+    return [...new Set([...networks, ...(entries?.keys() ?? []), ...egressNetworks, ...left])];
   }
 
   /** Number of the network's attached endpoints on this host. */
@@ -148,11 +158,12 @@ export class CommittedState<
     return this.#hosts.get(hostId)?.networks ?? new Set();
   }
 
-  /** Whether the host's agent is of a release that would program one of its networks without encryption or without its rules. */
+  /** Whether the host's agent is of a release that would program one of its networks without its protections. */
   wouldOpen(hostId: string): boolean {
-    if (this.#hosts.get(hostId)?.isEarly !== true) return false;
-    const networks = [...this.networksOf(hostId)].flatMap((id) => this.network(id) ?? []);
-    return networks.some(isProtected);
+    const host = this.#hosts.get(hostId);
+    if (host === undefined || knowsEgress(host.record)) return false;
+    const networks = [...host.networks].flatMap((id) => this.network(id) ?? []);
+    return networks.some(host.isEarly ? isProtected : hasEgress);
   }
 
   /** The endpoint with this name or alias. */
@@ -262,6 +273,7 @@ export class CommittedState<
       networks.add(id);
     }
     for (const id of networks) {
+      if (this.#egress.settle(id, touched)) this.#refreshNetwork(id, touched);
       const { record = {}, hosts: ofNetwork } = this.#networkState(id);
       const members = usesTunnel(record) ? [...ofNetwork.withAddresses] : [];
       this.peers.setGroup(`network ${id}`, members, members, touched);
@@ -284,7 +296,8 @@ export class CommittedState<
 
   #refreshPolicy(id: string, touched?: TouchedByHost): void {
     const { record = {}, policy, endpoints, hosts } = this.#networkState(id);
-    const changes = policy.refresh(id, hasPolicy(record), endpoints.values());
+    const ofRoutes = egressGroupsOf(record);
+    const changes = policy.refresh(id, hasPolicy(record), endpoints.values(), ofRoutes);
     for (const endpoint of changes.endpoints) {
       touched?.touchOnAll(hosts.withAddresses, 'endpoints', endpoint.id);
       this.#services.endpointChanged(endpoint);
@@ -316,9 +329,9 @@ export class CommittedState<
         touched?.touch(other.id, 'hosts', id);
       }
     }
-    for (const networkId of [...host.networks, ...host.entries.keys()]) {
+    for (const networkId of [...host.networks, ...host.entries.keys(), ...host.egressNetworks])
       this.#refreshNetwork(networkId, touched);
-    }
+    for (const networkId of this.#egress.networksNaming(id)) this.#left.networks.add(networkId);
     if (host.isEarly !== isEarly || host.getsKept !== getsKept || host.getsRecords !== getsRecords)
       for (const each of host.networks) this.#networkState(each).touchAll(id, each, touched);
     this.#services.hostChanged(id);
@@ -458,6 +471,7 @@ export class CommittedState<
     if (!network.refresh((hostId) => this.host(hostId))) return;
     touched?.touchOnAll(network.hosts.withAddresses, 'networks', networkId);
     touched?.touchOnAll(network.hosts.withPorts, 'networks', networkId);
+    touched?.touchOnAll(network.hosts.withEgress, 'networks', networkId);
   }
 
   #serviceState(networkId: string, name: string): ServiceState<Endpoint, Service, Ports> {
@@ -475,23 +489,6 @@ export class CommittedState<
     if (host === undefined) this.#hosts.set(id, (host = new HostState(id)));
     return host;
   }
-}
-
-/**
- * A container that stops or starts moves between the attached and the kept endpoints. In this order its host stays on the network
- * meanwhile, and is not sent the whole network again.
- */
-function keptFirstAndLast<Change extends StateChange>(changes: Iterable<Change>): Change[] {
-  const others: Change[] = [];
-  const kept = new Map<string, Change>();
-  for (const change of changes) {
-    if (change.kind === 'kept') kept.set(change.id, change);
-    else others.push(change);
-  }
-  if (kept.size === 0) return others;
-  const added = [...kept.values()].filter(({ record }) => record !== null);
-  const deleted = [...kept.values()].filter(({ record }) => record === null);
-  return [...added, ...others, ...deleted];
 }
 
 function recordsOf<Fact>(states: Iterable<{ readonly record: Fact | undefined }>): Fact[] {

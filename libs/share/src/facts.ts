@@ -11,6 +11,7 @@ import type { PublishedPort, SharedPort } from './services/published-port';
 import type { ServiceOptions } from './services/service-options';
 import type { Stamp } from './stamp';
 import type { StoredStage, TunnelFact } from './tunnel/tunnel';
+import type { EgressRoutes } from './uplink/egress-routes';
 
 export type AddressFamily = 'ipv4' | 'ipv6';
 
@@ -26,6 +27,7 @@ export interface NetworkFact extends Readonly<HostOptions> {
   readonly subnets: SubnetFact[];
   /** For each prefix, the name of an endpoint or a floating address. */
   readonly routes?: Readonly<Record<string, string>> | undefined;
+  readonly egressRoutes?: EgressRoutes | undefined;
   readonly isFencePending?: true | undefined;
   readonly encryptionStage?: StoredStage | undefined;
   readonly timesDecrypted?: number | undefined;
@@ -46,6 +48,8 @@ export interface HostFact {
   readonly trustedLabels?: Readonly<Record<string, string>> | undefined;
   /** Absent: its agent reports none. */
   readonly features?: readonly string[] | undefined;
+  /** By feature: why the host lacks it. */
+  readonly missingFeatures?: Readonly<Record<string, string>> | undefined;
   readonly tunnel?: TunnelFact | undefined;
   readonly gossip?: string | undefined;
   /** Absent: it is not behind NAT. */

@@ -6,13 +6,14 @@ import { splitServiceId } from './facts';
 import { HostState } from './host-state';
 import type { SharedEndpoint, SharedHost, SharedNetwork } from './item-schemas';
 import type { SharedRecord, SharedRule, SharedService } from './item-schemas';
-import { entryNetwork, keptEndpoint, sharedEndpoint, sharedHost } from './items';
+import { bareNetwork, entryNetwork, keptEndpoint, sharedEndpoint, sharedHost } from './items';
 import type { NetworkState } from './network-state';
 import type { PeerShares } from './tunnel/peer-shares';
 import type { ServiceShares } from './services/service-shares';
 import { addChange, emptyDelta, emptyShare, shareKinds } from './share';
 import type { ItemOf, Share, ShareDelta, ShareKind } from './share';
 import { TouchedByHost, type Touched } from './touched';
+import { egressFields } from './uplink/egress-shares';
 
 type AnyHost = HostState<HostFact>;
 type AnyNetwork = NetworkState<NetworkFact, EndpointFact, ServiceFact, PortsFact>;
@@ -54,6 +55,7 @@ export class HostShares {
     all.touchAll(hostId, 'hosts', [hostId, ...own.met.keys()]);
     all.touchAll(hostId, 'peers', this.#states.peers.peersOf(hostId));
     for (const id of own.networks) this.#states.network(id).touchAll(hostId, id, all);
+    all.touchAll(hostId, 'networks', own.egressNetworks);
     for (const id of own.entries.keys()) {
       all.touch(hostId, 'networks', id);
       all.touchAll(hostId, 'rules', this.#states.network(id).policy.ruleIds(true));
@@ -88,6 +90,10 @@ export class HostShares {
       const item = own.networks.has(networkId) ? undefined : this.#networkFor(own, networkId);
       if (item !== undefined)
         hashes.push(hash, hashNetwork(item), this.#states.network(networkId).policy.entryHash);
+    }
+    for (const networkId of own.egressNetworks) {
+      if (own.networks.has(networkId) || own.entries.has(networkId)) continue;
+      hashes.push(hashNetwork(this.#networkFor(own, networkId) as SharedNetwork));
     }
     return hashToHex(hashes.reduce(addHash));
   }
@@ -125,7 +131,10 @@ export class HostShares {
     const item = this.#states.networks.get(id)?.shared;
     if (item === undefined) return undefined;
     if (host.networks.has(id)) return host.isEarly ? early('network', item) : item;
-    return host.entries.has(id) ? entryNetwork(item, host.id) : undefined;
+    const entry = host.entries.has(id) ? entryNetwork(item, host.id) : undefined;
+    if (!host.egressNetworks.has(id)) return entry;
+    const clients = this.#states.network(id).hosts.withAddresses;
+    return { ...(entry ?? bareNetwork(item)), ...egressFields(item, host.id, clients) };
   }
 
   #serviceFor(host: AnyHost, id: string): SharedService | undefined {

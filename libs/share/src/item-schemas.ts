@@ -22,6 +22,7 @@ import { sharedPortSchema } from './services/published-port';
 import { serviceOptionsSchema } from './services/service-options';
 import { stampSchema } from './stamp';
 import { encryptionStageSchema } from './tunnel/tunnel';
+import { egressRouteSchema } from './uplink/egress-routes';
 
 export const shareHostSchema = z.object({
   id: idSchema,
@@ -49,6 +50,10 @@ export const shareNetworkSchema = z.object({
   routes: z.array(routeSchema).optional(),
   /** For each prefix that is routed through an endpoint, that endpoint's name. */
   routers: z.record(z.string(), z.string()).optional(),
+  /** They name only the hosts that can serve. */
+  egressRoutes: z.record(z.string(), egressRouteSchema).optional(),
+  /** Only for an egress host without endpoints in the network: the hosts that have some. */
+  egressClients: z.array(idSchema).optional(),
   /** `services` is `vip` then, but only some services have addresses. */
   hasAutoServices: z.literal(true).optional(),
   hasFloatingAddresses: z.literal(true).optional(),

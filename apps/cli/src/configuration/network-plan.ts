@@ -1,6 +1,6 @@
 // Plans the steps for one network. Pure.
 
-import { hostsLabel, type NetworkChange } from '@skein/contracts';
+import { hostsLabel, SkeinError, type NetworkChange } from '@skein/contracts';
 import {
   hasPolicy,
   leadsToDevices,
@@ -13,12 +13,13 @@ import type { PolicyRule } from '@skein/share';
 import type { NetworkContent, NetworkState } from './cluster-state';
 import { planDevices, planRecords } from './device-plan';
 import type { NetworkSettings } from './file-format';
+import { hasEgressRoute, groupOfRoute, routeChanges, routePatch } from './route-plan';
 import { planServices } from './service-plan';
 import { differences, optionChanges, patchOf, stepFor } from './step';
 import type { Change, Draft, Phase } from './step';
 
 /** The changes of a network's record are made in these requests. */
-type Group = 'closing' | 'encryption' | 'policy' | 'hosts' | 'opening' | 'last';
+type Group = 'closing' | 'encryption' | 'egress' | 'policy' | 'hosts' | 'opening' | 'last';
 
 /** The network has its policy and all its options from the start. */
 export function planCreation(name: string, wanted: NetworkSettings): Draft[] {
@@ -83,12 +84,28 @@ export function planNetwork(
 ): Draft[] {
   const changes = recordChanges(has, wanted);
   const isDecrypting = changes.some(({ name, opens }) => name === 'encrypted' && opens);
-  const inGroup = (group: Group) => changes.filter((each) => groupOf(each, isDecrypting) === group);
+  const { routes = has.routes } = wanted;
+  const outbound = changes.find(({ kind, name }) => kind === 'option' && name === 'outbound');
+  const inGroup = (group: Group) =>
+    changes.filter(
+      (change) =>
+        (change.kind === 'route'
+          ? groupOfRoute(change, routes, outbound)
+          : groupOf(change, isDecrypting)) === group,
+    );
   const update = (phase: Phase, group: Group, more: NetworkChange = {}) =>
     stepFor(phase, inGroup(group), {
       kind: 'change',
-      change: { ...bodyOf(inGroup(group)), ...more },
+      change: {
+        ...bodyOf(inGroup(group)),
+        ...routePatch(inGroup(group), has.routes, routes),
+        ...more,
+      },
     });
+  if (wanted.confined === false && hasEgressRoute(routes)) {
+    const message = 'A route through egress hosts needs the option `confined`';
+    throw new SkeinError('invalid_request', message, { field: 'confined' });
+  }
 
   const rules = wanted.rules ? parseRules(wanted.rules, has.rules) : has.rules;
   const setRules = stepFor('policy', ruleChanges(has, rules), {
@@ -119,6 +136,7 @@ export function planNetwork(
     ...update('close', 'closing'),
     ...update(isDecrypting ? 'decrypt' : 'close', 'encryption'),
     ...addSubnets,
+    ...update('policy', 'egress'),
     ...policySteps,
     ...update(isHostsEarly ? 'policy' : 'open', 'hosts'),
     ...update('open', 'opening'),
@@ -150,13 +168,12 @@ function recordChanges(has: NetworkContent, wanted: NetworkSettings): Change[] {
       ...change,
       opens: change.name === hostsLabel && change.from !== undefined,
     })),
-    ...differences('route', has.routes, routes),
+    ...routeChanges(has.routes, routes),
   ];
 }
 
-function groupOf({ kind, name, to, opens }: Change, isDecrypting: boolean): Group {
+function groupOf({ kind, name, opens }: Change, isDecrypting: boolean): Group {
   if (kind === 'label') return name === hostsLabel ? 'hosts' : 'closing';
-  if (kind === 'route') return to === undefined ? 'closing' : 'opening';
   if (name === 'policy') return 'policy';
   if (name === 'encrypted') return 'encryption';
   // The new MTU may be too large for the tunnel.
@@ -165,13 +182,11 @@ function groupOf({ kind, name, to, opens }: Change, isDecrypting: boolean): Grou
 }
 
 function bodyOf(changes: readonly Change[]): NetworkChange {
-  const has = (kind: Change['kind']) => changes.some((change) => change.kind === kind);
   const options = patchOf('option', changes);
   return {
     ...options,
     ...(options['mtu'] === 'auto' && { mtu: null }),
-    ...(has('label') && { labels: patchOf('label', changes) }),
-    ...(has('route') && { routes: patchOf('route', changes) }),
+    ...(changes.some(({ kind }) => kind === 'label') && { labels: patchOf('label', changes) }),
   };
 }
 

@@ -3,7 +3,7 @@
 import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { heldText, type HostOptions } from '@skein/share';
+import { egressRouteText, heldText, openFamilyTexts, type HostOptions } from '@skein/share';
 import { subnetUsage } from '../client/subnet-usage';
 import { downHostAdvice, hostsText } from '../output/network-hosts';
 import { causeText, labelsText, programmedText, warn } from '../output/texts';
@@ -12,7 +12,7 @@ import { invalidField } from '../framework/invalid-field';
 import { lostAddressWarnings } from './lost-addresses';
 import { optionLines } from './network-options';
 import { demandConsent, type Session } from '../framework/session';
-import { wayOutWarnings } from '../output/ways-out';
+import { egressWarnings, wayOutWarnings } from '../output/ways-out';
 import { showWithProblems } from '../problem/shown-problems';
 
 export interface CreateOptions extends HostOptions {
@@ -125,6 +125,11 @@ export async function warnOfPolicy({ api, out }: Session, network: NetworkView):
   }
   for (const warning of policy === 'deny' ? await wayOutWarnings(api, name) : [])
     warn(out, warning);
+}
+
+export async function warnOfEgress({ api, out }: Session, network: NetworkView): Promise<void> {
+  const bypasses = await egressWarnings(api, network.name);
+  for (const warning of [...openFamilyTexts(network), ...bypasses]) warn(out, warning);
 }
 
 export async function change({ api, out }: Session, network: string, body: object, wait?: number) {
@@ -274,6 +279,9 @@ function describe(
     ...optionLines(network).filter(([name]) => name !== 'encrypted'),
     ['encrypted', encryptionText(network)],
     ['fence pending', network.isFencePending && pendingFence(network)],
+    ...Object.entries(network.egressRoutes ?? {}).map(
+      ([prefix, route]) => ['egress', `${prefix} ${egressRouteText(route)}`] as const,
+    ),
     ['labels', labelsText(network.labels)],
     ['endpoints', network.endpoints],
     ...pools.map((text) => ['addresses', text] as const),

@@ -7,8 +7,18 @@ import type { Api } from '../client/api';
 
 /** Never rejects. */
 export async function wayOutWarnings(api: Api, network: string): Promise<string[]> {
-  const found = await api
+  return wayOutTexts(await readWays(api, network)).map((text) => printableLine(text));
+}
+
+/** Tells of the containers that leave past the network's egress hosts. Never rejects. */
+export async function egressWarnings(api: Api, network: string): Promise<string[]> {
+  const found = await readWays(api, network);
+  const texts = found instanceof SkeinError ? wayOutTexts(found) : (found.pastEgress ?? []);
+  return texts.map((text) => printableLine(text));
+}
+
+function readWays(api: Api, network: string) {
+  return api
     .get('/v1/networks/{network}/policy/ways-out', { network })
     .catch((thrown: unknown) => SkeinError.from(thrown));
-  return wayOutTexts(found).map((text) => printableLine(text));
 }

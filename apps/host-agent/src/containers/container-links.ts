@@ -1,7 +1,7 @@
 // Looks into this host's containers for `explain` and `doctor`: which links they have, and which
 // of them a connection to a target would take.
 
-import type { BridgeGuardSource, Reconciler } from '@skein/agent';
+import type { EgressChecks, BridgeGuardSource, Reconciler } from '@skein/agent';
 import type { ContainerLink, InspectedContainer, Share, ShareEndpoint } from '@skein/contracts';
 import { bridgeGuardIn, dockerBridge, type BridgeGuard } from '@skein/dataplane';
 import { parseAddress } from '@skein/ip';
@@ -20,6 +20,7 @@ export interface ContainerLinksOptions {
   readonly share: () => Share;
   readonly reconciler: Pick<Reconciler, 'read'>;
   readonly bridge: Pick<BridgeGuardSource, 'guard'>;
+  readonly egress: Pick<EgressChecks, 'routeOf'>;
   readonly resolver: NameFeed['process'];
 }
 
@@ -77,7 +78,8 @@ export class ContainerLinks {
         ? await resolver.ask('patternsAt', this.#netnsOf(through), through.id, asked)
         : [];
       if (domains === null) return undefined;
-      routes.push({ address, link, domains });
+      const egress = through && this.options.egress.routeOf(through, address);
+      routes.push({ address, link, domains, egress });
     }
     return routes;
   }

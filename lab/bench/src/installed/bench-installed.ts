@@ -6,6 +6,7 @@ import type { BenchRun } from '../bench-run';
 import { inAnyOrder } from '../dataplane/turns';
 import { rowsOf, type FigureRow, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
+import { prepareEgress } from './egress';
 import { figures } from './figures';
 import { installedGroups, type Figure } from './installed-figure';
 import { preparePaths } from './paths';
@@ -27,6 +28,12 @@ export interface InstalledReport {
   readonly rows: readonly FigureRow[];
 }
 
+const preparations: Partial<Record<Figure['group'], typeof preparePaths>> = {
+  tcp: preparePaths,
+  http: preparePaths,
+  egress: prepareEgress,
+};
+
 export async function benchInstalled(options: InstalledOptions): Promise<InstalledReport> {
   const { home, signal, only, progress } = options;
   const run = { home, signal, step: progress, detail: progress };
@@ -38,7 +45,7 @@ export async function benchInstalled(options: InstalledOptions): Promise<Install
     const versions = await versionsOf(hosts, 'h2');
     const rows: FigureRow[] = [];
     for (const group of installedGroups.filter((name) => only.includes(name))) {
-      const removePaths = group === 'tcp' ? await preparePaths(hosts, home) : undefined;
+      const removePaths = await preparations[group]?.(hosts, home);
       for (const figure of figures.filter((other) => other.group === group))
         rows.push(...(await inTurns(hosts, figure, options)));
       await removePaths?.();
@@ -54,7 +61,7 @@ async function inTurns(
 ): Promise<FigureRow[]> {
   const samples = { skein: [] as Sample[], peer: [] as Sample[] };
   const random = seededRandom(1);
-  const isLong = group !== 'lookups' && group !== 'tcp';
+  const isLong = !['lookups', 'tcp', 'http', 'egress'].includes(group);
   const measured = sides.filter(({ name }) => name === 'skein' || peerName !== null);
   const undo = await prepare?.(hosts);
   // A resolver is slower in its first seconds.

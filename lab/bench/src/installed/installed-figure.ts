@@ -8,6 +8,8 @@ import type { Side } from './sides';
 export const installedGroups = [
   'lookups',
   'tcp',
+  'http',
+  'egress',
   'compose',
   'withdrawal',
   'shutdown',

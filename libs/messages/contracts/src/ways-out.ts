@@ -32,6 +32,8 @@ const inspectedSchema = z.object({
         link: containerLinkSchema.optional(),
         /** The patterns of domain rules under which the address is open on that link. */
         domains: z.array(z.string()),
+        /** The egress route that it takes. Without `host`, new connections are refused. */
+        egress: z.object({ prefix: z.string(), host: idSchema.optional() }).optional(),
       }),
     )
     .optional(),
@@ -77,6 +79,8 @@ export const waysOutContract = defineContract({
   request: z.strictObject({ network: referenceSchema }),
   reply: z.object({
     network: nameSchema,
+    /** Who leaves past the network's egress hosts, and what to do about it. */
+    pastEgress: z.array(z.string()).optional(),
     ways: z.array(wayOutSchema),
     /** The hosts that are down, did not answer, or could not look into all their containers. */
     silent: z.array(z.string()),

@@ -16,6 +16,7 @@ import { cidr, contains, parseAddress } from '@skein/ip';
 import { isRunning, type Inspections, type WaysOut } from '../policy/ways-out';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import { egressSteps } from './egress-step';
 import { policySteps, uplinkStep, type AskedPort, type Party } from './policy-step';
 import { step, unknownStep, type Step } from './step';
 
@@ -167,7 +168,7 @@ export class OtherLinks {
   #along(
     question: Question,
     endpoint: EndpointEntry,
-    { address, link, domains }: Route,
+    { address, link, domains, egress }: Route,
     name: string | undefined,
   ): Step[] {
     const { state } = this.view;
@@ -198,6 +199,7 @@ export class OtherLinks {
           { endpoints: [through] },
           { outside: address, domain, domains },
         ),
+        ...(hasRouteTo(network, address) ? [] : egressSteps(state, through, address, egress)),
       ];
     }
     if (link !== undefined && link.isClosed !== true) {
@@ -205,7 +207,7 @@ export class OtherLinks {
       return [...resolved, step('route', true, detail, facts)];
     }
     const detail = link
-      ? `The route of ${who} to ${address} uses ${link.bridge}, which the policy deny closes for new connections`
+      ? `The route of ${who} to ${address} uses ${link.bridge}, which Skein closes for new connections`
       : `${who} has no route to ${address}`;
     return [...resolved, uplinkStep(question.network, false), step('route', false, detail, facts)];
   }

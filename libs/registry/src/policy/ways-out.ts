@@ -16,6 +16,7 @@ import type { Messenger, RequestContext } from '@skein/messaging';
 import { append, containerNameOf } from '@skein/share';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import { egressBypasses } from './egress-bypasses';
 
 export interface WaysOutOptions {
   readonly view: FreshView;
@@ -39,7 +40,12 @@ export class WaysOut {
     const { view } = this.options;
     const network = await view.findNetwork(reference, context.deadline);
     const containers = [...view.state.endpointsOf(network.id).values()].filter(isRunning);
-    const inspections = await this.inspect(containers, context);
+    const [inspections, pastEgress] = await Promise.all([
+      this.inspect(containers, context),
+      egressBypasses(view.state, network, containers, (some, to) =>
+        this.inspect(some, context, to),
+      ),
+    ]);
     const unseen = [
       ...new Set(containers.flatMap(({ id, host }) => (inspections.has(id) ? [] : host))),
     ];
@@ -47,6 +53,7 @@ export class WaysOut {
     return {
       network: network.name,
       ways: this.waysOf(network, containers, inspections),
+      ...(pastEgress.length > 0 && { pastEgress }),
       silent: namesOf(unseen.filter((id) => !this.#isOlder(id))),
       olderHosts: namesOf(unseen.filter((id) => this.#isOlder(id))),
     };

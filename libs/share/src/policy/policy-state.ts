@@ -1,5 +1,6 @@
 // The policy of one network in the committed state: its record, and what shares contain of it. With
-// `allow` they contain only the rules that lead to devices.
+// `allow` they contain only the rules that lead to devices. Endpoints also get the selectors of
+// the network's egress routes.
 
 import { addHash, hashRule, hashSelectors, subtractHash, zeroHash, type Hash } from '../digest';
 import type { EndpointFact, PolicyFact } from '../facts';
@@ -51,11 +52,12 @@ export class PolicyState {
     this.hash = addHash(this.hash, hashSelectors(id, after));
   }
 
-  /** Call when the record or the network's option has changed. */
+  /** Call when the record or the network has changed. */
   refresh<Endpoint extends EndpointFact>(
     networkId: string,
     isOn: boolean,
     endpoints: Iterable<Endpoint>,
+    egressGroups: readonly [string, GroupSelector][],
   ): PolicyChanges<Endpoint> {
     const before = this.#rules;
     const rules = this.record?.rules.filter((rule) => isOn || leadsToDevices(rule)) ?? [];
@@ -80,7 +82,8 @@ export class PolicyState {
         this.entryHash = operation(this.entryHash, hash);
       }
     }
-    const matched = changed.size === 0 ? [] : this.#setGroups(groupsOf(rules), endpoints);
+    const groups = new Map([...groupsOf(rules), ...egressGroups]);
+    const matched = this.#setGroups(groups, endpoints);
     return { rules: [...changed], entryRules: [...entryRules], endpoints: matched };
   }
 

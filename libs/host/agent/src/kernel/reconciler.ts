@@ -26,6 +26,7 @@ import {
   spoofedIn,
   strangersIn,
   tablePrefixIn,
+  type EgressView,
   type GuardedNetwork,
   type Narrowed,
   type OverlaySettings,
@@ -46,6 +47,7 @@ import type {
   UnderlayFacts,
 } from './kernel-ports';
 import { repairsOf, type Repair } from './repairs';
+import { forgetRerouted } from './rerouted-connections';
 import type { ShareChanges } from '../share/share-intake';
 
 /** The objects that were found, by namespace. */
@@ -63,6 +65,8 @@ export interface ReconcilerOptions {
   readonly settings: OverlaySettings;
   readonly underlay?: Partial<UnderlayFacts>;
   readonly openBridges?: OpenBridges;
+  /** Absent: each egress host counts as ready. */
+  readonly egress?: { readonly view: EgressView } | undefined;
   readonly kernel: Kernel;
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;
@@ -95,6 +99,8 @@ export class Reconciler {
   lostHosts: ReadonlySet<string> = new Set();
   /** Takes effect with the next share or changes. */
   tunnelPlan: TunnelPlan | undefined;
+  /** Resolves when the open connections follow the egress routes that were programmed so far. */
+  rerouted: Promise<void> = Promise.resolve();
   #downHosts: ReadonlySet<string> = new Set();
   /** The endpoints with port mappings, and by service id the faults that they cause. */
   #mapping: readonly ShareEndpoint[] = [];
@@ -363,7 +369,8 @@ export class Reconciler {
   }
 
   async #pass(): Promise<Pass> {
-    const { kernel, settings, dockerBridge, logger } = this.#options;
+    const { kernel, settings, dockerBridge, egress, logger } = this.#options;
+    if (egress !== undefined) this.#desired.setEgressView(egress.view);
     if (dockerBridge !== undefined) this.#desired.setBridgeGuard(dockerBridge.guard);
     const narrowed = this.#desired.policies.settle();
     this.#desired.devices.settle();
@@ -402,6 +409,8 @@ export class Reconciler {
       else this.#failed.delete(netns);
     }
     await this.#closeUnfiltered();
+    const parts = { connections: kernel.connections, desired: this.#desired, logger };
+    this.rerouted = this.rerouted.then(() => forgetRerouted(changes, parts));
     this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
       this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),
     );

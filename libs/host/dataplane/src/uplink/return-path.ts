@@ -11,6 +11,7 @@
 
 import { formatAddress, withPrefix } from '@skein/ip';
 import { mainTable, markText, pickUpSetting, type Family, type KernelObject } from '@skein/kernel';
+import { egressHostsOf, hasEgress } from '@skein/share';
 import { canonicalAddress } from '../address-text';
 import { gatewayMac } from '../names';
 import { rowTo, vxlanMatch } from '../overlay/paths';
@@ -22,6 +23,7 @@ import type {
   OverlaySettings,
   RemoteHost,
 } from '../share';
+import { isNoEgress } from './egress-plan';
 import { hasEntryAt, zoneOf } from './entry-zones';
 import {
   defaultPrefix,
@@ -53,7 +55,7 @@ export const returnPath: Feature = (part, settings) => {
     case 'network':
       return [...routingRules(part), ...frameRules(part, settings), ...packetRules(part)];
     case 'member':
-      return [...ofMember(part), ...(hasEntryAt(part.network, part.host.id) ? replies(part) : [])];
+      return [...ofMember(part), ...(isRoutedTo(part, settings.self) ? replies(part) : [])];
     case 'local':
       return masqueraded(part.netns, part.endpoint);
     case 'remote': {
@@ -66,6 +68,12 @@ export const returnPath: Feature = (part, settings) => {
       return [];
   }
 };
+
+/** Whether marks lead packets to the host: replies, or the connections of an egress route. */
+function isRoutedTo({ network, host }: ToHost, self: string): boolean {
+  const egressHosts = egressHostsOf(network);
+  return hasEntryAt(network, host.id) || egressHosts.some((id) => id === self || id === host.id);
+}
 
 function routingRules({ netns, network }: InNetwork): KernelObject[] {
   return familiesOf(network).flatMap((family): KernelObject[] => {
@@ -145,6 +153,8 @@ function packetRules(part: NetworkPart): KernelObject[] {
   const { netns, network } = part;
   const place = { netns, purpose, table: packets, protects: 'nothing' } as const;
   const families = familiesOf(network);
+  // The VXLAN device turns a packet that is too big into an error, which keeps its direction.
+  const unlessEgress = hasEgress(network) ? ` ${isNoEgress}` : '';
   const restore = `${isOutside('ct mark')} meta mark set ct mark`;
   return [
     ...families.map((family): KernelObject => ({
@@ -170,7 +180,7 @@ function packetRules(part: NetworkPart): KernelObject[] {
         [
           `iifname "${uplinkName}" meta mark set ${markText(marks.outside)}`,
           // With each packet, since a host's mark changes with its address.
-          `${isOutside('meta mark')} ct direction original ct mark set meta mark`,
+          `${isOutside('meta mark')} ct direction original${unlessEgress} ct mark set meta mark`,
           `${isOutside('meta mark')} meta mark set 0`,
           `ct direction reply ${restore}`,
         ],

@@ -176,6 +176,28 @@ export const networkProblems = {
     // Each rolling deploy of a single container ends like this.
     patienceMs: Infinity,
   },
+  egress_host_unusable: {
+    severity: 'warning',
+    text: 'A route names an egress host that has been removed, or that lacks a feature.',
+    remedy: 'Upgrade that host, or add the route again without it.',
+  },
+  egress_refused: {
+    severity: 'broken',
+    text: 'A host reaches no egress host of a route, so it refuses those connections.',
+    remedy:
+      'Start an egress host, repair the path to it, or add the route again with other hosts. With a source, one of them must have that address.',
+  },
+  egress_host_unreachable: {
+    severity: 'warning',
+    text: 'A host does not reach an egress host, and uses another one.',
+    remedy: 'Start that host, or repair the path to it.',
+    settleMs: usualPatienceMs,
+    patienceMs: rebootMs,
+  },
+  egress_bypassed: told(
+    'Containers leave without the egress hosts: through another network, or by the other address family.',
+    'Add the same route there, or disconnect them from that network.',
+  ),
   route_without_gateway: {
     severity: 'warning',
     text: 'A route leads to a container that does not run.',
