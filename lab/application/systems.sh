@@ -24,6 +24,8 @@ arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping
 cloud) base_kind=host packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
 # A host or a laptop with the programs that docs/getting-started uses.
 reader) base_kind=host packages='git curl sudo openssh-server openssh-client wireguard-tools openresolv redis-tools' ;;
+# A host for the example of the edge.
+edge) base_kind=host packages='keepalived curl' ;;
 # A host with the firewalls that people install.
 firewalls) base_kind=host packages='ufw firewalld' ;;
 # A host whose links NetworkManager configures.

@@ -207,6 +207,18 @@ const clientPrograms = {
     ],
     remedy: 'The tests with Traefik and cnitool are skipped unless these are on PATH.',
   },
+  'current-caddy': {
+    paths: ['current-caddy/bin/caddy'],
+    sources: [
+      ["conda-forge's package", (temporary) => unpackConda(temporary, 'current-caddy', ['caddy'])],
+    ],
+    remedy: 'The trial of the edge needs it.',
+  },
+  pebble: {
+    paths: ['pebble/usr/bin/pebble'],
+    sources: [debian('pebble')],
+    remedy: 'The trial of the edge needs this certificate authority.',
+  },
   'current-prometheus': {
     paths: ['current-prometheus/usr/bin/prometheus'],
     sources: [["Debian's package of forky", unpackNewerPrometheus]],

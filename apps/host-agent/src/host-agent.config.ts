@@ -67,6 +67,15 @@ export const hostAgentConfigSchema = z.object({
   resolvConf: z.string().default('/etc/resolv.conf'),
   /** Serves the resolver's address in the host's own namespace too, for Docker engines and containers without a Skein network. */
   hostResolver: z.stringbool().default(false),
+  /** TCP port of the edge check. Without it, there is no such check. */
+  edgeCheckPort: wholeNumber({ min: 1, max: 65_535 }).optional(),
+  edgeCheckAddress: z
+    .string()
+    .trim()
+    .refine((text) => parseAddress(text).ok, 'expected an IPv4 or IPv6 address')
+    .default('127.0.0.1'),
+  /** How long the edge check fails before a shutdown goes on. systemd ends the step after 90 s. */
+  shutdownDelayMs: wholeNumber({ min: 0, max: 60_000 }).default(10_000),
   reconcileMs: wholeNumber({ min: 100, max: 60_000 }).default(1_000),
   /** After a boot, the host starts no container until a manager answers. Otherwise it runs from its saved state. */
   waitForManager: z.stringbool().default(false),

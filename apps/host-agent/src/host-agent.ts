@@ -28,6 +28,7 @@ import { agentFiles, type AgentFiles } from './agent-files';
 import { ContainerLinks } from './containers/container-links';
 import { domainLimitFaults } from './containers/domain-limit';
 import { DeviceEntries } from './devices/device-entries';
+import { EdgeCheck, factsOf } from './edge/edge-check';
 import { Traces } from './explain/traces';
 import { Forwards } from './forwards/forwards';
 import type { HostAgentConfig } from './host-agent.config';
@@ -87,6 +88,7 @@ export class HostAgent {
   readonly #bridgeLinks: SystemBridgeLinks;
   readonly #dockerBridge: DockerBridge;
   readonly #problems: ProblemWatch;
+  readonly #edge: EdgeCheck;
   private readonly logger: Logger;
   #managers: ManagerFollower | undefined;
   #closeSockets: (() => void)[] = [];
@@ -233,6 +235,8 @@ export class HostAgent {
       bridge: this.#dockerBridge,
     });
     this.report = new AgentReport({ ...base, reconciler, status, gossip, prober });
+    const edgeFacts = factsOf(this.agent, () => gossip.cutOff.check());
+    this.#edge = new EdgeCheck(config, edgeFacts, logger);
     this.#problems = new ProblemWatch(
       [
         () => this.runtimes.problems(),
@@ -313,19 +317,23 @@ export class HostAgent {
       });
     const parts = [this.#underlay, this.#watch, this.#firewallWatch, this.#openBridges];
     await Promise.all(parts.map((part) => part.start()));
-    const withdraw = (what: string) =>
-      what === 'host' ? agent.withdrawHost() : this.runtimes.withdraw();
+    const withdrawals = {
+      announce: () => this.#edge.announceShutdown(),
+      host: () => agent.withdrawHost(),
+      engine: () => this.runtimes.withdraw(),
+    };
     const sources = { agent, prober: this.#prober, gossip: this.#gossip, watch: this.#problems };
     if (identityDir !== undefined)
       this.#closeSockets = await Promise.all([
         serveStatus(identityDir, sources, logger),
-        serveWithdrawals(identityDir, withdraw, logger),
+        serveWithdrawals(identityDir, withdrawals, logger),
       ]);
     this.#prober.start();
     this.#problems.start();
     this.#cancelPortChecks = every(time, portCheckMs, () => {
       void this.#gossipPort.checkSwarm();
       void this.#lostPorts.check();
+      void this.#edge.open();
     });
     agent.start();
   }
@@ -335,8 +343,7 @@ export class HostAgent {
     await this.#started;
     for (const close of this.#closeSockets) close();
     this.#cancelPortChecks?.();
-    this.forwards.stop();
-    this.#problems.stop();
+    for (const part of [this.#edge, this.forwards, this.#problems]) part.stop();
     await Promise.all([runtimes.stop(), traces.stop(), agent.heartbeats.announceStop()]);
     // The package leaves this file before it goes back to an earlier release.
     const goingBack = join(this.config.stateDir, 'going-back');
@@ -377,6 +384,7 @@ export class HostAgent {
         faults: () => [...domainLimitFaults(limited()), ...this.#prober.cardTrials.faults],
       },
       this.#hostServices,
+      { programmed: () => this.#edge.start() },
     ];
   }
 
@@ -415,6 +423,7 @@ export class HostAgent {
     else if (event.kind === 'displaced') {
       // The agent only answers `status` and `doctor` until it restarts. The kernel stays (P14).
       this.#prober.stop();
+      this.#edge.stop();
       void this.#gossip.stop();
     } else if (event.kind === 'repaired') {
       const { kind, networkId, reason, count } = event.repair;

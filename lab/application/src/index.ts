@@ -21,7 +21,14 @@ export {
 } from './kernels/run';
 export { programsForRelease, releasePartNames, runRelease } from './release/run';
 export { runApplication, stepNamesOf, type ApplicationReport } from './run';
-export { lackingForHosts, quickPackage, system, withPackage, type Distribution } from './systems';
+export {
+  lackingForHosts,
+  provided,
+  quickPackage,
+  system,
+  withPackage,
+  type Distribution,
+} from './systems';
 export { firewallNames, runFirewalls } from './firewalls/run';
 export { programsForUnderlays, runUnderlays, underlayNames } from './underlays/run';
 export type { CheckReport } from './check-report';

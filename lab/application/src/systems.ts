@@ -33,6 +33,7 @@ const downloadTimeoutMs = 1_800_000;
 export async function system(
   kind:
     | 'host'
+    | 'edge'
     | 'firewalls'
     | 'desktop'
     | 'bench'
@@ -58,7 +59,10 @@ export async function system(
 }
 
 /** Returns the path of a program that the machine may lack, and unpacks it first if need be. */
-export async function provided(program: string, { home, signal }: RunOptions): Promise<string> {
+export async function provided(
+  program: string,
+  { home, signal }: Pick<RunOptions, 'home' | 'signal'>,
+): Promise<string> {
   const command = [process.execPath, join(home, 'tools/setup/provide.mjs'), program];
   return succeeded(await execute(command, { signal, timeoutMs: downloadTimeoutMs }));
 }

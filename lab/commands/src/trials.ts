@@ -60,6 +60,8 @@ const testDownloads = [
   'etcd-3.5',
   'clients',
   'kubernetes',
+  'current-caddy',
+  'pebble',
 ];
 /** The lists in lab/sabotage also take over an hour together. */
 const sabotageLists = {

@@ -4,6 +4,7 @@
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
 import { stateDir } from '@skein/install';
 import { withdrawSocketName } from '@skein/machine';
@@ -20,17 +21,24 @@ const limitMs = 8_000;
 export async function withdraw({ folder = stateDir, host }: WithdrawOptions): Promise<void> {
   // The unit also stops together with Skein, and the containers go on running then.
   if (host === true && !(await isShuttingDown())) return;
+  // The edge check fails from here on, and the host serves until its callers have turned elsewhere.
+  if (host === true) await sleep(Number(await ask(folder, 'announce')) || 0);
+  const answer = await ask(folder, host === true ? 'host' : 'engine');
+  if (answer !== 'done')
+    throw new SkeinError('unavailable', `The agent has not withdrawn the containers: ${answer}`);
+}
+
+/** Returns the agent's answer, or the error. */
+function ask(folder: string, request: string): Promise<string> {
   const socket = createConnection({
     path: join(folder, withdrawSocketName),
     signal: AbortSignal.timeout(limitMs),
   });
-  socket.write(host === true ? 'host\n' : 'engine\n');
-  const answer = await text(socket).catch((thrown: NodeJS.ErrnoException) =>
+  socket.write(`${request}\n`);
+  return text(socket).catch((thrown: NodeJS.ErrnoException) =>
     // If no agent runs, there is nothing to do.
     ['ENOENT', 'ECONNREFUSED'].includes(thrown.code ?? '') ? 'done' : String(thrown),
   );
-  if (answer !== 'done')
-    throw new SkeinError('unavailable', `The agent has not withdrawn the containers: ${answer}`);
 }
 
 async function isShuttingDown(): Promise<boolean> {

@@ -7,6 +7,7 @@ import type { Logger } from '@skein/messaging';
 import { isLive, swimConfig } from '@skein/swim';
 import { every, Mutex, type Time } from '@skein/basics';
 import type { HostAgentConfig } from '../host-agent.config';
+import { CutOff } from './cut-off';
 import { GossipKeyFile } from './gossip-keys';
 import type { GossipPort } from './gossip-port';
 import { kernelAnswers } from './kernel-answers';
@@ -32,6 +33,7 @@ const minAnswerMs = 500;
 const search = { everyMs: 5_000, hosts: 8 };
 
 export class Gossip {
+  readonly cutOff: CutOff;
   readonly #options: GossipOptions;
   readonly #lostHosts: LostHosts;
   #swim: SwimUdp | null = null;
@@ -49,6 +51,13 @@ export class Gossip {
     const { gossipPreset, current, mailbox, detour } = options;
     const answerMs = Math.max(minAnswerMs, swimConfig(gossipPreset).probeTimeoutMs);
     this.#options = options;
+    const answers = (address: string) => kernelAnswers(address, answerMs, detour);
+    this.cutOff = new CutOff({
+      others: () => new Map(this.#others().map(({ name, address }) => [name, address])),
+      suspects: () => this.#suspects(),
+      answers,
+      time: options.time,
+    });
     this.#lostHosts = new LostHosts({
       ...options,
       onChange: (hosts) => mailbox.post({ kind: 'hostsLost', hosts }),
@@ -57,7 +66,7 @@ export class Gossip {
       suspects: () => this.#suspects(),
       isAlone: () => this.#isAlone,
       networkAnswers: (host) => networkAnswers(host, answerMs, options),
-      answers: (address) => kernelAnswers(address, answerMs, detour),
+      answers,
     });
   }
 
@@ -150,8 +159,9 @@ export class Gossip {
 
   async #close(): Promise<void> {
     const swim = this.#swim;
-    const others = this.members().filter(({ name }) => name !== this.#options.hostId);
-    this.#awaited = others.slice(0, search.hosts).map(({ address }) => address);
+    this.#awaited = this.#others()
+      .slice(0, search.hosts)
+      .map(({ address }) => address);
     this.#swim = null;
     await swim?.stop();
   }
@@ -197,6 +207,10 @@ export class Gossip {
     return this.#swim?.members() ?? [];
   }
 
+  #others(): Peer[] {
+    return this.members().filter(({ name }) => name !== this.#options.hostId);
+  }
+
   #suspects(): Map<string, string> {
     const { hostId, gossipPort: port, current } = this.#options;
     const suspects = new Map<string, string>();
@@ -222,14 +236,12 @@ export class Gossip {
   }
 
   opinions(): Opinion[] {
-    return this.members()
-      .filter(({ name }) => name !== this.#options.hostId)
-      .map(({ name: host, state, incarnation, reach }) => ({
-        host,
-        state,
-        incarnation,
-        ...(isBlocked({ state, reach }) ? { udpBlocked: true as const } : {}),
-      }));
+    return this.#others().map(({ name: host, state, incarnation, reach }) => ({
+      host,
+      state,
+      incarnation,
+      ...(isBlocked({ state, reach }) ? { udpBlocked: true as const } : {}),
+    }));
   }
 
   /** All members, with round-trip times measured by this host's probes. */

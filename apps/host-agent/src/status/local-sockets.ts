@@ -26,17 +26,26 @@ export function serveStatus(
   );
 }
 
-/** The caller sends a line with what is stopping, `engine` or `host`. The answer comes when the other hosts have withdrawn the backends. */
+export interface Withdrawals {
+  /** A shutdown begins. Returns the milliseconds that it must wait before it calls `host`. */
+  announce(): number;
+  /** This and `engine` resolve when the other hosts have withdrawn the backends. */
+  host(): Promise<void>;
+  engine(): Promise<void>;
+}
+
+/** The caller sends a line with the name of a method of `Withdrawals`. */
 export function serveWithdrawals(
   folder: string,
-  withdraw: (what: string) => Promise<void>,
+  withdrawals: Withdrawals,
   logger: Logger,
 ): Promise<() => void> {
   return serve(join(folder, withdrawSocketName), logger, (socket) =>
     createInterface(socket)
       .on('error', () => undefined)
       .once('line', (what) => {
-        void withdraw(what).then(
+        if (what === 'announce') return void socket.end(String(withdrawals.announce()));
+        void withdrawals[what === 'host' ? 'host' : 'engine']().then(
           () => socket.end('done'),
           (thrown: unknown) => socket.end(String(thrown)),
         );
