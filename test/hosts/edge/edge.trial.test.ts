@@ -39,7 +39,7 @@ describeWherePossible(lacking, 'the edge', () => {
   const world = new BootedHosts('edge');
   const visitor = new Visitor();
   const serves = async (host: HostId): Promise<string> =>
-    (await world.hosts.try(host, fromGuide('/opt/skein/deploy/keepalived/skein-serves 443')))
+    (await world.hosts.try(host, fromGuide('/usr/lib/skein/deploy/keepalived/skein-serves 443')))
       .stdout;
   const untilSays = (host: HostId, answer: string): Promise<void> =>
     soon(async () => expect(await serves(host)).toBe(answer));
@@ -107,7 +107,7 @@ describeWherePossible(lacking, 'the edge', () => {
     'gives one host the address although no port is published yet',
     async () => {
       for (const host of edgeHosts) {
-        expect(await world.refused(host, '/opt/skein/deploy/keepalived/skein-serves')).toContain(
+        expect(await world.refused(host, '/usr/lib/skein/deploy/keepalived/skein-serves')).toContain(
           'the edge check is off',
         );
         await world.on(
@@ -115,7 +115,7 @@ describeWherePossible(lacking, 'the edge', () => {
           fromGuide(
             'echo SKEIN_EDGE_CHECK_PORT=8481 >>/etc/skein/agent.env',
             'systemctl restart skein-agent',
-            'cp /opt/skein/deploy/keepalived/keepalived.conf /etc/keepalived/',
+            'cp /usr/lib/skein/deploy/keepalived/keepalived.conf /etc/keepalived/',
             'systemctl restart keepalived',
           ),
         );
