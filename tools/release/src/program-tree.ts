@@ -72,7 +72,10 @@ function koffiBuild(folder: string, arch: string): Component {
   return { name, version, license, purl: `pkg:npm/${name.replace('@', '%40')}@${version}` };
 }
 
-const programs = /\/(bin\/skein|skein\/(skein|runtime\/bin\/node|nats\/(lib\/)?nats-server))$/;
+const programs = [
+  /\/(bin\/skein|skein\/(skein|runtime\/bin\/node|nats\/(lib\/)?nats-server))$/,
+  /\/deploy\/keepalived\/skein-\w+$/,
+];
 
 /** Sets modes that do not depend on the umask or the clone. Only programs are executable. */
 export function setModes(folder: string): void {
@@ -80,6 +83,7 @@ export function setModes(folder: string): void {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
     if (entry.isDirectory()) setModes(path);
-    else if (entry.isFile()) chmodSync(path, programs.test(path) ? 0o755 : 0o644);
+    else if (entry.isFile())
+      chmodSync(path, programs.some((program) => program.test(path)) ? 0o755 : 0o644);
   }
 }
