@@ -42,7 +42,7 @@ describeWherePossible(lacking, 'the edge', () => {
     (await world.hosts.try(host, fromGuide('/usr/lib/skein/deploy/keepalived/skein-serves 443')))
       .stdout;
   const untilSays = (host: HostId, answer: string): Promise<void> =>
-    soon(async () => expect(await serves(host)).toBe(answer));
+    eventually(async () => expect(await serves(host)).toBe(answer), stepMs / 3);
   const hasAddress = async (host: HostId): Promise<boolean> =>
     (await world.on(host, `ip address show to ${floatingAddress}`)) !== '';
   const untilHeldBy = (host: HostId): Promise<void> =>
@@ -66,14 +66,17 @@ describeWherePossible(lacking, 'the edge', () => {
     for (const host of edgeHosts) await untilSays(host, 'yes');
   }
 
-  /** Returns the number of certificates that the proxy has renewed, and of its failed challenges. */
-  async function proxyLog(host: HostId): Promise<{ renewed: number; failed: number }> {
-    const log = await world.on(host, 'docker logs edge-caddy-1 2>&1');
-    const count = (text: string): number => log.split(text).length - 1;
-    return {
-      renewed: count('certificate renewed successfully'),
-      failed: count('challenge failed'),
-    };
+  /** Returns how many lines of the proxy's log have the text. */
+  const logged = async (host: HostId, text: string): Promise<number> =>
+    (await world.on(host, 'docker logs edge-caddy-1 2>&1')).split(text).length - 1;
+
+  async function untilRenewed(host: HostId): Promise<void> {
+    const renewals = (): Promise<number> => logged(host, 'certificate renewed successfully');
+    const before = await renewals();
+    await eventually(
+      async () => expect(await renewals()).toBeGreaterThan(before),
+      certificateSeconds * 1_000,
+    );
   }
 
   async function startProxy(host: HostId): Promise<void> {
@@ -86,7 +89,7 @@ describeWherePossible(lacking, 'the edge', () => {
     // By default, Caddy looks at its certificates only every ten minutes.
     await world.on(
       host,
-      `cd /root; ${busyboxArchive} >caddy.tar; tar -rf caddy.tar caddy
+      `cd /root; ${busyboxArchive} >caddy.tar; tar -rhf caddy.tar caddy /lib*/ld-linux*
        docker import -c 'ENV XDG_DATA_HOME=/data XDG_CONFIG_HOME=/config' \
          -c 'CMD ["/caddy", "run", "--config", "/etc/caddy/Caddyfile"]' caddy.tar caddy:2.11
        rm caddy caddy.tar; cd edge; sed -i '1a renew_interval 2s' caddy/Caddyfile
@@ -107,9 +110,9 @@ describeWherePossible(lacking, 'the edge', () => {
     'gives one host the address although no port is published yet',
     async () => {
       for (const host of edgeHosts) {
-        expect(await world.refused(host, '/usr/lib/skein/deploy/keepalived/skein-serves')).toContain(
-          'the edge check is off',
-        );
+        expect(
+          await world.refused(host, '/usr/lib/skein/deploy/keepalived/skein-serves'),
+        ).toContain('the edge check is off');
         await world.on(
           host,
           fromGuide(
@@ -168,17 +171,17 @@ describeWherePossible(lacking, 'the edge', () => {
   it(
     'renews both certificates without a failed challenge or request',
     async () => {
-      const visits = await visitor.during(async () => {
-        for (const host of edgeHosts)
-          await eventually(
-            async () => expect((await proxyLog(host)).renewed).toBeGreaterThan(0),
-            certificateSeconds * 1_000,
-          );
-      });
+      const failedChallenges = (): Promise<number[]> =>
+        Promise.all(edgeHosts.map((host) => logged(host, 'challenge failed')));
+      const before = await failedChallenges();
+      const visits = await visitor.during(() => Promise.all(edgeHosts.map(untilRenewed)));
       report('renewals', visits);
       expect(failuresOf(visits)).toEqual([]);
       expect(new Set(visitor.visits.map(({ serial }) => serial)).size).toBeGreaterThanOrEqual(4);
-      for (const host of edgeHosts) expect(await proxyLog(host)).toMatchObject({ failed: 0 });
+      expect(await failedChallenges()).toEqual(before);
+      // Caddy logs this for each challenge of the other proxy.
+      const passedOn = edgeHosts.map((host) => logged(host, 'looking up info for HTTP challenge'));
+      expect(Math.max(...(await Promise.all(passedOn)))).toBeGreaterThan(0);
     },
     stepMs,
   );
@@ -248,17 +251,13 @@ describeWherePossible(lacking, 'the edge', () => {
     async () => {
       const host = await holder();
       const survivor = otherThan(host);
-      const { renewed } = await proxyLog(survivor);
       const cut = await visitor.during(() => world.hosts.cutPower(host));
       report(`a power cut of ${host}`, cut);
       expect(
         failuresOf(cut).filter(({ failure }) => /CERT|SSL|EPROTO/.test(failure ?? '')),
       ).toEqual([]);
       const afterwards = await visitor.during(async () => {
-        await eventually(
-          async () => expect((await proxyLog(survivor)).renewed).toBeGreaterThan(renewed),
-          certificateSeconds * 1_000,
-        );
+        await untilRenewed(survivor);
         await world.hosts.boot(host);
         await untilAllServe();
       });
