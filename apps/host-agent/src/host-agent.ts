@@ -35,6 +35,7 @@ import { agentFiles, type AgentFiles } from './agent-files';
 import { ContainerLinks } from './containers/container-links';
 import { domainLimitFaults } from './containers/domain-limit';
 import { DeviceEntries } from './devices/device-entries';
+import { EdgeCheck, factsOf } from './edge/edge-check';
 import { Traces } from './explain/traces';
 import { Forwards } from './forwards/forwards';
 import type { HostAgentConfig } from './host-agent.config';
@@ -96,6 +97,7 @@ export class HostAgent {
   readonly #bridgeLinks: SystemBridgeLinks;
   readonly #dockerBridge: DockerBridge;
   readonly #problems: ProblemWatch;
+  readonly #edge: EdgeCheck;
   private readonly logger: Logger;
   #managers: ManagerFollower | undefined;
   #closeSockets: (() => void)[] = [];
@@ -251,6 +253,8 @@ export class HostAgent {
       egress: this.#egress,
     });
     this.report = new AgentReport({ ...base, reconciler, status, gossip, prober });
+    const edgeFacts = factsOf(this.agent, () => gossip.cutOff.check());
+    this.#edge = new EdgeCheck(config, edgeFacts, logger);
     this.#problems = new ProblemWatch(
       [
         () => this.runtimes.problems(),
@@ -332,19 +336,23 @@ export class HostAgent {
       });
     const parts = [this.#underlay, this.#watch, this.#firewallWatch, this.#openBridges];
     await Promise.all(parts.map((part) => part.start()));
-    const withdraw = (what: string) =>
-      what === 'host' ? agent.withdrawHost() : this.runtimes.withdraw();
+    const withdrawals = {
+      announce: () => this.#edge.announceShutdown(),
+      host: () => agent.withdrawHost(),
+      engine: () => this.runtimes.withdraw(),
+    };
     const sources = { agent, prober: this.#prober, gossip: this.#gossip, watch: this.#problems };
     if (identityDir !== undefined)
       this.#closeSockets = await Promise.all([
         serveStatus(identityDir, sources, logger),
-        serveWithdrawals(identityDir, withdraw, logger),
+        serveWithdrawals(identityDir, withdrawals, logger),
       ]);
     this.#prober.start();
     this.#problems.start();
     this.#cancelPortChecks = every(time, portCheckMs, () => {
       void this.#gossipPort.checkSwarm();
       void this.#lostPorts.check();
+      void this.#edge.open();
     });
     agent.start();
   }
@@ -354,8 +362,7 @@ export class HostAgent {
     await this.#started;
     for (const close of this.#closeSockets) close();
     this.#cancelPortChecks?.();
-    this.forwards.stop();
-    this.#problems.stop();
+    for (const part of [this.#edge, this.forwards, this.#problems]) part.stop();
     await Promise.all([runtimes.stop(), traces.stop(), agent.heartbeats.announceStop()]);
     // The package leaves this file before it goes back to a release before 0.6.0.
     const goingBack = join(this.config.stateDir, 'going-back');
@@ -405,6 +412,7 @@ export class HostAgent {
         faults: () => [...domainLimitFaults(limited()), ...this.#prober.cardTrials.faults],
       },
       this.#hostServices,
+      { programmed: () => this.#edge.start() },
     ];
   }
 
@@ -443,6 +451,7 @@ export class HostAgent {
     else if (event.kind === 'displaced') {
       // The agent only answers `status` and `doctor` until it restarts. The kernel stays (P14).
       this.#prober.stop();
+      this.#edge.stop();
       void this.#gossip.stop();
     } else if (event.kind === 'repaired') {
       const { kind, networkId, reason, count } = event.repair;
