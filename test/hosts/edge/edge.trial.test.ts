@@ -7,6 +7,7 @@ import { beforeAll, expect, it } from '@jest/globals';
 import {
   addressOf,
   busyboxArchive,
+  internetAddress,
   joinCommandIn,
   provided,
   type HostId,
@@ -77,6 +78,12 @@ describeWherePossible(lacking, 'the edge', () => {
       async () => expect(await renewals()).toBeGreaterThan(before),
       certificateSeconds * 1_000,
     );
+  }
+
+  /** The first answer counts, so a connection that leaves with another address fails the test. */
+  async function expectCallsFromFloatingAddress(): Promise<void> {
+    const call = `docker exec caller timeout 3 wget -qO- ${internetAddress}`;
+    expect(await soon(() => world.on('h3', call))).toBe(floatingAddress);
   }
 
   async function startProxy(host: HostId): Promise<void> {
@@ -157,6 +164,21 @@ describeWherePossible(lacking, 'the edge', () => {
     stepMs,
   );
 
+  // The proxies' own calls to the authority take this route too.
+  it(
+    'lets outbound traffic leave with the same address',
+    async () => {
+      world.hosts.serveOutside();
+      await world.on(
+        'h1',
+        `skein network route add web 0.0.0.0/0 --via-hosts h1,h2 --source ${floatingAddress}`,
+      );
+      await world.on('h3', 'docker run -d --name caller --network web busybox sleep 1d');
+      await expectCallsFromFloatingAddress();
+    },
+    stepMs,
+  );
+
   it(
     'sends no visitor to a new proxy before it has its certificate',
     async () => {
@@ -218,6 +240,7 @@ describeWherePossible(lacking, 'the edge', () => {
         await world.on('h1', `skein host drain ${host}`);
         await untilSays(host, 'no: this host is drained');
         await untilHeldBy(otherThan(host));
+        await expectCallsFromFloatingAddress();
         await world.on('h1', `skein host undrain ${host}`);
         await untilAllServe();
       });
@@ -237,6 +260,7 @@ describeWherePossible(lacking, 'the edge', () => {
           world.hosts.shutDown(host),
           untilSays(host, 'no: this host is shutting down'),
         ]);
+        await expectCallsFromFloatingAddress();
         await world.hosts.boot(host);
         await untilAllServe();
       });
@@ -257,6 +281,7 @@ describeWherePossible(lacking, 'the edge', () => {
         failuresOf(cut).filter(({ failure }) => /CERT|SSL|EPROTO/.test(failure ?? '')),
       ).toEqual([]);
       const afterwards = await visitor.during(async () => {
+        await expectCallsFromFloatingAddress();
         await untilRenewed(survivor);
         await world.hosts.boot(host);
         await untilAllServe();
@@ -264,6 +289,7 @@ describeWherePossible(lacking, 'the edge', () => {
       report(`a renewal without ${host}, and its return`, afterwards);
       expect(failuresOf(afterwards)).toEqual([]);
       expect(await holder()).toBe(survivor);
+      await expectCallsFromFloatingAddress();
     },
     stepMs,
   );
