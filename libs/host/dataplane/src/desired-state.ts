@@ -5,6 +5,7 @@ import { withPrefix } from '@skein/ip';
 import { KernelState, type KernelObject } from '@skein/kernel';
 import { usesTunnel } from '@skein/share';
 import { canonical } from './address-text';
+import { bridgeNetfilter } from './bridge-netfilter';
 import { onDevice } from './fast-path';
 import { Devices } from './devices/devices';
 import { features } from './features';
@@ -50,6 +51,8 @@ interface KnownNetwork extends HostedNetwork {
   /** The number of members without a direct path. */
   indirect: number;
   hasTunnel: boolean;
+  /** The number of services with an address. */
+  addressed: number;
 }
 
 type ChangingSettings = KernelLimits &
@@ -133,6 +136,7 @@ export class DesiredState {
         members: new Map(),
         local: new Set(),
         indirect: 0,
+        addressed: 0,
         hasTunnel: usesTunnel(network),
       };
       this.#networks.set(network.id, known);
@@ -203,7 +207,8 @@ export class DesiredState {
       found.flatMap((each) => (each.kind === 'forwarding' ? [[each.family, each.devices]] : [])),
     );
     if (JSON.stringify(lanDevices) === JSON.stringify(this.#settings.lanDevices)) return;
-    const parts = this.networks.filter(({ network }) => hasUplink(network)).map(networkPart);
+    const known = [...this.#networks.values()];
+    const parts = known.filter(({ network }) => hasUplink(network)).map(networkPart);
     for (const part of parts) this.#derive('drop', part, [uplinkHost]);
     this.#settings = { ...this.#settings, lanDevices };
     for (const part of parts) this.#derive('want', part, [uplinkHost]);
@@ -312,12 +317,22 @@ export class DesiredState {
   }
 
   #deriveService(verb: Verb, service: OverlayService): void {
-    const { network, netns } = this.#networks.get(service.networkId) as KnownNetwork;
+    const known = this.#networks.get(service.networkId) as KnownNetwork;
+    const { network, netns } = known;
     this.#derive(verb, { type: 'service', network, netns, service });
+    if (service.addresses.length > 0) this.#countAddressed(verb, known);
     this.#deriveMembers(verb, publishedMembers(service));
     for (const backend of publishedBackends(service)) {
       if (backend.host !== this.#settings.self) this.#deriveEndpoint(verb, backend);
     }
+  }
+
+  #countAddressed(verb: Verb, known: KnownNetwork): void {
+    const after = known.addressed + (verb === 'want' ? 1 : -1);
+    const isSwitching = known.addressed === 0 || after === 0;
+    if (isSwitching) this.#derive('drop', networkPart(known), [bridgeNetfilter]);
+    known.addressed = after;
+    if (isSwitching) this.#derive('want', networkPart(known), [bridgeNetfilter]);
   }
 
   #deriveEndpoint(verb: Verb, endpoint: OverlayEndpoint): void {
@@ -359,8 +374,9 @@ export class DesiredState {
   }
 }
 
-function networkPart({ network, netns, hasTunnel }: NetworkPart): SharePart {
-  return { type: 'network', network, netns, ...(hasTunnel && { hasTunnel }) };
+function networkPart({ network, netns, hasTunnel, addressed }: KnownNetwork): SharePart {
+  const hasServiceAddresses = addressed > 0;
+  return { type: 'network', network, netns, hasServiceAddresses, ...(hasTunnel && { hasTunnel }) };
 }
 
 function entryMembers({ id: networkId, entryHosts = [] }: OverlayNetwork): Member[] {

@@ -2,6 +2,7 @@
 
 import type { Feature } from './share';
 import { balancer } from './services/balancer';
+import { bridgeNetfilter } from './bridge-netfilter';
 import { containerPorts } from './services/container-ports';
 import { fastPath } from './fast-path';
 import { deviceEntry } from './devices/device-entry';
@@ -21,6 +22,7 @@ import { uplinkHost } from './uplink/uplink-host';
 
 export const features: readonly Feature[] = [
   overlay,
+  bridgeNetfilter,
   sourceFilter,
   memberFilter,
   fencing,

@@ -22,14 +22,7 @@ import type {
   OverlaySettings,
   RemoteHost,
 } from '../share';
-import {
-  defaultPrefix,
-  familiesOf,
-  familyOfAddress,
-  hasOutbound,
-  isWatched,
-  routerMac,
-} from '../uplink-plan';
+import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound, routerMac } from '../uplink-plan';
 import { inHost, inTunnel } from './member-filter';
 import type { TablePlace } from '../tables';
 
@@ -58,29 +51,11 @@ export const overlay: Feature = (part, settings) => {
   }
 };
 
-/**
- * `br_netfilter`, which Docker loads, sends bridged frames through the IP firewall hooks. Service addresses need that, because the replies
- * of backends are bridged, and so do policies. It would only slow other networks down.
- */
-const bridgeNetfilter = ['iptables', 'ip6tables', 'arptables'].map(
-  (tables) => `net/bridge/bridge-nf-call-${tables}`,
-);
-
 function devices({ netns, network }: InNetwork): KernelObject[] {
   const { id, mtu } = network;
   const link = { kind: 'link', netns, mtu } as const;
   return [
     { kind: 'namespace', netns },
-    ...bridgeNetfilter.map((name): KernelObject => ({
-      kind: 'sysctl',
-      netns,
-      purpose: 'detour',
-      name,
-      value:
-        (network.services === 'vip' || isWatched(network)) && !name.endsWith('arptables')
-          ? '1'
-          : '0',
-    })),
     ...(mtu < leastIpv6Mtu ? [noLinkLocal(netns)] : []),
     {
       ...link,

@@ -9,7 +9,6 @@ import { canonicalAddress, canonical } from '../address-text';
 import { slotsOf, type Slots } from './backend-slots';
 import { entriesOf, isEntryHost } from './entry-plan';
 import { bridgeName, serviceMac, vethName } from '../names';
-import { mainDevice } from '../overlay/paths';
 import type { Feature, InNetwork, OverlayEndpoint, OverlayService } from '../share';
 import { entryRanges, familyOfAddress, nftNames } from '../uplink-plan';
 import { marks, priorities } from '../marks';
@@ -31,7 +30,7 @@ export const balancer: Feature = (part, { self }) => {
       return [
         ...firewall(part.netns),
         ...trackingSettings(part.netns),
-        ...(hasAddresses ? bridge(part) : []),
+        ...(hasAddresses ? bridge(part.netns) : []),
       ];
     case 'local':
       return hasAddresses ? hairpin(part.netns, part.endpoint) : [];
@@ -138,13 +137,11 @@ export function trackingSettings(netns: string): KernelObject[] {
   }));
 }
 
-function bridge({ netns, network }: InNetwork): KernelObject[] {
+function bridge(netns: string): KernelObject[] {
   const own = { netns, purpose, table: bridgeTable, protects: 'nothing' } as const;
   // A port in hairpin mode would get its own broadcasts back.
   const rules = ['@ll,0,8 & 0x01 == 0x01 iifname . oifname @sk-hairpins drop'];
   return [
-    // With this row, the bridge answers for the service addresses as for the endpoints of other hosts. The tunnel has no row for the MAC.
-    { kind: 'fdb', netns, purpose, mac: serviceMac, port: mainDevice(network) },
     ...tableWith(own, { forward: ['filter', 'forward', priorities.bridge, rules] }),
     { kind: 'set', ...own, name: 'sk-hairpins', type: 'ifname . ifname' },
   ];

@@ -18,7 +18,7 @@
 // The packet goes on as without this program. TC_ACT_OK would overwrite its ticket.
 #define ORDINARY TC_ACT_UNSPEC
 #define LIFETIME_NS 1000000000
-enum { SLOT_BITS = 13, MAX_NETWORKS = 4096, MAX_SENDERS = 65536, ARRIVALS = 64 };
+enum { SLOT_BITS = 15, PATH_BITS = 12, MAX_NETWORKS = 4096, MAX_SENDERS = 65536, ARRIVALS = 64 };
 // In a flow, this stands for the network's clear VXLAN device, whose index the card does not know.
 enum { CLEAR_DEVICE = 0 };
 // The priority of a packet that crosses the uplink. A veth clears the priority of all others.
@@ -31,14 +31,19 @@ struct settings { __u32 generation, card, vxlan_port, is_uplink_broken, are_mark
 // The indexes of devices, or 0. A filter's class is the number of its network.
 struct network { __u32 vni, clear, tunnel, uplink, host_uplink; };
 
+// An entry that is not LEARNED has only its flow and its age, and gives way to any other flow.
+// OPENING: a SYN has passed the other way. CLOSING: a FIN or a reset has passed either way.
+enum stage { ENDED, OPENING, CLOSING, LEARNED };
+
 struct entry {
   struct head before, after;
   // The headers with which the flow arrives at the card, or leaves it.
   struct outer outer;
   __u64 learned_ns;
-  // `largest` is the size of the packet that was watched, so no larger one passes an MTU unseen.
+  // `largest` is the size of the packet that was watched.
   __u32 generation, largest, priority, card_mark, card_priority;
-  __u16 network, has_outer;
+  __u16 network;
+  __u8 stage, has_outer, was_bare;
 };
 // The kernel's hash maps reuse an element while it is read, which could misdirect a packet.
 struct slot { struct bpf_spin_lock lock; struct entry entry; };
@@ -63,6 +68,7 @@ struct count { __u64 packets, bytes; };
 MAP(settings, BPF_MAP_TYPE_ARRAY, __u32, struct settings, 1, 0);
 MAP(networks, BPF_MAP_TYPE_ARRAY, __u32, struct network, MAX_NETWORKS, 0);
 MAP(slots, BPF_MAP_TYPE_ARRAY, __u32, struct slot, 1 << SLOT_BITS, 0);
+MAP(paths, BPF_MAP_TYPE_ARRAY, __u32, __u64, 1 << PATH_BITS, 0);
 MAP(processors, BPF_MAP_TYPE_PERCPU_ARRAY, __u32, struct processor, 1, 0);
 MAP(arrivals, BPF_MAP_TYPE_PERCPU_ARRAY, __u32, struct arrival, ARRIVALS, 0);
 MAP(counts, BPF_MAP_TYPE_PERCPU_HASH, struct sender, struct count, MAX_SENDERS, BPF_F_NO_PREALLOC);
@@ -77,11 +83,30 @@ INLINE void *element(void *array, __u32 index) { return bpf_map_lookup_elem(arra
 
 // The cache.
 
+INLINE __u64 mix(__u64 hash, __u64 word) { return (hash ^ hash >> 32 ^ word) * 0x9e3779b97f4a7c15; }
+
 INLINE struct slot *slot_of(const struct flow *flow) {
   __u64 hash = 0;
-  for (int at = 0; at < sizeof *flow / 8; at++)
-    hash = (hash ^ hash >> 32 ^ ((__u64 *)flow)[at]) * 0x9e3779b97f4a7c15;
+  for (int at = 0; at < sizeof *flow / 8; at++) hash = mix(hash, ((__u64 *)flow)[at]);
   return element(&slots, hash >> (64 - SLOT_BITS));
+}
+
+// No packet may pass an MTU unseen. But ports choose no MTU, so flows that differ only in them are
+// one path, and learn from each other. A path's hash changes twice a second. Its word in `paths`
+// has that hash, and in the last 16 bits the size of the largest packet that was watched.
+INLINE __u64 path_of(const struct entry *entry, __u64 now_ns) {
+  const int ports = offsetof(struct head, flow.ports) / 8;
+  __u64 hash = mix(now_ns >> 29, (__u64)entry->generation << 32 | entry->before.flow.device);
+  for (int at = 0; at < sizeof entry->after / 8; at++)
+    hash = mix(hash, at == ports ? entry->has_outer : ((__u64 *)&entry->after)[at]);
+  return hash & ~(__u64)LARGEST_IP_PACKET;
+}
+
+INLINE __u64 *word_of(__u64 path) { return element(&paths, path >> (64 - PATH_BITS)); }
+
+INLINE __u32 largest_on(__u64 path) {
+  __u64 *word = word_of(path), size = word ? *word ^ path : 0;
+  return size <= LARGEST_IP_PACKET ? size : 0;
 }
 
 INLINE bool is_alive(const struct entry *entry, __u32 generation, __u64 now_ns) {
@@ -92,18 +117,26 @@ enum advice { WATCH, PASS, REPEAT };
 
 // Copies the entry of the packet's slot, and returns what to do with the packet.
 INLINE enum advice look_up(const struct packet *packet, __u32 generation, struct entry *entry) {
+  if (is_signal(packet) && packet->flags != (SYN | ACK)) return PASS;
   struct slot *slot = slot_of(&packet->head.flow);
   if (!slot) return PASS;
   bpf_spin_lock(&slot->lock);
   *entry = slot->entry;
   bpf_spin_unlock(&slot->lock);
   __u64 now_ns = bpf_ktime_get_coarse_ns();
-  if (!is_alive(entry, generation, now_ns)) return WATCH;
+  const enum stage stage = is_alive(entry, generation, now_ns) ? entry->stage : ENDED;
+  const bool is_own = IS_EQUAL(entry->before.flow, packet->head.flow);
+  // The answer to a SYN goes the way of the packets after it. A stray one would pass without NAT.
+  if (is_signal(packet)) return is_own && stage == OPENING ? WATCH : PASS;
+  // The last packets of a connection are not worth a slot.
+  if (stage != LEARNED) return is_own && stage == CLOSING && packet->is_bare ? PASS : WATCH;
   // A flow keeps its slot, so a flood of new flows can't push it out.
-  if (!IS_EQUAL(entry->before.flow, packet->head.flow)) return PASS;
-  if (!IS_EQUAL(entry->before, packet->head) || packet->size > entry->largest) return WATCH;
+  if (!is_own) return PASS;
+  if (!IS_EQUAL(entry->before, packet->head)) return WATCH;
+  if (packet->size > entry->largest && packet->size > largest_on(path_of(entry, now_ns)))
+    return WATCH;
   // Until the clock ticks, the packet may be in one burst with the watched one, and overtake it.
-  return now_ns == entry->learned_ns ? PASS : REPEAT;
+  return now_ns == entry->learned_ns && !entry->was_bare ? PASS : REPEAT;
 }
 
 INLINE void remember(const struct entry *entry) {
@@ -112,6 +145,28 @@ INLINE void remember(const struct entry *entry) {
   bpf_spin_lock(&slot->lock);
   slot->entry = *entry;
   bpf_spin_unlock(&slot->lock);
+  if (entry->was_bare || entry->largest > LARGEST_IP_PACKET) return;
+  __u64 path = path_of(entry, entry->learned_ns), *word = word_of(path);
+  if (word && entry->largest > largest_on(path)) *word = path | entry->largest;
+}
+
+// Replaces the entry of a flow by a stage other than LEARNED.
+INLINE void set_stage(const struct flow *flow, enum stage stage, __u32 generation) {
+  struct slot *slot = slot_of(flow);
+  if (!slot) return;
+  struct entry *entry = &slot->entry;
+  __u64 now_ns = bpf_ktime_get_coarse_ns();
+  bpf_spin_lock(&slot->lock);
+  bool is_taken = entry->stage == LEARNED && is_alive(entry, generation, now_ns);
+  if (!is_taken || IS_EQUAL(entry->before.flow, *flow)) {
+    entry->before.flow = *flow;
+    entry->stage = stage, entry->generation = generation, entry->learned_ns = now_ns;
+  }
+  bpf_spin_unlock(&slot->lock);
+}
+
+INLINE enum stage stage_after(const struct packet *signal) {
+  return signal->flags & (FIN | RST) ? CLOSING : ENDED;
 }
 
 // Ends the entry of a flow, unless it turns that flow into `kept`.
@@ -120,7 +175,7 @@ INLINE void forget(const struct flow *flow, const struct flow *kept) {
   if (!slot) return;
   bpf_spin_lock(&slot->lock);
   bool is_kept = kept && IS_EQUAL(slot->entry.after.flow, *kept);
-  if (IS_EQUAL(slot->entry.before.flow, *flow) && !is_kept) slot->entry.generation = 0;
+  if (IS_EQUAL(slot->entry.before.flow, *flow) && !is_kept) slot->entry.stage = ENDED;
   bpf_spin_unlock(&slot->lock);
 }
 
@@ -225,12 +280,11 @@ SEC("tc") int arrive(struct __sk_buff *skb) {
   if (!read_packet(skb, 0, &packet)) return ORDINARY;
   flow->vni = network->vni;
   flow->device = device == network->clear ? CLEAR_DEVICE : device;
-  if (packet.is_signal) return forget(flow, NULL), ORDINARY;
-  if (ticket == HAS_TUNNEL_MARKS) return ORDINARY;
   if (is_left_out(skb, 0, flow, flow->device == CLEAR_DEVICE ? ANSWER : ASK)) return ORDINARY;
 
   struct entry *entry = &own->found;
-  enum advice advice = look_up(&packet, generation, entry);
+  enum advice advice = ticket == HAS_TUNNEL_MARKS ? PASS : look_up(&packet, generation, entry);
+  if (advice == PASS && is_signal(&packet)) set_stage(flow, stage_after(&packet), generation);
   if (advice == PASS) return ORDINARY;
   // The host's filter tells the network's filter in the priority whether it has accepted a frame.
   if (advice == WATCH || entry->priority != skb->priority) {
@@ -239,7 +293,7 @@ SEC("tc") int arrive(struct __sk_buff *skb) {
     own->watched = (struct entry){
       .before = packet.head, .outer = arrival->outer, .learned_ns = bpf_ktime_get_coarse_ns(),
       .generation = generation, .largest = packet.size, .priority = skb->priority,
-      .network = number,
+      .network = number, .stage = LEARNED, .was_bare = packet.is_bare,
     };
     own->watched.has_outer = arrival->ticket == ticket && arrival->generation == generation &&
                              IS_EQUAL(arrival->flow, *flow);
@@ -266,17 +320,19 @@ SEC("tc") int arrive(struct __sk_buff *skb) {
 
 SEC("tc") int leave(struct __sk_buff *skb) {
   const __u32 device = skb->ifindex, ticket = skb->tc_index;
+  struct settings *host = element(&settings, 0);
   struct processor *own = element(&processors, 0);
   struct network *network = element(&networks, skb->tc_classid);
   struct packet packet = {};
   if (ticket == HAS_TUNNEL_MARKS && network && device == network->uplink) return ORDINARY;
   SET(tc_index, 0);
-  if (!own || !network || !read_packet(skb, 0, &packet)) return ORDINARY;
+  if (!host || !own || !network || !read_packet(skb, 0, &packet)) return ORDINARY;
   packet.head.flow.vni = network->vni;
   packet.head.flow.device = device == network->clear ? CLEAR_DEVICE : device;
   struct flow reply = reversed(&packet.head.flow);
   // Connection tracking must see the answer too, or it would choose the wrong timeout.
-  if (packet.is_signal) return forget(&reply, NULL), ORDINARY;
+  if (is_signal(&packet))
+    set_stage(&reply, packet.flags == SYN ? OPENING : stage_after(&packet), host->generation);
 
   struct entry *entry = &own->watched;
   if (ticket == 0 || ticket != own->leaving_ticket) return ORDINARY;
@@ -285,7 +341,7 @@ SEC("tc") int leave(struct __sk_buff *skb) {
   entry->after = packet.head;
   // The packet may have begun a tracked connection, which changes where its replies go.
   struct flow translated_reply = reversed(&entry->before.flow);
-  forget(&reply, &translated_reply);
+  if (!is_signal(&packet)) forget(&reply, &translated_reply);
   // Older kernels can't clear the marks of tunnel offload, which must not reach another card.
   if (device == network->clear || device == network->tunnel || device == network->uplink)
     entry->has_outer = false;
@@ -353,7 +409,7 @@ SEC("tc") int arrive_card(struct __sk_buff *skb) {
   struct packet packet = {};
   struct flow *flow = &packet.head.flow;
   if (!host || !own || !read_outer(skb, host->vxlan_port, &outer)) return ORDINARY;
-  if (!read_packet(skb, OUTER_BYTES, &packet) || packet.is_signal) return ORDINARY;
+  if (!read_packet(skb, OUTER_BYTES, &packet)) return ORDINARY;
   if (is_left_out(skb, OUTER_BYTES, flow, ANSWER)) return ORDINARY;
   // For the same reason as in SET.
   barrier_var(skb);

@@ -37,9 +37,14 @@ struct packet {
   // The size that must fit the MTU. Of a packet that is cut up later, it is that of a segment.
   __u32 size;
   __u8 ecn;
-  // Connection tracking must see the packet: it opens or closes a connection, or has odd flags.
-  bool is_signal;
+  // The TCP flags that connection tracking reads. UDP counts as ACK.
+  __u8 flags;
+  // A bare acknowledgement may be overtaken without harm.
+  bool is_bare;
 };
+
+// Connection tracking must see a packet that opens or closes a connection, or has odd flags.
+INLINE bool is_signal(const struct packet *packet) { return packet->flags != ACK; }
 
 // The kernel's `iphdr` has bit fields, which it refuses in a map with a lock.
 struct ipv4 {
@@ -117,7 +122,8 @@ INLINE bool read_packet(struct __sk_buff *skb, __u32 at, struct packet *packet) 
     header = (tcp.offset >> 4) * 4;
     if (header < 20 || header > length) return false;
     packet->head.flow.ports = tcp.ports;
-    packet->is_signal = (tcp.flags & (FIN | SYN | RST | ACK | URG)) != ACK;
+    packet->flags = tcp.flags & (FIN | SYN | RST | ACK | URG);
+    packet->is_bare = header == length;
   } else {
     struct { __be32 ports; __be16 length, checksum; } udp;
     if (packet->head.flow.protocol != IPPROTO_UDP) return false;
@@ -125,6 +131,7 @@ INLINE bool read_packet(struct __sk_buff *skb, __u32 at, struct packet *packet) 
     if (bpf_ntohs(udp.length) != length) return false;
     header = sizeof udp;
     packet->head.flow.ports = udp.ports;
+    packet->flags = ACK;
   }
   packet->size = ip_bytes + (skb->gso_size ? header + skb->gso_size : length);
   return true;

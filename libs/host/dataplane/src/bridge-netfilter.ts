@@ -1,0 +1,55 @@
+// `br_netfilter`, which Docker loads, sends bridged frames through the IP firewall hooks. Service
+// addresses need that, because the replies of backends are bridged, and so do policies. It costs a
+// short connection a tenth of its time, so it is on only while the network has one of them.
+//
+// The order of changes (diff.ts) turns it on before a service address answers ARP, and before a
+// policy's guard drops unchecked frames. Connections that are already open are tracked from their
+// next packet on.
+
+import type { KernelObject } from '@skein/kernel';
+import { priorities } from './marks';
+import { serviceMac } from './names';
+import { mainDevice } from './overlay/paths';
+import type { Feature, NetworkPart, OverlaySettings } from './share';
+import { tableWith } from './tables';
+import { hasEntries, isWatched } from './uplink-plan';
+
+export const bridgeNetfilter: Feature = (part, settings) => {
+  if (part.type !== 'network') return [];
+  const isOn = isNeeded(part, settings);
+  const switches = { iptables: isOn, ip6tables: isOn, arptables: false };
+  return [
+    ...Object.entries(switches).map(([tables, isCalled]): KernelObject => ({
+      kind: 'sysctl',
+      netns: part.netns,
+      purpose: 'detour',
+      name: `net/bridge/bridge-nf-call-${tables}`,
+      value: isCalled ? '1' : '0',
+    })),
+    ...(part.network.services === 'vip' ? toBalancer(part, isOn) : []),
+  ];
+};
+
+function isNeeded(part: NetworkPart, { lacksHeaderWrites = false }: OverlaySettings): boolean {
+  const { network, hasServiceAddresses = false } = part;
+  // Such a host has no other way to see the entering connections of release 0.6.0 (return-path.ts).
+  const isForOlderHosts = lacksHeaderWrites && hasEntries(network);
+  return (
+    isWatched(network) || (network.services === 'vip' && (hasServiceAddresses || isForOlderHosts))
+  );
+}
+
+/** Clients remember the MAC of a deleted service, and the balancer must still refuse them. */
+function toBalancer({ netns, network }: NetworkPart, isOn: boolean): KernelObject[] {
+  const own = { netns, purpose: 'balancer' };
+  // With this row, the bridge answers for the service addresses as for the endpoints of other
+  // hosts. The tunnel has no row for the MAC.
+  const row = { kind: 'fdb', ...own, mac: serviceMac, port: mainDevice(network) } as const;
+  if (isOn) return [row];
+  const place = { ...own, table: 'bridge skein-services', protects: 'nothing' } as const;
+  const rules = [`ether daddr ${serviceMac} meta pkttype set host`];
+  return [
+    { ...row, isLocal: true },
+    ...tableWith(place, { prerouting: ['filter', 'prerouting', priorities.bridge, rules] }),
+  ];
+}
