@@ -18,7 +18,7 @@
 // The packet goes on as without this program. TC_ACT_OK would overwrite its ticket.
 #define ORDINARY TC_ACT_UNSPEC
 #define LIFETIME_NS 1000000000
-enum { SLOT_BITS = 15, PATH_BITS = 12, MAX_NETWORKS = 4096, MAX_SENDERS = 65536, ARRIVALS = 64 };
+enum { SLOT_BITS = 14, PATH_BITS = 12, MAX_NETWORKS = 4096, MAX_SENDERS = 65536, ARRIVALS = 64 };
 // In a flow, this stands for the network's clear VXLAN device, whose index the card does not know.
 enum { CLEAR_DEVICE = 0 };
 // The priority of a packet that crosses the uplink. A veth clears the priority of all others.
