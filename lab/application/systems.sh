@@ -29,7 +29,7 @@ firewalls) base_kind=host packages='ufw firewalld' ;;
 # A host whose links NetworkManager configures.
 desktop) base_kind=host packages='network-manager' ;;
 # A host with the clients and servers of `bench installed`.
-bench) base_kind=host packages='dnsperf dnsmasq-base iperf3' ;;
+bench) base_kind=host packages='dnsperf dnsmasq-base iperf3 nginx-light wrk' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
 # The packages of examples/postgres/Dockerfile, the other clustered systems, and their clients.

@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { gatewayMac, serviceMac } from '@skein/dataplane';
 import { seededRandom } from '@skein/swim';
 import { frameOf, inVxlan, protocols, readFrame, tcpFlags, type End, type Packet } from './packets';
+import { endings, openings, requestTurns, trackedStates, type Turn } from './short-connection';
 import { packetBarrier, Tap } from './tap';
 import * as world from './twin-networks';
 import {
@@ -24,11 +25,14 @@ export interface Comparison {
   /** How often the cache has forwarded a packet, and how often it has taken one from a card. */
   readonly cached: number;
   readonly fromCard: number;
+  /** How many packets of short connections have arrived, and how often the cache has forwarded one. */
+  readonly short: { arrived: number; cached: number };
 }
 
 const seed = Number(process.env['SEED']);
 const rounds = Number(process.env['ROUNDS']);
 const packetsOfBatch = 40;
+const connectionsOfBatch = 6;
 /** An entry counts from the next tick of the kernel's clock on, which ticks at least this often. */
 const tickMs = 11;
 
@@ -45,6 +49,7 @@ const setup: Setup = {
   outbound: true,
   rules: ['any name=a', 'name=a any', 'name=b name=c', 'name=d any'],
   backends: ['b', 'c'],
+  hasServiceAddress: true,
   attached: Object.fromEntries(
     containers.map((name, at) => [name, { host: at < 2 ? 'h1' : 'h2', number: 10 + at }]),
   ),
@@ -58,6 +63,7 @@ const changes: Record<string, (container: Container) => unknown> = {
     return (setup.rules = toggled(setup.rules, pick([added, pick([added, ...setup.rules])])));
   },
   backend: (name) => (setup.backends = toggled(setup.backends, name)),
+  address: () => (setup.hasServiceAddress = !setup.hasServiceAddress),
   mtu: () => (setup.mtu = pick([1_300, 1_450])),
   outbound: () => (setup.outbound = below(3) > 0),
   move: (name) => {
@@ -129,18 +135,25 @@ const tapOf = (twin: Twin, place: Place): Tap => taps.get(twin)?.get(place) as T
 const barrier = await packetBarrier();
 const conversations = Array.from({ length: 10 }, newConversation);
 const steps: string[] = [];
-const result = { arrived: 0, damaged: 0 };
+const short = { arrived: 0, cached: 0 };
+const result = { arrived: 0, damaged: 0, short };
 
-/** Sends one packet of a conversation in both networks, and returns what has arrived in each. */
-async function exchange(conversation: Conversation): Promise<string[][]> {
-  const { protocol, request, replies, sent } = conversation;
+const anySize = (): number => pick([200, 200, 200, below(200), 1_200 + below(260)]);
+
+function randomTurn({ replies, sent }: Conversation): Turn {
   const side = replies.size > 0 && below(2) === 0 ? 1 : 0;
   const { SYN, ACK, FIN, RST } = tcpFlags;
   const isFirst = sent[side] === 0;
   const flags = isFirst
     ? SYN | (side * ACK)
     : seldom([ACK | FIN, ACK | RST, ACK, ACK, ACK, ACK], ACK);
-  const size = isFirst ? 0 : pick([200, 200, 200, below(200), 1_200 + below(260)]);
+  return { side, flags, size: isFirst ? 0 : anySize() };
+}
+
+/** Sends one packet of a conversation in both networks, and returns what has arrived in each. */
+async function exchange(conversation: Conversation, turn: Turn): Promise<string[][]> {
+  const { protocol, request, replies, sent } = conversation;
+  const { side, flags, size } = turn;
   const fields = {
     protocol,
     flags,
@@ -152,7 +165,7 @@ async function exchange(conversation: Conversation): Promise<string[][]> {
   };
   const forger = seldom<Place | undefined>(places, undefined);
   const innerPort = 49_152 + below(16_384);
-  sent[side] += isFirst ? 1 : size;
+  sent[side] += size + (flags & (tcpFlags.SYN | tcpFlags.FIN) ? 1 : 0);
   for (const twin of twins) {
     const { place, ...ends } = (side === 1 && replies.get(twin)) || request(twin);
     const frame = frameOf({ ...ends, ...fields });
@@ -175,7 +188,7 @@ async function exchange(conversation: Conversation): Promise<string[][]> {
 
 function arrivals(twin: Twin, replies?: Conversation['replies']): string[] {
   // NAT chooses a random port for a connection that would look like another.
-  const known = [0, 80, twin.publishedPort, ...conversations.map(({ port }) => port)];
+  const known = [0, 80, twin.publishedPort, lastPort, ...conversations.map(({ port }) => port)];
   const endText = ({ mac, address, port }: End): string =>
     `${mac} ${address} port ${known.includes(port) ? port : 'of NAT'}`;
   return places.flatMap((place) =>
@@ -190,17 +203,62 @@ function arrivals(twin: Twin, replies?: Conversation['replies']): string[] {
   );
 }
 
+function judge([fast = [], plain = []]: string[][]): Comparison['difference'] {
+  // The ordinary path loses the VXLAN device's "packet too big" for a translated packet.
+  const isOnlyTooBig = plain.length === 0 && /^[^,]* error 0(304|200)$/.test(fast.join());
+  result.arrived += fast.length;
+  result.damaged += fast.filter((text) => text.endsWith('damaged')).length;
+  if (fast.join() === plain.join() || isOnlyTooBig) return undefined;
+  return { steps: steps.slice(-60), fast, plain };
+}
+
+async function cachedPackets(isFromCard = false): Promise<number> {
+  const counts = (await Promise.all(world.agents.map((agent) => agent.fastCounts()))).flat();
+  const counted = counts.filter(({ vtep }) => !isFromCard || vtep !== undefined);
+  return counted.reduce((sum, { packets }) => sum + packets, 0);
+}
+
+/** One client opens several connections to one server, without a pause. Some reuse a port. */
+async function shortConnections(): Promise<Comparison['difference']> {
+  const before = { arrived: result.arrived, cached: await cachedPackets() };
+  const first = newConversation();
+  const ports = [first.port];
+  for (let count = 0; count < connectionsOfBatch; count += 1) {
+    const port = lastPort;
+    const start = count * 1_000_000;
+    const conversation: Conversation = {
+      protocol: protocols.tcp,
+      port,
+      request: (twin) => {
+        const route = first.request(twin);
+        return { ...route, from: { ...route.from, port } };
+      },
+      replies: new Map(),
+      sent: [start, start],
+    };
+    const ending = pick(endings);
+    for (const turn of [...pick(openings), ...requestTurns(anySize(), anySize()), ...ending]) {
+      if (turn.side === 1 && conversation.replies.size === 0) break;
+      const difference = judge(await exchange(conversation, turn));
+      if (difference !== undefined) return difference;
+    }
+    if (ending.length === 0 || below(3) > 0) ports.push((lastPort += 1));
+  }
+  short.arrived += result.arrived - before.arrived;
+  short.cached += (await cachedPackets()) - before.cached;
+  const [fast = [], plain = []] = twins.map(({ vni }) => trackedStates(vni, ports));
+  return fast.join() === plain.join() ? undefined : { steps: steps.slice(-60), fast, plain };
+}
+
 async function batch(): Promise<Comparison['difference']> {
   for (let count = 0; count < packetsOfBatch; count += 1) {
     const chosen = below(conversations.length);
-    const [fast = [], plain = []] = await exchange(conversations[chosen] as Conversation);
-    // The ordinary path loses the VXLAN device's "packet too big" for a translated packet.
-    const isOnlyTooBig = plain.length === 0 && /^[^,]* error 0(304|200)$/.test(fast.join());
-    if (fast.join() !== plain.join() && !isOnlyTooBig)
-      return { steps: steps.slice(-60), fast, plain };
-    if (fast.some((text) => text.endsWith('reset'))) conversations[chosen] = newConversation();
-    result.arrived += fast.length;
-    result.damaged += fast.filter((text) => text.endsWith('damaged')).length;
+    const conversation = conversations[chosen] as Conversation;
+    const arrived = await exchange(conversation, randomTurn(conversation));
+    const difference = judge(arrived);
+    if (difference !== undefined) return difference;
+    if (arrived[0]?.some((text) => text.endsWith('reset')))
+      conversations[chosen] = newConversation();
   }
   return undefined;
 }
@@ -216,6 +274,8 @@ async function compare(): Promise<Comparison['difference']> {
       if (difference !== undefined) return difference;
       await delay(tickMs);
     }
+    const difference = await shortConnections();
+    if (difference !== undefined) return difference;
     const [name, change] = pick(Object.entries(changes));
     change(pick(containers));
     steps.push(`${name}: ${JSON.stringify(setup)}`);
@@ -226,10 +286,8 @@ async function compare(): Promise<Comparison['difference']> {
 }
 
 const difference = await compare();
-const counts = (await Promise.all(world.agents.map((agent) => agent.fastCounts()))).flat();
-const packetsOf = (some: typeof counts): number => some.reduce((sum, c) => sum + c.packets, 0);
-const cached = packetsOf(counts);
-const fromCard = packetsOf(counts.filter(({ vtep }) => vtep !== undefined));
+const cached = await cachedPackets();
+const fromCard = await cachedPackets(true);
 for (const agent of world.agents) agent.stop();
 const comparison: Comparison = { ...result, cached, fromCard, ...(difference && { difference }) };
 process.stdout.write(JSON.stringify(comparison));

@@ -14,7 +14,7 @@ const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
 it.each(seeds)(
   'delivers the same packets with the fast path as without it (seed %i)',
   async (seed) => {
-    const { difference, arrived, damaged, cached, fromCard } = await runScenario<Comparison>(
+    const { difference, arrived, damaged, cached, fromCard, short } = await runScenario<Comparison>(
       'fast-path/comparison-scenario',
       ['support/overlay-host'],
       { SEED: String(seed), ROUNDS: '40' },
@@ -24,5 +24,7 @@ it.each(seeds)(
     expect(arrived).toBeGreaterThan(1_000);
     expect(cached).toBeGreaterThan(100);
     expect(fromCard).toBeGreaterThan(10);
+    expect(short.arrived).toBeGreaterThan(300);
+    expect(short.cached).toBeGreaterThan(short.arrived / 10);
   },
 );

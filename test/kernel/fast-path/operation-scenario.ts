@@ -178,7 +178,7 @@ const steps = {
     return talking;
   },
 
-  /** Ten times as many flows as the cache has slots. */
+  /** Five times as many flows as the cache has slots. */
   async flood() {
     await cachedConnection('flooded');
     const talking = one.run('talk', 'flooded');

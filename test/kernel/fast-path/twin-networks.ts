@@ -24,6 +24,8 @@ export interface Setup {
   /** `FROM TO`. */
   rules: string[];
   backends: Container[];
+  /** Without a service address or a policy, the bridge does not call netfilter. */
+  hasServiceAddress: boolean;
   /** A container that is absent is detached. Its addresses end with `number`. */
   attached: Partial<Record<Container, { host: string; number: number }>>;
 }
@@ -83,7 +85,7 @@ function shareOf(twin: Twin, setup: Setup): Required<Omit<OverlayShare, 'hosts' 
     fastPath: networkId === 'fast',
   } as const;
   const named = (name: string) => ({ id: `${networkId}/${name}`, networkId, name });
-  const addresses = addressesOf(serviceNumber);
+  const addresses = setup.hasServiceAddress ? addressesOf(serviceNumber) : [];
   const ports = (['tcp', 'udp'] as const).map((protocol) => ({ protocol, port, targetPort: 80 }));
   const backends = attached
     .filter(({ name }) => setup.backends.includes(name))

@@ -2,6 +2,7 @@
 
 import { tryKernel } from '@skein/agent';
 import { NetlinkKernel } from '@skein/netlink';
+import { eventually } from '@skein/waiting';
 import {
   agentOf,
   forEach,
@@ -44,6 +45,31 @@ async function switching() {
   const left = `nft list tables | grep services; ip neigh show nud permanent | grep 16:53; bridge -d link | grep 'hairpin on'
     cat /proc/sys/net/bridge/bridge-nf-call-iptables`;
   return { answers: await talking, left: sh(`nsenter --net=/run/netns/sk-h1-100 sh -c "${left}"`) };
+}
+
+/** Idle connections are older than the first service address, and new ones have the same ports. */
+async function firstAddress() {
+  const inside = 'nsenter --net=/run/netns/sk-h1-100';
+  const setting = '/proc/sys/net/bridge/bridge-nf-call-iptables';
+  const switches = (): string => sh(`${inside} cat ${setting} ${setting.replace('-ip', '-ip6')}`);
+  const older = {
+    tcp4: { ...tcp('10.1.0.5'), fromPort: 40_004 },
+    tcp6: { ...tcp('fd00:1::5'), fromPort: 40_006 },
+  };
+  await program(vip, service(all, { addresses: [] }));
+  const before = switches();
+  await forEach(older, (to, id) => one.run('open', id, to).then(() => one.run('say', id)));
+  await program(vip, service({ b: 'serving' }));
+  const after = switches();
+  const answered = `grep -E 'sport=4000[46] ' /proc/net/nf_conntrack | grep -vc UNREPLIED`;
+  await eventually(() => sh(`${inside} ${answered} | grep -x 2`));
+  const fresh = await forEach(streams, (to, id) =>
+    one.run('ask', { ...to, fromPort: older[id as keyof typeof older].fromPort }),
+  );
+  const kept = await forEach(older, (_, id) => one.run('say', id));
+  sh(`${inside} tee ${setting} <<<0`);
+  const { repairs } = await agentOf('h1').check();
+  return { before, after, fresh, kept, repairs, repaired: switches() };
 }
 
 async function withoutBackends() {
@@ -166,6 +192,7 @@ const onlyC = service({ c: 'serving' });
 const steps = {
   abilities,
   switching,
+  firstAddress,
   withoutBackends,
   balancing,
   reflections,

@@ -41,6 +41,18 @@ for (const { title, environment, lacking } of await toolReleases()) {
       expect(observed.switching).toEqual({ answers: expected, left: '0' });
     });
 
+    it('turn br_netfilter on with the first address, and spare the older connections', () => {
+      const { tcp4, tcp6 } = one('b');
+      expect(observed.firstAddress).toEqual({
+        before: '0\n0',
+        after: '1\n1',
+        fresh: { tcp4: { [tcp4]: 1 }, tcp6: { [tcp6]: 1 } },
+        kept: { tcp4, tcp6 },
+        repairs: ['detour 1'],
+        repaired: '1\n1',
+      });
+    });
+
     it("lead to all backends, on all ports, with the client's address", () => {
       const { spread, otherPort, fragments } = observed.balancing;
       const { udp4, udp6 } = from('a', 'b', 'c');

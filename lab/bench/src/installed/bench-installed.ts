@@ -6,7 +6,7 @@ import type { BenchRun } from '../bench-run';
 import { inAnyOrder } from '../dataplane/turns';
 import { rowsOf, type FigureRow, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
-import { figures, installedGroups, type Figure } from './figures';
+import { figures, type Figure } from './figures';
 import { preparePaths } from './paths';
 import { bootSides, sides } from './sides';
 
@@ -26,6 +26,9 @@ export interface InstalledReport {
   readonly rows: readonly FigureRow[];
 }
 
+const onPaths: readonly Figure['group'][] = ['tcp', 'http'];
+const stages: readonly (typeof onPaths)[] = [['lookups'], onPaths, ['compose', 'boot']];
+
 export async function benchInstalled(options: InstalledOptions): Promise<InstalledReport> {
   const { home, signal, only, progress } = options;
   const run = { home, signal, step: progress, detail: progress };
@@ -36,10 +39,11 @@ export async function benchInstalled(options: InstalledOptions): Promise<Install
     await bootSides(hosts, debianPackage);
     const versions = await versionsOf(hosts, 'h2');
     const rows: FigureRow[] = [];
-    for (const group of installedGroups.filter((name) => only.includes(name))) {
-      const removePaths = group === 'tcp' ? await preparePaths(hosts, home) : undefined;
-      for (const figure of figures.filter((other) => other.group === group))
-        rows.push(...(await inTurns(hosts, figure, options)));
+    for (const stage of stages) {
+      const chosen = figures.filter(({ group }) => stage.includes(group) && only.includes(group));
+      if (chosen.length === 0) continue;
+      const removePaths = stage === onPaths ? await preparePaths(hosts, home) : undefined;
+      for (const figure of chosen) rows.push(...(await inTurns(hosts, figure, options)));
       await removePaths?.();
     }
     return { what: 'installed', passed: rows.every(({ met }) => met !== false), versions, rows };

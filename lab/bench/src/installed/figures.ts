@@ -2,10 +2,19 @@
 
 import { addressOf, type Hosts } from '@skein/application';
 import type { Measure, Sample } from '../figure';
-import { betweenHosts, gigabitsIn, measurePath, onHost, toOutside, type Path } from './paths';
+import { httpLoads, requestsPerSecondIn, runWrk, type HttpLoad } from './http';
+import {
+  betweenHosts,
+  destinationOf,
+  gigabitsIn,
+  measurePath,
+  onHost,
+  toOutside,
+  type Path,
+} from './paths';
 import { inNetworkOf, outside, outsideName, ports, type Side } from './sides';
 
-export const installedGroups = ['lookups', 'tcp', 'compose', 'boot'] as const;
+export const installedGroups = ['lookups', 'tcp', 'http', 'compose', 'boot'] as const;
 
 export interface Figure {
   readonly figure: string;
@@ -62,6 +71,33 @@ function path(
     ],
     measure: (hosts, side, seconds) => measurePath(hosts, pathOf(side), seconds),
   };
+}
+
+function http(load: HttpLoad): Figure[] {
+  const on = (
+    name: string,
+    title: string,
+    pathOf: (side: Side) => Path,
+    goal?: number,
+  ): Figure => ({
+    figure: `http-${load.name}-${name}`,
+    title: `nginx with ${load.title}, ${title}`,
+    peerName: 'Swarm',
+    group: 'http',
+    measures: [{ name: 'requests', unit: 'per second', ...(goal && { goal: atLeast(goal) }) }],
+    measure: async (hosts, side, seconds) => {
+      const measured = pathOf(side);
+      const { host, container = '' } = measured.client;
+      const wrk = runWrk(container, await destinationOf(hosts, measured), load, seconds);
+      return { requests: requestsPerSecondIn(await hosts.on(host, wrk)) };
+    },
+  });
+  const { direct, service } = load.goals;
+  return [
+    on('hosts', 'direct', betweenHosts('open'), direct),
+    on('service', 'service under deny', betweenHosts('denied', 'denied-servers'), service),
+    on('ordinary', 'no fast path', betweenHosts('ordinary')),
+  ];
 }
 
 function toPort(figure: string, title: string, port: number): Figure {
@@ -134,6 +170,7 @@ export const figures: readonly Figure[] = [
   path(['tcp-outside', 'to the outside', 'bridge'], toOutside, { rate: 0.9, time: 1.1 }),
   toPort('tcp-mapped', 'to a port of -p', ports.mapped),
   toPort('tcp-published', 'to a published port', ports.published),
+  ...httpLoads.flatMap(http),
   compose,
   boot,
 ];

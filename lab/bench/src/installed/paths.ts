@@ -5,6 +5,7 @@ import { addressOf, busyboxArchive, type HostId, type Hosts } from '@skein/appli
 import { eventually } from '@skein/waiting';
 import { ownProcessors } from '../dataplane/processors';
 import type { Sample } from '../figure';
+import { startNginx } from './http';
 import { inNetworkOf, outside, type Side } from './sides';
 
 /** A container, or without one the host itself. */
@@ -50,6 +51,7 @@ async function start(hosts: Hosts, network: string, { client, server }: Path): P
     await eventually(() => hosts.on(host, `docker run -d --init ${options} busybox sleep 1d`));
   }
   await hosts.on(server.host, `systemd-run -q ${inNetworkOf(`${network}-server`, 'iperf3 -s')}`);
+  await hosts.on(server.host, startNginx(`${network}-server`));
 }
 
 /** Returns the function that removes it all again. */
@@ -81,21 +83,28 @@ export async function preparePaths(hosts: Hosts, home: string): Promise<() => Pr
   };
 }
 
+const inspect = (hosts: Hosts, { host, container }: End, format: string): Promise<string> =>
+  hosts.on(host, `docker inspect -f '${format}' ${container}`);
+
+/** Returns the address to which the client connects. */
+export async function destinationOf(
+  hosts: Hosts,
+  { client, server, service }: Path,
+): Promise<string> {
+  const lookUp = `docker exec ${client.container} nslookup -type=a ${service}. | awk '/^Address/ { last = $2 } END { print last }'`;
+  if (service) return hosts.on(client.host, lookUp);
+  if (!server.container) return addressOf(server.host);
+  return inspect(hosts, server, '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}');
+}
+
 export async function measurePath(hosts: Hosts, path: Path, seconds: number): Promise<Sample> {
-  const { client, server, service } = path;
-  const inspect = ({ host, container }: End, format: string): Promise<string> =>
-    hosts.on(host, `docker inspect -f '${format}' ${container}`);
+  const { client, server } = path;
   const netnsOf = async (end: End): Promise<string> => {
-    const process = end.container ? await inspect(end, '{{.State.Pid}}') : '1';
+    const process = end.container ? await inspect(hosts, end, '{{.State.Pid}}') : '1';
     return `/proc/$(cat "$world/${end.host}/pid")/root/proc/${process}/ns/net`;
   };
   const ends = `${await netnsOf(client)} ${await netnsOf(server)}`;
-  const lookUp = `docker exec ${client.container} nslookup -type=a ${service}. | awk '/^Address/ { last = $2 } END { print last }'`;
-  const address = service
-    ? await hosts.on(client.host, lookUp)
-    : server.container
-      ? await inspect(server, '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}')
-      : addressOf(server.host);
+  const address = await destinationOf(hosts, path);
   const [one, other] = ownProcessors() ?? [0, 0];
   const bothEnds = `taskset -c ${other} "$world/both-ends" ${ends} ${address} ${seconds * 300}`;
   const sample = JSON.parse(await hosts.outside(bothEnds)) as Sample;

@@ -39,8 +39,10 @@ export const inNetworkOf = (container: string, command: string): string =>
 
 export async function bootSides(hosts: Hosts, debianPackage: string): Promise<void> {
   await hosts.start();
-  for (const host of sides.flatMap((side) => side.hosts))
-    await hosts.prepareDisk(host, `echo nameserver ${addressOf(outside)} >etc/resolv.conf`);
+  // The distribution's own nginx would slow the boot.
+  const prepare = `echo nameserver ${addressOf(outside)} >etc/resolv.conf
+    ln -sf /dev/null etc/systemd/system/nginx.service`;
+  for (const host of sides.flatMap((side) => side.hosts)) await hosts.prepareDisk(host, prepare);
   await Promise.all([bootOutside(hosts), bootSkein(hosts, debianPackage), bootBridge(hosts)]);
   for (const { name, host } of sides) {
     // A bridge has no published ports, so `-p` stands for both kinds.

@@ -3,16 +3,18 @@
 // short connection a tenth of its time, so it is on only while the network has one of them.
 //
 // The order of changes (diff.ts) turns it on before a service address answers ARP, and before a
-// policy's guard drops unchecked frames. Connections that are already open are tracked from their
-// next packet on.
+// policy's guard drops unchecked frames. The agent then has the open connections tracked
+// (libs/host/agent/src/kernel/older-connections.ts).
 
-import type { KernelObject } from '@skein/kernel';
+import type { Change, KernelObject } from '@skein/kernel';
 import { priorities } from './marks';
 import { serviceMac } from './names';
 import { mainDevice } from './overlay/paths';
 import type { Feature, NetworkPart, OverlaySettings } from './share';
 import { tableWith } from './tables';
 import { hasEntries, isWatched } from './uplink-plan';
+
+const purpose = 'detour';
 
 export const bridgeNetfilter: Feature = (part, settings) => {
   if (part.type !== 'network') return [];
@@ -22,13 +24,19 @@ export const bridgeNetfilter: Feature = (part, settings) => {
     ...Object.entries(switches).map(([tables, isCalled]): KernelObject => ({
       kind: 'sysctl',
       netns: part.netns,
-      purpose: 'detour',
+      purpose,
       name: `net/bridge/bridge-nf-call-${tables}`,
       value: isCalled ? '1' : '0',
     })),
     ...(part.network.services === 'vip' ? toBalancer(part, isOn) : []),
   ];
 };
+
+/** Whether the change turns `br_netfilter` on in a namespace that had it off. */
+export function beginsTracking({ object, found }: Change): boolean {
+  const isSwitch = object.kind === 'sysctl' && object.purpose === purpose;
+  return isSwitch && object.value === '1' && found !== undefined;
+}
 
 function isNeeded(part: NetworkPart, { lacksHeaderWrites = false }: OverlaySettings): boolean {
   const { network, hasServiceAddresses = false } = part;

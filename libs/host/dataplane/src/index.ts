@@ -1,6 +1,7 @@
 // What a host's kernel should hold for its share: the features that features.ts lists, as pure functions that return the objects of libs/host/kernel.
 
 export { canonicalAddress } from './address-text';
+export { beginsTracking } from './bridge-netfilter';
 export { slotsOf } from './services/backend-slots';
 export { DesiredState, type EndpointChange, type ServiceChange } from './desired-state';
 export { devicePurpose } from './devices/device-entry';

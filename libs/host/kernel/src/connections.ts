@@ -1,4 +1,5 @@
-// Open connections of a network, for ending those that its policy forbids.
+// Open connections of a network: for ending those that its policy forbids, and for tracking those
+// that are older than its tracking.
 
 import type { Family, Protocol } from './objects';
 
@@ -63,4 +64,9 @@ export interface Connections {
     scope: ConnectionScope,
     refusedAmong: (openings: readonly Opening[]) => readonly Opening[],
   ): Promise<void>;
+  /**
+   * Makes both ends of the sandboxes' TCP connections into these subnets send a packet, the client
+   * first. Otherwise NAT could give the addresses and ports of an idle one to a new connection.
+   */
+  track(scope: ConnectionScope, subnets: readonly string[]): Promise<void>;
 }

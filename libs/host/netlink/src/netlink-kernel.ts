@@ -28,6 +28,7 @@ export type Call =
   | { readonly verb: 'apply'; readonly changes: string; readonly privateKeys: PrivateKeys }
   | { readonly verb: 'flows'; readonly request: FlowRequest }
   | { readonly verb: 'end'; readonly scope: ConnectionScope }
+  | { readonly verb: 'track'; readonly scope: ConnectionScope; readonly subnets: readonly string[] }
   | { readonly verb: 'useFastPath'; readonly settings: FastPathSettings }
   | { readonly verb: 'fastCounts' | 'removeFastPath' }
   | { readonly verb: 'close' };
@@ -61,6 +62,7 @@ export interface Answer {
 export class NetlinkKernel implements Kernel, FlowReader {
   readonly connections: Connections = {
     endRefused: (scope, refusedAmong) => this.#call({ verb: 'end', scope }, refusedAmong),
+    track: (scope, subnets) => this.#call({ verb: 'track', scope, subnets }),
   };
   #settings: WorkerSettings;
   readonly #files: NamespaceFiles;

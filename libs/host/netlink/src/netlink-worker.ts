@@ -11,7 +11,7 @@ import { loadLibc } from './libc';
 import { reserveDescriptors } from './libnftables';
 import { NamespaceFiles } from './namespace-files';
 import type { Answer, Call, Judged, WorkerSettings } from './netlink-kernel';
-import { endRefused, type AskJudge } from './open-connections';
+import { endRefused, track, type AskJudge } from './open-connections';
 import { OpenNamespace, type Open } from './open-namespace';
 import { beginTurn } from './pause';
 import { readDevices } from './read-devices';
@@ -114,6 +114,8 @@ async function answer(id: number, call: Call): Promise<unknown> {
       return new ChangeRun(machine, call.privateKeys).apply(JSON.parse(call.changes) as Change[]);
     case 'end':
       return endRefused(machine, call.scope, judgeOf(id)).then(() => null);
+    case 'track':
+      return track(machine, call.scope, call.subnets).then(() => null);
     case 'useFastPath':
       return machine.fastPath.use(call.settings).then(() => null);
     case 'removeFastPath':

@@ -1,7 +1,9 @@
 // Ends the connections of a network that a judge refuses. It reads their direction as the firewall
 // does (libs/host/dataplane/src/policy/policy.ts). It takes a few at a time and keeps none that is
-// allowed, so its memory does not grow with the traffic.
+// allowed, so its memory does not grow with the traffic. `track` shows older connections to the
+// connection tracking.
 
+import { address, cidr, contains } from '@skein/ip';
 import { firstClientPort, type ConnectionScope, type Opening, type Protocol } from '@skein/kernel';
 import type { Machine } from './change-run';
 import {
@@ -14,7 +16,7 @@ import {
 import { LearnedMaps, pairKey } from './learned-maps';
 import { NETLINK } from './netlink-socket';
 import type { OpenNamespace } from './open-namespace';
-import { TCP, visitSockets } from './socket-messages';
+import { socketsOf, TCP, visitSockets } from './socket-messages';
 import { wakeClients, type Waking } from './wake-clients';
 
 /** Returns for each opening whether it is refused. */
@@ -92,6 +94,34 @@ export async function endRefused(
       await wakeClients(machine.libc, namespace, wakingsOfPairs(untracked));
     }),
   );
+}
+
+export async function track(
+  machine: Machine,
+  { netns, sandboxes }: ConnectionScope,
+  subnets: readonly string[],
+): Promise<void> {
+  const prefixes = subnets.map((subnet) => cidr(subnet));
+  const isInside = (end: SocketAddress): boolean =>
+    prefixes.some((prefix) => contains(prefix, address(end.address)));
+  for (const { path, addresses } of sandboxes) {
+    await inside(machine, path, async (sandbox) => {
+      const listeners = await socketsOf(sandbox, 'tcp', [TCP.LISTEN]);
+      const served = new Set(listeners.map(({ local }) => local.port));
+      const isClient = (end: SocketAddress): boolean =>
+        addresses.includes(end.address) && !served.has(end.port);
+      await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], async (part) => {
+        const wakings = part
+          .filter(({ local, remote }) => isClient(local) && isInside(remote))
+          .flatMap(({ local, remote }): Waking[] => [
+            { client: local, destination: remote },
+            // Without an answer, the kernel would forget the connection after five minutes.
+            { client: remote, destination: local },
+          ]);
+        await inside(machine, netns, (namespace) => wakeClients(machine.libc, namespace, wakings));
+      });
+    });
+  }
 }
 
 class Judge {

@@ -34,6 +34,7 @@ function open() {
       new Promise((finish) => {
         sweeps.push({ netns, refused: () => refusedAmong([opening]).length, finish });
       }),
+    track: () => Promise.resolve(),
   };
   const options = { connections, desired: () => desired, logger: silentLogger };
   const forbidden = new ForbiddenConnections(options);

@@ -66,7 +66,7 @@ export class ForbiddenConnections {
   }
 }
 
-function scopeOf({ kernel }: DesiredState, { netns, isNew }: Narrowed): ConnectionScope {
+export function scopeOf({ kernel }: DesiredState, { netns, isNew }: Narrowed): ConnectionScope {
   const sandboxes: ConnectionScope['sandboxes'][number][] = [];
   for (const each of isNew ? kernel.wantedIn(netns).values() : []) {
     if (each.kind !== 'interface' || each.endpointId === undefined) continue;

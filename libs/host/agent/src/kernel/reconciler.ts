@@ -45,6 +45,7 @@ import type {
   OpenBridges,
   UnderlayFacts,
 } from './kernel-ports';
+import { trackOlderConnections } from './older-connections';
 import { repairsOf, type Repair } from './repairs';
 import type { ShareChanges } from '../share/share-intake';
 
@@ -402,6 +403,9 @@ export class Reconciler {
       else this.#failed.delete(netns);
     }
     await this.#closeUnfiltered();
+    trackOlderConnections(kernel.connections, this.#desired, made).catch((thrown: unknown) =>
+      logger.warn({ fault: String(thrown) }, 'failed to track open connections'),
+    );
     this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
       this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),
     );

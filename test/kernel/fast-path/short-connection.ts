@@ -1,0 +1,54 @@
+// The packets of a TCP connection with one request, and the state in which hosts then track it.
+
+import { sh } from '../support/shell';
+import { tcpFlags } from './packets';
+
+/** One packet. Side 0 is the client. */
+export interface Turn {
+  readonly side: 0 | 1;
+  readonly flags: number;
+  readonly size: number;
+}
+
+const { SYN, ACK, FIN, RST } = tcpFlags;
+const client = (flags: number, size = 0): Turn => ({ side: 0, flags, size });
+const server = (flags: number, size = 0): Turn => ({ side: 1, flags, size });
+
+const handshake = [client(SYN), server(SYN | ACK), client(ACK)];
+
+export const openings: readonly (readonly Turn[])[] = [
+  handshake,
+  handshake,
+  // The last packet is lost, and the server repeats its own.
+  [client(SYN), server(SYN | ACK), server(SYN | ACK), client(ACK)],
+  // The request ends the handshake.
+  [client(SYN), server(SYN | ACK)],
+];
+
+export function requestTurns(requestBytes: number, answerBytes: number): Turn[] {
+  return [client(ACK, requestBytes), server(ACK), server(ACK, answerBytes), client(ACK)];
+}
+
+export const endings: readonly (readonly Turn[])[] = [
+  [server(ACK | FIN), client(ACK | FIN), server(ACK)],
+  [client(ACK | FIN), server(ACK), server(ACK | FIN), client(ACK)],
+  // The server goes on sending after the client has closed its side.
+  [client(ACK | FIN), server(ACK, 200), client(ACK), server(ACK | FIN, 200), client(ACK)],
+  [client(ACK | RST)],
+  // It stays open.
+  [],
+];
+
+/** Returns what the hosts know of the connections from these ports, without their timeouts. */
+export function trackedStates(vni: number, ports: readonly number[]): string[] {
+  return ['h1', 'h2'].flatMap((host) =>
+    sh(`nsenter --net=/run/netns/sk-${host}-${vni} cat /proc/net/nf_conntrack`)
+      .split('\n')
+      .flatMap((line) => {
+        const [, state, port] = / tcp +6 \d+ (\w+) .*? sport=(\d+)/.exec(line) ?? [];
+        const flags = line.match(/\[\w+\]/g) ?? [];
+        return ports.includes(Number(port)) ? `${host} ${port} ${state} ${flags.join()}` : [];
+      })
+      .sort(),
+  );
+}
