@@ -2,6 +2,7 @@
 
 import type { Feature } from './share';
 import { balancer } from './services/balancer';
+import { bridgeNetfilter } from './bridge-netfilter';
 import { containerPorts } from './services/container-ports';
 import { egress } from './uplink/egress';
 import { fastPath } from './fast-path';
@@ -22,6 +23,7 @@ import { uplinkHost } from './uplink/uplink-host';
 
 export const features: readonly Feature[] = [
   overlay,
+  bridgeNetfilter,
   sourceFilter,
   memberFilter,
   fencing,

@@ -28,6 +28,7 @@ export type Call =
   | { readonly verb: 'apply'; readonly changes: string; readonly privateKeys: PrivateKeys }
   | { readonly verb: 'flows'; readonly request: FlowRequest }
   | { readonly verb: 'end'; readonly scope: ConnectionScope }
+  | { readonly verb: 'track'; readonly scope: ConnectionScope; readonly subnets: readonly string[] }
   | { readonly verb: 'useFastPath'; readonly settings: FastPathSettings }
   | { readonly verb: 'fastCounts' | 'removeFastPath' }
   | { readonly verb: 'close' };
@@ -62,6 +63,7 @@ export class NetlinkKernel implements Kernel, FlowReader {
   readonly connections: Connections = {
     endRefused: (scope, refusedAmong) => this.#call({ verb: 'end', scope }, refusedAmong),
     forgetOutbound: (netns, staleAmong) => this.#call({ verb: 'forget', netns }, staleAmong),
+    track: (scope, subnets) => this.#call({ verb: 'track', scope, subnets }),
   };
   #settings: WorkerSettings;
   readonly #files: NamespaceFiles;

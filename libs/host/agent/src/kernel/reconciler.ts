@@ -46,6 +46,7 @@ import type {
   OpenBridges,
   UnderlayFacts,
 } from './kernel-ports';
+import { trackOlderConnections } from './older-connections';
 import { repairsOf, type Repair } from './repairs';
 import { forgetRerouted } from './rerouted-connections';
 import type { ShareChanges } from '../share/share-intake';
@@ -411,6 +412,9 @@ export class Reconciler {
     await this.#closeUnfiltered();
     const parts = { connections: kernel.connections, desired: this.#desired, logger };
     this.rerouted = this.rerouted.then(() => forgetRerouted(changes, parts));
+    trackOlderConnections(kernel.connections, this.#desired, made).catch((thrown: unknown) =>
+      logger.warn({ fault: String(thrown) }, 'failed to track open connections'),
+    );
     this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
       this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),
     );
