@@ -38,10 +38,10 @@ export function beginsTracking({ object, found }: Change): boolean {
   return isSwitch && object.value === '1' && found !== undefined;
 }
 
-function isNeeded(part: NetworkPart, { lacksHeaderWrites = false }: OverlaySettings): boolean {
+function isNeeded(part: NetworkPart, { lacksHeaderWrites }: OverlaySettings): boolean {
   const { network, hasServiceAddresses = false } = part;
   // Such a host has no other way to see the entering connections of release 0.6.0 (return-path.ts).
-  const isForOlderHosts = lacksHeaderWrites && hasEntries(network);
+  const isForOlderHosts = lacksHeaderWrites === true && hasEntries(network);
   return (
     isWatched(network) || (network.services === 'vip' && (hasServiceAddresses || isForOlderHosts))
   );

@@ -54,6 +54,25 @@ function listByFamily<T>(
   });
 }
 
+/** Returns the exits that the container has, with their links. Only a link that is up has routes. */
+function usableAmong(
+  exits: readonly Exit[],
+  routes: readonly FoundRoute[],
+  addresses: readonly FoundAddress[],
+): (Exit & NextHop)[] {
+  return exits.flatMap((exit) => {
+    const own = addresses.find(({ address }) => withoutPrefix(address) === exit.address);
+    const isUp = own && routes.some(({ index }) => index === own.index);
+    return isUp ? { ...exit, link: own.index } : [];
+  });
+}
+
+function firstOfEachFamily<Item extends Exit>(exits: readonly Item[]): Item[] {
+  const firstLike = ({ address }: Exit) =>
+    exits.find((exit) => familyOf(exit.address) === familyOf(address));
+  return exits.filter((exit) => exit === firstLike(exit));
+}
+
 function inHost<T>(libc: Libc, work: (host: OpenNamespace) => T): T {
   const host = new OpenNamespace(libc, ownNamespace);
   try {
@@ -78,6 +97,8 @@ export class BridgedSandbox {
   readonly #changes: ChangeSocket;
   /** By prefix: the default route that was added last. A tunnel may have ended with it since. */
   readonly #added = new Map<string, FoundRoute>();
+  /** What `routeStarting` has left behind, and what it has returned. */
+  #started: { readonly state: string; readonly mapped: MappedAddress[] } | undefined;
 
   /** Takes the namespace over. `onMessages` is called once after each call of `takeChanges`. */
   constructor(libc: Libc, namespace: OpenNamespace, bridge: string, onMessages: () => void) {
@@ -119,6 +140,35 @@ export class BridgedSandbox {
   }
 
   /**
+   * Like `route`, for a container whose program may read its routes at any moment. Each question
+   * about a link waits for the kernel's lock, on a busy host for a tenth of a second. So this
+   * replaces Docker's routes before it asks one, and asks none while nothing has changed.
+   */
+  routeStarting(exits: readonly Exit[]): MappedAddress[] {
+    const routes = this.#routes();
+    const addresses = this.#addresses();
+    const docker = this.#hopsAmong(addresses);
+    const wanted = firstOfEachFamily(usableAmong(exits, routes, addresses));
+    const defaults = routes.filter(isDefaultRoute);
+    const notTo = (hops: readonly NextHop[]) =>
+      defaults.filter((found) => !hops.some((hop) => leadsTo(found, hop)));
+    const stateWith = (others: readonly FoundRoute[]) => JSON.stringify([docker, wanted, others]);
+    if (this.#started?.state === stateWith(notTo(wanted))) return this.#started.mapped;
+    if (this.#started === undefined && defaults.length === 0) return [];
+    const [bridgeEnd] = docker;
+    const hasOnlyDockers = defaults.length === docker.length && notTo(docker).length === 0;
+    if (bridgeEnd && hasOnlyDockers && wanted.length > 0) {
+      const gateways = { docker, wanted, noted: [], known: [], isOtherNetwork: () => false };
+      const alias = noteOf(wanted.map(({ gateway }) => gateway));
+      const requests = [...routeRequests(routes, gateways), setLink(bridgeEnd.link, { alias })];
+      this.#namespace.socket.run(...requests);
+    }
+    const mapped = this.route(exits);
+    this.#started = { state: stateWith(notTo([...wanted, ...docker])), mapped };
+    return mapped;
+  }
+
+  /**
    * Routes the container through the first of `exits` that it has, for each family. Without exits
    * it gets Docker's interface back. Returns the addresses at which it no longer answers itself.
    */
@@ -126,16 +176,10 @@ export class BridgedSandbox {
     const { socket } = this.#namespace;
     const [routes, addresses] = [this.#routes(), this.#addresses()];
     const { link, docker = [] } = this.#bridgeEnd(routes, addresses) ?? {};
-    const usable = (link ? exits : []).flatMap((exit) => {
-      const own = addresses.find(({ address }) => withoutPrefix(address) === exit.address);
-      // A link has routes only while it is up.
-      return own && routes.some(({ index }) => index === own.index)
-        ? { ...exit, link: own.index }
-        : [];
-    });
+    const usable = usableAmong(link ? exits : [], routes, addresses);
+    const wanted = firstOfEachFamily(usable);
     const exitLike = (address: string) =>
-      usable.find((exit) => familyOf(exit.address) === familyOf(address));
-    const wanted = usable.filter((exit) => exit === exitLike(exit.address));
+      wanted.find((exit) => familyOf(exit.address) === familyOf(address));
     // Without an exit for IPv4, the ports could arrive nowhere but on Docker's interface.
     const isReplaced = docker[0] !== undefined && exitLike(docker[0].address) !== undefined;
     const noted = gatewaysIn(link?.alias ?? '');
@@ -151,7 +195,6 @@ export class BridgedSandbox {
       index !== link?.index &&
       !usable.some((exit) => exit.link === index) &&
       this.#namespace.link(index)?.type === 'veth';
-    // The routes come first, since a starting program may read them at any moment.
     socket.run(
       ...(link?.isUp === false && isGivenBack ? [setLink(link.index, { isUp: true })] : []),
       ...routeRequests([...routes, ...added], {
@@ -164,7 +207,7 @@ export class BridgedSandbox {
       ...(link && alias !== noteOf(noted) ? [setLink(link.index, { alias })] : []),
     );
     if (link === undefined || !isReplaced) return [];
-    if (link.isUp) this.#setDown(link.index);
+    if (link.isUp) this.#setDown(link.index, link.name);
     const { mac = '', mtu = 0 } = inHost(this.#libc, (host) => host.link(this.#bridge)) ?? {};
     return docker.flatMap(({ address: bridged, gateway }) => {
       const exit = exitLike(bridged);
@@ -212,8 +255,8 @@ export class BridgedSandbox {
     return undefined;
   }
 
-  #setDown(index: number): void {
-    const keepsIpv6 = `net/ipv6/conf/${this.#namespace.link(index)?.name}/keep_addr_on_down`;
+  #setDown(index: number, name = this.#namespace.link(index)?.name): void {
+    const keepsIpv6 = `net/ipv6/conf/${name}/keep_addr_on_down`;
     this.#namespace.inside(() => writeSysctl(keepsIpv6, '1'));
     this.#namespace.socket.run(setLink(index, { isUp: false }));
   }

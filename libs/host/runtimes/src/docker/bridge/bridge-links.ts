@@ -15,7 +15,7 @@ import { sandboxMount } from '@skein/resolver';
 
 export type WatchedSandbox = Pick<
   BridgedSandbox,
-  'takeChanges' | 'readPorts' | 'route' | 'removeFormerRouting' | 'close'
+  'takeChanges' | 'readPorts' | 'route' | 'routeStarting' | 'removeFormerRouting' | 'close'
 >;
 
 export interface SandboxOnBridge {

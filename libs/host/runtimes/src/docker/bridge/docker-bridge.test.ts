@@ -63,6 +63,7 @@ function watch(key: string, sandbox: Sandbox): WatchedSandbox {
       sandbox.gateway = exit?.gateway;
       return exit ? [mappedAt(sandbox.port)] : [];
     },
+    routeStarting: () => [],
     removeFormerRouting: async () => undefined,
     close: () => (sandbox.onMessages = undefined),
   };

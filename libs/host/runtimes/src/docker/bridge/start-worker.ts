@@ -58,7 +58,7 @@ function visit(start: Start): void {
     start.watch ??= links.watchSandbox(start.sandbox, () => {
       if (starts.get(key) === start && start.watch?.takeChanges()) visit(start);
     });
-    const mapped = start.watch?.route(exits);
+    const mapped = start.watch?.routeStarting(exits);
     if (mapped !== undefined) return parentPort?.postMessage({ key, mapped } satisfies Routed);
   } catch {
     // If the fault lasts until the container has started, the agent's own thread logs it.
