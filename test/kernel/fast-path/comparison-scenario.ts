@@ -158,10 +158,11 @@ function randomTurn({ replies, sent }: Conversation): Turn {
 async function exchange(conversation: Conversation, turn: Turn): Promise<string[][]> {
   const { protocol, request, replies, sent } = conversation;
   const { side, flags, size } = turn;
+  if (turn.isRepeated) sent[side] -= 1;
   const fields = {
     protocol,
     flags,
-    ttl: seldom([1, 2, 3], 64),
+    ttl: turn.ttl ?? seldom([1, 2, 3], 64),
     tos: seldom([1, 2, 3, 0xb8], 0),
     sequence: sent[side],
     acknowledged: sent[1 - side] ?? 0,
@@ -208,8 +209,11 @@ function arrivals(twin: Twin, replies?: Conversation['replies']): string[] {
 }
 
 function judge([fast = [], plain = []]: string[][]): Comparison['difference'] {
-  // The ordinary path loses the VXLAN device's "packet too big" for a translated packet.
-  const isOnlyTooBig = plain.length === 0 && /^[^,]* error 0(304|200)$/.test(fast.join());
+  // The ordinary path translates the VXLAN device's "packet too big" as it did the packet. The
+  // error is then lost, or comes from the address to which it goes.
+  const isMistranslated = (text: string): boolean =>
+    /(\S+) port 0 > \S+ \1 port 0 error/.test(text);
+  const isOnlyTooBig = plain.every(isMistranslated) && /^[^,]* error 0(304|200)$/.test(fast.join());
   result.arrived += fast.length;
   result.damaged += fast.filter((text) => text.endsWith('damaged')).length;
   if (fast.join() === plain.join() || isOnlyTooBig) return undefined;
@@ -226,7 +230,7 @@ async function cachedPackets(isFromCard = false): Promise<number> {
 async function shortConnections(): Promise<Comparison['difference']> {
   const before = { arrived: result.arrived, cached: await cachedPackets() };
   const first = newConversation();
-  const ports = [first.port];
+  const ports = new Set<number>();
   for (let count = 0; count < connectionsOfBatch; count += 1) {
     const port = lastPort;
     const start = count * 1_000_000;
@@ -241,16 +245,22 @@ async function shortConnections(): Promise<Comparison['difference']> {
       sent: [start, start],
     };
     const ending = pick(endings);
+    let hasLoss = false;
     for (const turn of [...pick(openings), ...requestTurns(anySize(), anySize()), ...ending]) {
       if (turn.side === 1 && conversation.replies.size === 0) break;
-      const difference = judge(await exchange(conversation, turn));
+      const arrived = await exchange(conversation, turn);
+      const difference = judge(arrived);
       if (difference !== undefined) return difference;
+      hasLoss ||= arrived[0]?.some((text) => text.endsWith('sound')) !== true;
     }
-    if (ending.length === 0 || below(3) > 0) ports.push((lastPort += 1));
+    // After a loss, the ordinary path distrusts a reset and keeps the connection. The cache ends it.
+    const isResetInDoubt = hasLoss && ending.some(({ flags }) => flags & tcpFlags.RST);
+    ports[isResetInDoubt ? 'delete' : 'add'](port);
+    if (isResetInDoubt || ending.length === 0 || below(3) > 0) lastPort += 1;
   }
   short.arrived += result.arrived - before.arrived;
   short.cached += (await cachedPackets()) - before.cached;
-  const [fast = [], plain = []] = twins.map(({ vni }) => trackedStates(vni, ports));
+  const [fast = [], plain = []] = twins.map(({ vni }) => trackedStates(vni, [...ports]));
   return fast.join() === plain.join() ? undefined : { steps: steps.slice(-60), fast, plain };
 }
 

@@ -8,7 +8,7 @@ import { lackingFastPath } from './lacking';
 
 skipFileIf(await lackingFastPath());
 
-const [first = 1, last = first] = (process.env['SKEIN_SEED'] ?? '1').split('-').map(Number);
+const [first = 1, last = first] = (process.env['SKEIN_SEED'] ?? '15-16').split('-').map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
 it.each(seeds)(

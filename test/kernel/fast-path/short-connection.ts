@@ -8,6 +8,10 @@ export interface Turn {
   readonly side: 0 | 1;
   readonly flags: number;
   readonly size: number;
+  /** Default: mostly 64. */
+  readonly ttl?: number;
+  /** It is a copy of the SYN that this side has sent. */
+  readonly isRepeated?: boolean;
 }
 
 const { SYN, ACK, FIN, RST } = tcpFlags;
@@ -20,7 +24,7 @@ export const openings: readonly (readonly Turn[])[] = [
   handshake,
   handshake,
   // The last packet is lost, and the server repeats its own.
-  [client(SYN), server(SYN | ACK), server(SYN | ACK), client(ACK)],
+  [client(SYN), server(SYN | ACK), { ...server(SYN | ACK), isRepeated: true }, client(ACK)],
   // The request ends the handshake.
   [client(SYN), server(SYN | ACK)],
 ];
@@ -34,7 +38,8 @@ export const endings: readonly (readonly Turn[])[] = [
   [client(ACK | FIN), server(ACK), server(ACK | FIN), client(ACK)],
   // The server goes on sending after the client has closed its side.
   [client(ACK | FIN), server(ACK, 200), client(ACK), server(ACK | FIN, 200), client(ACK)],
-  [client(ACK | RST)],
+  [{ ...client(ACK | RST), ttl: 64 }],
+  [{ ...server(RST), ttl: 64 }],
   // It stays open.
   [],
 ];

@@ -11,7 +11,7 @@
 
 import { formatAddress, withPrefix } from '@skein/ip';
 import { mainTable, markText, pickUpSetting, type Family, type KernelObject } from '@skein/kernel';
-import { egressHostsOf, hasEgress } from '@skein/share';
+import { egressHostsOf } from '@skein/share';
 import { canonicalAddress } from '../address-text';
 import { gatewayMac } from '../names';
 import { rowTo, vxlanMatch } from '../overlay/paths';
@@ -23,7 +23,6 @@ import type {
   OverlaySettings,
   RemoteHost,
 } from '../share';
-import { isNoEgress } from './egress-plan';
 import { hasEntryAt, zoneOf } from './entry-zones';
 import {
   defaultPrefix,
@@ -153,8 +152,6 @@ function packetRules(part: NetworkPart): KernelObject[] {
   const { netns, network } = part;
   const place = { netns, purpose, table: packets, protects: 'nothing' } as const;
   const families = familiesOf(network);
-  // The VXLAN device turns a packet that is too big into an error, which keeps its direction.
-  const unlessEgress = hasEgress(network) ? ` ${isNoEgress}` : '';
   const restore = `${isOutside('ct mark')} meta mark set ct mark`;
   return [
     ...families.map((family): KernelObject => ({
@@ -179,8 +176,12 @@ function packetRules(part: NetworkPart): KernelObject[] {
         priorities.returnPath,
         [
           `iifname "${uplinkName}" meta mark set ${markText(marks.outside)}`,
+          // The VXLAN device turns a packet that is too big into an error, which keeps its
+          // direction. So it would look as if the connection came from the other host.
+          'icmp type destination-unreachable meta mark set 0',
+          'icmpv6 type packet-too-big meta mark set 0',
           // With each packet, since a host's mark changes with its address.
-          `${isOutside('meta mark')} ct direction original${unlessEgress} ct mark set meta mark`,
+          `${isOutside('meta mark')} ct direction original ct mark set meta mark`,
           `${isOutside('meta mark')} meta mark set 0`,
           `ct direction reply ${restore}`,
         ],

@@ -25,6 +25,8 @@ enum { CLEAR_DEVICE = 0 };
 enum { HANDED_OVER = 0x534b0070 };
 // In place of a ticket: the kernel could not clear the marks of tunnel offload from this packet.
 enum { HAS_TUNNEL_MARKS = 0xffff };
+// In place of a ticket: a copy that only connection tracking is to see. `leave` drops it.
+enum { ONLY_TRACKED = 0xfffe };
 
 // The agent writes `settings`, `networks` and `card_peers`. A new generation ends all entries.
 struct settings { __u32 generation, card, vxlan_port, is_uplink_broken, are_marks_passed_on; };
@@ -179,8 +181,28 @@ INLINE void forget(const struct flow *flow, const struct flow *kept) {
   bpf_spin_unlock(&slot->lock);
 }
 
+// Connection tracking has missed segments of a cached connection, so it distrusts the sequence
+// number of a reset, and would keep the connection for a day. It believes any reset after a FIN.
+// So two copies follow the reset on its way: one as a FIN, and one as it is.
+INLINE void end_tracking(struct __sk_buff *skb, const struct packet *reset, __u32 generation) {
+  struct slot *slot = slot_of(&reset->head.flow);
+  if (!slot || slot->entry.stage != LEARNED || slot->entry.generation != generation) return;
+  // The copies must take the way that was watched, where nothing refuses them.
+  if (!is_equal(&slot->entry.before, &reset->head, offsetof(struct head, ttl))) return;
+  if (slot->entry.priority != skb->priority || reset->head.ttl <= 1) return;
+  const __u32 device = skb->ifindex, at = transport_offset(&reset->head.flow) + TCP_FLAGS_OFFSET;
+  __u8 flags, fin = FIN | ACK;
+  if (bpf_skb_load_bytes(skb, at, &flags, 1) || bpf_skb_store_bytes(skb, at, &fin, 1, 0)) return;
+  SET(tc_index, ONLY_TRACKED);
+  bpf_clone_redirect(skb, device, BPF_F_INGRESS);
+  // If the kernel has no memory, the packet keeps this ticket, and is dropped instead of changed.
+  if (bpf_skb_store_bytes(skb, at, &flags, 1, 0)) return;
+  bpf_clone_redirect(skb, device, BPF_F_INGRESS);
+  SET(tc_index, 0);
+}
+
 INLINE __u16 give_ticket(struct __sk_buff *skb, struct processor *own) {
-  own->last_ticket = own->last_ticket % (HAS_TUNNEL_MARKS - 1) + 1;
+  own->last_ticket = own->last_ticket % (ONLY_TRACKED - 1) + 1;
   SET(tc_index, own->last_ticket);
   return own->last_ticket;
 }
@@ -268,6 +290,7 @@ SEC("tc") int arrive(struct __sk_buff *skb) {
   struct processor *own = element(&processors, 0);
   struct network *network = element(&networks, number);
   // A container can set any ticket.
+  if (ticket == ONLY_TRACKED) return ORDINARY;
   if (ticket != HAS_TUNNEL_MARKS) SET(tc_index, 0);
   if (!host || !own || !network) return ORDINARY;
   if (device == network->uplink && take_over(skb, own))
@@ -281,6 +304,7 @@ SEC("tc") int arrive(struct __sk_buff *skb) {
   flow->vni = network->vni;
   flow->device = device == network->clear ? CLEAR_DEVICE : device;
   if (is_left_out(skb, 0, flow, flow->device == CLEAR_DEVICE ? ANSWER : ASK)) return ORDINARY;
+  if ((packet.flags & ~ACK) == RST) end_tracking(skb, &packet, generation);
 
   struct entry *entry = &own->found;
   enum advice advice = ticket == HAS_TUNNEL_MARKS ? PASS : look_up(&packet, generation, entry);
@@ -324,6 +348,7 @@ SEC("tc") int leave(struct __sk_buff *skb) {
   struct processor *own = element(&processors, 0);
   struct network *network = element(&networks, skb->tc_classid);
   struct packet packet = {};
+  if (ticket == ONLY_TRACKED) return TC_ACT_SHOT;
   if (ticket == HAS_TUNNEL_MARKS && network && device == network->uplink) return ORDINARY;
   SET(tc_index, 0);
   if (!host || !own || !network || !read_packet(skb, 0, &packet)) return ORDINARY;

@@ -12,7 +12,7 @@
 #define INLINE static __always_inline
 #define ALIGNED __attribute__((aligned(8)))
 
-enum { FIN = 0x01, SYN = 0x02, RST = 0x04, ACK = 0x10, URG = 0x20 };
+enum { FIN = 0x01, SYN = 0x02, RST = 0x04, ACK = 0x10, URG = 0x20, TCP_FLAGS_OFFSET = 13 };
 enum { ECN_BITS = 3, ECN_CAPABLE = 2, ECN_CONGESTED = 3 };
 enum { IPV4_WITHOUT_OPTIONS = 0x45, FRAGMENT_BITS = 0x3fff, LARGEST_IP_PACKET = 0xffff };
 
@@ -162,11 +162,15 @@ INLINE struct flow reversed(const struct flow *flow) {
   return reply;
 }
 
+INLINE __u32 transport_offset(const struct flow *flow) {
+  return ETH_HLEN + (flow->is_ipv6 ? sizeof(struct ipv6hdr) : sizeof(struct ipv4));
+}
+
 // Gives a packet with the head `old` the head `new`. Returns false if the kernel has no memory.
 INLINE bool rewrite(struct __sk_buff *skb, struct head *old, struct head *new) {
   const bool is_ipv6 = old->flow.is_ipv6, is_tcp = old->flow.protocol == IPPROTO_TCP;
   const __u32 ip_sum = ETH_HLEN + offsetof(struct ipv4, check);
-  const __u32 ports = ETH_HLEN + (is_ipv6 ? sizeof(struct ipv6hdr) : sizeof(struct ipv4));
+  const __u32 ports = transport_offset(&old->flow);
   const __u32 sum = ports + (is_tcp ? 16 : 6), flags = is_tcp ? 0 : BPF_F_MARK_MANGLED_0;
   long error = 0;
   if (!IS_EQUAL(old->flow.addresses, new->flow.addresses)) {
