@@ -85,6 +85,8 @@ describeWherePossible(lacking, 'the Debian package', () => {
     const runnable = files.filter(([mode]) => mode !== '-rw-r--r--');
     expect(runnable.map(([mode, , , , , path]) => `${mode} ${path}`).sort()).toEqual([
       '-rwxr-xr-x ./usr/bin/skein',
+      '-rwxr-xr-x ./usr/lib/skein/deploy/keepalived/skein-claim',
+      '-rwxr-xr-x ./usr/lib/skein/deploy/keepalived/skein-serves',
       '-rwxr-xr-x ./usr/lib/skein/nats/lib/nats-server',
       '-rwxr-xr-x ./usr/lib/skein/nats/nats-server',
       '-rwxr-xr-x ./usr/lib/skein/runtime/bin/node',

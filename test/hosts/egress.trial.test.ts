@@ -1,14 +1,12 @@
 // Egress hosts on booted hosts. A server outside logs the address of each request, while the hosts
 // reboot and lose their power. The outages are printed, and no test judges them.
 
-import { execFile } from 'node:child_process';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { beforeAll, expect, it } from '@jest/globals';
-import { addressOf, internetAddress, joinCommandIn, type HostId } from '@skein/application';
+import { addressOf, busyboxArchive, earlierRelease, internetAddress } from '@skein/application';
+import { joinCommandIn, type HostId } from '@skein/application';
 import { home } from '../support/skein-command';
 import { describeWherePossible, stopAtFirstFailure } from '../support/where-possible';
-import { BootedHosts, lacking, soon, webServer } from './booted-hosts';
+import { BootedHosts, lacking, signal, soon, webServer } from './booted-hosts';
 import { OutsideServer } from './outside-server';
 
 stopAtFirstFailure();
@@ -116,12 +114,29 @@ describeWherePossible(lacking, 'egress hosts', () => {
     expect(bank.addresses).toEqual([h1, source, h2]);
   });
 
+  it('name a rule of the host that routes the source, and work with the rules of the guide', async () => {
+    const source = '192.0.2.100';
+    await world.on(
+      'h1',
+      `ip route add default via ${internetAddress} dev eth0 onlink table 100
+       ip rule add from ${source} lookup 100`,
+    );
+    await soon(async () => expect(await skein('problem list')).toContain('A second uplink'));
+    const { vni } = JSON.parse(await skein('network show shop --json')) as { vni: number };
+    await world.on(
+      'h1',
+      `ip rule add to 240.0.0.0/5 lookup main pref 31000
+       ip rule add iif skup${vni} lookup 100 pref 32000`,
+    );
+    await soon(async () => expect(await skein('problem list')).not.toContain('egress'));
+    await bank.sees('far', source);
+    await world.on('h1', 'ip rule delete pref 32000');
+  });
+
   it('let nothing out of a host that goes back to 0.6.0, also after a boot', async () => {
-    const script = join(home, 'lab/application/previous-release.sh');
-    const { stdout } = await promisify(execFile)(script, ['package', '7377d458']);
-    await skein('network route add shop 0.0.0.0/0 --via-hosts h2,h1');
-    await world.hosts.outside('cp "$1" "$world/h3/root/root/old.deb"', stdout.trim());
-    await world.on('h3', 'dpkg --install /root/old.deb');
+    const oldPackage = await earlierRelease('package', '0.6.0', { home, signal });
+    await skein('network route add shop 0.0.0.0/0 --via-hosts h2,h1 --replace');
+    await world.install('h3', oldPackage);
     await soon(async () =>
       expect(await world.faultsOf('h3')).toContain('lacks the feature egress'),
     );
@@ -132,7 +147,7 @@ describeWherePossible(lacking, 'egress hosts', () => {
     expect(
       await world.refused('h1', 'skein network route add shop 10.9.0.0/16 --via-hosts h3'),
     ).toContain('upgrade the agent');
-    await world.on('h3', 'dpkg --install /root/skein.deb');
+    await world.install('h3');
     await soon(() => world.on('h3', 'docker start far mapped'));
     for (const name of ['far', 'mapped']) await bank.sees(name, h2);
     expect(bank.addresses).not.toContain(h3);
@@ -163,6 +178,9 @@ describeWherePossible(lacking, 'egress hosts', () => {
     expect(await world.on('h3', once('safe', '--name backup'))).toBe(h2);
     expect(await world.on('h3', once('safe', '--name other'))).toBe(h3);
     expect(await world.on('h3', once('safe', '--network-alias backup -p 8083:80'))).toBe(h2);
+    await world.on('h3', `${busyboxArchive} | podman import -q - busybox`);
+    const labels = '-l com.docker.compose.service=backup -l com.docker.compose.project=jobs';
+    expect(await world.on('h3', once('safe', labels).replace('docker', 'podman'))).toBe(h2);
   });
 
   it('name a container that leaves through a bridge', async () => {

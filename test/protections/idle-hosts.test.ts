@@ -79,6 +79,7 @@ const ofFeatures: Readonly<Record<string, Demand['change']>> = {
   outbound: { outbound: true },
   'host-access': { hostAccess: true },
   routing: { allowsAddressLabels: true },
+  egress: { outbound: true, egressRoutes: { '0.0.0.0/0': { hosts: ['h1'] } } },
   policy: { policy: 'deny' },
   flows: { flows: true },
   'small-mtu': { mtu: 1_200 },

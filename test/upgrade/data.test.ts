@@ -27,7 +27,7 @@ const changing = new Set([
   ...['title', 'detail', 'requestId', 'revision', 'remainingMs', 'leftMs', 'lastUsedAt', 'resting'],
   ...['programmed', 'acked', 'rttMs', 'triedAgoMs', 'answeredAgoMs', 'leaderId', 'members'],
   // The hosts are now other namespaces, and run this release.
-  ...['machine', 'version', 'protocolVersion'],
+  ...['machine', 'version', 'protocolVersion', 'features'],
 ]);
 
 interface Hosts {

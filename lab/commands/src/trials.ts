@@ -68,7 +68,7 @@ const sabotageLists = {
   consensus: ['cluster', 'consensus', 'disk', 'keys', 'raft'],
   store: ['store', 'store-client'],
   addresses: ['ipam', 'leases', 'networks', 'system'],
-  hosts: ['discovery', 'docker', 'flows', 'outages', 'policies', 'sites', 'swim', 'uses'],
+  hosts: ['discovery', 'docker', 'egress', 'flows', 'outages', 'policies', 'sites', 'swim', 'uses'],
   kernel: ['devices', 'enforcement', 'fast-path', 'overlay', 'ports', 'services', 'tunnel'],
   access: ['authority', 'gateway', 'install', 'managers', 'owners', 'protections'],
 };

@@ -23,7 +23,7 @@ import { TouchedByHost, type Touched } from './touched';
 import { isProtected, usesTunnel } from './tunnel/tunnel';
 import { hasEgress } from './uplink/egress-routes';
 import { EgressShares, knowsEgress } from './uplink/egress-shares';
-import { egressGroupsOf } from './uplink/egress-text';
+import { egressGroupsOf } from './uplink/egress-input';
 
 type Place = Pick<EndpointFact, 'networkId' | 'host'>;
 

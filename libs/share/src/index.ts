@@ -66,6 +66,7 @@ export * from './policy/policy-text';
 export * from './policy/policy-verdict';
 export * from './services/port-text';
 export * from './services/published-port';
+export * from './uplink/egress-input';
 export * from './uplink/egress-routes';
 export * from './uplink/egress-text';
 export { knowsEgress, lackedForEgress } from './uplink/egress-shares';

@@ -10,6 +10,7 @@ import { labelChanges } from '../framework/command-options';
 import { demandConsent, type Session } from '../framework/session';
 import { showWithProblems } from '../problem/shown-problems';
 import { labelsText, lackTexts, warn } from '../output/texts';
+import { egressLosses } from './egress-losses';
 
 export async function list({ api, out }: Session) {
   const hosts = await api.list('/v1/hosts', 'hosts');
@@ -147,6 +148,8 @@ export async function remove(
   host: string,
   options: { yes?: boolean; dryRun?: boolean },
 ) {
+  const { id } = await api.get('/v1/hosts/{host}', { host });
+  for (const warning of await egressLosses(api, id)) warn(out, warning);
   if (options.dryRun === true) {
     const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });
     out.show(preview, () => holdingsText(out, preview, 'the host has no endpoints'));

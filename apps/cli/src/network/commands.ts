@@ -107,7 +107,10 @@ function routes(network: SkeinCommand): void {
     .option('--via-hosts <hosts>', 'hosts by which the traffic leaves, best first', repeat)
     .option('--from <service>', 'only for this service or name=NAME; can be repeated', repeat)
     .option('--source <address>', 'leave with this address, by the egress host that has it')
-    .option('--replace', 'replace a route with --via-hosts by one for fewer containers')
+    .option(
+      '--replace',
+      'replace a route with --via-hosts by one for fewer containers, or without its source',
+    )
     .option('--wait <ms>', wait, milliseconds)
     .examples(
       'skein network route add web 192.168.7.0/24 --via vpn',

@@ -7,6 +7,7 @@ import { settled } from '../../../../libs/registry/test/records';
 import { context, features } from '../../../../libs/registry/test/world';
 import { applied, differences, everything, exported, gateway } from '../../test/applied-cluster';
 import { matching, startContainer, useCluster, world } from '../../test/applied-cluster';
+import { egressLosses } from '../host/egress-losses';
 import { update } from './network';
 import * as route from './network-route';
 
@@ -44,6 +45,8 @@ describe('network route add --via-hosts', () => {
     [all, { viaHosts: ['h1'], from: ['label:a=b'] }, 'cannot select by label'],
     [all, { viaHosts: ['h1'], source: '2001:db8::1' }, 'not of the address family'],
     [all, { viaHosts: ['h1'], source: '127.0.0.1' }, 'is reserved'],
+    [all, { viaHosts: ['h1'], source: '192.0.2.9/24' }, 'without a prefix length'],
+    [all, { viaHosts: ['h1'], from: ['web,db'] }, 'repeat --from'],
     ['10.1.0.0/25', { viaHosts: ['h1'] }, 'needs no route'],
   ])('refuses %s with %j', async (prefix, options, message) => {
     await expect(add(prefix, options)).rejects.toThrow(message);
@@ -58,6 +61,29 @@ describe('network route add --via-hosts', () => {
     expect(stored()).toEqual({ [all]: { hosts: ['h2'], from: ['service=db'] } });
   });
 
+  it('drops no source without --replace', async () => {
+    await add('default', { viaHosts: ['h1'], source: '192.0.2.100' });
+    await expect(add(all, { viaHosts: ['h2'] })).rejects.toThrow('give --source again');
+  });
+
+  it('warns of the parts of a route that nothing uses', async () => {
+    await world.attach('shop', 'h1', { name: 'backup-1', service: 'backup' });
+    const text = await add(all, { viaHosts: ['h1'], from: ['backup', 'bakup'] });
+    expect(text.match(/no running container of shop is \S+/g)).toEqual([
+      'no running container of shop is service=bakup:',
+    ]);
+    expect(await add('::/0', { viaHosts: ['h1'] })).toContain('has no IPv6 subnet');
+  });
+
+  it('is named before one of its hosts is removed', async () => {
+    await add(all, { viaHosts: ['h2'] });
+    await add('192.168.7.0/24', { viaHosts: ['h2', 'h1'] });
+    expect(await egressLosses(gateway.session().api, 'h2')).toEqual([
+      `h2 is the last egress host of shop for ${all}, so those connections are refused without it`,
+      'h2 is an egress host of shop for 192.168.7.0/24, which then has only h1',
+    ]);
+  });
+
   it.each(['outbound', 'confined'])('keeps the option %s on (P13)', async (option) => {
     await add(all, { viaHosts: ['h1'] });
     const change = update(gateway.session(), 'shop', { [option]: false });
@@ -68,7 +94,7 @@ describe('network route add --via-hosts', () => {
     await applied({ networks: { shop: { subnets: [...shop.subnets, 'fd00:1::/64'] } } });
     const warning = await add(all, { viaHosts: ['h1'] });
     expect(await world.problems('egress_bypassed')).toHaveLength(1);
-    const words = advised('uplink/egress-routes: skein network route add', warning).split(' ');
+    const words = advised('uplink/egress-text: skein network route add', warning).split(' ');
     await add(words[5] ?? '', { viaHosts: words.slice(7) });
     expect(await world.problems('egress_bypassed')).toEqual([]);
   });

@@ -4,9 +4,9 @@ import type { NetworkView } from '@skein/contracts';
 import { colors } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { egressRouteText, leavesOutSenders, parseEgressRoute, routePrefixOf } from '@skein/share';
-import { egressSentence } from '@skein/share';
+import { egressGroupsOf, egressSentence, SelectorIndex, type EgressRoute } from '@skein/share';
 import type { Session } from '../framework/session';
-import { programmedText } from '../output/texts';
+import { programmedText, warn } from '../output/texts';
 import { change, warnOfEgress } from './network';
 
 interface AddOptions {
@@ -25,10 +25,7 @@ export async function add(session: Session, network: string, given: string, opti
     network,
   });
   const former = egressRoutes[prefix];
-  if (former && leavesOutSenders(former, route) && !options.replace) {
-    const message = `Network ${network} has the route ${prefix} ${egressRouteText(former)}, and a prefix has only one. Some of its containers would leave through their own hosts again: name them too, or add --replace`;
-    throw new SkeinError('invalid_request', message);
-  }
+  if (former && !options.replace) demandNoLoss(`${network} has the route ${prefix}`, former, route);
   // An older manager knows only `routes`.
   const body = {
     ...((options.via ?? routes[prefix]) !== undefined && {
@@ -39,7 +36,46 @@ export async function add(session: Session, network: string, given: string, opti
   const made = await change(session, network, body, options.wait);
   const text = `${prefix} ${route ? egressSentence(route) : `goes through ${options.via}`}`;
   session.out.show(made, () => `${text}, programmed ${programmedText(made.behind)}`);
-  if (route !== undefined) await warnOfEgress(session, made);
+  if (route === undefined) return;
+  await warnOfEgress(session, made);
+  for (const warning of await unusedWarnings(session, made, prefix, route))
+    warn(session.out, warning);
+  if (route.source !== undefined)
+    session.out.note(`its connections are refused while no egress host has ${route.source}`);
+}
+
+/** Invariant (P13): a new route for a prefix ends no protection of the former one unasked. */
+function demandNoLoss(subject: string, former: EgressRoute, route: EgressRoute | undefined): void {
+  const refuse = (loss: string): never => {
+    const message = `Network ${subject} ${egressRouteText(former)}, and a prefix has only one. ${loss}, or add --replace`;
+    throw new SkeinError('invalid_request', message);
+  };
+  if (route === undefined) refuse('--via would end it: write --via-hosts if you mean a host');
+  else if (leavesOutSenders(former, route))
+    refuse('Some of its containers would leave through their own hosts again: name them too');
+  else if (former.source !== undefined && route.source === undefined)
+    refuse('Its traffic would leave with another address: give --source again');
+}
+
+/** Tells of the parts of a route that nothing uses now, which are often typing errors. */
+async function unusedWarnings(
+  { api }: Session,
+  { name: network, subnets }: NetworkView,
+  prefix: string,
+  { from = [] }: EgressRoute,
+): Promise<string[]> {
+  const isIpv6 = prefix.includes(':');
+  if (!subnets.some(({ cidr }) => cidr.includes(':') === isIpv6))
+    return [`${network} has no ${isIpv6 ? 'IPv6' : 'IPv4'} subnet, so nothing takes this route`];
+  if (from.length === 0) return [];
+  const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', { network });
+  const selectors = new SelectorIndex(
+    egressGroupsOf({ egressRoutes: { [prefix]: { hosts: [], from } } }),
+  );
+  const used = new Set(endpoints.flatMap((endpoint) => selectors.keysOf(endpoint)));
+  return from
+    .filter((key) => !used.has(key))
+    .map((key) => `no running container of ${network} is ${key}: check the spelling`);
 }
 
 /** Undefined if the route leads through an endpoint. */

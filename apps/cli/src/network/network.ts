@@ -9,7 +9,6 @@ import { downHostAdvice, hostsText } from '../output/network-hosts';
 import { causeText, labelsText, programmedText, warn } from '../output/texts';
 import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
-import { lostAddressWarnings } from './lost-addresses';
 import { optionLines } from './network-options';
 import { demandConsent, type Session } from '../framework/session';
 import { egressWarnings, wayOutWarnings } from '../output/ways-out';
@@ -98,6 +97,8 @@ export async function update(session: Session, network: string, options: UpdateO
   const { mtu, label, removeLabel, ...rest } = given;
   const labels = labelChanges({ label, removeLabel });
   const body = { ...rest, mtu: mtu === 'auto' ? null : mtu, labels };
+  // That module loads schemas, which would slow down the other commands of this file.
+  const { lostAddressWarnings } = await import('./lost-addresses');
   const lostAddresses = await lostAddressWarnings(session.api, network, options.services);
   const made = await change(session, network, body, wait);
   for (const warning of lostAddresses) warn(session.out, warning);

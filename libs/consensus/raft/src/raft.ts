@@ -318,12 +318,15 @@ function receiveFromPeer(node: RaftNode, message: PeerAnswer): void {
     node.drop(message, 'unknown_peer');
     return;
   }
+  const wasRecovering = peer.recovery !== null;
   if (!hearRecovery(node, peer, message)) return;
   peer.isActive = true;
   peer.heardAt = node.ticks;
   if (message.kind === 'appendResponse') receiveAppendResponse(node, peer, message);
   else if (message.kind === 'heartbeatResponse') receiveRound(node, peer, message);
   else receiveSnapshotResponse(node, peer, message);
+  // The entries that the peer has acknowledged during its recovery count only from now on.
+  if (wasRecovering && peer.recovery === null) advanceCommit(node);
 }
 
 function receiveRound(node: RaftNode, peer: Progress, { round }: HeartbeatResponse): void {

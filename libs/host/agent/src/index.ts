@@ -34,7 +34,7 @@ export { addressKey, CurrentShare, type HostShare } from './share/current-share'
 export { EndpointLedger, ledgerEntrySchema } from './share/endpoint-ledger';
 export type { LedgerEntry, LedgerStorage } from './share/endpoint-ledger';
 export type { Container as KnownContainer } from '@skein/uses';
-export type { OwnEndpoint } from './share/own-endpoint';
+export { unnamed, type OwnEndpoint } from './share/own-endpoint';
 export { ServiceLedger } from './share/service-ledger';
 export * from './share/share-intake';
 export type { KeyPair, StoredKey } from './tunnel/own-keys';

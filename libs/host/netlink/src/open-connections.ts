@@ -3,6 +3,7 @@
 // allowed, so its memory does not grow with the traffic. `track` shows older connections to the
 // connection tracking.
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { address, cidr, contains } from '@skein/ip';
 import { firstClientPort, type ConnectionScope, type Opening, type Protocol } from '@skein/kernel';
 import type { Machine } from './change-run';
@@ -21,6 +22,11 @@ import { wakeClients, type Waking } from './wake-clients';
 
 /** Returns for each opening whether it is refused. */
 export type AskJudge = (openings: readonly Opening[]) => Promise<readonly boolean[]>;
+
+/** A socket answers only one waking in half a second (`tcp_invalid_ratelimit`). */
+const deafMs = 550;
+/** By namespace: resolves when the sockets that `track` has woken can be woken again. */
+const tracking = new Map<string, Promise<unknown>>();
 
 const pairOf = (one: SocketAddress, other: SocketAddress): string =>
   `${one.address} ${one.port} ${other.address} ${other.port}`;
@@ -70,6 +76,7 @@ export async function endRefused(
   scope: ConnectionScope,
   ask: AskJudge,
 ): Promise<void> {
+  await tracking.get(scope.netns);
   await inside(machine, scope.netns, (namespace) =>
     namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
       const judge = new Judge(new LearnedMaps(socket, scope.table), ask);
@@ -121,9 +128,25 @@ export async function forgetOutbound(machine: Machine, netns: string, ask: AskJu
 
 export async function track(
   machine: Machine,
-  { netns, sandboxes }: ConnectionScope,
+  scope: ConnectionScope,
   subnets: readonly string[],
 ): Promise<void> {
+  const waking = wakeBothEnds(machine, scope, subnets);
+  const hearing = waking
+    .then((hasWoken) => hasWoken && delay(deafMs))
+    .catch(() => undefined)
+    .finally(() => tracking.get(scope.netns) === hearing && tracking.delete(scope.netns));
+  tracking.set(scope.netns, hearing);
+  await waking;
+}
+
+/** Returns whether the sandboxes have any connection into the subnets. */
+async function wakeBothEnds(
+  machine: Machine,
+  { netns, sandboxes }: ConnectionScope,
+  subnets: readonly string[],
+): Promise<boolean> {
+  let hasWoken = false;
   const prefixes = subnets.map((subnet) => cidr(subnet));
   const isInside = (end: SocketAddress): boolean =>
     prefixes.some((prefix) => contains(prefix, address(end.address)));
@@ -141,10 +164,12 @@ export async function track(
             // Without an answer, the kernel would forget the connection after five minutes.
             { client: remote, destination: local },
           ]);
+        hasWoken ||= part.some(({ remote }) => isInside(remote));
         await inside(machine, netns, (namespace) => wakeClients(machine.libc, namespace, wakings));
       });
     });
   }
+  return hasWoken;
 }
 
 class Judge {

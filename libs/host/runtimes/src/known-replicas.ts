@@ -2,7 +2,7 @@
 // as the replicas of a Compose project do. A share has no names of stopped containers, so without
 // this memory the restart of such a replica would look like a move of the own container.
 
-import type { HostEndpoints } from '@skein/agent';
+import { unnamed, type HostEndpoints } from '@skein/agent';
 import type { Time } from '@skein/basics';
 import type { ShareEndpoint } from '@skein/contracts';
 import * as z from 'zod';
@@ -67,7 +67,9 @@ export class KnownReplicas {
       if (host === hostId || endpoint.isSpare) return [];
       const known = () =>
         this.#replicas.filter((each) => each.host === host && each.networkId === networkId);
-      const names = endpoint.isKept
+      // A container that is starting has its address before its name.
+      const isNameless = endpoint.isKept || namesOf(endpoint).join() === unnamed(endpoint.id);
+      const names = isNameless
         ? known().flatMap((each) => (each.address === address ? each.name : []))
         : namesOf(endpoint);
       return names.flatMap((name) => {

@@ -203,7 +203,7 @@ export class OtherLinks {
       ];
     }
     if (link !== undefined && link.isClosed !== true) {
-      const detail = `${who} reaches ${address} through ${link.bridge ?? link.interface}, so the rules of ${question.network.name} do not apply`;
+      const detail = `${who} reaches ${address} through ${link.bridge ?? link.interface}, so the rules${question.network.egressRoutes ? ' and the egress hosts' : ''} of ${question.network.name} do not apply`;
       return [...resolved, step('route', true, detail, facts)];
     }
     const detail = link

@@ -90,7 +90,9 @@ export function allowedByLabel(
 }
 
 export function routePrefixOf(text: string): string {
-  return cidrText(parsePrefix(plainValue(text), 'routes'));
+  const given = plainValue(text);
+  // As in `ip route`.
+  return given.toLowerCase() === 'default' ? '0.0.0.0/0' : cidrText(parsePrefix(given, 'routes'));
 }
 
 /** Returns the stored form of the name or the floating address through which a route leads. */

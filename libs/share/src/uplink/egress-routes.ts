@@ -27,6 +27,10 @@ export interface WithEgress {
 
 export const hasEgress = ({ egressRoutes }: WithEgress): boolean => egressRoutes !== undefined;
 
+/** Whether a route is only for some containers. */
+export const hasSelectiveEgress = ({ egressRoutes = {} }: WithEgress): boolean =>
+  Object.values(egressRoutes).some(({ from }) => from !== undefined);
+
 /** Returns the ids of the hosts that the network's routes name, each once. */
 export function egressHostsOf({ egressRoutes = {} }: WithEgress): string[] {
   return [...new Set(Object.values(egressRoutes).flatMap(({ hosts }) => hosts))];

@@ -80,7 +80,12 @@ export class EgressChecks {
         if (hosts.length === 0) return [];
         const having = source === undefined ? '' : ` with the address ${source}`;
         if (chosen === undefined) {
-          const detail = `Host ${self} refuses connections to ${prefix}, since it reaches no egress host${having}: ${hosts.join(', ')}`;
+          const hasSource = hosts.includes(self) && this.#ownAddresses.includes(source ?? '');
+          const cause = hasSource
+            ? 'It has that address itself, but its answer to the check gets lost. If a routing rule of the host matches that address, add the rules of "A second uplink" in the guide to the edge'
+            : [];
+          const refusal = `Host ${self} refuses connections to ${prefix}, since it reaches no egress host${having}: ${hosts.join(', ')}`;
+          const detail = [refusal, cause].flat().join('. ');
           return { code: 'egress_refused', network: network.name, detail };
         }
         // Usually only one host has the source address.

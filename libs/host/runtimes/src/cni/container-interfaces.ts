@@ -20,7 +20,7 @@ import {
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
-import { cniIdStart, hasPolicy } from '@skein/share';
+import { cniIdStart, hasPolicy, hasSelectiveEgress } from '@skein/share';
 import type { Time } from '@skein/basics';
 import { endpointNames } from '../docker/plugin-core';
 import { skeinLabels } from '../container-labels';
@@ -241,8 +241,8 @@ export class ContainerInterfaces {
     const { endpoints, podmanSocket } = this.#options;
     if (service !== undefined)
       return endpoints.introduce(endpoint, async () => ({ service }), this.#withinLimit(isWanted));
-    if (podmanSocket === undefined || !hasPolicy(endpoints.network(endpoint.networkId) ?? {}))
-      return;
+    const network = endpoints.network(endpoint.networkId) ?? {};
+    if (podmanSocket === undefined || !(hasPolicy(network) || hasSelectiveEgress(network))) return;
     const find = async () => {
       const labels = await podmanLabels(podmanSocket, containerId);
       const { names } = endpointNames({ name: '', labels: labels ?? {} });

@@ -179,7 +179,8 @@ export const networkProblems = {
   egress_host_unusable: {
     severity: 'warning',
     text: 'A route names an egress host that has been removed, or that lacks a feature.',
-    remedy: 'Upgrade that host, or add the route again without it.',
+    remedy:
+      'Add the route again without that host. If it only lacks a feature, you can also upgrade it.',
   },
   egress_refused: {
     severity: 'broken',

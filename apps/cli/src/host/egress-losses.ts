@@ -1,0 +1,16 @@
+// Tells which routes lose an egress host when a host is removed.
+
+import type { Api } from '../client/api';
+
+export async function egressLosses(api: Api, hostId: string): Promise<string[]> {
+  const networks = await api.list('/v1/networks', 'networks', {});
+  return networks.flatMap(({ name, egressRoutes = {} }) =>
+    Object.entries(egressRoutes).flatMap(([prefix, { hosts }]) => {
+      if (!hosts.includes(hostId)) return [];
+      const others = hosts.filter((id) => id !== hostId).join(', ');
+      return others === ''
+        ? `${hostId} is the last egress host of ${name} for ${prefix}, so those connections are refused without it`
+        : `${hostId} is an egress host of ${name} for ${prefix}, which then has only ${others}`;
+    }),
+  );
+}
