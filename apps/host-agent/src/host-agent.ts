@@ -253,8 +253,7 @@ export class HostAgent {
       egress: this.#egress,
     });
     this.report = new AgentReport({ ...base, reconciler, status, gossip, prober });
-    const edgeFacts = factsOf(this.agent, () => gossip.cutOff.check());
-    this.#edge = new EdgeCheck(config, edgeFacts, logger);
+    this.#edge = new EdgeCheck(config, factsOf(this.agent, gossip, base));
     this.#problems = new ProblemWatch(
       [
         () => this.runtimes.problems(),
@@ -412,7 +411,7 @@ export class HostAgent {
         faults: () => [...domainLimitFaults(limited()), ...this.#prober.cardTrials.faults],
       },
       this.#hostServices,
-      { programmed: () => this.#edge.start() },
+      { programmed: () => this.#edge.start(), faults: () => this.#edge.faults },
     ];
   }
 

@@ -15,7 +15,7 @@ import {
 import { eventually } from '@skein/waiting';
 import { home } from '../../support/skein-command';
 import { describeWherePossible, stopAtFirstFailure } from '../../support/where-possible';
-import { BootedHosts, lacking, prepareMs, signal, soon } from '../booted-hosts';
+import { BootedHosts, lacking, prepareMs, signal, soon, webServer } from '../booted-hosts';
 import { acmeDirectory, certificateSeconds, failuresOf, floatingAddress } from './internet';
 import { site, startAuthority, summaryOf, Visitor, type Visit } from './internet';
 
@@ -160,6 +160,26 @@ describeWherePossible(lacking, 'the edge', () => {
       await startProxy('h1');
       for (const host of edgeHosts) await untilSays(host, 'yes');
       await visitor.start(world.hosts);
+    },
+    stepMs,
+  );
+
+  it(
+    'says no on a host whose firewall drops the frames of all backends',
+    async () => {
+      await world.on('h3', `docker run -d --name far --network web ${webServer('far')}`);
+      await world.on('h1', 'skein service publish web far 8080:80');
+      const ask = () => world.hosts.try('h2', '/usr/lib/skein/deploy/keepalived/skein-serves 8080');
+      const untilAnswer = (answer: string): Promise<void> =>
+        soon(async () => expect((await ask()).stdout).toBe(answer));
+      const rule = `INPUT -s ${addressOf('h3')} -p udp --dport 4789 -j DROP`;
+      await untilAnswer('yes');
+      await world.on('h2', `iptables -I ${rule}`);
+      await untilAnswer('no: this host reaches no backend of port 8080/tcp');
+      await world.on('h2', `iptables -D ${rule}`);
+      await untilAnswer('yes');
+      await world.on('h1', 'skein service unpublish web far 8080');
+      await world.on('h3', 'docker rm -f far');
     },
     stepMs,
   );

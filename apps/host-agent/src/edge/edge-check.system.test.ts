@@ -15,16 +15,12 @@ let folder: string;
 let port: number;
 let check: EdgeCheck;
 let isDrained: boolean;
-let warnings: string[];
 
 function checkAt(edgeCheckPort: number | undefined): EdgeCheck {
-  const nothing = (): void => undefined;
-  const warn = (_facts: object, message: string): void => void warnings.push(message);
   const facts = { isRefused: false, isCutOff: false, lostHosts: new Set<string>(), faults: [] };
   return new EdgeCheck(
     { edgeCheckPort, edgeCheckAddress: '127.0.0.1', shutdownDelayMs: 7_000 },
-    () => Promise.resolve({ ...facts, isDrained, share: { networks: [] } }),
-    { debug: nothing, info: nothing, warn, error: nothing },
+    () => Promise.resolve({ ...facts, isDrained, silentHosts: new Set(), share: { networks: [] } }),
   );
 }
 
@@ -48,7 +44,6 @@ beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-edge-'));
   port = await freePort();
   isDrained = false;
-  warnings = [];
   check = checkAt(port);
   writeFileSync(join(folder, 'agent.env'), `SKEIN_EDGE_CHECK_PORT=${port}\n`);
 });
@@ -92,14 +87,14 @@ describe('the server of the edge check', () => {
     await expect(ask('/')).rejects.toThrow('fetch failed');
   });
 
-  it('warns while another program has its port, and takes it later', async () => {
+  it('has a fault while another program has its port, and takes it later', async () => {
     const other = createServer().listen(port, '127.0.0.1');
     await once(other, 'listening');
     await check.start();
-    expect(warnings).toEqual(['failed to open the port of the edge check']);
+    expect(check.faults[0]?.message).toContain(`another program has port ${port}/tcp`);
     await once(other.close(), 'close');
     await check.open();
-    expect(await ask('/')).toBe('200 yes');
+    expect([await ask('/'), check.faults]).toEqual(['200 yes', []]);
   });
 });
 

@@ -4,10 +4,12 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { Agent } from '@skein/agent';
-import type { Logger } from '@skein/messaging';
+import { noNetwork, type AgentFault } from '@skein/contracts';
 import { parsePorts, type SharedPort } from '@skein/share';
 import type { HostAgentConfig } from '../host-agent.config';
-import { edgeRefusal, type EdgeFacts } from './edge-verdict';
+import type { Gossip } from '../membership/gossip';
+import { edgeRefusal, triedHosts, type EdgeFacts } from './edge-verdict';
+import { SilentHosts, type SilentHostsOptions } from './silent-hosts';
 
 export type EdgeSettings = Pick<
   HostAgentConfig,
@@ -20,18 +22,26 @@ const maxConnections = 256;
 const idleMs = 5_000;
 const portsPath = /^\/ports\/(?<ports>.+?)\/?$/;
 
-export function factsOf(agent: Agent, isCutOff: () => Promise<boolean>): FindFacts {
-  return async () => ({
-    isCutOff: await isCutOff(),
-    isDrained: agent.heartbeats.isDrained,
-    isRefused: agent.pushes.isClosed,
-    share: agent.state.share(),
-    lostHosts: agent.reconciler.lostHosts,
-    faults: agent.status.faults,
-  });
+export function factsOf(agent: Agent, gossip: Gossip, options: SilentHostsOptions): FindFacts {
+  const silentHosts = new SilentHosts((host) => gossip.networkAnswers(host), options);
+  return async () => {
+    const share = agent.state.share();
+    const { lostHosts } = agent.reconciler;
+    const published = (share.services ?? []).filter(({ ports }) => ports !== undefined);
+    return {
+      isCutOff: await gossip.cutOff.check(),
+      isDrained: agent.heartbeats.isDrained,
+      isRefused: agent.pushes.isClosed,
+      share,
+      lostHosts,
+      silentHosts: silentHosts.among(published.map((service) => triedHosts(service, lostHosts))),
+      faults: agent.status.faults,
+    };
+  };
 }
 
 export class EdgeCheck {
+  faults: readonly AgentFault[] = [];
   #server: Server | undefined;
   #state: 'new' | 'started' | 'stopped' = 'new';
   #isShuttingDown = false;
@@ -39,7 +49,6 @@ export class EdgeCheck {
   constructor(
     private readonly settings: EdgeSettings,
     private readonly findFacts: FindFacts,
-    private readonly logger: Logger,
   ) {}
 
   /**
@@ -65,9 +74,15 @@ export class EdgeCheck {
     server.setTimeout(idleMs).on('error', () => undefined);
     try {
       await once(server.listen(port, address), 'listening');
+      this.faults = [];
     } catch (thrown) {
       this.#server = undefined;
-      this.logger.warn({ fault: String(thrown) }, 'failed to open the port of the edge check');
+      const cause =
+        (thrown as NodeJS.ErrnoException).code === 'EADDRINUSE'
+          ? `another program has port ${port}/tcp`
+          : `the agent cannot listen at ${address}`;
+      const message = `${cause}, so the edge check does not answer: change SKEIN_EDGE_CHECK_PORT or SKEIN_EDGE_CHECK_ADDRESS`;
+      this.faults = [{ vni: noNetwork, code: 'port_lost', message }];
     }
   }
 

@@ -21,6 +21,7 @@ const well: EdgeFacts = {
   isCutOff: false,
   share: shareWith('443', { h1: 'serving', h2: 'serving' }),
   lostHosts: new Set(),
+  silentHosts: new Set(),
   faults: [],
 };
 const failed = { code: 'program_failed', message: 'EPERM' };
@@ -40,7 +41,8 @@ describe('the edge check', () => {
     ['is not published', { share: { networks: [] } }],
     ['no backend of port 443/tcp serves', { share: shareWith('443', { h1: 'draining' }) }],
     ['reaches no backend', { lostHosts: new Set(['h1', 'h2']) }],
-    ['another program', { faults: [{ ...failed, code: 'port_in_use', serviceId: 'proxy' }] }],
+    ['reaches no backend', { lostHosts: new Set(['h1']), silentHosts: new Set(['h2']) }],
+    ['blocks port 443', { faults: [{ ...failed, code: 'port_in_use', serviceId: 'proxy' }] }],
     ['failed to program', { faults: [{ ...failed, vni: 7 }] }],
     ['failed to program', { faults: [failed] }],
   ])('fails only for the port, and says "%s"', (reason, facts) => {

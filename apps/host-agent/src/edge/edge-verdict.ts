@@ -11,8 +11,13 @@ export interface EdgeFacts {
   readonly isCutOff: boolean;
   readonly share: Pick<Share, 'networks' | 'services'>;
   readonly lostHosts: ReadonlySet<string>;
+  /** Of the `triedHosts`, those that do not answer in the overlay. */
+  readonly silentHosts: ReadonlySet<string>;
   readonly faults: readonly AgentFault[];
 }
+
+/** If this many hosts are silent, the fault is most likely on this one. */
+const maxTriedHosts = 3;
 
 /**
  * Returns why the host cannot serve all of these ports now, or undefined if it can. The text names
@@ -27,7 +32,7 @@ export function edgeRefusal(facts: EdgeFacts, ports: readonly SharedPort[]): str
 }
 
 function portRefusal(facts: EdgeFacts, asked: SharedPort): string | undefined {
-  const { share, faults, lostHosts } = facts;
+  const { share, faults, lostHosts, silentHosts } = facts;
   const name = `port ${asked.port}/${asked.protocol}`;
   const services = (share.services ?? []).filter(({ ports }) =>
     ports?.some((published) => covers(published, asked)),
@@ -35,15 +40,21 @@ function portRefusal(facts: EdgeFacts, asked: SharedPort): string | undefined {
   if (services.length === 0) return `${name} is not published on this host`;
   for (const service of services) {
     if (faults.some(({ serviceId }) => serviceId === service.id))
-      return `another program on this host has ${name}, or another port of its service`;
+      return `a program or the firewall of this host blocks ${name}, or another port of its service`;
     if (faults.some((fault) => breaksNetwork(fault, service, share)))
       return `the agent has failed to program the network of ${name}`;
-    const serving = service.backends.filter(({ state }) => state === 'serving');
-    if (serving.length === 0) return `no backend of ${name} serves`;
-    if (serving.every(({ host }) => lostHosts.has(host)))
+    if (!service.backends.some(({ state }) => state === 'serving'))
+      return `no backend of ${name} serves`;
+    if (triedHosts(service, lostHosts).every((host) => silentHosts.has(host)))
       return `this host reaches no backend of ${name}`;
   }
   return undefined;
+}
+
+/** Returns a few of the hosts on which the service has a backend that serves. */
+export function triedHosts({ backends }: ShareService, lostHosts: ReadonlySet<string>): string[] {
+  const serving = backends.filter(({ host, state }) => state === 'serving' && !lostHosts.has(host));
+  return [...new Set(serving.map(({ host }) => host))].slice(0, maxTriedHosts);
 }
 
 function covers(published: SharedPort, asked: SharedPort): boolean {

@@ -34,6 +34,7 @@ const search = { everyMs: 5_000, hosts: 8 };
 
 export class Gossip {
   readonly cutOff: CutOff;
+  readonly networkAnswers: (host: string) => Promise<boolean>;
   readonly #options: GossipOptions;
   readonly #lostHosts: LostHosts;
   #swim: SwimUdp | null = null;
@@ -52,6 +53,7 @@ export class Gossip {
     const answerMs = Math.max(minAnswerMs, swimConfig(gossipPreset).probeTimeoutMs);
     this.#options = options;
     const answers = (address: string) => kernelAnswers(address, answerMs, detour);
+    this.networkAnswers = (host) => networkAnswers(host, answerMs, options);
     this.cutOff = new CutOff({
       others: () => new Map(this.#others().map(({ name, address }) => [name, address])),
       suspects: () => this.#suspects(),
@@ -65,7 +67,7 @@ export class Gossip {
       isListed: (host) => options.discoveryDir !== undefined && isListed(host, current.share),
       suspects: () => this.#suspects(),
       isAlone: () => this.#isAlone,
-      networkAnswers: (host) => networkAnswers(host, answerMs, options),
+      networkAnswers: this.networkAnswers,
       answers,
     });
   }

@@ -133,7 +133,7 @@ export async function track(
 ): Promise<void> {
   const waking = wakeBothEnds(machine, scope, subnets);
   const hearing = waking
-    .then((hasWoken) => hasWoken && delay(deafMs))
+    .then((hasWoken) => delay(hasWoken ? deafMs : 0))
     .catch(() => undefined)
     .finally(() => tracking.get(scope.netns) === hearing && tracking.delete(scope.netns));
   tracking.set(scope.netns, hearing);
