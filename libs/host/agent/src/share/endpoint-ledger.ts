@@ -12,7 +12,7 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
-import { isOfRuntime } from '@skein/share';
+import { hashText, hashToHex, isOfRuntime } from '@skein/share';
 import * as z from 'zod';
 import type { EndpointChange } from './share-intake';
 
@@ -103,7 +103,7 @@ export class EndpointLedger {
   ): ReplyOf<typeof reportEndpointsContract> {
     if (!this.#isKnown) return {};
     this.#isReported = true;
-    const all = [...this.#programmed(), ...stopped];
+    const all = withOwnMacs([...this.#programmed(), ...stopped]);
     const { items: endpoints, ...rest } = pageOf(all, ({ id }) => id, page);
     return { endpoints, ...rest };
   }
@@ -172,4 +172,20 @@ function faultOf({ endpoint, network }: LedgerEntry): AgentFault {
     `${given?.name ?? name} runs without its interface on network ${network}, because the cluster no longer has its endpoint ` +
     `(${plain}): create the network if it is missing, then replace the container or attach it again`;
   return { endpointId, code: 'endpoint_lost', message };
+}
+
+/**
+ * A stopped container may have had the fixed MAC of a running one. The store takes a MAC only once,
+ * and must keep the addresses of both (P1). So the later endpoint gets another MAC.
+ */
+function withOwnMacs(endpoints: readonly ShareEndpoint[]): ShareEndpoint[] {
+  const taken = new Set<string>();
+  return endpoints.map((endpoint) => {
+    const { id, networkId, mac } = endpoint;
+    const isTaken = taken.has(`${networkId} ${mac}`);
+    taken.add(`${networkId} ${mac}`);
+    if (!isTaken) return endpoint;
+    const bytes = hashToHex(hashText(id)).match(/../g) ?? [];
+    return { ...endpoint, mac: ['02', '42', ...bytes.slice(0, 4)].join(':') };
+  });
 }
