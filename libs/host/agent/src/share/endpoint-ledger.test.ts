@@ -16,7 +16,7 @@ it('leaves a fixed MAC to the running container in the report for a restore (P1)
     share: () => ({ hosts: [], networks: [], endpoints: [running] }),
     hasSandbox: () => true,
   });
-  expect(ledger.report({}, [endpointAt('e1', '10.1.0.3/24')]).endpoints).toMatchObject([
+  expect(ledger.report({ limit: 10 }, [endpointAt('e1', '10.1.0.3/24')]).endpoints).toMatchObject([
     { addresses: ['10.1.0.3/24'], mac: expect.stringMatching(/^02:42(:[0-9a-f]{2}){4}$/) },
     { addresses: ['10.1.0.4/24'], mac },
   ]);
