@@ -6,12 +6,21 @@ import { containerNameOf } from '@skein/share';
 import type { FreshView } from '../state/fresh-view';
 
 /** Undefined for other refusals, and for a holder that the view lacks. */
-export function withHolderNamed({ state }: FreshView, refusal: SkeinError): SkeinError | undefined {
-  const { code, facts, field } = refusal;
+export function withHolderNamed(view: FreshView, refusal: SkeinError): SkeinError | undefined {
+  const { state, detachments } = view;
+  const { code, facts, field, message } = refusal;
   if (code !== 'address_taken' && code !== 'mac_taken') return undefined;
   const attached = state.endpoint(String(facts['holder']));
   const holder = attached ?? state.kept(String(facts['holder']));
-  if (holder === undefined) return undefined;
+  if (holder === undefined) {
+    // That host can wait for its own endpoint to go.
+    const leavesHost = detachments.get(String(facts['holder']))?.host;
+    if (leavesHost === undefined) return undefined;
+    return new SkeinError(code, message, {
+      facts: { ...facts, leavesHost },
+      ...(field && { field }),
+    });
+  }
   const name = containerNameOf(holder);
   const host = state.host(holder.host);
   const hostName = host?.name ?? holder.host;

@@ -65,11 +65,18 @@ it('tells the registry nothing about a saved use before the first share (P12)', 
 });
 
 it.each([
-  ['asks again for a MAC that the store has for its own ended container', true, 'fulfilled'],
-  ['fails if a running container has the MAC', false, 'rejected'],
-])('%s', async (_, hasEnded, status) => {
+  ['asks again for a MAC that the store has for its own ended container', true, {}, 'fulfilled'],
+  [
+    'asks again for a MAC of an endpoint that leaves this host',
+    false,
+    { leavesHost: 'h1' },
+    'fulfilled',
+  ],
+  ['fails if that endpoint leaves another host', false, { leavesHost: 'h2' }, 'rejected'],
+  ['fails if a running container has the MAC', false, {}, 'rejected'],
+])('%s', async (_, hasEnded, facts, status) => {
   const place = { id: 'e1', networkId: 'n1', addresses: ['10.1.0.2/24'], mac: '02:00:00:00:00:01' };
-  const refusals = [new SkeinError('mac_taken', 'held by e1')];
+  const refusals = [new SkeinError('mac_taken', 'held by e1', { facts })];
   const request = async () => (refusals.length > 0 ? Promise.reject(refusals.pop()) : {});
   const { endpoints, own, committed } = withGivenRegistry({ time, request });
   const stored = { ...place, host: 'h1', name: 'db', aliases: [], isKept: hasEnded || undefined };

@@ -144,7 +144,8 @@ export class RegistryAttaches {
         const error = SkeinError.from(thrown);
         if (leavesOpen(error)) onUnknownOutcome?.();
         // Another container has got that endpoint's addresses. Its report will free the MAC.
-        if (isMacOfEnded && error.code === 'mac_taken')
+        const isFreedByReport = isMacOfEnded && error.code === 'mac_taken';
+        if (isFreedByReport || error.facts['leavesHost'] === this.options.hostId)
           throw new SkeinError('unavailable', error.message);
         throw thrown;
       }
