@@ -14,3 +14,9 @@ Error: Cannot find module '/usr/lib/skein/dist/resolver.js'
 `;
   expect(lastError(log)?.text).toBe("Error: Cannot find module '/usr/lib/skein/dist/resolver.js'");
 });
+
+it('gives only the faults of the last start', () => {
+  const heading = 'The configuration has 1 fault(s):';
+  const log = [heading, 'SKEIN_VTEP: …', heading, 'SKEIN_GOSSIP_PORT: …'].join('\n');
+  expect(lastError(log)?.text).toBe(`${heading} SKEIN_GOSSIP_PORT: …`);
+});

@@ -61,7 +61,9 @@ export function loggedError(sinceMs: number, unit = agentUnit): LoggedError | un
 export function lastError(log: string): LoggedError | undefined {
   const lines = log.split('\n').filter((line) => line.trim() !== '');
   const errors = lines.filter((line) => line.startsWith('{')).flatMap(errorIn);
-  const others = lines.filter((line) => !line.startsWith('{'));
+  const ofAllStarts = lines.filter((line) => !line.startsWith('{'));
+  // Each failed start prints the same first line, and the faults of earlier ones may be mended.
+  const others = ofAllStarts.slice(ofAllStarts.lastIndexOf(ofAllStarts[0] ?? ''));
   // Of a crash, only the line with the error helps an operator.
   const hasStack = others.some((line) => /^\s*at .+:\d+:\d+/.test(line));
   const shown = hasStack ? others.filter((line) => /^\w*Error\b/.test(line)) : others;
