@@ -1,6 +1,7 @@
 // Service addresses on the real kernel. Prints the observations; services.test.ts checks them.
 
 import { tryKernel } from '@skein/agent';
+import { midwayMark } from '@skein/kernel';
 import { NetlinkKernel } from '@skein/netlink';
 import { eventually } from '@skein/waiting';
 import {
@@ -61,7 +62,9 @@ async function firstAddress() {
   await forEach(older, (to, id) => one.run('open', id, to).then(() => one.run('say', id)));
   await program(vip, service({ b: 'serving' }));
   const after = switches();
-  const answered = `grep -E 'sport=4000[46] ' /proc/net/nf_conntrack | grep -vc UNREPLIED`;
+  // Without the mark, a later policy would take the sender of the first packet for the client.
+  const marked = `grep -E 'sport=4000[46] .* mark=${midwayMark} ' /proc/net/nf_conntrack`;
+  const answered = `${marked} | grep -vc UNREPLIED`;
   await eventually(() => sh(`${inside} ${answered} | grep -x 2`));
   const fresh = await forEach(streams, (to, id) =>
     one.run('ask', { ...to, fromPort: older[id as keyof typeof older].fromPort }),

@@ -15,7 +15,7 @@ import {
 import { hasPolicy } from '@skein/share';
 import type { Feature, OverlayNetwork } from '../share';
 import { familyOfAddress, hasEntries, isWatched, nftNames, uplinkName } from '../uplink-plan';
-import { trackingSettings } from '../services/balancer';
+import { noteMidway, trackingSettings } from '../services/balancer';
 import { isMapped } from '../services/mapped-ports';
 import { marks, priorities } from '../marks';
 import { probePrefix } from '../overlay/probes';
@@ -78,7 +78,6 @@ export function policyChains(netns: string, chains: Record<string, string[]>): K
 const [midway, audited] = [markText(midwayMark), markText(marks.audited)];
 const isFirstPacket = 'ct status & confirmed == 0';
 const isToService = `ct status dnat iifname != "${uplinkName}"`;
-const noteMidway = `tcp flags & syn == 0 ct state new ct mark 0 ct mark set ${midway}`;
 const toClientPort = `th sport < ${firstClientPort} th dport >= ${firstClientPort}`;
 
 /** These return only if no rule allows the packet. */

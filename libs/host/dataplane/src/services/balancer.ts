@@ -4,7 +4,7 @@
 // A service is only elements of shared maps: one leads its address to the chain for its number of slots, and the others lead address and
 // slot to a backend. A chain or a map for each service would make every change slower the more services there are.
 
-import { markText, type Chain, type Family, type KernelObject } from '@skein/kernel';
+import { markText, midwayMark, type Chain, type Family, type KernelObject } from '@skein/kernel';
 import { canonicalAddress, canonical } from '../address-text';
 import { slotsOf, type Slots } from './backend-slots';
 import { entriesOf, isEntryHost } from './entry-plan';
@@ -61,6 +61,9 @@ function chain(netns: string, name: string, rules: readonly string[]): Chain {
   return { kind: 'chain', netns, purpose, table, name, rules };
 }
 
+/** Marks a connection that is older than its tracking. Its first packet may be the server's. */
+export const noteMidway = `tcp flags & syn == 0 ct state new ct mark 0 ct mark set ${markText(midwayMark)}`;
+
 function firewall(netns: string): KernelObject[] {
   const own = { netns, purpose, table, protects: 'nothing' } as const;
   const each = (rule: (header: string, family: Family) => string): string[] =>
@@ -69,6 +72,8 @@ function firewall(netns: string): KernelObject[] {
   // A packet that is dropped here leaves no tracked connection, so a UDP flow recovers with the first backend.
   const forward = [
     'ct state established accept',
+    // Tracking begins with the first service address, and a policy may come later.
+    noteMidway,
     `meta mark ${refused} goto sk-refuse`,
     // Not translated: its service is deleted, or it is the end of a connection that is no longer tracked.
     `ether daddr ${serviceMac} goto sk-refuse`,
