@@ -62,7 +62,9 @@ export function runWrk(
 ): string {
   const wrk = `wrk -t 1 -d ${load.length * seconds} ${load.options} http://${address}/`;
   const pinned = `taskset -c ${clientProcessor} ${wrk}`;
-  return `ulimit -n ${openFiles}; ${inNetworkOf(container, pinned)}`;
+  // The closed connections of earlier rounds would make the search for free ports take seconds.
+  const forget = inNetworkOf(container, 'sysctl -qw net.ipv4.tcp_max_tw_buckets=0');
+  return `ulimit -n ${openFiles}; ${forget}; ${inNetworkOf(container, pinned)}`;
 }
 
 export function requestsPerSecondIn(wrkOutput: string): number {
