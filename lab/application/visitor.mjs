@@ -1,5 +1,6 @@
-// `node visitor.mjs ROOT_CERTIFICATE NAME ADDRESS` asks for https://NAME/ at an address on its link,
-// on a new connection each time. It prints a line of JSON for each request, and ends with its input.
+// `node visitor.mjs ROOT_CERTIFICATE NAME ADDRESS` asks for https://NAME/ at an address on its
+// link, on a new connection each time. It prints a line of JSON for each request, and ends with its
+// input.
 import { readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { createSecureContext } from 'node:tls';

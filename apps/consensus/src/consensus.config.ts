@@ -1,5 +1,5 @@
-// Settings of one replica. The defaults are for a local network: a crashed leader is replaced within half a second,
-// or a second later if the store is idle.
+// Settings of one replica. The defaults are for a local network: a crashed leader is replaced
+// within half a second, or a second later if the store is idle.
 
 import { idSchema } from '@skein/contracts';
 import { replicaDefaults, type ReplicaSettings } from '@skein/replica';
@@ -22,7 +22,10 @@ export const consensusSchema = z
     /** Ticks without a leader before an election. The actual number is random, from this to twice as many. */
     electionTicks: wholeNumber({ min: 4, max: 100 }).optional(),
     heartbeatTicks: wholeNumber({ min: 1, max: 50 }).optional(),
-    /** How long the replicas of an idle store rest between heartbeats. See `timingOf` for the defaults. */
+    /**
+     * How long the replicas of an idle store rest between heartbeats. See `timingOf` for the
+     * defaults.
+     */
     restMs: wholeNumber({ min: 0, max: 1_000 }).optional(),
     /** Priority in elections. With 0, the replica never starts one by itself. */
     priority: number(replicaDefaults.priority, { min: 0, max: 100 }),
@@ -80,7 +83,10 @@ export type Timing = Pick<
   'tickMs' | 'electionTicks' | 'heartbeatTicks' | 'restMs'
 >;
 
-/** An operator who has chosen a timeout expects it to hold, so the store then rests only if that is set too. */
+/**
+ * An operator who has chosen a timeout expects it to hold, so the store then rests only if that is
+ * set too.
+ */
 export function timingOf(config: Pick<ConsensusConfiguration, keyof Timing>): Timing {
   const { tickMs, electionTicks, heartbeatTicks, restMs } = config;
   const hasOwnTimeout = (tickMs ?? electionTicks ?? heartbeatTicks) !== undefined;

@@ -40,7 +40,10 @@ export class Ticker {
     this.cancel = undefined;
   }
 
-  /** The next tick comes at `untilMs`, or after one interval if that is later. Does not start a ticker. */
+  /**
+   * The next tick comes at `untilMs`, or after one interval if that is later. Does not start a
+   * ticker.
+   */
   pause(untilMs: number): void {
     if (this.cancel === undefined) return;
     this.cancel();

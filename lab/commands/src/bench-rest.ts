@@ -1,5 +1,5 @@
-// skein bench rest: the bytes, processor time and memory of hosts on which nothing happens, optionally beside Swarm, and
-// the failover of such a cluster.
+// skein bench rest: the bytes, processor time and memory of hosts on which nothing happens,
+// optionally beside Swarm, and the failover of such a cluster.
 
 import { benchRest } from '@skein/bench';
 import { SkeinError } from '@skein/errors';

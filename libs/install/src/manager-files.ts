@@ -123,7 +123,8 @@ function natsConfiguration(place: ManagerPlace): string {
   const certificate = `cert_file: "${natsFolder}/nats.pem", key_file: "${natsFolder}/nats.key"`;
   // An older server has one limit for both, and the routes decide.
   const pings = hasRoutePings || routes.length === 0 ? maxPings.client : maxPings.route;
-  // Such a server would open four routes to each other one, and ping them all. Skein's only account uses one.
+  // Such a server would open four routes to each other one, and ping them all. Skein's only account
+  // uses one.
   const routeOptions = hasRoutePings ? `\n  ping_max: ${maxPings.route}\n  pool_size: -1` : '';
   return `server_name: "${hostId}"
 listen: "${hostAndPort(address, ports.nats)}"

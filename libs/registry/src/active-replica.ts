@@ -75,8 +75,9 @@ export class ActiveReplica {
   }
 
   /**
-   * The end of an activation is a new revision, so there is nothing to check before one comes. With a fenced network the checks go on:
-   * they keep the store from resting, because the leases of hosts would not outlast the slower election and a change of the registry.
+   * The end of an activation is a new revision, so there is nothing to check before one comes. With
+   * a fenced network the checks go on: they keep the store from resting, because the leases of
+   * hosts would not outlast the slower election and a change of the registry.
    */
   async #standBy(checkedRevision: number): Promise<void> {
     const { view } = this.#options;

@@ -3,8 +3,8 @@
 import type { StateChange } from './facts';
 
 /**
- * A container that stops or starts moves between the attached and the kept endpoints. In this order its host stays on the network
- * meanwhile, and is not sent the whole network again.
+ * A container that stops or starts moves between the attached and the kept endpoints. In this order
+ * its host stays on the network meanwhile, and is not sent the whole network again.
  */
 export function keptFirstAndLast<Change extends StateChange>(changes: Iterable<Change>): Change[] {
   const others: Change[] = [];

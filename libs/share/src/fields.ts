@@ -15,7 +15,9 @@ export const nameSchema = z
 
 export const longestEndpointName = 253;
 
-/** The stored name, alias or service of an endpoint, in lower case. Containers can have such names. */
+/**
+ * The stored name, alias or service of an endpoint, in lower case. Containers can have such names.
+ */
 export const endpointNameSchema = z
   .string()
   .max(longestEndpointName)
@@ -40,7 +42,10 @@ export const subnetRecordSchema = z.object({
 });
 
 export const sandboxSchema = z.object({
-  /** Path of a network namespace on the endpoint's host, for example `/run/netns/x` or `/proc/<pid>/ns/net`. */
+  /**
+   * Path of a network namespace on the endpoint's host, for example `/run/netns/x` or
+   * `/proc/<pid>/ns/net`.
+   */
   netns: z.string().regex(/^\/[\w./-]{1,255}$/, 'expected an absolute path'),
   /** Name of the interface in the sandbox. Default: `eth0`, or the next free one. */
   interface: z
@@ -53,7 +58,7 @@ export const sandboxSchema = z.object({
 export const engineSchema = z.literal('docker');
 
 /**
- * Why a container cannot serve. `starting`: its health check has not passed yet. `stopping`: it has been told to end. `stopped`: it has
- * ended, but its runtime has not released the endpoint yet.
+ * Why a container cannot serve. `starting`: its health check has not passed yet. `stopping`: it has
+ * been told to end. `stopped`: it has ended, but its runtime has not released the endpoint yet.
  */
 export const unreadySchema = z.enum(['starting', 'unhealthy', 'paused', 'stopping', 'stopped']);

@@ -27,7 +27,10 @@ import { egressRouteSchema } from './uplink/egress-routes';
 export const shareHostSchema = z.object({
   id: idSchema,
   vtep: addressSchema,
-  /** False while the host's committed state is `down`: forwarding entries stay, but its names are removed. */
+  /**
+   * False while the host's committed state is `down`: forwarding entries stay, but its names are
+   * removed.
+   */
   live: z.boolean(),
 });
 export type SharedHost = z.output<typeof shareHostSchema>;
@@ -81,7 +84,10 @@ export const shareEndpointSchema = z.object({
   name: nameSchema,
   aliases: z.array(nameSchema),
   service: nameSchema.optional(),
-  /** In place of `service`, for a container of `compose run`: its flows count for the service, but it is no backend. */
+  /**
+   * In place of `service`, for a container of `compose run`: its flows count for the service, but
+   * it is no backend.
+   */
   oneOffOf: endpointNameSchema.optional(),
   /** The hostname that its user has chosen. */
   hostname: z.string().optional(),
@@ -90,8 +96,9 @@ export const shareEndpointSchema = z.object({
   /** Other hosts get only the floating ones. */
   allowedAddresses: z.array(cidrSchema).optional(),
   /**
-   * The original names, if one of them is not a DNS label. The fields above then contain them with dashes, for older
-   * agents, which support only DNS labels. Older agents ignore this field, so it is not in the digest.
+   * The original names, if one of them is not a DNS label. The fields above then contain them with
+   * dashes, for older agents, which support only DNS labels. Older agents ignore this field, so it
+   * is not in the digest.
    */
   given: z
     .object({
@@ -101,8 +108,8 @@ export const shareEndpointSchema = z.object({
     })
     .optional(),
   /**
-   * Why it cannot serve. Not in the digest either. Its aliases and its service are then only in `given`, so that the digest still shows
-   * whether it can serve.
+   * Why it cannot serve. Not in the digest either. Its aliases and its service are then only in
+   * `given`, so that the digest still shows whether it can serve.
    */
   unready: unreadySchema.optional(),
   /** The keys of the rules' selectors that match it. */
@@ -112,13 +119,18 @@ export const shareEndpointSchema = z.object({
   sandbox: sandboxSchema.optional(),
   /** Only for the endpoint's own host. */
   engine: engineSchema.optional(),
-  /** Only for the endpoint's own host: the families in which the container's default route uses it. */
+  /**
+   * Only for the endpoint's own host: the families in which the container's default route uses it.
+   */
   defaultRoutes: z.array(z.enum(['ipv4', 'ipv6'])).optional(),
   hostPorts: z.array(sharedPortSchema).optional(),
   listings: listingsSchema.optional(),
   /** Only with `listings`: the health check of one of its services fails. */
   failsCheck: z.literal(true).optional(),
-  /** Its container has stopped. The item says only that these addresses belong to this host. Only for agents with the feature `resume`. */
+  /**
+   * Its container has stopped. The item says only that these addresses belong to this host. Only
+   * for agents with the feature `resume`.
+   */
   isKept: z.literal(true).optional(),
   /** Only with `isKept`: its host may give the addresses to any new container. */
   isSpare: z.literal(true).optional(),
@@ -127,7 +139,10 @@ export const shareEndpointSchema = z.object({
 export type SharedEndpoint = z.output<typeof shareEndpointSchema>;
 export type GivenNames = NonNullable<SharedEndpoint['given']>;
 
-/** Checks most endpoints without the schema, which would copy each of them: a share can have ten thousand. */
+/**
+ * Checks most endpoints without the schema, which would copy each of them: a share can have ten
+ * thousand.
+ */
 export function isShareEndpoint(value: unknown): value is SharedEndpoint {
   return isPlain(value as Partial<SharedEndpoint> | null) || isWhole(value);
 }
@@ -207,7 +222,10 @@ export const shareServiceSchema = z.object({
   toReset: z.array(idSchema).optional(),
   /** Only with published ports: by first address, the backends that have a stamp or are kept. */
   grants: z.record(z.string(), z.object({ host: idSchema, use: stampSchema })).optional(),
-  /** Only with ports of a label: its backends are those that this Compose project has in this service. */
+  /**
+   * Only with ports of a label: its backends are those that this Compose project has in this
+   * service.
+   */
   onlyOf: z.object({ project: z.string(), service: z.string() }).optional(),
 });
 export type SharedService = z.output<typeof shareServiceSchema>;

@@ -71,7 +71,9 @@ export class Visitor {
     );
   }
 
-  /** Runs the work, waits until the site has long been answering, and returns that time's requests. */
+  /**
+   * Runs the work, waits until the site has long been answering, and returns that time's requests.
+   */
   async during(work: () => Promise<unknown>): Promise<Visit[]> {
     const startedAt = Date.now();
     await work();

@@ -25,7 +25,9 @@ export interface Comparison {
   /** How often the cache has forwarded a packet, and how often it has taken one from a card. */
   readonly cached: number;
   readonly fromCard: number;
-  /** How many packets of short connections have arrived, and how often the cache has forwarded one. */
+  /**
+   * How many packets of short connections have arrived, and how often the cache has forwarded one.
+   */
   readonly short: { arrived: number; cached: number };
 }
 
@@ -253,7 +255,8 @@ async function shortConnections(): Promise<Comparison['difference']> {
       if (difference !== undefined) return difference;
       hasLoss ||= arrived[0]?.some((text) => text.endsWith('sound')) !== true;
     }
-    // After a loss, the ordinary path distrusts a reset and keeps the connection. The cache ends it.
+    // After a loss, the ordinary path distrusts a reset and keeps the connection. The cache ends
+    // it.
     const isResetInDoubt = hasLoss && ending.some(({ flags }) => flags & tcpFlags.RST);
     ports[isResetInDoubt ? 'delete' : 'add'](port);
     if (isResetInDoubt || ending.length === 0 || below(3) > 0) lastPort += 1;

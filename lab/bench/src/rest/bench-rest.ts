@@ -1,5 +1,5 @@
-// What a cluster costs while nothing happens: three booted hosts with a container each, first as a Swarm and then with Skein, each with
-// one manager and with three.
+// What a cluster costs while nothing happens: three booted hosts with a container each, first as a
+// Swarm and then with Skein, each with one manager and with three.
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { addSmallHost, Hosts, joinCommandIn, system, withPackage } from '@skein/application';

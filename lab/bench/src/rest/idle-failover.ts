@@ -51,7 +51,10 @@ export async function measureIdleFailover(world: FailoverWorld): Promise<FigureR
   return rows;
 }
 
-/** The restart makes the managers forget the last failover, after which they would not rest for some minutes. */
+/**
+ * The restart makes the managers forget the last failover, after which they would not rest for some
+ * minutes.
+ */
 async function untilResting({ hosts, ids }: FailoverWorld): Promise<void> {
   await Promise.all(ids.map((host) => hosts.on(host, 'systemctl restart skein@consensus')));
   await untilWhole(hosts);

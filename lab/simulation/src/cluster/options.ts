@@ -147,8 +147,8 @@ export function drawClusterConditions(
 const silences = ['crash', 'pause', 'isolation', 'split'] as const;
 
 /**
- * A rest needs all members and an idle store, so faults are rarer and the run is longer. They last long enough to outlast a rest,
- * and delays cannot use up the longest rest.
+ * A rest needs all members and an idle store, so faults are rarer and the run is longer. They last
+ * long enough to outlast a rest, and delays cannot use up the longest rest.
  */
 function withIdleTimes(drawn: ClusterConditions, random: Random): ClusterConditions {
   const restMs = random.pick([300, 1_100, 1_100]);

@@ -1,8 +1,8 @@
-// The binary format of messages between replicas: version, kind, sender, term and the fields of the kind. Version 2
-// adds fields at the end and is used only if one of them is set, so replicas of both versions can talk to each other.
-// Version 3 is a heartbeat that announces a rest, and is sent only to replicas that have accepted one.
-// The entries of an append have no index, as it follows from prevIndex. Malformed input returns an error and never
-// throws.
+// The binary format of messages between replicas: version, kind, sender, term and the fields of the
+// kind. Version 2 adds fields at the end and is used only if one of them is set, so replicas of
+// both versions can talk to each other. Version 3 is a heartbeat that announces a rest, and is sent
+// only to replicas that have accepted one. The entries of an append have no index, as it follows
+// from prevIndex. Malformed input returns an error and never throws.
 import { ByteReader, ByteWriter } from './bytes';
 import type { AppendRequest, InstallSnapshot, RaftMessage } from './messages';
 import type { Configuration, EntryKind, LogEntry } from './types';

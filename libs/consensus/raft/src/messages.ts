@@ -58,7 +58,10 @@ export interface Heartbeat extends MessageHead {
   readonly round: number;
   /** Ends the recovery with this number: the member has all entries that it may have acknowledged. */
   readonly endsRecovery?: number;
-  /** The next heartbeat may come this much later. Drivers set it and act on it, and the core ignores it. */
+  /**
+   * The next heartbeat may come this much later. Drivers set it and act on it, and the core ignores
+   * it.
+   */
   readonly restMs?: number;
 }
 

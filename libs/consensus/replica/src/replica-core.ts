@@ -237,7 +237,8 @@ export class ReplicaCore {
     this.input({ kind: 'receive', message, nowMs });
     const restUntilMs = this.parts.rest.received(message);
     if (restUntilMs === undefined) return;
-    // Rests may follow each other without a tick in between. Raft's tick would make a leader send a heartbeat again.
+    // Rests may follow each other without a tick in between. Raft's tick would make a leader send a
+    // heartbeat again.
     if (this.isLeader) this.loop.guard(() => this.everyTick(nowMs));
     else this.tick(0);
     this.beginRest(restUntilMs);

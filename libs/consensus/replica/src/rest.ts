@@ -1,7 +1,7 @@
-// Lets the replicas of an idle store rest: they get no ticks until the next heartbeat is due. The leader announces each rest in a
-// heartbeat, and the timeout of a follower begins only after it.
-// Invariant: a rest only delays ticks, which Raft must tolerate anyway. The leader's lease is measured by the clock and gets no longer,
-// so a lease read after a rest asks a quorum.
+// Lets the replicas of an idle store rest: they get no ticks until the next heartbeat is due. The
+// leader announces each rest in a heartbeat, and the timeout of a follower begins only after it.
+// Invariant: a rest only delays ticks, which Raft must tolerate anyway. The leader's lease is
+// measured by the clock and gets no longer, so a lease read after a rest asks a quorum.
 
 import type { NodeId, RaftMessage, RaftStatus } from '@skein/raft';
 import { isLeaders } from './contacts';
@@ -19,7 +19,10 @@ export interface RestPorts {
 
 /** The store is idle if no client has read or written for this many times the length of a rest. */
 const idleRests = 2;
-/** Followers rest this many times as long as the leader, so that its heartbeat has more time to arrive. */
+/**
+ * Followers rest this many times as long as the leader, so that its heartbeat has more time to
+ * arrive.
+ */
 const followerRests = 1.1;
 
 export class Rest {
@@ -45,8 +48,9 @@ export class Rest {
   }
 
   /**
-   * The longest rest that this replica accepts now. On a busy machine it shrinks by as much as the longest election timeout grows. So a
-   * lost leader is replaced as soon, and the replicas tick often enough to notice further delays.
+   * The longest rest that this replica accepts now. On a busy machine it shrinks by as much as the
+   * longest election timeout grows. So a lost leader is replaced as soon, and the replicas tick
+   * often enough to notice further delays.
    */
   get acceptedMs(): number {
     const { restMs, tickMs, electionTicks } = this.settings;
@@ -54,7 +58,10 @@ export class Rest {
     return Math.max(0, Math.floor(restMs - addedMs));
   }
 
-  /** A client or a member needs the leader. A follower goes on resting, since only its leader can end that. */
+  /**
+   * A client or a member needs the leader. A follower goes on resting, since only its leader can
+   * end that.
+   */
   busy(): void {
     this.#busyAt = this.ports.nowMs();
     if (this.isAnnounced) this.end();
@@ -66,7 +73,10 @@ export class Rest {
     this.#resume();
   }
 
-  /** Adds the rest to a heartbeat of an idle store. The leader keeps ticking until all have answered, so it repeats a lost one. */
+  /**
+   * Adds the rest to a heartbeat of an idle store. The leader keeps ticking until all have
+   * answered, so it repeats a lost one.
+   */
   announce(to: NodeId, message: RaftMessage): RaftMessage {
     if (message.kind !== 'heartbeat') return message;
     const restMs = this.#plan();
@@ -75,7 +85,10 @@ export class Rest {
     return { ...message, restMs };
   }
 
-  /** To be called after Raft has handled the message. Returns the end of the rest that can begin now. */
+  /**
+   * To be called after Raft has handled the message. Returns the end of the rest that can begin
+   * now.
+   */
   received(message: RaftMessage): number | undefined {
     if (message.kind === 'heartbeatResponse') {
       const isLast = this.#unanswered.delete(message.from) && this.#unanswered.size === 0;
@@ -94,7 +107,10 @@ export class Rest {
     return this.ports.nowMs() + message.restMs * followerRests + random() * tickMs;
   }
 
-  /** To be called after a tick. Returns the end of the rest of an only member, which sends no heartbeats. */
+  /**
+   * To be called after a tick. Returns the end of the rest of an only member, which sends no
+   * heartbeats.
+   */
   ticked(): number | undefined {
     this.#isPaused = false;
     if (!this.#isIdle() || this.ports.status().peers.length > 0) return undefined;
@@ -127,7 +143,10 @@ export class Rest {
     return this.ports.nowMs() - this.#busyAt >= this.settings.restMs * idleRests;
   }
 
-  /** 0 unless every member answers, has the whole log, and accepts a rest. A member of an older release reports none. */
+  /**
+   * 0 unless every member answers, has the whole log, and accepts a rest. A member of an older
+   * release reports none.
+   */
   #agreedMs(): number {
     const { role, peers, lastIndex, appliedIndex, transferringTo } = this.ports.status();
     if (role !== 'leader' || appliedIndex < lastIndex || transferringTo !== null) return 0;

@@ -12,7 +12,10 @@ export interface ReplicaSettings extends SnapshotPolicy {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
-  /** How long the replicas of an idle store rest between heartbeats. The shortest time of all members counts. 0: no rest. */
+  /**
+   * How long the replicas of an idle store rest between heartbeats. The shortest time of all
+   * members counts. 0: no rest.
+   */
   readonly restMs: number;
   /** 0 to 100. Members with a higher priority campaign earlier; 0 never campaigns unless asked to. */
   readonly priority: number;

@@ -132,7 +132,10 @@ export interface ReplicaPorts {
   tell(to: NodeId, notice: ReplicaNotice): void;
   /** Response, only if the peer is not connected: input `unreachable`. It may be late or wrong. */
   checkConnection(peer: NodeId): void;
-  /** Requests no call of `ReplicaCore.tick` before this time of the clock. Replaces the last pause, so 0 ends it. */
+  /**
+   * Requests no call of `ReplicaCore.tick` before this time of the clock. Replaces the last pause,
+   * so 0 ends it.
+   */
   pauseTicks(untilMs: number): void;
   /** Requests one call of `ReplicaCore.flush` at the end of the turn, after the inputs that are already waiting. */
   defer(): void;

@@ -65,7 +65,10 @@ export class StoreServer {
     for (const delivery of this.watches.deliveries(monotonicMs())) publish(delivery);
   }
 
-  /** Call regularly: sends progress to watches without events, and closes those that are not renewed. */
+  /**
+   * Call regularly: sends progress to watches without events, and closes those that are not
+   * renewed.
+   */
   tick(nowMs: number): void {
     if (this.stopServing === undefined) return;
     this.deliver();

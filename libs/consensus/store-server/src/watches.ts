@@ -22,7 +22,10 @@ export const renewWithinMs = 15_000;
  * Interval of progress messages to a watch without events. A client that misses two assumes that the leader is gone.
  */
 export const progressMs = 500;
-/** The same while the store is idle. A client renews its watch when it gets a message, so this must stay well below the expiry. */
+/**
+ * The same while the store is idle. A client renews its watch when it gets a message, so this must
+ * stay well below the expiry.
+ */
 export const idleProgressMs = 4_000;
 export const maxWatches = 4_096;
 /** Event queries per watch and turn. A watch that is further behind continues in the next turn. */
@@ -168,7 +171,10 @@ export class Watches {
     }
   }
 
-  /** Call regularly: closes watches that were not renewed, and sends progress to those without events. */
+  /**
+   * Call regularly: closes watches that were not renewed, and sends progress to those without
+   * events.
+   */
   *progress(nowMs: number, isStoreIdle = false): Generator<Delivery> {
     // The calls are rare while the store is idle, so each watch learns of that at once.
     const intervalMsOf = ({ isIdle }: Watch): number => {

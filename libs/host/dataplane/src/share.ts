@@ -175,7 +175,9 @@ export interface HostedNetwork extends NetworkPart {
 export interface NetworkPart extends InNetwork {
   /** It has a device in the tunnel: it is encrypted, or a member has no direct path. */
   readonly hasTunnel?: boolean;
-  /** One of its services has an address. Only `bridgeNetfilter` is asked again when this changes. */
+  /**
+   * One of its services has an address. Only `bridgeNetfilter` is asked again when this changes.
+   */
   readonly hasServiceAddresses?: boolean;
 }
 

@@ -54,7 +54,9 @@ function listByFamily<T>(
   });
 }
 
-/** Returns the exits that the container has, with their links. Only a link that is up has routes. */
+/**
+ * Returns the exits that the container has, with their links. Only a link that is up has routes.
+ */
 function usableAmong(
   exits: readonly Exit[],
   routes: readonly FoundRoute[],

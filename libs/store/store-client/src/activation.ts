@@ -111,7 +111,10 @@ export class Activation {
     return this.options.ttlMs ?? defaultActivationTtlMs;
   }
 
-  /** The activations of a process renew together, so that the leader confirms them with one heartbeat. */
+  /**
+   * The activations of a process renew together, so that the leader confirms them with one
+   * heartbeat.
+   */
   private scheduleRenewal(): void {
     this.cancelRenewal = this.time.after(this.ttlMs / 3, () => void this.renew(), true);
   }
