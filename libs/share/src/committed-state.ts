@@ -158,10 +158,7 @@ export class CommittedState<
     return this.#hosts.get(hostId)?.networks ?? new Set();
   }
 
-  /**
-   * Whether the host's agent is of a release that would program one of its networks without its
-   * protections.
-   */
+  /** Whether the host's agent is too old for the protections of one of its networks. */
   wouldOpen(hostId: string): boolean {
     const host = this.#hosts.get(hostId);
     if (host === undefined || knowsEgress(host.record)) return false;
