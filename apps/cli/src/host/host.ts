@@ -148,14 +148,14 @@ export async function remove(
   host: string,
   options: { yes?: boolean; dryRun?: boolean },
 ) {
-  const { id } = await api.get('/v1/hosts/{host}', { host });
-  for (const warning of await egressLosses(api, id)) warn(out, warning);
+  const isAsked = options.yes !== true && process.stdin.isTTY && stderr.isTerminal;
+  if (isAsked || options.yes === true || options.dryRun === true)
+    for (const warning of await egressLosses(api, host)) warn(out, warning);
   if (options.dryRun === true) {
     const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });
     out.show(preview, () => holdingsText(out, preview, 'the host has no endpoints'));
     return;
   }
-  const isAsked = options.yes !== true && process.stdin.isTTY && stderr.isTerminal;
   if (isAsked) {
     const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });
     stderr.line(holdingsText(out, preview, 'the host has no endpoints'));
