@@ -17,7 +17,8 @@ export interface HistoryTrimmerOptions extends HistoryLimits {
   readonly logger: Logger;
 }
 
-const intervalMs = 10_000;
+/** Each round asks the store for its settings, which wakes all managers. */
+const intervalMs = 60_000;
 
 export class HistoryTrimmer {
   readonly #options: HistoryTrimmerOptions;

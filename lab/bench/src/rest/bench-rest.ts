@@ -42,7 +42,8 @@ export async function benchRest(options: RestOptions): Promise<RestReport> {
   const hosts = new Hosts({ home, system: hostSystem, hasSites: false, signal });
   const measure: Measuring = async (what) => {
     progress(`${what}: let it settle, and measure for ${seconds} s`);
-    await delay(seconds * 500, undefined, { signal });
+    // A service that has just started frees memory for about a minute.
+    await delay(seconds * 1_500, undefined, { signal });
     return usageOf(hosts, ids, seconds);
   };
   return withPackage(run, async (debianPackage) => {
