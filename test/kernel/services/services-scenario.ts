@@ -151,6 +151,15 @@ async function samePorts() {
   return move('b', 'c');
 }
 
+/** The repair of br_netfilter wakes the clients, which then ignore wakings for half a second. */
+function lostAfterRepair() {
+  return losing('b', async () => {
+    sh('nsenter --net=/run/netns/sk-h1-100 tee /proc/sys/net/bridge/bridge-nf-call-iptables <<<0');
+    await agentOf('h1').check();
+    await program(vip, onlyC);
+  });
+}
+
 async function options() {
   const affinity = { options: { affinity: 'client' } } as const;
   await program(vip, service(all, affinity));
@@ -207,6 +216,7 @@ const steps = {
       restartAgents();
       return program(vip, onlyC);
     }),
+  afterRepair: lostAfterRepair,
   deleted: () => losing('b', () => program(vip)),
   samePorts,
   options,

@@ -89,7 +89,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
       expect(answersOf(observed.changes.fresh)).toEqual(from('a'));
     });
 
-    it.each(['gone', 'removed', 'restarted'] as const)(
+    it.each(['gone', 'removed', 'restarted', 'afterRepair'] as const)(
       'reset waiting clients of a lost backend, and move the others (%s)',
       (step) => {
         expect(observed[step]).toEqual({ ...one('c'), ...resets, connecting: one('c').tcp4 });

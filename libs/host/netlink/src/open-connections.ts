@@ -3,7 +3,6 @@
 // allowed, so its memory does not grow with the traffic. `track` shows older connections to the
 // connection tracking.
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { address, cidr, contains } from '@skein/ip';
 import { firstClientPort, type ConnectionScope, type Opening, type Protocol } from '@skein/kernel';
 import type { Machine } from './change-run';
@@ -18,15 +17,10 @@ import { LearnedMaps, pairKey } from './learned-maps';
 import { NETLINK } from './netlink-socket';
 import type { OpenNamespace } from './open-namespace';
 import { socketsOf, TCP, visitSockets } from './socket-messages';
-import { wakeClients, type Waking } from './wake-clients';
+import { deafness, noteWaking, wakeClients, type Waking } from './wake-clients';
 
 /** Returns for each opening whether it is refused. */
 export type AskJudge = (openings: readonly Opening[]) => Promise<readonly boolean[]>;
-
-/** A socket answers only one waking in half a second (`tcp_invalid_ratelimit`). */
-const deafMs = 550;
-/** By namespace: resolves when the sockets that `track` has woken can be woken again. */
-const tracking = new Map<string, Promise<unknown>>();
 
 const pairOf = (one: SocketAddress, other: SocketAddress): string =>
   `${one.address} ${one.port} ${other.address} ${other.port}`;
@@ -76,7 +70,7 @@ export async function endRefused(
   scope: ConnectionScope,
   ask: AskJudge,
 ): Promise<void> {
-  await tracking.get(scope.netns);
+  await deafness(scope.netns);
   await inside(machine, scope.netns, (namespace) =>
     namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
       const judge = new Judge(new LearnedMaps(socket, scope.table), ask);
@@ -132,11 +126,7 @@ export async function track(
   subnets: readonly string[],
 ): Promise<void> {
   const waking = wakeBothEnds(machine, scope, subnets);
-  const hearing = waking
-    .then((hasWoken) => delay(hasWoken ? deafMs : 0))
-    .catch(() => undefined)
-    .finally(() => tracking.get(scope.netns) === hearing && tracking.delete(scope.netns));
-  tracking.set(scope.netns, hearing);
+  noteWaking(scope.netns, waking);
   await waking;
 }
 

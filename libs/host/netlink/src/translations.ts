@@ -18,7 +18,7 @@ import {
 import type { Libc } from './libc';
 import { NETLINK } from './netlink-socket';
 import type { Open, OpenNamespace } from './open-namespace';
-import { wakeClients } from './wake-clients';
+import { deafness, wakeClients } from './wake-clients';
 
 interface Check {
   readonly translation: Translation;
@@ -108,7 +108,9 @@ export class Translations {
       place.isSweeping = true;
       try {
         const search = { checked, lists: [getConnections], count };
-        await this.#visitStale(place, search, (stale, namespace) => this.#end(namespace, stale));
+        await this.#visitStale(place, search, (stale, namespace) =>
+          this.#end(place, namespace, stale),
+        );
       } catch (thrown) {
         for (const key of [...checked.keys(), ...place.due.keys()]) place.violated.add(key);
         throw thrown;
@@ -118,16 +120,22 @@ export class Translations {
     }
   }
 
-  async #end(namespace: OpenNamespace, stale: readonly Stale[]): Promise<void> {
+  async #end({ netns }: Place, namespace: OpenNamespace, stale: readonly Stale[]): Promise<void> {
     await namespace.withSocket(NETLINK.NETFILTER, async (socket) =>
       socket.run(...stale.map(removalOf)),
     );
     this.onDeleted();
-    await wakeClients(
-      this.libc,
-      namespace,
-      stale.filter(({ isWaiting }) => isWaiting),
-    );
+    const waiting = stale.filter(({ isWaiting }) => isWaiting);
+    const deaf = deafness(netns);
+    if (deaf === undefined) return wakeClients(this.libc, namespace, waiting);
+    // The next deletions must not wait. A client that is not woken gets its reset when it sends.
+    deaf.then(() => this.#wakeLater(netns, waiting)).catch(() => undefined);
+  }
+
+  async #wakeLater(netns: string, waiting: readonly Stale[]): Promise<void> {
+    const namespace = this.open(netns);
+    if (namespace === undefined) return;
+    await wakeClients(this.libc, namespace, waiting).finally(() => namespace.close());
   }
 
   /** Passes on a few connections at a time. It judges them by the latest translations. */

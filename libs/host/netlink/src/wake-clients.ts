@@ -4,6 +4,7 @@
 // SYN-ACK (RFC 5961 §4.2), and whoever gets that acknowledgement answers with a valid reset. A SYN-ACK also passes the connection tracking of
 // other hops, and starts no new entry.
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { address, addressBytes, checksum } from '@skein/ip';
 import { AF, familyOf, struct } from './codec';
 import type { Connection } from './connection-messages';
@@ -18,6 +19,24 @@ const synAck = 0x12;
 const hopLimit = 64;
 
 export type Waking = Pick<Connection, 'client' | 'destination'>;
+
+/** A socket answers only one waking in half a second (`tcp_invalid_ratelimit`). */
+const deafMs = 550;
+const deafnessByNamespace = new Map<string, Promise<unknown>>();
+
+/** Call when sockets are woken that stay open. `waking` resolves with whether it has woken any. */
+export function noteWaking(netns: string, waking: Promise<boolean>): void {
+  const lasting = waking
+    .then((hasWoken) => delay(hasWoken ? deafMs : 0))
+    .catch(() => undefined)
+    .finally(() => deafness(netns) === lasting && deafnessByNamespace.delete(netns));
+  deafnessByNamespace.set(netns, lasting);
+}
+
+/** Resolves when a network's sockets can be woken again. Undefined if they can be woken now. */
+export function deafness(netns: string): Promise<unknown> | undefined {
+  return deafnessByNamespace.get(netns);
+}
 
 /** A client that can't be reached is left out: it gets its reset when it sends again. */
 export async function wakeClients(
