@@ -38,6 +38,11 @@ describe('the causes of findings', () => {
       ['quorum_lost h2 h3 +6'],
     ],
     [
+      'a lost quorum does not hide that the host runs from its saved state',
+      ['quorum_lost h1', 'agent_cut_off h2', 'runs_from_saved_state!'],
+      ['quorum_lost h1 +1', 'runs_from_saved_state! +0'],
+    ],
+    [
       'a host that is off explains no path between other hosts',
       ['path_broken h1 h3', 'path_broken h1 h2', 'host_off h2'],
       ['host_off h2 +1', 'path_broken h1 h3 +0'],

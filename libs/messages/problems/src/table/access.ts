@@ -212,6 +212,7 @@ export const accessProblems = {
     text: 'This host runs without a manager.',
     remedy: 'Bring the managers back.',
     tailored: true,
-    follows: ['agent_cut_off', 'host_removed'],
+    // A lost manager must not hide this problem, whose text says what still works on the host.
+    follows: ['host_removed'],
   },
 } as const satisfies Record<string, ProblemKind>;
