@@ -1,8 +1,6 @@
 // Gives the agent of libs/host/agent the real kernel, disk, sockets and container runtimes, and
 // starts and stops them in order. A part reads only parts above it, and posts events to the others.
 
-import { existsSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import {
   Agent,
   EgressChecks,
@@ -363,10 +361,6 @@ export class HostAgent {
     this.#cancelPortChecks?.();
     for (const part of [this.#edge, this.forwards, this.#problems]) part.stop();
     await Promise.all([runtimes.stop(), traces.stop(), agent.heartbeats.announceStop()]);
-    // The package leaves this file before it goes back to a release before 0.6.0.
-    const goingBack = join(this.config.stateDir, 'going-back');
-    const isGoingBack = existsSync(goingBack);
-    if (isGoingBack) await this.#dockerBridge.giveBack().then(() => rmSync(goingBack));
     const parts = [
       agent,
       this.#underlay,
@@ -377,7 +371,6 @@ export class HostAgent {
     ];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.names]) part.stop();
     for (const part of [this.#openBridges, this.#dockerBridge, this.#discovery]) part?.stop();
-    if (isGoingBack) await this.#kernel.removeFastPath();
     this.#swarm.stop();
     this.#sites.sockets.close();
     this.#files.tunnel.flush();
