@@ -1,5 +1,5 @@
-// The commands of docs/guides/edge.md, with the real keepalived and Caddy on h1 and h2. The only
-// manager is h1, so h2 is also without a manager whenever it is alone.
+// The commands of docs/guides/edge.md and docs/guides/certificates.md, with the real keepalived and
+// Caddy on h1 and h2. The only manager is h1, so h2 is also without a manager whenever it is alone.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +24,9 @@ stopAtFirstFailure();
 const edgeHosts = ['h1', 'h2'] as const;
 const otherThan = (host: HostId): HostId => (host === 'h1' ? 'h2' : 'h1');
 const stepMs = 600_000;
-const guide = readFileSync(join(home, 'docs/guides/edge.md'), 'utf8');
+const guide = ['edge.md', 'certificates.md']
+  .map((page) => readFileSync(join(home, 'docs/guides', page), 'utf8'))
+  .join('\n');
 
 /** Returns the commands. Fails if the guide does not have them. */
 function fromGuide(...commands: string[]): string {

@@ -277,7 +277,7 @@ export class EndpointsController {
 
   @Route('DELETE', '/v1/networks/{network}/endpoints/{endpoint}', {
     summary:
-      'Detaches an endpoint. Its addresses become free when its host has removed the interface and they have rested for 30 seconds.',
+      'Detaches an endpoint. Its addresses become free when its host has removed the interface and a quarantine of 30 seconds has ended.',
     role: 'operator',
     params: endpointParams,
     query: waitQuery,

@@ -1,4 +1,4 @@
-// Decides whether a load balancer or a floating address should send new clients to this host. Pure.
+// Decides whether a load balancer or a failover address should send new clients to this host. Pure.
 
 import type { AgentFault, Share, ShareService } from '@skein/contracts';
 import type { SharedPort } from '@skein/share';

@@ -10,7 +10,7 @@ export interface SilentHostsOptions {
 
 /** A caller that asks once a second must not miss every other turn. */
 const askEveryMs = 900;
-/** A lost packet must not move the floating address. */
+/** A lost packet must not move the failover address. */
 const silencesUntilSilent = 3;
 
 export class SilentHosts {

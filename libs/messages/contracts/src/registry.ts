@@ -130,7 +130,7 @@ export const deleteEndpointContract = defineContract({
   service,
   verb: 'delete-endpoint',
   description:
-    'Detaches an endpoint. Its addresses become free when its host has removed the interface and they have rested for 30 seconds.',
+    'Detaches an endpoint. Its addresses become free when its host has removed the interface and a quarantine of 30 seconds has ended.',
   request: z.strictObject({
     network: referenceSchema,
     endpoint: referenceSchema,
