@@ -1,6 +1,6 @@
 // Checks the promises P1, P2, P3, P4, P6, P8, P11, P12, P13 and P14.
 // One short story on a real cluster, with containers that a CNI runtime starts. The tests build on
-// each other. CONTRIBUTING.md names the longer tests of each promise.
+// each other.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
