@@ -10,13 +10,12 @@ import type { Cluster } from './cluster';
 export const idleKinds = ['stopped containers', 'spare addresses'] as const;
 export type IdleKind = (typeof idleKinds)[number];
 
-/** The host must have the feature `resume`. */
 export async function makeIdle({ world, shop }: Cluster, host: string, kind: IdleKind) {
   const endpointId = `idle-on-${host}`;
   if (kind === 'stopped containers') {
     const own = { host, network: shop.id, endpointId, waitMs: 300 };
     await world.domain.ownEndpoints.attach({ ...own, engine: 'docker' }, context());
-    await world.domain.ownEndpoints.detach({ ...own, keeps: true }, context());
+    await world.stop(endpointId);
   } else {
     const cause = { request: 'spare-stock', at: world.now };
     const names = { name: endpointId, aliases: [], labels: {} };

@@ -5,6 +5,7 @@ import {
   agentStatusContract,
   heartbeatContract,
   programContract,
+  hostProtocolVersion as protocolVersion,
   registerHostContract,
   type Reachability,
   type Share,
@@ -106,6 +107,7 @@ export class SimulatedAgent {
         gossip: `192.0.2.${number}:7946`,
         underlayMtu: 1_500,
         bootId,
+        protocolVersion,
       },
       { retryUnavailable: true, timeoutMs: 10_000 },
     );
@@ -124,7 +126,7 @@ export class SimulatedAgent {
     try {
       const reply = await this.#messenger?.request(
         heartbeatContract,
-        { host, bootId, programmed, digest, repairs: {}, opinions, reachability },
+        { host, bootId, programmed, digest, repairs: {}, opinions, reachability, protocolVersion },
         { timeoutMs: 1_000 },
       );
       if (reply?.registerAgain) await this.register();

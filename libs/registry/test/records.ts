@@ -1,6 +1,11 @@
 // Valid records for tests, with the given fields.
 
-import type { EndpointRecord, HostRecord, NetworkRecord } from '@skein/contracts';
+import {
+  hostProtocolVersion,
+  type EndpointRecord,
+  type HostRecord,
+  type NetworkRecord,
+} from '@skein/contracts';
 
 const cause = { request: 'request-1', at: 1_000 };
 
@@ -36,6 +41,7 @@ export function hostRecord(id: string, fields: Partial<HostRecord> = {}): HostRe
     epoch: 1,
     state: 'up',
     since: 1_000,
+    protocolVersion: hostProtocolVersion,
     labels: {},
     ...fields,
   };

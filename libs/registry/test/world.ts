@@ -7,7 +7,9 @@ import {
   clusterStatusContract,
   deviceKeyContract,
   devicePeersContract,
+  hostProtocolVersion,
   keys,
+  reportUseContract,
   networkCommandSchema,
   SkeinError,
   type NetworkCommand,
@@ -23,7 +25,7 @@ import { AddressRouter, NetworkCatalog } from '@skein/address-service';
 import { address, sortableAddress } from '@skein/ip';
 import { defaultPools } from '@skein/ipam';
 import { Deadline, silentLogger, type Messenger, type RequestContext } from '@skein/messaging';
-import { hasExpired, KeptShare } from '@skein/share';
+import { hasExpired, stampOf, KeptShare } from '@skein/share';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
@@ -215,6 +217,7 @@ export class World {
       underlayMtu: 1_500,
       bootId: 'boot-1',
       labels: {},
+      protocolVersion: hostProtocolVersion,
       replaces: this.view.state.host(id)?.bootId,
       ...fields,
     };
@@ -236,6 +239,7 @@ export class World {
       digest: kept.digest,
       repairs: {},
       problems,
+      protocolVersion: hostProtocolVersion,
       opinions: [
         ...dead.map((host) => ({ host, state: 'dead' as const, incarnation: 1 })),
         ...alive.map((host) => ({ host, state: 'alive' as const, incarnation: 1 })),
@@ -252,6 +256,28 @@ export class World {
   attach(network: string, host: string, fields: object = {}) {
     const endpoints = [{ host, ...fields }];
     return this.domain.attachments.create({ network, endpoints, waitMs: 300 }, context(30_000));
+  }
+
+  /** Its host reports that the container has stopped, and keeps the addresses. */
+  async stop(endpointId: string): Promise<void> {
+    await this.#reportUse(endpointId, { endpointId, state: 'stopped', description: {} });
+  }
+
+  /** Its host reports that the container of `formerId` runs again, with a new endpoint. */
+  async resume(formerId: string, endpointId: string, description: object = {}): Promise<void> {
+    await this.#reportUse(formerId, { endpointId, state: 'running', description });
+  }
+
+  async #reportUse(storedId: string, facts: object): Promise<void> {
+    const { state } = this.view;
+    const stored = (state.endpoint(storedId) ?? state.kept(storedId))!;
+    const { host, networkId: network, addresses, mac, engine = 'docker' } = stored;
+    const { grant, version } = stampOf(stored);
+    const use = { grant, version: version + 1, writer: 'test' };
+    const place = { host, bootId: state.host(host)?.bootId, network, addresses };
+    const report = reportUseContract.request.parse({ ...place, mac, engine, use, ...facts });
+    await this.domain.uses.take(report, context());
+    await settled();
   }
 
   async #open(): Promise<void> {

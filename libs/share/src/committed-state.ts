@@ -20,9 +20,8 @@ import { ServiceShares } from './services/service-shares';
 import type { ServiceState } from './services/service-state';
 import { SitePeers } from './tunnel/site-peers';
 import { TouchedByHost, type Touched } from './touched';
-import { isProtected, usesTunnel } from './tunnel/tunnel';
-import { hasEgress } from './uplink/egress-routes';
-import { EgressShares, knowsEgress } from './uplink/egress-shares';
+import { usesTunnel } from './tunnel/tunnel';
+import { EgressShares } from './uplink/egress-shares';
 import { egressGroupsOf } from './uplink/egress-input';
 
 type Place = Pick<EndpointFact, 'networkId' | 'host'>;
@@ -156,14 +155,6 @@ export class CommittedState<
   /** The ids of the networks in which the host has attached or kept endpoints. */
   networksOf(hostId: string): ReadonlySet<string> {
     return this.#hosts.get(hostId)?.networks ?? new Set();
-  }
-
-  /** Whether the host's agent is too old for the protections of one of its networks. */
-  wouldOpen(hostId: string): boolean {
-    const host = this.#hosts.get(hostId);
-    if (host === undefined || knowsEgress(host.record)) return false;
-    const networks = [...host.networks].flatMap((id) => this.network(id) ?? []);
-    return networks.some(host.isEarly ? isProtected : hasEgress);
   }
 
   /** The endpoint with this name or alias. */

@@ -10,6 +10,7 @@ import {
   heartbeatContract,
   kernelRepairedEvent,
   programContract,
+  hostProtocolVersion as protocolVersion,
   registerHostContract,
   type ReplyOf,
   type RequestOf,
@@ -17,7 +18,7 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
-import { digestOf } from '@skein/share';
+import { digestOf, snapshotMarks } from '@skein/share';
 import { diff } from '../../../libs/share/test/delta';
 import packet from 'dns-packet';
 import { eventually } from '@skein/waiting';
@@ -79,11 +80,11 @@ class SimulatedRegistry {
       const others = this.registrations.filter(({ id }) => id !== request.id);
       const peers = others.map(({ id: host, gossip }) => ({ host, gossip }));
       const state = { epoch: 1, state: 'up' as const, since: 0 };
-      return { host: { ...request, ...state }, revision: this.#revision, peers };
+      return { host: { ...request, ...state }, revision: this.#revision, peers, protocolVersion };
     });
     messenger.serve(heartbeatContract, (request) => {
       this.heartbeats.set(request.host, request);
-      return { revision: this.#revision, registerAgain: false };
+      return { revision: this.#revision, registerAgain: false, protocolVersion };
     });
     messenger.subscribeEvent(kernelRepairedEvent, ({ kind, reason }) => {
       this.repairs.push({ kind, reason });
@@ -100,7 +101,8 @@ class SimulatedRegistry {
     const revision = (this.#revision += 1);
     const digest = digestOf(share);
     this.#pushed.set(host, { revision, share });
-    if (before === undefined) return this.send(host, { kind: 'snapshot', revision, digest, share });
+    if (before === undefined)
+      return this.send(host, { kind: 'snapshot', ...snapshotMarks, revision, digest, share });
     const delta = diff(before.share, share);
     return this.send(host, { kind: 'delta', base: before.revision, revision, digest, delta });
   }

@@ -219,7 +219,7 @@ it('does not give the name of a stopped container to a device', async () => {
   await world.host('h1', { features: [...features, 'resume'] });
   const place = { host: 'h1', network: 'shop', endpointId: 'stopped', waitMs: 300 };
   await world.domain.ownEndpoints.attach({ ...place, name: 'db' }, context());
-  await world.domain.ownEndpoints.detach({ ...place, keeps: true }, context());
+  await world.stop('stopped');
   await expect(add('db')).rejects.toThrow("has a stopped container 'db'");
 });
 

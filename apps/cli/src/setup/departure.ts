@@ -3,12 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostInboxPrefix, inboxPrefixOf, publicKeyOf } from '@skein/authority';
-import {
-  leaveHostContract,
-  RegistryProtocol,
-  renewCredentialContract,
-  SkeinError,
-} from '@skein/contracts';
+import { leaveHostContract, renewCredentialContract, SkeinError } from '@skein/contracts';
 import { authorityPath, natsUrlsOf, stateDir, type HostSetup } from '@skein/install';
 import { readOwnFile, readValue } from '@skein/machine';
 import { Messenger, parseCredentials } from '@skein/messaging';
@@ -41,9 +36,7 @@ export async function tellCluster({ host, access }: HostSetup, dryRun: boolean):
       inboxPrefix: hostInboxPrefix(host.hostId),
     };
     const request = { host: host.hostId, dryRun, bootId: bootId() };
-    await new RegistryProtocol().request(leaveHostContract, request, (known) =>
-      Messenger.requestOnce(own, leaveHostContract, known),
-    );
+    await Messenger.requestOnce(own, leaveHostContract, request);
   } catch (thrown) {
     if (SkeinError.from(thrown).code !== 'host_not_joined') throw thrown;
   }

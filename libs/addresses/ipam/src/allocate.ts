@@ -35,8 +35,6 @@ export interface AllocationRequest {
   /** Choose the address of a family from its range in this list, instead of the subnet's range. */
   readonly ranges?: readonly string[] | undefined;
   readonly mac?: string | undefined;
-  /** An attached or kept endpoint of the same host, whose addresses this one takes. */
-  readonly replaces?: string | undefined;
   readonly isSpare?: true | undefined;
 }
 
@@ -106,7 +104,6 @@ function allocateOne(
   if (!wanted.ok) return wanted;
   const held = view.heldByEndpoint(request.endpointId);
   if (held.length > 0) return confirm(view, request, { position, held, wanted: wanted.reply });
-  if (request.replaces !== undefined) return takeOver(view, request, request.replaces, position);
 
   const given: Chosen[] = [];
   const take = (one: Chosen): void => {
@@ -144,39 +141,6 @@ function allocateOne(
   if (!mac.ok) return mac;
   const addresses = given.map(({ address, pool }) => pool.withPrefix(address));
   return accept({ endpointId: request.endpointId, addresses, mac: mac.reply });
-}
-
-/** Invariant (P1): the addresses stay with the same host, which has given them to a new endpoint, and are never free in between. */
-function takeOver(
-  view: NetworkView,
-  request: AllocationRequest,
-  former: string,
-  { context, index }: Position,
-): Outcome<Allocation> {
-  const { endpointId, host } = request;
-  const held = view.heldByEndpoint(former);
-  const [primary] = held.map(addressFromSortable);
-  context.dependencies.key('endpoint', former);
-  const isOfHost = held.every((sortable) => view.entry(sortable)?.record.host === host);
-  const exists = view.endpoints.has(former) || view.endpoints.isKept(former);
-  if (primary === undefined || !isOfHost || !exists) {
-    const message = `Host ${host} neither has nor keeps endpoint ${former}`;
-    return refuse('precondition_failed', message, { field: 'replaces', facts: { id: former } });
-  }
-  for (const sortable of held) {
-    const address = addressFromSortable(sortable);
-    const record = heldRecord(view, request, { address, context });
-    // With `previous`, a late attach of the former id is refused.
-    view.write(sortable, { ...record, previous: { endpointId: former } }, { address });
-  }
-  const formerMac = view.macKeptFor(former);
-  if (formerMac !== undefined && formerMac === request.mac) {
-    view.writeMac(formerMac, { endpointId });
-    return accept(describe(view, endpointId, formerMac));
-  }
-  if (formerMac !== undefined) view.writeMac(formerMac, null);
-  const mac = assignMac(view, request, { context, index, primary });
-  return mac.ok ? accept(describe(view, endpointId, mac.reply)) : mac;
 }
 
 /** The network has no subnet. This happens only if somebody edited the store. */

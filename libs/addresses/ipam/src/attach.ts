@@ -54,10 +54,9 @@ export function attach(
   if (!allocated.ok) return allocated;
   const { reply: allocations } = allocated;
   const gained: string[] = [];
-  for (const [index, { record, replaces }] of endpoints.entries()) {
+  for (const [index, { record }] of endpoints.entries()) {
     const { id } = record;
     if (view.endpoints.has(id)) continue;
-    if (replaces !== undefined) deleteReplaced(view, replaces, record, context);
     const named = takeNames(view, { record, before: [], field: `endpoints.${index}.` }, context);
     if (named !== null) return named;
     const { addresses, mac } = allocations[index] as Allocation;
@@ -68,23 +67,6 @@ export function attach(
   }
   const joined = joinServices(view, gained, context);
   return joined.ok ? accept({ kind: 'attach', allocations }) : joined;
-}
-
-/** A name that the successor has is left to `takeNames`, since a command writes each key once. */
-function deleteReplaced(
-  view: NetworkView,
-  id: string,
-  successor: EndpointDraft,
-  context: ServiceContext,
-): void {
-  const known = view.endpoints.get(id);
-  const names = namesOf(successor);
-  for (const name of known?.names ?? []) {
-    if (!names.includes(name)) view.endpoints.writeName(name, null);
-  }
-  if (known === undefined) view.endpoints.writeDetachment(id, null);
-  else view.endpoints.write(id, null);
-  leaveFloating(view, [id], context);
 }
 
 export function update(
@@ -154,7 +136,7 @@ export function takeNames(
     if (before.includes(name)) continue;
     const holder = view.endpoints.named(name);
     if (holder !== undefined) dependencies.key('endpoint', holder);
-    // When release 0.1 detaches an endpoint, it does not delete names that are not DNS labels.
+    // Old stores may have names whose endpoint is gone.
     if (holder !== undefined && view.endpoints.has(holder)) {
       dependencies.key('name', name);
       const place = record.name === name ? 'name' : `aliases.${record.aliases.indexOf(name)}`;

@@ -15,7 +15,6 @@ import { HostStatus } from './managers/host-status';
 import { LateRuns } from './managers/late-runs';
 import { PushGate } from './managers/push-gate';
 import { UseReports } from './managers/use-reports';
-import { OlderRegistry } from './older/older-registry';
 import { StatementExchange } from './peers/statement-exchange';
 import type { AgentPorts, Listener } from './ports';
 import { SavedStart } from './saved/saved-start';
@@ -50,7 +49,7 @@ export class Agent {
     const drift = (this.#drift = new DriftCheck({ ...base, reconciler }));
 
     // The managers.
-    const reports = (this.#reports = new UseReports({ ...base, older: new OlderRegistry(base) }));
+    const reports = (this.#reports = new UseReports(base));
     const faultSources = [...ports.listeners, tunnel, ledger, reports];
     const status = (this.status = new HostStatus({ ...base, reconciler, faultSources }));
     const pushes = (this.pushes = new PushGate({ ...base, status }));

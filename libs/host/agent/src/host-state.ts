@@ -4,8 +4,6 @@
 import { Waiters } from '@skein/basics';
 import { hashText, hashToHex } from '@skein/share';
 import { ManagerLink } from './managers/manager-link';
-import { withRegistryProtocol } from './older/registry-protocol';
-import { withoutOutdatedUses } from './older/saved-uses';
 import type { StatePorts } from './ports';
 import { loadState, SavedState } from './saved/saved-state';
 import { CurrentShare } from './share/current-share';
@@ -24,8 +22,8 @@ export function loadHostState(ports: StatePorts) {
   const { bootId, settings, files, time, mailbox } = ports;
   const { self: hostId, netnsPrefix } = settings;
   const nats = ports.messenger;
-  const base = { ...ports, hostId, netnsPrefix, nats, messenger: withRegistryProtocol(nats) };
-  const loaded = withoutOutdatedUses(loadState(files.state, base), files.endpoints?.read());
+  const base = { ...ports, hostId, netnsPrefix, nats };
+  const loaded = loadState(files.state, base);
   const link = new ManagerLink({ ...base, aloneSince: loaded?.aloneSince });
   const tunnel = new Tunnel({ ...base, port: ports.tunnelPort, storage: files.tunnel });
   const committed = new ShareIntake((share) => tunnel.guard(share));

@@ -10,7 +10,6 @@ import type { AgentEvent, ProgramEvent, PushEvent } from './mailbox';
 import type { HeartbeatLoop } from './managers/heartbeat-loop';
 import type { HostStatus } from './managers/host-status';
 import type { PushGate } from './managers/push-gate';
-import { losesRules } from './older/lost-rules';
 import type { StatementExchange } from './peers/statement-exchange';
 import type { Listener } from './ports';
 import type { EndpointChange, Push } from './share/share-intake';
@@ -129,8 +128,7 @@ export class AgentSteps {
   #take(push: Push): boolean {
     const { committed, own, pushes, saved } = this.parts;
     // The empty share of a removed host is not the registry's, and needs no admission.
-    const admits = (share: Share): boolean =>
-      !losesRules(push, committed) && (pushes.isClosed || own.admits(share));
+    const admits = (share: Share): boolean => pushes.isClosed || own.admits(share);
     const isTaken = committed.take(push, admits);
     this.#isPushed ||= isTaken;
     if (isTaken) saved.pushed(push);

@@ -4,7 +4,6 @@ import { Waiters, type Time } from '@skein/basics';
 import type { AgentFault, Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
 import { Mailbox } from '../src/mailbox';
-import { OlderRegistry } from '../src/older/older-registry';
 import { ManagerLink } from '../src/managers/manager-link';
 import { HostEndpoints } from '../src/containers/host-endpoints';
 import type { OwnEndpoint } from '../src/share/own-endpoint';
@@ -46,7 +45,7 @@ export function withGivenRegistry(given: GivenRegistry): {
   const endpoints = new HostEndpoints({
     ...state,
     own,
-    reports: new UseReports({ ...state, own, older: new OlderRegistry({ ...state, own }) }),
+    reports: new UseReports({ ...state, own }),
     committed: { isKnown: given.saved === undefined, revision: 1, share: committed.share },
     current: {
       get share() {

@@ -3,14 +3,7 @@
 
 import { expect, it } from '@jest/globals';
 import type { Stamp } from '@skein/share';
-import {
-  isAhead,
-  step,
-  type Grant,
-  type AddressState,
-  type Input,
-  type Use,
-} from './address-state';
+import { step, type Grant, type AddressState, type Input, type Use } from './address-state';
 
 const stamp = (version: number, writer = 'now', grant = 'a'): Stamp => ({ grant, version, writer });
 const grant: Grant = { id: 'a', stamp: stamp(1), isKept: false, isResumable: true };
@@ -67,11 +60,4 @@ it.each([
 ])('goes by a newer container in the store if the use is of %s', (_, writer, id) => {
   const known = { use: { ...running.use, stamp: stamp(1, writer) } };
   expect(after(known, granted({ id: 'c', stamp: stamp(4, 'before') })).use.id).toBe(id);
-});
-
-it('stops reporting to a registry without stamps when that has taken the last version', () => {
-  const describe: Input<Use> = { kind: 'describe', facts: {} };
-  const sent = after(running, describe);
-  expect(isAhead(after(sent, { kind: 'takenWithoutStamp', sent }))).toBe(false);
-  expect(isAhead(after(sent, describe, { kind: 'takenWithoutStamp', sent }))).toBe(true);
 });

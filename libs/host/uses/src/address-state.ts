@@ -41,8 +41,6 @@ export interface AddressState<Facts extends Use> {
   readonly grant?: Grant | undefined;
   /** The host asks the store to grant the addresses of a running container again. */
   readonly claim?: 'due' | 'refused' | undefined;
-  /** The stamp of a use that the store has, although its registry is too old to store stamps. */
-  readonly accepted?: Stamp | undefined;
 }
 
 export type Input<Facts extends Use> =
@@ -56,7 +54,7 @@ export type Input<Facts extends Use> =
   // A whole share lacks the addresses, and the host has not taken that share yet.
   | { readonly kind: 'missing' }
   // From the registry, which answers the report of `sent`.
-  | { readonly kind: 'taken' | 'takenWithoutStamp' | 'refused'; readonly sent: AddressState<Facts> }
+  | { readonly kind: 'taken' | 'refused'; readonly sent: AddressState<Facts> }
   // From another host, which knows this stamp for the addresses.
   | { readonly kind: 'objected'; readonly stamp: Stamp };
 
@@ -87,10 +85,9 @@ export function isRunning({ state }: Pick<Use, 'state'>): boolean {
 }
 
 /** Whether the committed endpoint does not show the use yet. */
-export function isAhead({ use, grant, accepted }: AddressState<Use>): boolean {
+export function isAhead({ use, grant }: AddressState<Use>): boolean {
   if (grant === undefined) return false;
-  const isStored = isSameStamp(use.stamp, grant.stamp) || isSameStamp(use.stamp, accepted);
-  return !isStored || !agrees(use, grant);
+  return !isSameStamp(use.stamp, grant.stamp) || !agrees(use, grant);
 }
 
 /**
@@ -136,8 +133,6 @@ function next<Facts extends Use>(
       return mayRevoke(before) ? before : { ...before, claim: 'due' };
     case 'taken':
       return input.sent.claim === 'due' ? { ...before, claim: undefined } : before;
-    case 'takenWithoutStamp':
-      return { ...before, accepted: input.sent.use.stamp };
     case 'refused':
       if (input.sent.use.id !== use.id) return before;
       if (use.state === 'starting') return write({ state: 'stopped' });

@@ -1,6 +1,7 @@
 // Requests to the agent of one host, each on a subject of that host.
 
 import * as z from 'zod';
+import { snapshotMarksShape } from '@skein/share';
 import { defineContract } from './contract';
 import { agentFaultSchema } from './faults';
 import { idSchema, revisionSchema } from './names';
@@ -19,11 +20,6 @@ const service = 'host-agent';
 /** Fencing token of the active registry. An agent refuses a push with a lower token than it has seen. */
 const fencing = revisionSchema.optional();
 
-/** The registry knows policies. Only in snapshots, and only for agents that do too. */
-const knowsPolicies = z.literal(true).optional();
-/** The same for egress routes. */
-const knowsEgress = knowsPolicies;
-
 /** Maximum number of parts of one push that an agent stores. */
 export const maxPushParts = 256;
 
@@ -40,8 +36,7 @@ export const programContract = defineContract({
     z.strictObject({
       kind: z.literal('snapshot'),
       fencing,
-      knowsPolicies,
-      knowsEgress,
+      ...snapshotMarksShape,
       revision: revisionSchema,
       digest: digestSchema,
       share: shareSchema,
@@ -62,8 +57,7 @@ export const programContract = defineContract({
     z.strictObject({
       kind: z.literal('part'),
       fencing,
-      knowsPolicies,
-      knowsEgress,
+      ...snapshotMarksShape,
       /** For a delta. Absent: the parts are a snapshot. */
       base: revisionSchema.optional(),
       revision: revisionSchema,
@@ -152,7 +146,7 @@ export const reportServicesContract = defineContract({
 
 export const rowSchema = z.object({
   networkId: idSchema,
-  /** `balancer`: from a service address to those of its backends. Only for `keys`, since older registries refuse it. */
+  /** `balancer`: from a service address to those of its backends. Only for `keys`. */
   kind: z.enum(['fdb', 'neighbor', 'link', 'balancer']),
   key: z.string(),
   value: z.string(),
@@ -169,7 +163,7 @@ export const agentStatusContract = defineContract({
   request: z.strictObject({
     network: z.string().max(64).optional(),
     rows: z.boolean().default(false),
-    /** With `rows`: only those with these MACs, addresses or names of links. Agents before protocol version 1 refuse it. */
+    /** With `rows`: only those with these MACs, addresses or names of links. */
     keys: z.array(z.string().max(64)).max(256).optional(),
   }),
   reply: z.object({

@@ -69,13 +69,7 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('attach'),
     endpoints: z
-      .array(
-        allocationRequestSchema.extend({
-          record: endpointDraftSchema,
-          /** An attached or kept endpoint of the same host. The new one takes its addresses, and it is deleted. */
-          replaces: idSchema.optional(),
-        }),
-      )
+      .array(allocationRequestSchema.extend({ record: endpointDraftSchema }))
       .min(1)
       .max(maxBatch),
     /** Committed in the transaction that attaches the single endpoint. */

@@ -124,15 +124,6 @@ export const attachOwnContract = defineContract({
     ranges: z.array(cidrSchema).max(2).optional(),
     mac: newMacSchema.optional(),
     labels: labelsSchema.optional(),
-    /** For a container that starts again: it takes the addresses of an endpoint that the host has or keeps. */
-    resumes: z
-      .strictObject({
-        endpointId: idSchema,
-        description: descriptionSchema,
-        /** It has started while no manager answered, so a drain does not refuse it. */
-        isRunning: z.literal(true).optional(),
-      })
-      .optional(),
     waitMs,
   }),
   speaker,
@@ -177,13 +168,11 @@ export const detachOwnContract = defineContract({
   service,
   verb: 'detach-own',
   description:
-    'Detaches an endpoint of the requesting host, and releases its addresses unless the host keeps them. Succeeds if there is no such endpoint.',
+    'Detaches an endpoint of the requesting host, and releases its addresses. Succeeds if there is no such endpoint.',
   request: z.strictObject({
     host: idSchema,
     network: referenceSchema,
     endpointId: idSchema,
-    /** Its container has stopped and may start again, so the host keeps the addresses. Not in a fenced network. */
-    keeps: z.literal(true).optional(),
     waitMs,
   }),
   speaker,

@@ -155,7 +155,7 @@ export const hostRecordSchema = z.object({
     .optional(),
   /** The release of its agent. Absent: 0.1.0, which reports none. */
   version: versionSchema.optional(),
-  /** Absent: its agent does not tell it; see `protocolVersionOf`. */
+  /** Absent: its agent is too old to tell it. */
   protocolVersion: z.int().min(0).optional(),
   /** Absent until it first needs the tunnel. */
   tunnel: hostTunnelSchema.optional(),

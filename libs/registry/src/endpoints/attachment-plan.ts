@@ -4,12 +4,13 @@ import {
   demandWithin,
   featureMissing,
   jsonBytes,
+  hostTooOld,
+  isTooOld,
   keys,
   lackedBy,
   SkeinError,
   unmetNeeds,
   type AllocationRequest,
-  type EndpointDescription,
   type EndpointRecord,
   type EndpointSpec,
   type NetworkCommand,
@@ -20,7 +21,7 @@ import { allowedIn, isProtected } from '@skein/share';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry, NetworkEntry } from '../state/entries';
-import { describedRecord, longNameOf, type Draft } from './described-record';
+import { longNameOf, type Draft } from './described-record';
 import { demandRouting } from './routing-need';
 
 /** An endpoint to attach: the request's specification, with id, name and host. */
@@ -39,13 +40,8 @@ export interface Planned {
   readonly ranges?: AllocationRequest['ranges'];
   /** Its host asks for it, and must be enrolled in the network. */
   readonly isOwn?: true;
-  /** It takes the addresses of this endpoint of its host, and has its description from the start. */
-  readonly resumes?:
-    | {
-        readonly endpointId: string;
-        readonly description: EndpointDescription;
-      }
-    | undefined;
+  /** Its container starts again on addresses that its host has, so no limit is affected. */
+  readonly isResumed?: boolean;
   /** Its container has started without a manager, so a drain does not refuse it. */
   readonly isRunning?: boolean | undefined;
 }
@@ -85,12 +81,13 @@ export function demandPossible(
   network: NetworkEntry,
   plans: readonly Planned[],
 ): void {
-  const isNew = ({ resumes }: Planned): boolean => resumes === undefined;
+  const isNew = ({ isResumed }: Planned): boolean => isResumed !== true;
   demandRoom(view, network, plans.filter(isNew));
   for (const plan of plans) {
     if (plan.isOwn) demandEnrolled(network, plan.host);
     const host = view.state.host(plan.host.id);
     if (host?.state !== 'up') throw hostNotUp(plan);
+    if (isTooOld(host) && plan.isRunning !== true) throw hostTooOld(host.id);
     if (host.isDraining === true && plan.isRunning !== true) throw hostDraining(plan);
     const [need] = unmetNeeds(network, host);
     if (need) throw featureMissing(network, need, [host], `endpoints.${plan.index}.host`);
@@ -219,9 +216,8 @@ export function attachCommand(
   return {
     kind: 'attach',
     endpoints: plans.map((plan) => ({
-      record: describedDraft(view, network, plan, cause),
+      record: draftOf(plan, network.id, cause),
       ...allocationRequest(plan),
-      ...(plan.resumes && { replaces: plan.resumes.endpointId }),
     })),
     ...(once === undefined ? {} : { once: once.key }),
     conditions,
@@ -252,24 +248,6 @@ export function draftOf(plan: Planned, networkId: string, created: Cause): Draft
   if (container !== undefined) draft.container = container;
   if (device !== undefined) draft.device = device;
   return draft;
-}
-
-/** The names of the replaced endpoint count as free. */
-function describedDraft(
-  view: FreshView,
-  network: NetworkEntry,
-  plan: Planned,
-  created: Cause,
-): Draft {
-  const draft = draftOf(plan, network.id, created);
-  if (plan.resumes === undefined) return draft;
-  const { endpointId: replaced, description } = plan.resumes;
-  const holderOf = (name: string): string | undefined => {
-    const holder = view.endpointNamed(network.id, name)?.id;
-    return holder === replaced ? undefined : holder;
-  };
-  const listings = network.discovery === true ? description.listings : null;
-  return describedRecord(draft, { ...description, listings }, holderOf).next;
 }
 
 function hostNotUp({ host, index }: Planned): SkeinError {

@@ -23,8 +23,7 @@ import type { FreshView } from '../state/fresh-view';
 import { releaseWithinMs, type AddressRelease } from './address-release';
 import { planned, type Planned } from './attachment-plan';
 import { isRefusal, Repeats, waitOf, type Attachments } from './attachments';
-import { describedRecord, longNameOf, type TakenName } from './described-record';
-import { keptRecord, resumesIn } from '../hosts/kept-endpoints';
+import { describedRecord, type TakenName } from './described-record';
 
 export interface OwnEndpointsOptions {
   readonly view: FreshView;
@@ -71,7 +70,6 @@ export class OwnEndpoints {
       network: reference,
       ranges,
       preferredAddresses: __,
-      resumes,
       ...spec
     } = request;
     const { deadline } = context;
@@ -92,7 +90,6 @@ export class OwnEndpoints {
       container,
       ranges,
       isOwn: true,
-      ...(resumes && { resumes, isRunning: resumes.isRunning, name: longNameOf(endpointId) }),
     };
     const repeats = new Repeats(context);
     try {
@@ -114,9 +111,6 @@ export class OwnEndpoints {
       if (!repeats.mayFollow(thrown)) throw forAgent(thrown);
       // Ruling out the id would also refuse the agent's next attempt.
       if (!isRefusal(thrown)) return unknownOutcome(thrown);
-      // Invariant (P4): a resumed container may already run under this id, so its agent tries again even after a refusal. If an earlier
-      // attempt is committed late, the agent sees that in its share and reports the container's present state.
-      if (resumes !== undefined) throw thrown;
       if (await attachments.ruleOut(network.id, [endpointId], context)) throw thrown;
       return unknownOutcome(thrown);
     }
@@ -175,10 +169,8 @@ export class OwnEndpoints {
       await view.refresh(keys.endpoint(networkId, endpointId), context.deadline);
     const known = this.#known(networkId, request) ?? view.state.kept(endpointId);
     if (known !== undefined) this.#demandOwn(known, request, networkId);
-    const mayKeep = resumesIn(view.state.host(request.host), view.state.network(networkId));
-    const keep = request.keeps && mayKeep && known && { keep: [keptRecord(known)] };
     const cause = causeOf(context, time);
-    const wanted = { endpointIds: [endpointId], isSilent: false, isFinal: true, ...keep };
+    const wanted = { endpointIds: [endpointId], isSilent: false, isFinal: true };
     try {
       const command = { kind: 'detach', ...wanted, conditions, cause } as const;
       const { detached = [], revision } = await send(networkId, command, context);

@@ -1,8 +1,7 @@
 // What the store makes of a host's reports, with the real address service on a store in memory.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { commandContract, keys, reportUseContract } from '@skein/contracts';
-import { parseBody } from '@skein/messaging';
+import { keys, reportUseContract } from '@skein/contracts';
 import { context, World } from '../../test/world';
 import type { EndpointEntry } from '../state/entries';
 
@@ -105,16 +104,6 @@ it.each([
   const sender = 'host' in more ? { ...db, host: more.host } : db;
   await expect(report(sender, 'db2', 2, more)).rejects.toMatchObject({ code });
   expect(attached()).toEqual(['db', 'web']);
-});
-
-it('sends the agent to the older requests while ipam is of an earlier release', async () => {
-  world.ipam.before = () =>
-    void parseBody(
-      commandContract.request,
-      { network: 'n1', command: { kind: 'later' } },
-      'The request',
-    );
-  await expect(report(db, 'db2', 2)).rejects.toMatchObject({ code: 'version_unsupported' });
 });
 
 it('holds the floating address of a label through a stop, until the release (P12)', async () => {

@@ -66,10 +66,7 @@ export class ReportedUses {
       try {
         return await this.#attempt({ report, network, host, stored, context });
       } catch (thrown) {
-        const { code, field } = SkeinError.from(thrown);
-        if (code === 'invalid_request' && field?.endsWith('command.kind'))
-          throw new SkeinError('version_unsupported', 'The active ipam is of an earlier release');
-        if (!outdatedCodes.has(code)) throw forAgent(thrown);
+        if (!outdatedCodes.has(SkeinError.from(thrown).code)) throw forAgent(thrown);
       }
       await view.refresh(keys.endpoints(network.id), deadline);
       return outdated('Too many concurrent changes of the endpoint: try again');
@@ -124,8 +121,7 @@ export class ReportedUses {
       const isNew = stored === undefined || stored.keptAs === 'spare';
       const sandbox = stored?.keptAs === 'spare' ? report.description.sandbox : undefined;
       const plan = planned({ host: host.id, sandbox }, host, endpointId, 0);
-      const resumes = isNew ? undefined : { endpointId: stored.id, description: {} };
-      const facts = { resumes, isRunning: state === 'running', engine: report.engine };
+      const facts = { isResumed: !isNew, isRunning: state === 'running', engine: report.engine };
       demandPossible(view, network, [{ ...plan, ...facts, isOwn: true }]);
     }
     await this.#stopEnded(attempt);

@@ -2,7 +2,7 @@
 // test/stack/explain-connect.trial.test.ts.
 
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { hostProtocolVersion, SkeinError, type TracedPlace } from '@skein/contracts';
+import { SkeinError, type TracedPlace } from '@skein/contracts';
 import { context, World } from '../../test/world';
 
 let world: World;
@@ -24,11 +24,10 @@ beforeEach(async () => {
 
 afterEach(() => world.close());
 
-async function attempt(olderHost?: string, policy: 'allow' | 'audit' = 'allow') {
-  await world.network('n1', 'web', { policy });
+async function attempt() {
+  await world.network('n1', 'web', { policy: 'allow' });
   for (const host of ['h1', 'h2']) {
-    const protocolVersion = host === olderHost ? 4 : hostProtocolVersion;
-    await world.host(host, { protocolVersion, features: ['policy', 'resume'] });
+    await world.host(host, { features: ['policy', 'resume'] });
     const endpoint = { network: 'web', host, endpointId: `e-${host}`, waitMs: 300 };
     const sandbox = { netns: '/run/netns/a' };
     await world.domain.ownEndpoints.attach({ ...endpoint, sandbox }, context());
@@ -37,26 +36,9 @@ async function attempt(olderHost?: string, policy: 'allow' | 'audit' = 'allow') 
   return (await world.domain.attempts.attempt(question, context())).connection;
 }
 
-it('tells how far the request came if the agent of the target is older', async () => {
-  expect(await attempt('h2')).toMatchObject({
-    outcome: 'no-answer',
-    detail: expect.stringMatching(/has left host h1, inside a VXLAN packet.*older release$/),
-    lastSeen: { host: 'h1', state: 'left' },
-  });
-  expect(asked).toEqual(['h1 begin-trace', 'h1 connect-traced', 'h1 end-trace']);
-});
-
 it('names the host of the target if its agent does not answer', async () => {
   silentHost = 'h2';
   expect((await attempt()).gaps).toEqual(['Host h2 has not traced it: its agent does not answer']);
-});
-
-it.each([
-  ['h1', 'allow', 'host h1 is too old to open the connection'],
-  ['h2', 'audit', 'host h2 is too old to keep the connection out of suggested rules'],
-] as const)('sends nothing if %s is older, under %s', async (host, policy, message) => {
-  await expect(attempt(host, policy)).rejects.toThrow(message);
-  expect(asked).toEqual([]);
 });
 
 it('tells a stopped container and one that shares a network from a mistyped name', async () => {
@@ -65,7 +47,7 @@ it('tells a stopped container and one that shares a network from a mistyped name
   const own = { network: 'web', host: 'h1', endpointId: 'e-cache', waitMs: 0 };
   const container = { runtime: 'docker', id: 'c0ffee' } as const;
   await ownEndpoints.attach({ ...own, name: 'cache', container }, context());
-  await ownEndpoints.detach({ ...own, keeps: true }, context());
+  await world.stop('e-cache');
   const asked = { network: 'web', to: 'e-h2', port: '80', by: 'ann', client: '::1' };
   const stopped = 'The container cache on h1 is stopped';
   await expect(attempts.attempt({ ...asked, from: 'cache' }, context())).rejects.toThrow(stopped);

@@ -7,7 +7,6 @@ import {
   connectTracedContract,
   endTraceContract,
   keys,
-  protocolVersionOf,
   resolveNameContract,
   SkeinError,
   type Attempt,
@@ -19,20 +18,13 @@ import {
 import { canonicalAddress } from '@skein/dataplane';
 import { formatAddress, parseAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { collectedFlows, shownNameOf } from '@skein/share';
+import { shownNameOf } from '@skein/share';
 import { commitAuthored, type Store } from '@skein/store-client';
 import { isRunning } from '../policy/ways-out';
 import type { Fence } from '../ports';
-import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
+import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import {
-  backendsOf,
-  endpointsAt,
-  hasAddress,
-  isSameContainer,
-  tracePlan,
-  type TracePlan,
-} from './attempt-targets';
+import { backendsOf, endpointsAt, hasAddress, isSameContainer, tracePlan } from './attempt-targets';
 import { attemptOf, type HostPlace } from './attempt-verdict';
 import { verdictOf } from './explain-steps';
 import type { Explainer } from './explainer';
@@ -57,8 +49,6 @@ interface Question {
   readonly context: RequestContext;
 }
 
-/** Agents trace from release 0.5.0 on. */
-const canTrace = (host: HostEntry): boolean => protocolVersionOf(host) >= 5;
 const dnsName = /^(?=.{1,253}$)([\w-]{1,63}\.)*[\w-]{1,63}\.?$/;
 
 export class ConnectionAttempts {
@@ -115,8 +105,6 @@ export class ConnectionAttempts {
       const message = `A connection must start in a running container, and '${from}' has none`;
       throw new SkeinError('sandbox_not_found', message, { field: 'from' });
     }
-    const host = view.state.host(source.host);
-    if (host !== undefined && !canTrace(host)) throw tooOld(host, 'to open the connection');
     return source;
   }
 
@@ -184,21 +172,18 @@ export class ConnectionAttempts {
     const { source, port, context } = question;
     const { view, messenger } = this.options;
     const plan = tracePlan(view.state, source, { address, port });
-    this.#refuseCounting(plan);
     const trace = this.#freeTraces.shift();
     if (trace === undefined)
       throw new SkeinError('limit_reached', 'Too many connections are being tried at once');
     const hosts = [...plan.hosts, ...plan.others];
     const at = (instance: string) => ({ instance, requestId: context.requestId });
-    const gaps = plan.hosts
-      .filter((host) => !canTrace(host))
-      .map(({ id }) => `Host ${id} has not traced it, since it runs an older release`);
+    const gaps: string[] = [];
     const noteGap = (host: string, thrown: unknown): [] => {
       gaps.push(`Host ${host} has not traced it: ${reasonOf(thrown)}`);
       return [];
     };
     const networkIds = [...new Set(plan.endpoints.map(({ networkId }) => networkId))];
-    const beginning = hosts.filter(canTrace).map(({ id }) => {
+    const beginning = hosts.map(({ id }) => {
       const endpointIds = plan.endpoints.filter(({ host }) => host === id).map((own) => own.id);
       return messenger.request(beginTraceContract, { trace, networkIds, endpointIds }, at(id)).then(
         () => [id],
@@ -229,18 +214,6 @@ export class ConnectionAttempts {
       places,
       gaps,
     });
-  }
-
-  /** An older agent would count the connection as a flow, from which a rule may be suggested. */
-  #refuseCounting({ endpoints, hosts }: TracePlan): void {
-    const { state } = this.options.view;
-    const counted = endpoints.filter(({ networkId }) =>
-      collectedFlows(state.network(networkId) ?? {}),
-    );
-    const older = hosts.find(
-      (host) => !canTrace(host) && counted.some((own) => own.host === host.id),
-    );
-    if (older !== undefined) throw tooOld(older, 'to keep the connection out of suggested rules');
   }
 
   async #record({ source, to, port, context }: Question, { by, client }: Request): Promise<void> {
@@ -274,11 +247,6 @@ function tcpPort(given: string | number): number {
 }
 
 const sourceOf = (source: EndpointEntry) => ({ endpoint: shownNameOf(source), host: source.host });
-
-function tooOld({ id }: HostEntry, purpose: string): SkeinError {
-  const message = `The agent of host ${id} is too old ${purpose}: upgrade it, or leave out --connect`;
-  return new SkeinError('version_unsupported', message);
-}
 
 function isSilence(thrown: unknown): boolean {
   const { code } = SkeinError.from(thrown);

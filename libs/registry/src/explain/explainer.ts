@@ -5,7 +5,6 @@ import {
   addressRecordSchema,
   agentStatusContract,
   keys,
-  protocolVersionOf,
   SkeinError,
   type ParsedRequestOf,
   type ReplyOf,
@@ -387,12 +386,10 @@ export class Explainer {
   ): Promise<End['status']> {
     const timeoutMs = Math.min(agentTimeoutMs, context.deadline.remainingMs() / 2);
     const { requestId } = context;
-    const host = this.#options.view.state.host(instance);
-    const canFilter = host !== undefined && protocolVersionOf(host) >= 1;
     try {
       return await this.#options.messenger.request(
         agentStatusContract,
-        { network, rows: true, ...(canFilter && { keys: rowKeys }) },
+        { network, rows: true, keys: rowKeys },
         { instance, timeoutMs, requestId },
       );
     } catch (thrown) {

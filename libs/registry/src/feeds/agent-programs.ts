@@ -11,7 +11,7 @@ import {
   type RequestOf,
 } from '@skein/contracts';
 import type { Messenger, OnBehalfOf } from '@skein/messaging';
-import { addChange, changesIn, emptyDelta, type ShareDelta } from '@skein/share';
+import { addChange, changesIn, emptyDelta, snapshotMarks, type ShareDelta } from '@skein/share';
 import { elapsed, type Time } from '@skein/basics';
 import type { Fence } from '../ports';
 
@@ -124,13 +124,7 @@ function partsOf(push: ProgramRequest, maxBytes: number): Part[] {
     bytes += size;
   }
   const { fencing, revision, digest } = push;
-  const base =
-    push.kind === 'delta'
-      ? { base: push.base }
-      : {
-          ...(push.knowsPolicies && { knowsPolicies: true as const }),
-          ...(push.knowsEgress && { knowsEgress: true as const }),
-        };
+  const base = push.kind === 'delta' ? { base: push.base } : snapshotMarks;
   return deltas.map((delta, at) => ({
     kind: 'part',
     ...base,

@@ -1,9 +1,21 @@
 // Keeps the agent of one host up to date. One request is in flight, and changes made meanwhile are collected for the next one. Knows which
 // state the agent has acknowledged, and from which revision on it may be behind.
 
-import { maxListedFaults, SkeinError, type AgentFault } from '@skein/contracts';
+import {
+  hostTooOld,
+  isTooOld,
+  maxListedFaults,
+  SkeinError,
+  type AgentFault,
+} from '@skein/contracts';
 import { onBehalfOf, type Logger, type OnBehalfOf } from '@skein/messaging';
-import { isUntouched, knowsEgress, mergeTouched, nothingTouched, type Touched } from '@skein/share';
+import {
+  isUntouched,
+  mergeTouched,
+  nothingTouched,
+  snapshotMarks,
+  type Touched,
+} from '@skein/share';
 import type { Time } from '@skein/basics';
 import { RevisionWaiters } from '../state/revision-waiters';
 import type { FreshView } from '../state/fresh-view';
@@ -107,6 +119,10 @@ export class HostFeed {
 
   /** The faults that the agent reported last, and why the last request to it failed. */
   get faults(): readonly AgentFault[] {
+    if (this.#isTooOld) {
+      const { code, message } = hostTooOld(this.#options.hostId);
+      return [{ code, message }];
+    }
     return this.#failure === undefined ? this.#faults : [this.#failure, ...this.#faults];
   }
 
@@ -186,6 +202,12 @@ export class HostFeed {
     this.#waiting.resolve(Infinity, this.#outcome(false));
   }
 
+  /** Such a host has registered at a registry of the previous release. */
+  get #isTooOld(): boolean {
+    const host = this.#options.view.state.host(this.#options.hostId);
+    return host !== undefined && isTooOld(host);
+  }
+
   #outcome(acked: boolean): Outcome {
     return { acked, faults: this.faults };
   }
@@ -195,8 +217,7 @@ export class HostFeed {
     // The share may lack running containers (P4).
     if (this.#options.view.isRestored === true) return;
     if (this.#base !== null && isUntouched(this.#pending)) return;
-    // Its kernel stays as a later agent has left it (P9).
-    if (this.#options.view.state.wouldOpen(this.#options.hostId)) return;
+    if (this.#isTooOld) return;
     if (this.#awaitsHeartbeat) {
       this.#cancelRetry = this.#options.time.after(firstHeartbeatMs, () => this.begin());
       return;
@@ -230,12 +251,7 @@ export class HostFeed {
     const { revision, state } = view;
     const digest = state.digestOf(hostId);
     if (this.#base === null) {
-      const host = state.host(hostId);
-      const mark = {
-        ...(host?.features?.includes('policy') && { knowsPolicies: true as const }),
-        ...(knowsEgress(host) && { knowsEgress: true as const }),
-      };
-      return { kind: 'snapshot', revision, digest, share: state.shareOf(hostId), ...mark };
+      return { kind: 'snapshot', revision, digest, share: state.shareOf(hostId), ...snapshotMarks };
     }
     const delta = state.deltaOf(hostId, this.#pending);
     return { kind: 'delta', base: this.#base.revision, revision, digest, delta };

@@ -1,7 +1,7 @@
 // The features of hosts: in their records, and as a condition for endpoints.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { keys, type NetworkRecord } from '@skein/contracts';
+import { hostProtocolVersion as protocolVersion, keys, type NetworkRecord } from '@skein/contracts';
 import { networkRecord, settled } from '../../test/records';
 import { refusalOf } from '../../test/refusal';
 import { World } from '../../test/world';
@@ -17,7 +17,14 @@ const shown = (id: string) => world.domain.queries.host(world.view.state.host(id
 
 function mustRegister(features: string[] | undefined, version?: string): boolean {
   const programmed = { programmed: 0, digest: '', repairs: {}, opinions: [] };
-  const heartbeat = { host: 'h1', bootId: 'boot-1', ...programmed, features, version };
+  const heartbeat = {
+    host: 'h1',
+    bootId: 'boot-1',
+    ...programmed,
+    features,
+    version,
+    protocolVersion,
+  };
   return world.domain.registry.heartbeat(heartbeat).registerAgain;
 }
 
@@ -34,19 +41,7 @@ describe('the features of a host', () => {
     expect(mustRegister(['ipv6', 'of-a-later-release'])).toBe(false);
   });
 
-  it('are assumed after its agent has gone back to a release that reports none', async () => {
-    await world.host('h1', { features: ['big-tcp'] });
-    await world.host('h1');
-    expect(shown('h1')).toMatchObject({ features: all, areFeaturesAssumed: true });
-    expect(mustRegister(undefined)).toBe(false);
-  });
-
-  it('are asked for again if its agent went back while an older registry was active', async () => {
-    await world.host('h1', { features: all });
-    expect(mustRegister(undefined)).toBe(true);
-  });
-
-  it('are asked for again after an older registry has dropped them', async () => {
+  it('are asked for again after a restore has brought back a record without them', async () => {
     await world.host('h1', { features: all });
     const { features: _, ...dropped } = recordOf(world.view.state.host('h1')!);
     await world.store.txn({ success: [putHost(dropped)] });
@@ -56,18 +51,15 @@ describe('the features of a host', () => {
 });
 
 describe('the version of a host', () => {
-  it('is the one that it reports, and is gone after its agent has gone back to 0.1.0', async () => {
-    await world.host('h1', { features: all, version: '0.2.0' });
-    expect(shown('h1').version).toBe('0.2.0');
-    expect(mustRegister(all, '0.2.0')).toBe(false);
-    expect(mustRegister(all)).toBe(true);
-    await world.host('h1', { features: all });
-    expect(shown('h1').version).toBeUndefined();
+  it('is the one that it reports', async () => {
+    await world.host('h1', { features: all, version: '0.7.0' });
+    expect(shown('h1').version).toBe('0.7.0');
+    expect(mustRegister(all, '0.7.0')).toBe(false);
   });
 
-  it('is asked for again if the host has registered at an older registry', async () => {
+  it('is asked for again if the record has another one', async () => {
     await world.host('h1', { features: all });
-    expect(mustRegister(all, '0.2.0')).toBe(true);
+    expect(mustRegister(all, '0.7.0')).toBe(true);
   });
 });
 

@@ -1,6 +1,7 @@
 // Hosts that rest between heartbeats, with a store in memory.
 
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
+import { hostProtocolVersion as protocolVersion } from '@skein/contracts';
 import { settled } from '../../test/records';
 import { World } from '../../test/world';
 
@@ -28,7 +29,13 @@ function beat(host: string, dead: string[] = [], more: object = {}): number | un
         ({ host: other, state: dead.includes(other) ? 'dead' : 'alive', incarnation: 1 }) as const,
     );
   const report = { host, bootId: 'boot-1', programmed, digest: kept.digest, repairs: {} };
-  return world.domain.registry.heartbeat({ ...report, features, opinions, ...more }).restMs;
+  return world.domain.registry.heartbeat({
+    ...report,
+    features,
+    protocolVersion,
+    opinions,
+    ...more,
+  }).restMs;
 }
 
 /** Returns the hosts that are marked as down meanwhile. `turn` runs every half second. */

@@ -4,6 +4,8 @@
 import {
   demandRevision,
   hostProtocolVersion,
+  hostTooOld,
+  isTooOld,
   keys,
   removedHostRecordSchema,
   SkeinError,
@@ -102,10 +104,12 @@ export class HostRegistry {
 
   /**
    * Commits the host as `up`, after releasing the endpoints of its previous boot. Returns when this replica's view contains the record.
-   * Throws `host_conflict`, `host_removed`, `boot_replaced`, `boot_unconfirmed` or `host_held_back`.
+   * Throws `host_conflict`, `host_removed`, `boot_replaced`, `boot_unconfirmed`,
+   * `host_held_back` or `version_unsupported`.
    */
   async register(registration: Registration, context: RequestContext): Promise<Registered> {
     const { view, release } = this.#options;
+    this.#refuseTooOld(registration.id, registration);
     const takeDown = (host: string, reason: string) =>
       this.takeDown([{ host, reason }], flapsAfterReboot);
     return withAttempts(maxAttempts, async () => {
@@ -132,6 +136,7 @@ export class HostRegistry {
   }
 
   heartbeat(heartbeat: Heartbeat): ReplyOf<typeof heartbeatContract> {
+    this.#refuseTooOld(heartbeat.host, heartbeat);
     return this.#options.pace.answer(heartbeat, this.#note(heartbeat));
   }
 
@@ -145,7 +150,7 @@ export class HostRegistry {
     roster.heartbeat(heartbeat, time.monotonicMs());
     const { programmed, digest, faults } = heartbeat;
     feeds.feed(heartbeat.host)?.heartbeat({ revision: programmed, digest }, faults);
-    // The record may be wrong about the agent's release if the host has registered at an older registry, which does not store all of it.
+    // After a restore, the record may be from before the agent was upgraded.
     const reply = {
       revision,
       protocolVersion: hostProtocolVersion,
@@ -353,6 +358,15 @@ export class HostRegistry {
       .containersOf(known.id)
       .some(({ unready }) => unready !== 'stopping' && unready !== 'stopped');
     if (known.state === 'up' || mayRun) throw copyRefusal(known);
+  }
+
+  /** The refused request is still a sign of life, so that the host's names are not withdrawn. */
+  #refuseTooOld(hostId: string, agent: Pick<Registration, 'bootId' | 'protocolVersion'>): void {
+    if (!isTooOld(agent)) return;
+    const { view, roster, time } = this.#options;
+    if (view.state.host(hostId)?.bootId === agent.bootId)
+      roster.registered(hostId, time.monotonicMs());
+    throw hostTooOld(hostId);
   }
 
   #refuseFlapping(known: HostEntry | undefined): void {

@@ -1,7 +1,7 @@
 // The addresses of stopped containers, with the real address service on a store in memory.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { releaseKeptContract, SkeinError } from '@skein/contracts';
+import { releaseKeptContract } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import { context, World } from '../../test/world';
 
@@ -16,10 +16,12 @@ const attach = async (host: string, endpointId: string, more: object = {}): Prom
   const { endpoint } = await own().attach({ ...request, ...more }, context());
   return endpoint.addresses.join().replace(/\/.*/, '');
 };
-const resume = (host: string, id: string, former: string): Promise<string> =>
-  attach(host, id, { resumes: { endpointId: former, description: { name: 'db' } } });
-const detach = (host: string, endpointId: string, more: object = {}) =>
-  own().detach({ host, network: 'web', endpointId, waitMs: 300, ...more }, context());
+async function resume(id: string, former: string): Promise<string | undefined> {
+  await world.resume(former, id, { name: 'db' });
+  return world.view.state.endpoint(id)?.addresses.join().replace(/\/.*/, '');
+}
+const detach = (host: string, endpointId: string) =>
+  own().detach({ host, network: 'web', endpointId, waitMs: 300 }, context());
 const keptIds = (): string[] => [...world.view.state.allKept()].map(({ id }) => id);
 const listed = (stopped: boolean): string[] =>
   world.domain.queries.endpoints('n1', { limit: 100, stopped }).endpoints.map(({ id }) => id);
@@ -41,7 +43,7 @@ beforeEach(async () => {
   await world.host('h2', resumes);
   await attach('h2', 'other');
   kept = await attach('h1', 'first');
-  await detach('h1', 'first', { keeps: true });
+  await world.stop('first');
 });
 afterEach(() => world.close());
 
@@ -62,31 +64,9 @@ describe('the address of a stopped container', () => {
   });
 
   it('goes to the container when it starts again, also if the stop was never reported', async () => {
-    expect(await resume('h1', 'second', 'first')).toBe(kept);
-    expect(await resume('h1', 'third', 'second')).toBe(kept);
+    expect(await resume('second', 'first')).toBe(kept);
+    expect(await resume('third', 'second')).toBe(kept);
     expect([listed(false).toSorted(), keptIds()]).toEqual([['other', 'third'], []]);
-  });
-
-  it.each(['endpoint_name_taken', 'pool_exhausted'] as const)(
-    'goes to the container although a repeated report of it was refused with %s (P4)',
-    async (code) => {
-      world.ipam.before = () => {
-        world.ipam.before = () => undefined;
-        throw new SkeinError(code, 'simulated');
-      };
-      const request = { host: 'h1', network: 'web', endpointId: 'second', waitMs: 0 };
-      const repeated = own().attach(
-        { ...request, resumes: { endpointId: 'first', description: {} } },
-        { ...context(), isRepeated: true },
-      );
-      await expect(repeated).rejects.toMatchObject({ code });
-      expect(await resume('h1', 'second', 'first')).toBe(kept);
-    },
-  );
-
-  it('cannot be resumed by another host', async () => {
-    await expect(resume('h2', 'thief', 'first')).rejects.toBeInstanceOf(SkeinError);
-    expect(keptIds()).toEqual(['first']);
   });
 
   it('does not go to a container that only prefers it', async () => {
@@ -115,31 +95,14 @@ describe('the address of a stopped container', () => {
 });
 
 it('keeps the addresses of a host that registers after a reboot, which may have started its containers', async () => {
-  await resume('h1', 'second', 'first');
+  await resume('second', 'first');
   await world.host('h1', { ...resumes, bootId: 'boot-2' });
   expect([listed(false), keptIds()]).toEqual([['other'], ['second']]);
-  expect(await resume('h1', 'third', 'second')).toBe(kept);
+  expect(await resume('third', 'second')).toBe(kept);
 });
 
 it('keeps the address of a Podman container at a reboot, although a restore has left its record without the container', async () => {
   await attach('h2', 'cni-restored', { engine: undefined, sandbox: { netns: '/run/netns/pod' } });
   await world.host('h2', { ...resumes, bootId: 'boot-2' });
   expect(keptIds()).toContain('cni-restored');
-});
-
-it('keeps nothing for an agent that cannot use it', async () => {
-  await world.host('h3', { features: [] });
-  await attach('h3', 'old');
-  await detach('h3', 'old', { keeps: true });
-  expect(keptIds()).toEqual(['first']);
-});
-
-it('lets the later of two hosts that report the same name at once share it when it tries again', async () => {
-  const both = [resume('h1', 'second', 'first'), resume('h2', 'again', 'other')];
-  expect(await Promise.allSettled(both)).toMatchObject([
-    { value: kept },
-    { reason: { code: 'endpoint_name_taken' } },
-  ]);
-  await resume('h2', 'again', 'other');
-  expect(listed(false).toSorted()).toEqual(['again', 'second']);
 });

@@ -1,7 +1,7 @@
 // Leases of hosts, and the endpoints of hosts without one, with a store in memory and a simulated clock.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { keys } from '@skein/contracts';
+import { hostProtocolVersion as protocolVersion, keys } from '@skein/contracts';
 import { settled } from '../../test/records';
 import { context, type World } from '../../test/world';
 import { addressOf, openWorldOfThree, silence, threeHosts } from '../../test/world-of-three';
@@ -53,6 +53,7 @@ describe('a lease', () => {
         programmed,
         digest,
         repairs: {},
+        protocolVersion,
         opinions: [],
       });
     const old = beat(before.revision, 'ffffffffffffffff');

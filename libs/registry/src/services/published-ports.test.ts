@@ -342,13 +342,17 @@ describe('the label skein.publish', () => {
       const description = { name: `${project}-app-1`, service: 'app', labels, container };
       const place = { host: 'h1', network: networkOf(project), endpointId: `${project}-${run}` };
       const former = `${project}-${run - 1}`;
-      const resumes = world.view.state.kept(former) && { endpointId: former, description };
-      await own().attach({ ...place, ...description, resumes, waitMs: 300 }, context());
+      if (world.view.state.kept(former)) await world.resume(former, place.endpointId, description);
+      else await own().attach({ ...place, ...description, waitMs: 300 }, context());
       await settle();
     }
-    async function end(project: string, run: number, more: object = {}): Promise<void> {
+    async function stop(project: string, run: number): Promise<void> {
+      await world.stop(`${project}-${run}`);
+      await settle();
+    }
+    async function end(project: string, run: number): Promise<void> {
       const place = { host: 'h1', network: networkOf(project), endpointId: `${project}-${run}` };
-      await own().detach({ ...place, waitMs: 300, ...more }, context());
+      await own().detach({ ...place, waitMs: 300 }, context());
       await settle();
     }
     const served = (): string[] =>
@@ -364,14 +368,14 @@ describe('the label skein.publish', () => {
     it('stays through a restart', async () => {
       await start('copy', 1);
       expect(served()).toEqual(['prod-1']);
-      await end('prod', 1, { keeps: true });
+      await stop('prod', 1);
       expect(served()).toEqual([]);
       await start('prod', 2);
       expect(served()).toEqual(['prod-2']);
     });
 
     it('stays through a stop of a week, in which the copy starts', async () => {
-      await end('prod', 1, { keeps: true });
+      await stop('prod', 1);
       world.now += 7 * keepIdlePortsMs;
       await settle();
       await start('copy', 1);
@@ -393,7 +397,7 @@ describe('the label skein.publish', () => {
 
     it('stays through a down in which the refused copy restarts, but not one that creates it', async () => {
       await start('copy', 1);
-      await end('copy', 1, { keeps: true });
+      await stop('copy', 1);
       world.now += 3_600_000;
       await end('prod', 1);
       await start('copy', 2);
@@ -415,7 +419,7 @@ describe('the label skein.publish', () => {
     ])(
       'after a removal that is reported %i ms after the start of the copy, serves %j',
       async (lateMs, expected) => {
-        await end('prod', 1, { keeps: true });
+        await stop('prod', 1);
         await start('copy', 1);
         world.now += lateMs;
         await end('prod', 1);

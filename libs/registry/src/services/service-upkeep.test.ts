@@ -60,7 +60,7 @@ it('keeps an implied service while it has a stopped container, and for a day lon
   const place = { host: 'h1', network, endpointId: 'stopped', waitMs: 300 };
   await ownEndpoints.attach(place, context());
   await ownEndpoints.describe({ ...place, service: 'api' }, context());
-  await ownEndpoints.detach({ ...place, keeps: true }, context());
+  await world.stop('stopped');
   await upkeep();
   await upkeep(100 * hourMs);
   expect(await show('api')).not.toHaveProperty('expiresAt');

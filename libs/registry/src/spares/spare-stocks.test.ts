@@ -16,8 +16,8 @@ const start = (host: string, endpointId: string) =>
     { host, network, endpointId, engine: 'docker', waitMs: 0 },
     context(),
   );
-const detach = (host: string, endpointId: string, more: object = {}) =>
-  world.domain.ownEndpoints.detach({ host, network, endpointId, waitMs: 300, ...more }, context());
+const detach = (host: string, endpointId: string) =>
+  world.domain.ownEndpoints.detach({ host, network, endpointId, waitMs: 300 }, context());
 const hostsOfSpares = (): string[] =>
   [...world.view.state.allKept()].flatMap(({ host, keptAs }) => (keptAs === 'spare' ? host : []));
 
@@ -42,7 +42,7 @@ it('a /24 on 50 hosts takes 253 containers, and a stopped one gives way last', a
     await world.host(`h${number}`, { features });
     await start(`h${number}`, `first-${number}`);
   }
-  await detach('h1', 'first-1', { keeps: true });
+  await world.stop('first-1');
   await refill();
   expect([hostsOfSpares().length, new Set(hostsOfSpares()).size]).toEqual([63, 50]);
   const stopped = () =>
@@ -60,9 +60,8 @@ it('a /24 on 50 hosts takes 253 containers, and a stopped one gives way last', a
 it('only hosts whose runtime uses the network have spares, until `compose down`', async () => {
   await world.network('n1', network, { spares: 1, labels: { [dockerNetworkLabel]: 'web' } });
   for (const id of ['h1', 'h2']) await world.host(id, { features });
-  await world.host('h3', { features: ['resume'] });
   await world.store.put({ key: keys.usedNetworks('h1'), value: '["n1"]' });
-  await Promise.all([start('h1', 'job'), world.attach(network, 'h2'), start('h3', 'older')]);
+  await Promise.all([start('h1', 'job'), world.attach(network, 'h2')]);
   await refill();
   await detach('h1', 'job');
   await refill();

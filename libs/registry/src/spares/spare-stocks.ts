@@ -3,7 +3,7 @@
 
 import { unlessRestored } from '@skein/address-service';
 import { every, Rounds, type Time } from '@skein/basics';
-import { featuresOf, goesWithLastUser, isChosen, keys, unmetNeeds } from '@skein/contracts';
+import { isTooOld, goesWithLastUser, isChosen, keys, unmetNeeds } from '@skein/contracts';
 import { poolSizeOf } from '@skein/ipam';
 import type { Logger, Messenger } from '@skein/messaging';
 import { suitsAnyContainer } from '@skein/share';
@@ -191,7 +191,7 @@ export class SpareStocks {
 }
 
 function mayHaveSpares(host: HostEntry, network: NetworkEntry): boolean {
-  const isAble = featuresOf(host).includes('spares') && unmetNeeds(network, host).length === 0;
+  const isAble = !isTooOld(host) && unmetNeeds(network, host).length === 0;
   const isAllowed = resumesIn(host, network) && isChosen(network, host) && !host.isDraining;
   return host.state === 'up' && isAble && isAllowed;
 }

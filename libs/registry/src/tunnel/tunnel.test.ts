@@ -242,14 +242,6 @@ describe('an earlier release or state', () => {
     expect(world.view.state.network('n2')?.encrypted).toBe(false);
   });
 
-  it('of an agent is sent nothing while its host has endpoints in an encrypted network', async () => {
-    await update(true);
-    const { pushes } = world.agent('h2');
-    await world.host('h2');
-    expect((await world.attach('web', 'h1')).behind).toEqual(['h2']);
-    expect(world.agent('h2').pushes).toBe(pushes);
-  });
-
   it('of the store gets encryption and keys back from the hosts before any share is sent', async () => {
     const backup = await Promise.all(
       [keys.network('n1'), keys.host('h1')].map((key) => world.store.get(key)),

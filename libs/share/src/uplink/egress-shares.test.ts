@@ -57,10 +57,3 @@ it('in an encrypted network, egress hosts and the hosts with endpoints are peers
     ['gate', 'h1'],
   ]);
 });
-
-it('an agent that has gone back to a release without egress routes gets no share (P13)', () => {
-  const state = stateWith();
-  expect(state.wouldOpen('h1')).toBe(false);
-  state.apply([host('h1', { features: ['policy'] })]);
-  expect(state.wouldOpen('h1')).toBe(true);
-});

@@ -23,12 +23,6 @@ interface Sides {
   readonly clients: readonly string[];
 }
 
-/** Whether the host's agent is of a release with egress routes, even if its kernel lacks a part. */
-export function knowsEgress(host: HostFact | undefined): boolean {
-  const { features = [], missingFeatures = {} } = host ?? {};
-  return features.includes('egress') || 'egress' in missingFeatures;
-}
-
 /** Returns the features that a host needs to be an egress host of the network, and lacks. */
 export function lackedForEgress(host: HostFact, network: NetworkFact) {
   const ofNetwork = lackedForPorts(host, network).filter(

@@ -12,7 +12,7 @@ import type { OwnUses } from '../share/own-uses';
 
 export type AttachRequest = Omit<
   RequestOf<typeof attachOwnContract>,
-  'host' | 'resumes' | 'preferredAddresses'
+  'host' | 'preferredAddresses'
 > &
   Pick<Starting, 'containers' | 'isGuess'>;
 export type CommittedEndpoint = Pick<ShareEndpoint, 'id' | 'networkId' | 'addresses' | 'mac'>;

@@ -1,7 +1,7 @@
 // How the agent handles leases and refusals in the registry's answers. The test answers instead of a registry.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { SkeinError } from '@skein/contracts';
+import { hostProtocolVersion, SkeinError } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import type { AgentEvent } from '../mailbox';
 import { HeartbeatLoop } from './heartbeat-loop';
@@ -45,7 +45,7 @@ beforeEach(() => {
         now += 30;
         const answer = answers.shift() ?? { revision: 1, registerAgain: false };
         if (answer instanceof SkeinError) throw answer;
-        return answer;
+        return { protocolVersion: hostProtocolVersion, ...answer };
       }) as never,
     },
     time: {
@@ -153,13 +153,25 @@ describe('heartbeat loop', () => {
     expect(timers).toEqual([]);
   });
 
-  it('says why it waits under a registry that is too old, and registers after the upgrade', async () => {
-    answers = [welcome, new SkeinError('version_unsupported', 'upgrade them'), welcome];
-    for (let step = 0; step < 2; step += 1) await next();
-    expect(heartbeats.trouble).toBe('upgrade them (version_unsupported)');
-    expect([dismissed, refusesPushes]).toEqual([[], true]);
+  it.each<[string, Answer[]]>([
+    ['its registration', [{ ...welcome, protocolVersion: 5 }]],
+    ['a heartbeat', [welcome, { registerAgain: false, protocolVersion: 5, leaseMs: 5_000 }]],
+    ['a refused field', [welcome, new SkeinError('invalid_request', 'problems: unknown field')]],
+  ])('waits for the upgrade if %s shows that the registry is too old', async (_, given) => {
+    answers = [...given, welcome];
+    while (answers.length > 1) await next();
+    expect(heartbeats.trouble).toMatch(
+      /upgrade all managers to 0\.7\.0 first.*version_unsupported/,
+    );
+    expect([dismissed, leases, refusesPushes]).toEqual([[], [], true]);
     await next();
-    expect(asked).toEqual(['register-host', 'heartbeat', 'register-host']);
+    expect([asked.at(-1), heartbeats.trouble]).toEqual(['register-host', undefined]);
+  });
+
+  it('works with a registry of the previous release', async () => {
+    answers = [{ ...welcome, protocolVersion: 6 }, { protocolVersion: 6 }];
+    for (let step = 0; step < 2; step += 1) await next();
+    expect([heartbeats.trouble, refusesPushes]).toEqual([undefined, false]);
   });
 
   it('ignores an answer without a lease, or one that asks it to register again', async () => {
@@ -209,14 +221,6 @@ describe('heartbeat loop', () => {
     expect(dismissed).toEqual([]);
     expect(await next()).toBe(200);
   });
-});
-
-it('registers again at a newer registry, which stores more about the host', async () => {
-  const reply = { revision: 1, peers: [], registerAgain: false };
-  answers = [3, 3, 4, 4, 4, 4].map((protocolVersion) => ({ ...reply, protocolVersion }));
-  for (let turn = 0; turn < 6; turn += 1) await next();
-  const once = ['register-host', 'heartbeat', 'heartbeat'];
-  expect(asked).toEqual([...once, ...once]);
 });
 
 it('registers at once when NATS is connected again, and only once', async () => {

@@ -6,6 +6,8 @@ import {
   asksForRetry,
   heartbeatContract,
   hostProtocolVersion as protocolVersion,
+  isTooOld,
+  managersTooOld,
   pauseMs,
   registerHostContract,
   SkeinError,
@@ -56,8 +58,6 @@ export class HeartbeatLoop {
   #isDrained = false;
   /** The boot id that the registry has for this host instead of the current one. */
   #replaces: string | undefined;
-  /** The protocol version of the registry at which this host has registered. */
-  #registeredVersion = 0;
   /** Set while the host is quiet. Any change of `news`, its last report, ends that. */
   #quiet: { readonly untilMs: number; readonly news: string } | undefined;
   /** A heartbeat was asked for while one was on its way, so the host must not become quiet. */
@@ -180,7 +180,7 @@ export class HeartbeatLoop {
       this.#after(this.#isRegistered ? heartbeatMs : 0);
       return true;
     } catch (thrown) {
-      const refusal = SkeinError.from(thrown);
+      const refusal = refusalOf(thrown);
       this.#quiet = undefined;
       // Invariant (P14): no other refusal comes from an operator's command.
       if (refusal.code === 'host_removed') {
@@ -232,8 +232,8 @@ export class HeartbeatLoop {
     const reply = await messenger.request(registerHostContract, request, {
       timeoutMs: registrationTimeoutMs,
     });
+    if (isTooOld(reply)) throw managersTooOld();
     this.#isRegistered = !this.#isOutdated;
-    this.#registeredVersion = reply.protocolVersion ?? 0;
     this.#quiet = undefined;
     this.#wasDismissed = false;
     logger.info({ revision: reply.revision, peers: reply.peers.length }, 'registered');
@@ -251,6 +251,8 @@ export class HeartbeatLoop {
     const reply = await messenger.request(heartbeatContract, report, {
       timeoutMs: heartbeatTimeoutMs,
     });
+    // A registry that does not know this boot tells its version only at the registration.
+    if (!reply.registerAgain && isTooOld(reply)) throw managersTooOld();
     // The last turn of the quiet time sends the next heartbeat.
     const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - heartbeatMs;
     this.#quiet = reply.restMs === undefined ? undefined : { untilMs, news };
@@ -258,8 +260,6 @@ export class HeartbeatLoop {
     this.#isDrained = reply.isDraining === true;
     if (reply.isEnrolmentNew === true) this.#post({ kind: 'enrolmentChanged' });
     this.#post({ kind: 'managersListed', areNew: reply.areManagersNew === true });
-    // An older registry has not stored the fields that it did not know.
-    if ((reply.protocolVersion ?? 0) > this.#registeredVersion) this.renew();
     if (reply.registerAgain) this.#isRegistered = false;
     else if (reply.leaseMs !== undefined)
       this.#post({ kind: 'leaseGranted', sentAt, leaseMs: reply.leaseMs });
@@ -269,6 +269,14 @@ export class HeartbeatLoop {
     if (this.#isCalled || this.options.needsLease?.() === true) return false;
     return this.#quiet?.news === news && nowMs < this.#quiet.untilMs;
   }
+}
+
+/** Each supported registry knows all fields of a registration and a heartbeat. */
+function refusalOf(thrown: unknown): SkeinError {
+  const error = SkeinError.from(thrown);
+  const isUnknownField =
+    error.code === 'invalid_request' && error.message.includes('unknown field');
+  return isUnknownField ? managersTooOld() : error;
 }
 
 /** Leaves out measurements, which always differ, and what the registry knows from the answers to its pushes. */

@@ -1,8 +1,8 @@
 // Decides which pushes of the registry reach the mailbox, and joins those that were split.
 
 import { Waiters, type Time } from '@skein/basics';
-import { SkeinError, type Share } from '@skein/contracts';
-import { digestOf } from '@skein/share';
+import { managersTooOld, SkeinError, type Share } from '@skein/contracts';
+import { digestOf, lacksSnapshotMarks } from '@skein/share';
 import type { Poster } from '../mailbox';
 import { PushParts, type ShareIntake } from '../share/share-intake';
 import type { ProgramReply, ProgramRequest, Push } from '../share/share-intake';
@@ -65,6 +65,8 @@ export class PushGate {
     if (this.#refusal !== undefined) throw this.#refusal;
     if (!this.#isRegistered)
       throw new SkeinError('unavailable', 'The agent has not registered yet');
+    // A registry that has just taken over may push before a heartbeat has asked for its version.
+    if (lacksSnapshotMarks(request)) throw managersTooOld();
     const push = request.revision < this.#minRevision ? null : this.#parts.take(request);
     if (push === null) return status.reply({ snapshotWanted: true });
     return typeof push === 'number' ? status.reply({ partsHeld: push }) : this.#post(push);

@@ -26,8 +26,6 @@ export interface UseReportsOptions {
   readonly link: ManagerLink;
   readonly waiters: Waiters;
   readonly messenger: Pick<Messenger, 'request'>;
-  /** Takes the reports that the registry is too old for. */
-  readonly older: { report(sent: OwnAddress, said: EndpointDescription): Promise<TakenName[]> };
   readonly mailbox: Poster;
   readonly time: Time;
 }
@@ -157,12 +155,7 @@ export class UseReports {
     };
     const isClaim = sent.claim === 'due' || undefined;
     const report = { host, bootId, network, addresses, use: stamp, ...facts, isClaim };
-    try {
-      return (await messenger.request(reportUseContract, report)).taken;
-    } catch (thrown) {
-      if (SkeinError.from(thrown).code !== 'version_unsupported') throw thrown;
-      return this.options.older.report(sent, description);
-    }
+    return (await messenger.request(reportUseContract, report)).taken;
   }
 
   /** Returns the ids of ended containers for which the store still has the use's MAC or name. */

@@ -24,7 +24,6 @@ export function entriesFor(receiver: Receiver, own: OwnUses, committed: ShareInt
     const address = withoutPrefix(use.addresses[0] ?? '');
     const stored = own.stored(key);
     if (use.networkId !== networkId || (stored === undefined && !grants.has(address))) return [];
-    if (own.at(key)?.accepted !== undefined && !own.aheadKeys.has(key)) return [{ address }];
     const stamp = stampUnder(grants.get(address), use.stamp);
     const { endpoint, services, checks, labels } =
       (stored && newerUseOf(use, stored, committed)) ?? {};

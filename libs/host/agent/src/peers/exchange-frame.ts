@@ -32,7 +32,6 @@ export const partLengthIn = (mtu = Infinity): number =>
 /** About 4 MiB after compression, and less in a network with a very small MTU. */
 export const maxParts = 4_096;
 
-/** Release 0.3.0 has `SKS1`, whose statements have no versions. Each ignores the other. */
 const magic = 'SKS2';
 
 export function encodeFrame(frame: Hello | Part): Uint8Array {

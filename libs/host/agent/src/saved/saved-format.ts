@@ -1,11 +1,10 @@
 // The text of a host's saved state. The first line has all of it, and each further line one change.
 
 import { shareDeltaSchema, shareSchema, type Share, type ShareDelta } from '@skein/contracts';
-import { hasEgress, KeptShare } from '@skein/share';
+import { KeptShare, stampOf, stampSchema } from '@skein/share';
 import * as z from 'zod';
-import { fromSaved, savedUseSchema, toSaved } from '../older/saved-uses';
 import { keyOf } from '../share/current-share';
-import type { OwnEndpoint } from '../share/own-endpoint';
+import { ownEndpointSchema, type OwnEndpoint } from '../share/own-endpoint';
 import { heardKey, heardSchema, type Heard } from '../share/statement';
 
 export interface State {
@@ -29,9 +28,17 @@ export type Change =
   | { readonly key: string; readonly heard: Heard | null }
   | { readonly aloneSince: number | null };
 
-/** Release 0.3.0 has statements in `heard`. They have no order, so they are asked for again. */
+/**
+ * Formats 1 and 2 have `storedIds`, which is empty for an ended use. Files of 0.3.0 have no stamps,
+ * and their `heard` has statements without an order, which are asked for again.
+ */
+const savedUseSchema = ownEndpointSchema.extend({
+  stamp: stampSchema.optional(),
+  storedIds: z.array(z.string()).optional(),
+});
+
 const wholeSchema = z.object({
-  format: z.literal([1, 2]),
+  format: z.literal([1, 2, 3]),
   hostId: z.string(),
   bootId: z.string(),
   confirmedBootId: z.string().optional(),
@@ -44,19 +51,17 @@ const wholeSchema = z.object({
 const changeSchema = z.union([
   z.object({ delta: shareDeltaSchema }),
   z.object({ key: z.string(), own: savedUseSchema.nullable() }),
-  z.object({ key: z.string(), heard: z.object({}).nullable(), heardUse: heardSchema.nullish() }),
+  z.object({ key: z.string(), heardUse: heardSchema.nullable() }),
+  z.object({ key: z.string(), heard: z.object({}).nullable(), heardUse: z.never().optional() }),
   z.object({ aloneSince: z.number().nullable() }),
 ]);
 
-export function wholeLine({ own, heard, ...state }: WholeState): string {
-  // Invariant (P13): release 0.6.0 reads only format 1. It would run without the egress routes.
-  const format = state.share.networks.some(hasEgress) ? 2 : 1;
-  return line({ format, ...state, own: own.map(toSaved), heard: [], heardUses: heard });
+export function wholeLine({ heard, ...state }: WholeState): string {
+  return line({ format: 3, ...state, heardUses: heard });
 }
 
 export function changeLine(change: Change): string {
-  if ('own' in change) return line({ ...change, own: change.own && toSaved(change.own) });
-  return line('heard' in change ? { ...change, heard: null, heardUse: change.heard } : change);
+  return line('heard' in change ? { key: change.key, heardUse: change.heard } : change);
 }
 
 const line = (value: object): string => `${JSON.stringify(value)}\n`;
@@ -77,7 +82,7 @@ export function readState(text: string): WholeState | undefined {
     for (const change of lines.map((each) => changeSchema.parse(JSON.parse(each)))) {
       if ('delta' in change) kept.apply(change.delta);
       else if ('own' in change) replace(own, change.key, change.own);
-      else if ('heard' in change) replace(heard, change.key, change.heardUse ?? null);
+      else if ('key' in change) replace(heard, change.key, change.heardUse ?? null);
       else aloneSince = change.aloneSince ?? undefined;
     }
     const uses = [...own.values()].map((use) => fromSaved(use, kept));
@@ -85,6 +90,20 @@ export function readState(text: string): WholeState | undefined {
   } catch {
     return undefined;
   }
+}
+
+function fromSaved(
+  { storedIds, stamp, ...use }: z.output<typeof savedUseSchema>,
+  share: KeptShare,
+): OwnEndpoint {
+  // The runtime may have finished a start after the agent has ended.
+  const lastState = use.state === 'starting' ? 'running' : use.state;
+  const state = storedIds?.length === 0 ? 'ended' : lastState;
+  if (stamp !== undefined) return { ...use, state, stamp };
+  // The use is at least as new as the share that was saved with it.
+  const stored = storedIds?.map((id) => share.get('endpoints', id)).find(Boolean);
+  const { grant, version } = stampOf(stored ?? use);
+  return { ...use, state, stamp: { grant, version: version + 1, writer: 'upgrade' } };
 }
 
 function replace<Item>(items: Map<string, Item>, key: string, item: Item | null): void {

@@ -73,7 +73,7 @@ export class SavedStart {
 
   get #usable(): LoadedState | undefined {
     const { loaded, waitsForManager } = this.options;
-    if (loaded === undefined || loaded.isOutdated) return undefined;
+    if (loaded === undefined) return undefined;
     return loaded.isConfirmed || !waitsForManager ? loaded : undefined;
   }
 }

@@ -104,7 +104,7 @@ describe('the saved state', () => {
   it.each([
     ['is empty', () => ''],
     ['has a damaged line, which may have taken something away', () => `${written()}{"delta":\n`],
-    ['has a later format', () => written().replace('"format":1', '"format":3')],
+    ['has a later format', () => written().replace('"format":3', '"format":4')],
     ['is that of another host', () => written().replace('"hostId":"h1"', '"hostId":"h2"')],
   ])('is not used if the file %s', (_, text) => {
     expect(opened(text()).loaded).toBeUndefined();

@@ -34,8 +34,6 @@ export interface LoadedState extends WholeState {
   readonly hasRebooted: boolean;
   /** A manager has sent a share during this boot. */
   readonly isConfirmed: boolean;
-  /** An agent that saves no state has run since, so the host must not run from this one. */
-  readonly isOutdated?: boolean;
 }
 
 export interface SavedStateOptions {

@@ -45,13 +45,13 @@ export class HeardUses implements UseSource {
       const heard = this.#heard.get(key);
       if (((holder ?? heard)?.host ?? host) !== host) return [];
       const stamp = heard?.stamp ?? (holder && stampOf(holder));
-      // Without a known grant or a stamp there is no order, and the last statement counts.
-      if (holder && stamp && (entry === undefined || entry.stamp)) {
+      // Without a known grant there is no order, and the last statement counts.
+      if (holder && stamp) {
         const isRunning = heard ? heard.endpoint !== undefined : !holder.isKept;
         const verdict = judgeEntry(entry?.stamp, { stamp, isRunning });
         if (verdict !== 'take') return verdict === 'object' ? [{ address, stamp }] : [];
       }
-      this.#set(key, entry?.stamp && { ...entry, stamp: entry.stamp, host, networkId, isPartial });
+      this.#set(key, entry && { ...entry, host, networkId, isPartial });
       return [];
     });
   }

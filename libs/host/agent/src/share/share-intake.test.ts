@@ -129,7 +129,7 @@ describe('changes of a share', () => {
       const head = { revision: at + 1, digest: digestOf(share) };
       const push =
         before === undefined
-          ? ({ ...head, kind: 'snapshot', knowsPolicies: true, share } as const)
+          ? ({ ...head, kind: 'snapshot', share } as const)
           : ({ ...head, kind: 'delta', base: at, delta: diff(before, share) } as const);
       if (at === 1) intake.changes();
       expect(intake.take(push)).toBe(true);

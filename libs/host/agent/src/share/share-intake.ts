@@ -209,14 +209,10 @@ function isOlder(one: Part, other: Part): boolean {
   return fencing === otherFencing ? one.revision < other.revision : fencing < otherFencing;
 }
 
-function joined(
-  parts: readonly Part[],
-  { fencing, knowsPolicies, knowsEgress, base, revision, digest }: Part,
-): Push {
+function joined(parts: readonly Part[], { fencing, base, revision, digest }: Part): Push {
   const delta = emptyDelta();
   for (const part of parts) for (const change of changesIn(part.delta)) addChange(delta, ...change);
   const head = { ...(fencing === undefined ? {} : { fencing }), revision, digest };
-  const marks = { ...(knowsPolicies && { knowsPolicies }), ...(knowsEgress && { knowsEgress }) };
-  if (base === undefined) return { kind: 'snapshot', ...head, share: delta.put, ...marks };
+  if (base === undefined) return { kind: 'snapshot', ...head, share: delta.put };
   return { kind: 'delta', ...head, base, delta };
 }

@@ -9,8 +9,7 @@ import { addressKey } from './current-share';
 export const entrySchema = z.object({
   /** The first address, without prefix length. */
   address: z.string(),
-  /** Absent: the store has this use, but its registry is too old to show that by a stamp. */
-  stamp: stampSchema.optional(),
+  stamp: stampSchema,
   /** Absent: no container runs there. */
   endpoint: shareEndpointSchema.optional(),
   /** The names of the services whose backend it is. */
@@ -46,7 +45,6 @@ export type Statement = z.output<typeof statementSchema>;
 
 /** An entry of another host, as this host keeps it. */
 export const heardSchema = entrySchema.extend({
-  stamp: stampSchema,
   host: z.string(),
   networkId: z.string(),
   isPartial: z.boolean(),

@@ -1,5 +1,6 @@
-// Invariant (P9): a network that this host has had as encrypted stays so until a share says that encryption was turned off since. A registry
-// of an earlier release leaves out the option, or the whole network; so does a store that has gone back to an earlier state. Pure.
+// Invariant (P9): a network that this host has had as encrypted stays so until a share says that
+// encryption was turned off since. A store that has gone back to an earlier state leaves out the
+// option, or the whole network. Pure.
 
 import type { Share, ShareNetwork } from '@skein/contracts';
 

@@ -1,0 +1,3 @@
+// What only the upgrade from 0.7.0 needs. The next release deletes this folder and its callers.
+
+export * from './snapshot-marks';
