@@ -3,7 +3,6 @@
 #   docker-compose up              (or `docker compose`)
 #   docker-compose run --rm skein host list
 # No container mounts a file of the clone, which a strict umask or SELinux would keep from it.
-# After a change, `npm run docs` writes deploy/docker-compose.yml from this file.
 
 x-image:
   &image # `up` keeps an image that it has built. Raise the number when this file needs a newer image.

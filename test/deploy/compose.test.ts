@@ -108,12 +108,6 @@ describeWherePossible(lacking, 'docker-compose up', () => {
     expect(output).not.toContain('no-new-privileges:true');
   });
 
-  it('keeps the names of the volumes for -f deploy/docker-compose.yml', async () => {
-    const compose = 'docker-compose -f deploy/docker-compose.yml';
-    const line = `${compose} run --rm -T init; docker volume ls -q; ${compose} down -v`;
-    expect((await project.type(line)).split('\n')).toContain('deploy_authority');
-  });
-
   it('encrypts all connections with TLS, and has a separate user for each service', async () => {
     const users = new Set<string>();
     for (const server of ['nats-1', 'nats-2', 'nats-3']) {

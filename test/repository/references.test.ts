@@ -26,25 +26,11 @@ function rowsOf(path: string, head: string): Parameter[] {
   );
 }
 
-/**
- * Returns the root's Compose file for its released place in deploy/. Compose 1.29 has no `include`
- * and can't extend services that have `depends_on`, and a link would get the wrong build context.
- */
-function composeFileInDeploy(): string {
-  const head = `# Do not edit: \`npm run docs\` writes this file from docker-compose.yml in the root.
-# It keeps \`-f deploy/docker-compose.yml\` working, with the volumes of the project \`deploy\`.
-`;
-  return read('docker-compose.yml')
-    .replace(/^(#.*\n)+/, head)
-    .replace('context: .,', 'context: ..,');
-}
-
 const commands = { ...commandTree(makeProgram()), notes: tokenNote };
 const generated = {
   'docs/reference/cli.md': cliReference(commands),
   'docs/reference/rest-api.md': restReference(await openApiDocument(routes)),
   'docs/reference/problems.md': problemReference(),
-  'deploy/docker-compose.yml': composeFileInDeploy(),
   'deploy/skein.1': manPage(commands, {
     exitCodes: rowsOf('docs/reference/errors.md', '| CLI exit code | meaning |'),
     environment: rowsOf('docs/reference/configuration.md', '| setting | description |'),
