@@ -2,9 +2,8 @@
 // since each has its own folders, its own mount at /run/docker and its own network namespace.
 
 import { mkdirSync } from 'node:fs';
-import { request } from 'node:http';
 import { join } from 'node:path';
-import { replaceFile } from '@skein/machine';
+import { replaceFile, requestOverSocket } from '@skein/machine';
 
 export interface EnginePaths {
   /** The engine's API. */
@@ -89,13 +88,8 @@ export function prepareEngine(dataDir: string, host: string): void {
 
 /** Whether an engine answers on this socket. */
 export function engineAnswers(socketPath: string, timeoutMs = 2_000): Promise<boolean> {
-  return new Promise((resolve) => {
-    const asked = request({ socketPath, path: '/_ping', timeout: timeoutMs }, (answer) => {
-      answer.resume();
-      resolve(answer.statusCode === 200);
-    });
-    asked.on('timeout', () => asked.destroy());
-    asked.on('error', () => resolve(false));
-    asked.end();
-  });
+  return requestOverSocket({ socketPath, path: '/_ping', timeout: timeoutMs }).then(
+    ({ status }) => status === 200,
+    () => false,
+  );
 }

@@ -1,11 +1,9 @@
 // skein discovery list: asks the socket that proxies on this machine use.
 
-import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
-import { json } from 'node:stream/consumers';
 import { colors, Output } from '@skein/cli-output';
 import type { DiscoveryReport, LeftOutReason } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+import { requestOverSocket } from '@skein/machine';
 import { discoveryReportPath, maxListingBytes } from '@skein/share';
 import { invalidField } from '../framework/invalid-field';
 import { warn } from '../output/texts';
@@ -68,9 +66,8 @@ async function askSocket(socketPath: string): Promise<DiscoveryReport> {
   if (socketPath === '') throw invalidField('socket', 'must be a path');
   try {
     const signal = AbortSignal.timeout(timeoutMs);
-    const request = get({ socketPath, path: discoveryReportPath, agent: false, signal });
-    const [response] = (await once(request, 'response')) as [IncomingMessage];
-    const report = (await json(response)) as Partial<DiscoveryReport>;
+    const { text } = await requestOverSocket({ socketPath, path: discoveryReportPath, signal });
+    const report = JSON.parse(text) as Partial<DiscoveryReport>;
     if (Array.isArray(report.containers)) return report as DiscoveryReport;
     throw new Error('it is not the socket of Skein');
   } catch (cause) {

@@ -5,6 +5,7 @@ export * from './files';
 export * from './installation';
 export * from './local-socket';
 export * from './port-holders';
+export * from './socket-request';
 export * from './sqlite';
 export * from './system-time';
 export * from './terminal';

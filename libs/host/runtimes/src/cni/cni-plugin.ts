@@ -23,7 +23,8 @@ import {
 } from './container-interfaces';
 import { LeftoverSweep } from './leftover-sweep';
 import { createdNetwork, declarationOfCall, readContainer, statusOf } from './netavark-call';
-import { podmanClient, PodmanInspections } from './podman-inspections';
+import { podmanClient } from './podman-api';
+import { PodmanInspections } from './podman-inspections';
 import { PodmanNetworks } from './podman-networks';
 import { PodmanRestarts } from './podman-restarts';
 import { interfaceFault } from './sandbox-checks';

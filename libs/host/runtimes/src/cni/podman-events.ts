@@ -2,8 +2,8 @@
 // container then, and neither inspects nor lists it. But each event of a container has its labels.
 
 import { existsSync } from 'node:fs';
-import { Client } from 'undici';
 import * as z from 'zod';
+import { callPodman, podmanClient } from './podman-api';
 
 const eventSchema = z.object({
   Actor: z.object({ Attributes: z.record(z.string(), z.string()) }),
@@ -19,18 +19,14 @@ export async function podmanLabels(
   containerId: string,
 ): Promise<Record<string, string> | undefined> {
   if (!existsSync(socketPath)) return undefined;
-  const client = new Client('http://podman', { socketPath });
+  const client = podmanClient(socketPath);
   const signal = AbortSignal.timeout(answerMs);
   const filters = JSON.stringify({ container: [containerId] });
   try {
     // Most containers have just been created, and the journal may be long.
     for (const since of ['1m', '1']) {
       const query = new URLSearchParams({ stream: 'false', since, filters });
-      const path = `/v4.0.0/libpod/events?${query}`;
-      const { statusCode, body } = await client.request({ method: 'GET', path, signal });
-      const text = (await body.text()).trim();
-      if (statusCode !== 200)
-        throw new Error(`Podman answered ${statusCode}: ${text.slice(0, 500)}`);
+      const text = (await callPodman(client, `events?${query}`, { signal })).trim();
       const events =
         text === '' ? [] : text.split('\n').map((line) => eventSchema.parse(JSON.parse(line)));
       const all = events.flatMap(({ Actor }) => Object.entries(Actor.Attributes));

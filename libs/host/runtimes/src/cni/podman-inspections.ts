@@ -1,9 +1,10 @@
 // The inspections of Podman's containers. Its list lacks variables, exposed ports and options. These never change, so a container is
 // inspected again only for an endpoint that its last inspection did not have.
 
-import { Client } from 'undici';
+import type { Client } from 'undici';
 import * as z from 'zod';
 import type { Inspected } from '../container-listing';
+import { getFromPodman } from './podman-api';
 
 /** A container in Podman's list. */
 interface Listed {
@@ -40,21 +41,6 @@ const inspectionSchema = z.object({
 type Inspection = z.output<typeof inspectionSchema>;
 
 const networkSchema = z.object({ driver: z.string(), dns_enabled: z.boolean().default(false) });
-
-const callTimeoutMs = 10_000;
-
-export function podmanClient(socketPath: string): Client {
-  const timeouts = { headersTimeout: callTimeoutMs, bodyTimeout: callTimeoutMs };
-  return new Client('http://podman', { socketPath, ...timeouts });
-}
-
-export async function getFromPodman(client: Client, route: string): Promise<unknown> {
-  const path = `/v4.0.0/libpod/${route}`;
-  const { statusCode, body } = await client.request({ method: 'GET', path });
-  const text = await body.text();
-  if (statusCode !== 200) throw new Error(`Podman answered ${statusCode}: ${text.slice(0, 500)}`);
-  return JSON.parse(text);
-}
 
 export class PodmanInspections {
   /** By container, with the MAC addresses of the endpoints for which it was inspected. */

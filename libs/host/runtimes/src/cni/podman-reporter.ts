@@ -23,7 +23,8 @@ import { portLabels } from '../services/published-ports';
 import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { interfaceDigest, interfaceDigestIn } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
-import { getFromPodman, podmanClient, PodmanInspections } from './podman-inspections';
+import { getFromPodman, podmanClient } from './podman-api';
+import { PodmanInspections } from './podman-inspections';
 import { isJobPolicy } from '../restart-policy';
 
 export interface PodmanReporterOptions {

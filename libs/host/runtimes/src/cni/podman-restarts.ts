@@ -7,8 +7,9 @@ import { join } from 'node:path';
 import { elapsed, type Time } from '@skein/basics';
 import { writeMarker } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
-import { Client } from 'undici';
+import type { Client } from 'undici';
 import * as z from 'zod';
+import { callPodman, getFromPodman, podmanClient } from './podman-api';
 import type { RefusedStarts } from '../refused-starts';
 import type { DownContainer } from '../runtime-plugin';
 
@@ -39,6 +40,8 @@ type Container = z.output<typeof containerSchema> & { readonly pod: string | und
 const podmanId = /^[0-9a-f]{64}$/;
 const idleStates = ['configured', 'created', 'exited', 'initialized', 'stopped'];
 const retryMs = 5_000;
+/** Podman answers only when the container has started. */
+const startTimeoutMs = 300_000;
 /** For containers that are only named. Each call starts Podman's service. */
 const calmRounds = 12;
 
@@ -95,7 +98,7 @@ export class PodmanRestarts {
       if (this.#isStopped || podmanSocket === undefined) return;
       this.#roundsToSkip -= 1;
       if (this.#roundsToSkip > 0 || !isClusterUp() || !existsSync(podmanSocket)) continue;
-      const client = new Client('http://podman', { socketPath: podmanSocket });
+      const client = podmanClient(podmanSocket, startTimeoutMs);
       try {
         await this.#startWaiting(client);
       } catch (thrown) {
@@ -133,7 +136,7 @@ export class PodmanRestarts {
     for (const { Id, Name: container, Dependencies } of due) {
       try {
         // Podman first starts the containers that this one depends on.
-        await call(client, 'POST', `${Id}/start`);
+        await callPodman(client, `containers/${Id}/start`, { method: 'POST', mayBeGone: true });
         starts.started(container);
       } catch (thrown) {
         logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
@@ -160,21 +163,11 @@ function waitsFor(container: Container, refusedId: string): boolean {
 }
 
 async function idleContainers(client: Client): Promise<Container[]> {
-  const listed = listSchema.parse(JSON.parse((await call(client, 'GET', 'json?all=true')) ?? ''));
+  const listed = listSchema.parse(await getFromPodman(client, 'containers/json?all=true'));
   const containers: Container[] = [];
   for (const { Id, PodName: pod } of listed.filter(({ State }) => idleStates.includes(State))) {
-    const found = await call(client, 'GET', `${Id}/json`);
-    if (found !== undefined) containers.push({ ...containerSchema.parse(JSON.parse(found)), pod });
+    const found = await callPodman(client, `containers/${Id}/json`, { mayBeGone: true });
+    if (found !== '') containers.push({ ...containerSchema.parse(JSON.parse(found)), pod });
   }
   return containers;
-}
-
-/** Undefined if the container has been removed. */
-async function call(client: Client, method: string, rest: string): Promise<string | undefined> {
-  const path = `/v4.0.0/libpod/containers/${rest}`;
-  const { statusCode, body } = await client.request({ method, path });
-  const text = await body.text();
-  if (statusCode === 404) return undefined;
-  if (statusCode >= 400) throw new Error(`Podman answered ${statusCode}: ${text.slice(0, 500)}`);
-  return text;
 }

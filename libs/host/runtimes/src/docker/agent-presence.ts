@@ -1,9 +1,8 @@
 // Tells the proxy whether to wait for the agent. A starting engine starts no container, not even on
 // its own bridge, until its plugins have answered. So calls wait only for an agent that is coming.
 
-import { request } from 'node:http';
 import { atMost, type Time } from '@skein/basics';
-import type { UnitState } from '@skein/machine';
+import { requestOverSocket, type UnitState } from '@skein/machine';
 import { callsRefused } from './docker-ports';
 
 export interface AgentPresenceOptions {
@@ -99,14 +98,10 @@ export class AgentPresence {
   /** Returns whether the agent has answered. */
   #call(method: string): Promise<boolean> {
     const { agentSocket: socketPath } = this.options;
-    return new Promise((resolve) => {
-      request({ socketPath, method: 'POST', path: `/${method}`, agent: false }, (reply) => {
-        reply.resume();
-        resolve(true);
-      })
-        .on('error', () => resolve(false))
-        .end();
-    });
+    return requestOverSocket({ socketPath, method: 'POST', path: `/${method}` }).then(
+      () => true,
+      () => false,
+    );
   }
 }
 
