@@ -4,9 +4,9 @@
 
 import { SkeinError } from '@skein/errors';
 import { fileError, readText } from '@skein/machine';
+import { closest } from 'fastest-levenshtein';
 import { Composer, isAlias, isMap, isScalar, isSeq, Lexer, LineCounter, Parser, visit } from 'yaml';
 import type { Alias, CST, Document, Node } from 'yaml';
-import { nearestWord } from './nearest-word';
 
 interface Entry {
   readonly key: Node;
@@ -165,7 +165,7 @@ export class YamlFile {
     const name = known.find((each) => stem(each) === stem(given));
     if (name !== undefined) return name;
     const shown = given.slice(0, 80);
-    const nearest = nearestWord(shown.toLowerCase(), known);
+    const nearest = closest(shown.toLowerCase(), known);
     throw this.error(key, `Unknown key \`${shown}\`: the nearest valid one is \`${nearest}\``);
   }
 

@@ -10,7 +10,7 @@ import { SkeinError } from '@skein/contracts';
 import { builtFile, readOwnFile } from '@skein/machine';
 import type { FastifyReply } from 'fastify';
 import { homePage, htmlType } from '../http/pages';
-import { preferred } from '../http/preference';
+import { preferredEncoding } from '../http/preference';
 
 /** Nothing from other origins, no inline scripts or styles, no embedding in frames. */
 export const contentSecurityPolicy = [
@@ -88,6 +88,6 @@ function compressedForm(
     { name: `${name}.gz`, encoding: 'gzip' },
   ].filter((form) => names.has(form.name));
   const encodings = forms.map(({ encoding }) => encoding);
-  const encoding = preferred(accepted, encodings);
+  const encoding = preferredEncoding(accepted, encodings);
   return forms.find((form) => form.encoding === encoding);
 }

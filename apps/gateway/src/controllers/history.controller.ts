@@ -13,7 +13,7 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { EventFeed } from '../streams/event-feed';
-import { preferred } from '../http/preference';
+import { prefersJson } from '../http/preference';
 import type { Body, Params, Query, RouteContext } from '../routes/route';
 import { Route, Tag } from '../routes/route.decorator';
 import { maxRevision, networkParam, queryInteger } from '../routes/shapes';
@@ -189,8 +189,7 @@ export class HistoryController {
   })
   streamEvents({ query }: Query<typeof eventsQuery>, context: RouteContext) {
     const { method, headers } = context.request;
-    const wanted = preferred(headers.accept, ['text/event-stream', 'application/json']);
-    if (method === 'GET' && wanted === 'application/json')
+    if (method === 'GET' && prefersJson(headers.accept))
       return context.ask(eventsContract, { from: 0, ...query });
     return this.streams.open(context, ({ response, takeOver, requestId, tokenEnd }) => {
       const from = resumeRevision(context) ?? query.from;

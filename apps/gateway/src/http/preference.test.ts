@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { preferred } from './preference';
+import { preferredEncoding, prefersJson } from './preference';
 
 describe('the preferred type of event stream and JSON', () => {
   it.each([
@@ -12,13 +12,14 @@ describe('the preferred type of event stream and JSON', () => {
     ['text/event-stream;q=0, */*', 'application/json'],
     ['text/event-stream', 'text/event-stream'],
     ['*/*', 'text/event-stream'],
+    ['application/json, text/event-stream', 'text/event-stream'],
     ['application/json;q=0.5, text/event-stream', 'text/event-stream'],
     ['application/json;q=0, */*', 'text/event-stream'],
     ['text/html', undefined],
     ['', undefined],
     [undefined, undefined],
   ])('for %j is %s', (header, chosen) => {
-    expect(preferred(header, ['text/event-stream', 'application/json'])).toBe(chosen);
+    expect(prefersJson(header)).toBe(chosen === 'application/json');
   });
 });
 
@@ -33,6 +34,6 @@ describe('the preferred encoding of br and gzip', () => {
     ['identity', undefined],
     ['*;q=0', undefined],
   ])('for %j is %s', (header, chosen) => {
-    expect(preferred(header, ['br', 'gzip'])).toBe(chosen);
+    expect(preferredEncoding(header, ['br', 'gzip'])).toBe(chosen);
   });
 });

@@ -1,32 +1,30 @@
-// Selects the media type or encoding that a client prefers, by its Accept or Accept-Encoding header (RFC 9110, section 12.5).
+// Selects the media type or encoding that a client prefers (RFC 9110, section 12.5).
 
-interface Preference {
-  readonly name: string;
-  readonly quality: number;
+import Negotiator from 'negotiator';
+
+/** Whether the header `Accept` prefers JSON to an event stream. */
+export function prefersJson(accept = ''): boolean {
+  // With the charset, it also matches a client that names one.
+  const json = 'application/json; charset=utf-8';
+  // Of two equal types, the first in the header wins. Sorting backwards makes that the stream.
+  const headers = {
+    accept: accept
+      .toLowerCase()
+      .split(/\s*,\s*/)
+      .sort()
+      .reverse()
+      .join(),
+  };
+  return new Negotiator({ headers }).mediaType(['text/event-stream', json]) === json;
 }
 
-/** The highest quality wins; then the more specific pattern, then the order of `offered`. Undefined if none is acceptable. */
-export function preferred(
-  header: string | string[] | undefined,
-  offered: readonly string[],
+/** Of equal encodings, the first in `offered` wins. Undefined if none is acceptable. */
+export function preferredEncoding(
+  accepted: string | undefined,
+  offered: string[],
 ): string | undefined {
-  const preferences = String(header ?? '')
-    .split(',')
-    .map(parsePreference)
-    .filter(({ name }) => name !== '');
-  const ranked = offered.flatMap((name) => {
-    const patterns = [name, name.replace(/\/.*/, '/*'), name.includes('/') ? '*/*' : '*'];
-    const exactness = patterns.findIndex((pattern) =>
-      preferences.some((each) => each.name === pattern),
-    );
-    const quality = preferences.find((each) => each.name === patterns[exactness])?.quality ?? 0;
-    return quality > 0 ? [{ name, quality, exactness }] : [];
-  });
-  return ranked.toSorted((a, b) => b.quality - a.quality || a.exactness - b.exactness)[0]?.name;
-}
-
-function parsePreference(text: string): Preference {
-  const [name = '', ...parameters] = text.split(';').map((part) => part.trim().toLowerCase());
-  const quality = parameters.find((parameter) => /^q\s*=/.test(parameter))?.split('=')[1];
-  return { name, quality: quality === undefined ? 1 : Number(quality) };
+  if (offered.length === 0) return undefined;
+  const negotiator = new Negotiator({ headers: { 'accept-encoding': accepted } });
+  // The package's types lack the second argument.
+  return Reflect.apply(negotiator.encoding, negotiator, [offered, { preferred: offered }]);
 }

@@ -19,3 +19,15 @@ it('sorts a build between the releases before and after it', () => {
   }
   expect(newestVersion(inOrder.toReversed())).toBe('1.0.0');
 });
+
+it.each([
+  ['5.10.0+', -1],
+  ['6.1.0-18-amd64', -1],
+  ['4.18.0-513.el8_9.x86_64', -1],
+  ['6.6.87.2-microsoft-standard-WSL2', 1],
+  ['6.12.43+deb13-amd64', 1],
+  ['6.8.0-060800-generic', 1],
+  ['', -1],
+])('compares the kernel %j with 6.6.0', (kernel, sign) => {
+  expect(Math.sign(compareVersions(kernel, '6.6.0'))).toBe(sign);
+});

@@ -1,18 +1,15 @@
 // The order of semantic versions, such as those of Skein and nats-server.
 
-const compareNumbers = (one: string, other: string): number =>
-  one.localeCompare(other, 'en', { numeric: true });
+import coerce from 'semver/functions/coerce.js';
+import compare from 'semver/functions/compare.js';
 
-/** Negative if `one` is older. A build on the way to a release, such as `0.2.0-dev.20270104093000`, is older than that release. */
+/** Also reads the versions of kernels, such as `6.6.87.2-microsoft`. */
+const semantic = (text: string): string =>
+  coerce(text, { includePrerelease: true })?.version ?? '0.0.0';
+
+/** Negative if `one` is older. A build such as `0.8.0-dev.1` is older than its release. */
 export function compareVersions(one: string, other: string): number {
-  const [[release = '', build], [otherRelease = '', otherBuild]] = [
-    one.split('-'),
-    other.split('-'),
-  ];
-  const byRelease = compareNumbers(release, otherRelease);
-  if (byRelease !== 0 || build === otherBuild) return byRelease;
-  if (build === undefined) return 1;
-  return otherBuild === undefined ? -1 : compareNumbers(build, otherBuild);
+  return compare(semantic(one), semantic(other));
 }
 
 export const newestVersion = (versions: readonly string[]): string | undefined =>

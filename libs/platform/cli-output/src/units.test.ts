@@ -1,6 +1,6 @@
 import { SkeinError } from '@skein/errors';
 import { describe, expect, it } from '@jest/globals';
-import { all, counted, parseDuration } from './units';
+import { all, counted, durationText, formatBytes, parseBytes, parseDuration } from './units';
 
 describe('counted', () => {
   it('uses the plural except for one', () => {
@@ -42,5 +42,26 @@ describe('a duration', () => {
     expect(message).toBe(
       "Invalid duration 'soon': expected a number with ms, s, m, h or d, such as 500ms, 30s or 12h; a plain number is in seconds",
     );
+  });
+});
+
+it('writes a duration in the largest unit that is exact', () => {
+  const texts = ['0d', '1500ms', '90s', '90m', '36h', '14d'];
+  expect(texts.map((text) => durationText(parseDuration(text, 'ttl')))).toEqual(texts);
+});
+
+describe('a size', () => {
+  it.each([
+    ['512', 512, '512 B'],
+    ['0.7k', 717, '717 B'],
+    ['64KiB', 65_536, '64.0 KiB'],
+    ['100.4 MB', 105_277_030, '100 MiB'],
+    ['2g', 2 ** 31, '2.0 GiB'],
+  ])('%j is parsed and shown', (text, size, shown) => {
+    expect([parseBytes(text, 'quota'), formatBytes(size)]).toEqual([size, shown]);
+  });
+
+  it.each(['', '-1', '12 apples', '1pb'])('%j is refused', (text) => {
+    expect(() => parseBytes(text, 'quota')).toThrow('Invalid size');
   });
 });

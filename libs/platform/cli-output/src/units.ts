@@ -2,30 +2,24 @@
 
 import { SkeinError } from '@skein/errors';
 import { plainValue } from '@skein/basics';
+import bytes from 'bytes';
+import milliseconds, { type Unit } from 'ms';
 
-const sizeUnits = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
-const sizes: Readonly<Record<string, number>> = { k: 1, m: 2, g: 3, t: 4 };
-const durations: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
+const unitMs = (unit: string): number => milliseconds(`1${unit as Unit}`);
 
-export function formatBytes(bytes: number): string {
-  const power = bytes < 1 ? 0 : Math.min(4, Math.floor(Math.log2(bytes) / 10));
-  const amount = bytes / 1_024 ** power;
-  return `${power === 0 || amount >= 100 ? Math.round(amount) : amount.toFixed(1)} ${sizeUnits[power]}`;
+export function formatBytes(size: number): string {
+  const [amount, unit = ''] = String(bytes(size, { decimalPlaces: 9, unitSeparator: ' ' })).split(
+    ' ',
+  );
+  const decimals = unit === 'B' || Number(amount) >= 100 ? 0 : 1;
+  return `${Number(amount).toFixed(decimals)} ${unit.replace(/(?<=.)B/, 'iB')}`;
 }
 
 /** `512`, `64KiB`, `2GiB`, `2g`: always powers of 1024. Throws `invalid_request`. */
 export function parseBytes(text: string, field: string): number {
   const found = /^(\d+(?:\.\d+)?)\s*(?:([kmgt])(?:i?b)?|b)?$/i.exec(plainValue(text));
-  const bytes = Math.round(
-    Number(found?.[1]) * 1_024 ** (sizes[(found?.[2] ?? '').toLowerCase()] ?? 0),
-  );
-  if (found !== null && Number.isSafeInteger(bytes)) return bytes;
+  const size = Math.round(Number(found?.[1]) * Number(bytes(`1${found?.[2] ?? ''}b`)));
+  if (Number.isSafeInteger(size)) return size;
   throw new SkeinError(
     'invalid_request',
     `Invalid size '${text}'; expected for example 512, 64MiB or 2GiB`,
@@ -38,8 +32,8 @@ export function parseBytes(text: string, field: string): number {
 /** `1500ms`, `30s`, `5m`, `12h`, `2d`. A plain number is in seconds. Returns milliseconds. Throws `invalid_request`. */
 export function parseDuration(text: string, field: string): number {
   const found = /^(\d+(?:\.\d+)?)\s*(ms|s|m|h|d)?$/.exec(plainValue(text).toLowerCase());
-  const ms = Math.round(Number(found?.[1]) * (durations[found?.[2] ?? 's'] ?? NaN));
-  if (found !== null && Number.isSafeInteger(ms)) return ms;
+  const ms = Math.round(Number(found?.[1]) * unitMs(found?.[2] ?? 's'));
+  if (Number.isSafeInteger(ms)) return ms;
   const forms =
     'expected a number with ms, s, m, h or d, such as 500ms, 30s or 12h; a plain number is in seconds';
   throw new SkeinError('invalid_request', `Invalid duration '${text}': ${forms}`, { field });
@@ -65,9 +59,6 @@ export function formatDuration(ms: number): string {
 
 /** Returns the text that `parseDuration` reads, in the largest unit that is exact. */
 export function durationText(ms: number): string {
-  const [unit, unitMs] = Object.entries(durations).findLast(([, size]) => ms % size === 0) ?? [
-    'ms',
-    1,
-  ];
-  return `${ms / unitMs}${unit}`;
+  const unit = ['d', 'h', 'm', 's'].find((name) => ms % unitMs(name) === 0) ?? 'ms';
+  return `${ms / unitMs(unit)}${unit}`;
 }
