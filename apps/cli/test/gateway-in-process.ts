@@ -36,8 +36,6 @@ export class GatewayInProcess {
   beforeWrite: () => Promise<void> | void = () => undefined;
   /** The managers, as the leader reports them. */
   members: { id: string; version: string }[] = [];
-  /** The paths that the gateway does not have. */
-  lacks = /^$/;
 
   /** Handlers for further requests to the services, by their verb. */
   moreHandlers: Record<string, (request: never) => unknown> = {};
@@ -70,9 +68,7 @@ export class GatewayInProcess {
   async #route({ pathname, search, searchParams }: URL, request: HttpRequest, role: Role) {
     const { method, headers } = request;
     const body: unknown = request.body && JSON.parse(String(request.body));
-    const found = this.lacks.test(pathname)
-      ? undefined
-      : match({ method, path: pathname + search, body });
+    const found = match({ method, path: pathname + search, body });
     if (found === undefined) throw new SkeinError('route_not_found', 'Path not found');
     const { route } = found;
     if (roles.indexOf(role) < roles.indexOf(route.role as Role))

@@ -4,7 +4,6 @@ import { counted, time } from '@skein/cli-output';
 import type { AccessEntry, AccessRemoval } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { authorText } from '@skein/gateway-client';
-import { explainOlderManager } from '../client/older-manager';
 import { demandConsent, type Session } from '../framework/session';
 
 interface RemoveOptions {
@@ -14,14 +13,13 @@ interface RemoveOptions {
 }
 
 export async function list({ api, out }: Session) {
-  const entries = await api.list('/v1/access', 'entries').catch(explainOlderManager);
+  const entries = await api.list('/v1/access', 'entries');
   out.show({ entries }, () => tableOf(out, entries, 'nobody'));
 }
 
 export async function remove({ api, out }: Session, name: string, options: RemoveOptions) {
   const { keep, dryRun = false, yes = false } = options;
-  const send = (isDry: boolean) =>
-    api.post('/v1/access:remove', { name, keep, dryRun: isDry }).catch(explainOlderManager);
+  const send = (isDry: boolean) => api.post('/v1/access:remove', { name, keep, dryRun: isDry });
   const plan = await send(true);
   const nothing = `${name} holds no token or device, and has created none. \`skein access list\` shows all names.`;
   if (dryRun || plan.removed.length === 0) {

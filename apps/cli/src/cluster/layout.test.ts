@@ -72,7 +72,6 @@ it.each<[Partial<ManagerView>, string]>([
   [{ isUp: false }, 'h3 is down'],
   [{ state: 'joining' }, 'h3 is being promoted or demoted'],
   [{ isCurrent: false, fault: 'disk full' }, 'h3: disk full'],
-  [{ layout: undefined }, 'only separate processes: h3'],
 ])('changes no manager while another has %j', async (ofH3, message) => {
   const { cluster, events } = clusterOf(ofH3);
   await expect(changeLayout('combined', cluster)).rejects.toThrow(message);

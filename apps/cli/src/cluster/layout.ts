@@ -84,13 +84,6 @@ export async function changeLayout(
 ): Promise<readonly ManagerView[]> {
   const { leaderId, managers: before } = await untilSettled(cluster, () => undefined);
   let managers = before;
-  const old = managers.filter((each) => each.layout === undefined).map(({ id }) => id);
-  if (old.length > 0) {
-    const message = `These managers run a release that has only separate processes: ${old.join(', ')}`;
-    throw new SkeinError('version_unsupported', message, {
-      facts: { hint: 'Upgrade them first.' },
-    });
-  }
   const ids = managers.map(({ id }) => id);
   for (const id of ids.toSorted((a, b) => Number(a === leaderId) - Number(b === leaderId))) {
     await cluster.setLayout(id, wanted);

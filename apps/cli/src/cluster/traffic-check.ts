@@ -4,7 +4,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { colors, type Output } from '@skein/cli-output';
 import type { OutsideServer, TestCheck, TestReport } from '@skein/contracts';
-import { SkeinError } from '@skein/errors';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
 import { listed } from '../output/texts';
@@ -30,11 +29,7 @@ export async function test(
   { hosts, outside }: { hosts?: string[]; outside?: string },
 ): Promise<void> {
   const request = { hosts, outside: outside === undefined ? undefined : serverOf(outside) };
-  let report = await api.post('/v1/cluster/tests', request).catch((thrown: unknown) => {
-    if (SkeinError.from(thrown).code !== 'route_not_found') throw thrown;
-    const message = 'The managers are of a release without this test: upgrade them';
-    throw new SkeinError('route_not_found', message);
-  });
+  let report = await api.post('/v1/cluster/tests', request);
   const bar = out.bar('testing');
   try {
     while (report.state !== 'done') {

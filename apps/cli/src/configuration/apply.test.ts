@@ -322,13 +322,6 @@ describe('apply', () => {
     await expect(failed).rejects.toThrow("line 1: Permission denied: requires the role 'admin'");
   });
 
-  it.each([/networks$/, /:check$/])('changes nothing under managers that lack %s', async (path) => {
-    gateway.lacks = new RegExp(`^/v1/configuration.*${path.source}`);
-    const written = await revision();
-    await expect(applied(shop)).rejects.toMatchObject({ code: 'version_unsupported' });
-    expect(await revision()).toBe(written);
-  });
-
   it('adds subnets, and gives the pools only what the file does not name', async () => {
     await applied(`networks:
       pooled: {ipv4: true, ipv6: true}

@@ -9,11 +9,9 @@ import type {
   NetworkSettingsView,
   SubnetRecord,
 } from '@skein/contracts';
-import { SkeinError } from '@skein/errors';
 import type { GatewayClient } from '@skein/gateway-client';
 import { dockerNetworkLabel, optionsOff, sharedOptionsOf } from '@skein/share';
 import type { PolicyRule } from '@skein/share';
-import { explainOlderManager } from '../client/older-manager';
 import { flagsOf } from '../service/service';
 import { type DeviceSettings, type Labels, type Routes, type ServiceSettings } from './file-format';
 
@@ -60,15 +58,15 @@ export interface Subject {
 }
 
 export async function readCluster(api: GatewayClient): Promise<ClusterState> {
-  const [defaults, backupSchedule, mutedProblems, hosts, networks] = await Promise.all([
+  const [defaults, backupSchedule, { mutes }, hosts, networks] = await Promise.all([
     readDefaults(api),
     readSchedule(api),
-    readMutes(api),
+    api.get('/v1/mutes'),
     api.list('/v1/hosts', 'hosts'),
     readNetworks(api),
   ]);
   const hostsByName = new Map(hosts.map((host) => [host.name, hostOf(host)]));
-  return { defaults, backupSchedule, mutedProblems, hosts: hostsByName, networks };
+  return { defaults, backupSchedule, mutedProblems: mutes, hosts: hostsByName, networks };
 }
 
 /** Reads one subject again, and replaces it in `cluster`. */
@@ -76,7 +74,7 @@ export async function refresh(api: GatewayClient, cluster: ClusterState, subject
   const { section, name } = subject;
   if (section === 'defaults') cluster.defaults = await readDefaults(api);
   else if (section === 'backupSchedule') cluster.backupSchedule = await readSchedule(api);
-  else if (section === 'mutedProblems') cluster.mutedProblems = await readMutes(api);
+  else if (section === 'mutedProblems') cluster.mutedProblems = (await api.get('/v1/mutes')).mutes;
   else if (section === 'hosts')
     cluster.hosts.set(name, hostOf(await api.get('/v1/hosts/{host}', { host: name })));
   else {
@@ -96,24 +94,13 @@ async function readSchedule(api: GatewayClient): Promise<ClusterState['backupSch
   return { every: durationText(everyMs), keep };
 }
 
-/** An older gateway has none. */
-async function readMutes(api: GatewayClient): Promise<Mute[]> {
-  try {
-    return (await api.get('/v1/mutes')).mutes;
-  } catch (thrown) {
-    if (SkeinError.from(thrown).code === 'route_not_found') return [];
-    throw thrown;
-  }
-}
-
 function hostOf({ trustedLabels: labels = {}, revision, state }: HostView) {
   return { labels, revision, isUp: state === 'up' };
 }
 
 /** Returns one network or all, by name. */
 async function readNetworks(api: GatewayClient, network?: string) {
-  const listing = api.list('/v1/configuration/networks', 'networks', { network });
-  const all = await listing.catch(explainOlderManager);
+  const all = await api.list('/v1/configuration/networks', 'networks', { network });
   const networks = await Promise.all(all.map((settings) => withLists(api, settings)));
   return new Map(networks.map((state) => [state.record.name, state]));
 }

@@ -32,7 +32,6 @@ type Updated = ReplyOf<typeof updateNetworkContract>;
 interface HostReports {
   readonly behind?: string[];
   readonly hostFaults?: NetworkFault[];
-  readonly olderHosts?: string[];
   readonly warnings?: string[];
   readonly unconfirmedHost?: string;
 }
@@ -125,14 +124,10 @@ function checkChange(run: Run, change: NetworkChange, made: Updated): void {
  * protects. A port that is in use on a host protects nothing, and is reported after the last step.
  */
 async function demandFollowed({ api, wait, warn }: Run, reply: HostReports): Promise<void> {
-  const { behind = [], hostFaults = [], olderHosts = [], warnings = [], unconfirmedHost } = reply;
+  const { behind = [], hostFaults = [], warnings = [], unconfirmedHost } = reply;
   for (const warning of warnings) warn(warning);
   if (unconfirmedHost !== undefined)
     warn(`The device may reach the containers on ${unconfirmedHost} until that host confirms`);
-  if (olderHosts.length > 0)
-    warn(
-      `Rules with domain= or device= may allow nothing on ${olderHosts.join(', ')} until you upgrade Skein there`,
-    );
   demandNoFaults(hostFaults.filter(({ code }) => code !== 'port_in_use').map(faultText));
   const silent = behind.filter((id) => !hostFaults.some(({ host }) => host === id));
   if (silent.length === 0) return;

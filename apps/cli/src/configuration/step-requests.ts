@@ -3,7 +3,6 @@
 import { SkeinError, type PlannedRequest } from '@skein/contracts';
 import { pathOf, type GatewayClient } from '@skein/gateway-client';
 import { formatPort } from '@skein/share';
-import { explainOlderManager } from '../client/older-manager';
 import { optionsOf } from '../service/service';
 import { errorIn, type Action, type Step } from './step';
 
@@ -14,7 +13,7 @@ const ofService = `${ofNetwork}/services/{service}`;
 export async function checkSteps(api: GatewayClient, steps: readonly Step[], checkRole: boolean) {
   if (steps.length === 0) return;
   const body = { requests: steps.map((step) => requestOf(step)), checkRole };
-  const { refusal } = await api.post('/v1/configuration:check', body).catch(explainOlderManager);
+  const { refusal } = await api.post('/v1/configuration:check', body);
   if (refusal === undefined) return;
   const step = steps[refusal.request]!;
   const field = fieldInFile(step.action) ?? refusal.field;

@@ -107,12 +107,6 @@ it('needs the role operator, a network that is not fenced, and a host that is ab
   expect(await all()).toEqual([]);
 });
 
-it('warns that rules for devices allow nothing on older hosts', async () => {
-  await world.host('h3');
-  await world.attach('shop', 'h3');
-  expect((await add('a')).notes).toContain('allow nothing on h3');
-});
-
 it('succeeds in a removal only when the host has confirmed it', async () => {
   for (const name of ['a', 'b', 'c']) await add(name);
   await remove('A');

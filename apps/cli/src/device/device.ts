@@ -8,7 +8,6 @@ import { SkeinError } from '@skein/errors';
 import { withoutPrefix } from '@skein/ip';
 import { newWireguardKey } from '@skein/machine';
 import { isPublicAddress } from '@skein/share';
-import { explainOlderManager } from '../client/older-manager';
 import { invalidOption } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
 import { labelsText, programmedText, warn } from '../output/texts';
@@ -39,7 +38,7 @@ export async function add(session: Session, network: string, name: string, optio
   const key = publicKey === undefined ? newWireguardKey() : { publicKey: plainValue(publicKey) };
   const body = { name, publicKey: key.publicKey, host, port, labels, expiresAt: expiryOf(ttl) };
   const adding = api.post('/v1/networks/{network}/devices', body, { network, wait });
-  const added = await out.progress('adding the device', adding.catch(explainOlderManager));
+  const added = await out.progress('adding the device', adding);
   const privateKey = 'privateKey' in key ? key.privateKey : undefined;
   const file = deviceFile({ ...added.settings, ...endpoint }, privateKey);
   if (qr) out.line(await qrCodeOf(file));
@@ -63,7 +62,7 @@ async function qrCodeOf(file: string): Promise<string> {
 }
 
 function tell({ out }: Session, added: Added, { endpoint, publicKey }: AddOptions): void {
-  const { device, settings, isNew, behind, olderHosts = [] } = added;
+  const { device, settings, isNew, behind } = added;
   const { name, network, host, port, expiresAt } = device;
   const addresses = device.addresses.map(withoutPrefix).join(', ');
   const until = expiresAt === undefined ? 'until it is removed' : `until ${time(expiresAt)}`;
@@ -85,15 +84,10 @@ function tell({ out }: Session, added: Added, { endpoint, publicKey }: AddOption
     );
   if (behind.length > 0) warn(out, `the device is ${programmedText(behind)}`);
   if (device.state === 'failed') warn(out, `${host} does not let it in: see \`skein doctor\``);
-  if (olderHosts.length > 0)
-    warn(
-      out,
-      `rules with device= allow nothing on ${olderHosts.join(', ')} until you upgrade Skein there`,
-    );
 }
 
 export async function list({ api, out }: Session, network: string | undefined) {
-  const devices = await api.list('/v1/devices', 'devices', { network }).catch(explainOlderManager);
+  const devices = await api.list('/v1/devices', 'devices', { network });
   const head = ['device', 'addresses', 'enters at', 'state', 'last handshake', 'expires', 'labels'];
   const rowOf = (device: DeviceView) => [
     ...(network === undefined ? [device.network] : []),
@@ -122,7 +116,7 @@ export async function remove(
   { wait = defaultWaitMs }: { readonly wait?: number },
 ) {
   const removing = api.delete('/v1/networks/{network}/devices/{device}', { network, device, wait });
-  const removed = await out.progress('removing the device', removing.catch(explainOlderManager));
+  const removed = await out.progress('removing the device', removing);
   const { unconfirmedHost: host } = removed;
   // Invariant (P11): success means that the device is out.
   if (host !== undefined) {

@@ -3,7 +3,7 @@
 import { all } from '@skein/cli-output';
 import type { HostView, Problem } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { downProblem, faultProblems, type ProblemCode } from '@skein/problems';
+import type { ProblemCode } from '@skein/problems';
 import type { GatewayAddress } from '../client/address';
 import type { Api } from '../client/api';
 import { contextRenewal, readContexts, type Context } from '../client/contexts';
@@ -99,35 +99,16 @@ async function ipam(api: Api): Promise<Finding[]> {
   return [passed('ipam', 'answers')];
 }
 
+/** Invariant (P15): throws without the list, because nothing else tells that the cluster is well. */
 async function registry(api: Api, isHost: boolean): Promise<Finding[]> {
-  const [hosts, list] = await Promise.all([
+  const [hosts, { problems }] = await Promise.all([
     api.list('/v1/hosts', 'hosts'),
-    api.get('/v1/problems', { fresh: true }).catch((thrown: unknown) => SkeinError.from(thrown)),
+    api.get('/v1/problems', { fresh: true }),
   ]);
-  const isListed = !(list instanceof SkeinError);
-  const problems = isListed ? list.problems : problemsOfOlder(hosts);
   const exact = problems.map(async (problem) =>
     isHost ? withCauseOfSilence(problem, hosts) : problem,
   );
-  return [
-    ...(isListed ? passedParts(hosts, problems) : [withoutList(list)]),
-    ...(await Promise.all(exact)).map(findingOf),
-  ];
-}
-
-/** During an upgrade, the active registry may be of a release that keeps no list. */
-function problemsOfOlder(hosts: readonly HostView[]): Problem[] {
-  const down = hosts.filter(({ state }) => state !== 'up').map(downProblem);
-  return [...down, ...hosts.flatMap(faultProblems)];
-}
-
-function withoutList(error: SkeinError): Finding {
-  const detail = `gives no list of problems, so only the hosts were checked: ${failureText(error)}`;
-  const finding = failed('registry', 'list_missing', detail);
-  // Nobody serves the request in an older release. The gateway then waits for a registry.
-  const mayBeOlder = ['route_not_found', 'unavailable', 'deadline_exceeded'].includes(error.code);
-  if (!mayBeOlder) return { ...finding, state: 'broken' };
-  return { ...finding, detail: `${detail}. If a manager runs an older release, upgrade it` };
+  return [...passedParts(hosts, problems), ...(await Promise.all(exact)).map(findingOf)];
 }
 
 /** Returns a finding for each part of the cluster in which the list has no problem. */

@@ -7,7 +7,7 @@ import { failed, type Finding } from './finding';
 /** The first release with the fix of GHSA-g33f-6538-grxh. */
 const fixedIn = '2.14.3';
 
-/** Finds nothing for an older gateway, which reports no version, or for a local cluster, whose server no other machine reaches. */
+/** Finds nothing for a local cluster, whose server no other machine reaches. */
 export function natsFindings(
   version: string | undefined,
   { url, source }: Pick<GatewayAddress, 'url' | 'source'>,

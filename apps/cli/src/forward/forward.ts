@@ -42,7 +42,7 @@ export async function forward(
   const pairs = ports.map(parsePortPair);
   const open = (port: number, dryRun?: true) =>
     api.post('/v1/networks/{network}/forwards', { target, port, dryRun }, { network });
-  for (const { remote } of pairs) await open(remote, true).catch(explainOlderManagers);
+  for (const { remote } of pairs) await open(remote, true);
   const stop = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stop.abort());
   const report = (event: object, text: string): void =>
@@ -120,10 +120,4 @@ async function whileTokenIsValid({ api }: Session, stop: AbortController): Promi
     await pause(tokenCheckMs, signal);
   }
   if (signal.reason instanceof SkeinError) throw signal.reason;
-}
-
-function explainOlderManagers(thrown: unknown): never {
-  if (SkeinError.from(thrown).code !== 'route_not_found') throw thrown;
-  const message = 'The managers are of a release that cannot forward connections: upgrade them';
-  throw new SkeinError('route_not_found', message);
 }

@@ -14,8 +14,6 @@ import type { Api } from '../client/api';
 
 const route = '/v1/hosts/{host}/forwards/{forward}';
 const { idleMs } = forwardLimits;
-/** The gateway is of an earlier release, or the token may only send small bodies. */
-const refusalsOfBytes: readonly string[] = ['route_not_found', 'payload_too_large'];
 /**
  * A client that reads nothing sends no request either, so empty chunks keep its connection open.
  */
@@ -44,7 +42,7 @@ export function patiently<Reply>(send: () => Promise<Reply>, signal: AbortSignal
 export class RemoteConnection {
   readonly #values: { readonly host: string; readonly forward: string };
   /** Otherwise the data is sent in base64, and one chunk is written at a time. */
-  #takesBytes: boolean;
+  #takesBytes = true;
   #nextWrite = 0;
   /** Resolves when the container has taken all chunks before `#nextWrite`. */
   #written: Promise<unknown> = Promise.resolve();
@@ -55,7 +53,6 @@ export class RemoteConnection {
     private readonly signal: AbortSignal,
   ) {
     this.#values = { host: opened.host, forward: opened.id };
-    this.#takesBytes = opened.takesBytes === true;
   }
 
   /** Returns the parts of a chunk, or undefined if the container's data has ended before it. */
@@ -102,7 +99,8 @@ export class RemoteConnection {
   async #tryBytes<Reply>(send: () => Promise<Reply>): Promise<Reply | undefined> {
     if (!this.#takesBytes) return undefined;
     return patiently(send, this.signal).catch((thrown: unknown) => {
-      if (!refusalsOfBytes.includes(SkeinError.from(thrown).code)) throw thrown;
+      // The token may only send small bodies.
+      if (SkeinError.from(thrown).code !== 'payload_too_large') throw thrown;
       this.#takesBytes = false;
       return undefined;
     });

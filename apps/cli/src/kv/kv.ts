@@ -177,7 +177,7 @@ export async function txn(
       }
     : readTransaction(file);
   if (options.yes !== true && changesOwnKeys(body)) {
-    // Earlier releases had no --yes here, so a script gets only a warning.
+    // Scripts rely on this without --yes, so they get only a warning.
     if (!canAsk()) out.note(`warning: keys under ${ownPrefix} are internal state of Skein`);
     else if (!(await mayTouch({ key: ownPrefix }, false))) return;
   }

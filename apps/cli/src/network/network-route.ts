@@ -26,7 +26,6 @@ export async function add(session: Session, network: string, given: string, opti
   });
   const former = egressRoutes[prefix];
   if (former && !options.replace) demandNoLoss(`${network} has the route ${prefix}`, former, route);
-  // An older manager knows only `routes`.
   const body = {
     ...((options.via ?? routes[prefix]) !== undefined && {
       routes: { [prefix]: options.via ?? null },

@@ -71,9 +71,7 @@ export async function awaitRuntimes(
     const asked = api.get('/v1/networks/{network}/runtimes', { network, wait });
     return (await out.progress('waiting for the hosts', asked)).unconfirmed;
   } catch (thrown) {
-    const { code, message } = SkeinError.from(thrown);
-    // An older gateway cannot wait.
-    if (code !== 'route_not_found') warn(out, `no host has confirmed the network: ${message}`);
+    warn(out, `no host has confirmed the network: ${SkeinError.from(thrown).message}`);
     return [];
   }
 }
@@ -296,7 +294,6 @@ function describe(
 function encryptionText({ encrypted, encryptionStage, encryptedSince }: NetworkView) {
   if (encryptionStage !== undefined)
     return `being turned ${encrypted ? 'on' : 'off'}, in the stage ${encryptionStage}`;
-  // Earlier releases accept the option without effect.
   if (encryptedSince === undefined) return false;
   const { at, revision } = encryptedSince;
   return `yes, since ${revision === undefined ? 'its creation' : `${time(at)} (revision ${revision})`}`;

@@ -82,7 +82,7 @@ function only(field: 'from' | 'to' | 'file', [first = '', ...others]: readonly s
 
 async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promise<Changed>) {
   const changed = await out.progress('changing the rules', changing);
-  const { added, removed, rule, refused, hostFaults = [], olderHosts = [] } = changed;
+  const { added, removed, rule, refused, hostFaults = [] } = changed;
   const lines = [
     ...removed.map((each) => ({ name: each.name, text: colors.red(`- ${ruleLine(each)}`) })),
     ...added.map((each) => ({ name: each.name, text: colors.green(`+ ${ruleLine(each)}`) })),
@@ -99,11 +99,6 @@ async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promi
   for (const { host, message, code } of hostFaults) {
     warn(out, `${host} failed to program it: ${message} (${code})`);
   }
-  if (olderHosts.length > 0)
-    warn(
-      out,
-      `An older release runs on ${olderHosts.join(', ')}. Domain rules allow nothing for containers that start there, until you upgrade Skein`,
-    );
   for (const note of notesOf(changed)) out.note(note);
   for (const note of refused ? coverageNotes(refused, changed.network) : []) out.note(note);
 }

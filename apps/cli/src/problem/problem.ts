@@ -5,14 +5,13 @@ import type { Mute, Problem } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { printableLine } from '@skein/machine';
 import { keyOf, parseMute } from '@skein/problems';
-import { explainOlderManager } from '../client/older-manager';
 import type { Session } from '../framework/session';
 
 export async function list({ api, out }: Session) {
   const [{ problems }, { mutes }] = await Promise.all([
     api.get('/v1/problems', { fresh: true }),
     api.get('/v1/mutes'),
-  ]).catch(explainOlderManager);
+  ]);
   const present = new Set(problems.map(keyOf));
   const idle = mutes.filter((given) => !present.has(keyOf(given)));
   out.show({ problems, mutes }, () =>
@@ -37,7 +36,7 @@ function stateText({ severity, isMuted }: Problem): string {
 
 export async function mute({ api, out }: Session, code: string, subject: string) {
   const given = parseMute({ code, subject });
-  const changed = await api.post('/v1/mutes', { add: [given] }).catch(explainOlderManager);
+  const changed = await api.post('/v1/mutes', { add: [given] });
   out.show(changed, () => `${textOf(given)} is muted`);
   const asked = { subject: given.subject, fresh: true };
   const { problems } = await api.get('/v1/problems', asked).catch(() => ({ problems: undefined }));
@@ -47,7 +46,7 @@ export async function mute({ api, out }: Session, code: string, subject: string)
 
 export async function unmute({ api, out }: Session, code: string, subject: string) {
   const given = parseMute({ code, subject });
-  const { mutes } = await api.get('/v1/mutes').catch(explainOlderManager);
+  const { mutes } = await api.get('/v1/mutes');
   if (!mutes.some((known) => keyOf(known) === keyOf(given)))
     throw new SkeinError('invalid_request', `${textOf(given)} is not muted`);
   out.show(await api.post('/v1/mutes', { remove: [given] }), () => `${textOf(given)} is unmuted`);

@@ -5,7 +5,7 @@ import type { ProblemQuery } from '@skein/contracts';
 import { printableLine } from '@skein/machine';
 import type { Session } from '../framework/session';
 
-/** An older registry keeps no list, and the gateway would wait long for one that does. */
+/** The problems only add to what the command shows, so it does not wait long for them. */
 const limitMs = 2_000;
 
 export async function showWithProblems(

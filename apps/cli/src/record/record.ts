@@ -2,7 +2,6 @@
 
 import { colors, counted } from '@skein/cli-output';
 import type { RecordView } from '@skein/contracts';
-import { explainOlderManager } from '../client/older-manager';
 import type { Session } from '../framework/session';
 import { programmedText, warn } from '../output/texts';
 
@@ -13,7 +12,7 @@ interface Options {
 const route = '/v1/networks/{network}/records';
 
 export async function list({ api, out }: Session, network: string) {
-  const records = await api.list(route, 'records', { network }).catch(explainOlderManager);
+  const records = await api.list(route, 'records', { network });
   out.show({ records }, () =>
     out.table(
       ['name', 'leads to'],
@@ -38,7 +37,7 @@ export function remove(session: Session, network: string, names: string[], optio
 }
 
 async function change({ api, out }: Session, network: string, body: object, { wait }: Options) {
-  const changing = api.post(route, body, { network, wait }).catch(explainOlderManager);
+  const changing = api.post(route, body, { network, wait });
   const changed = await out.progress('changing the records', changing);
   const { added, removed, recordCount, behind, warnings } = changed;
   const lineOf = ({ name, targets }: RecordView): string => `${name} → ${targets.join(', ')}`;

@@ -78,7 +78,7 @@ export class ClusterPoller {
         this.api.ask('/v1/cluster', {}, limitMs),
         this.api.ask('/v1/hosts', { limit: 1_000 }, limitMs),
         this.api.ask('/v1/networks', { limit: 1_000 }, limitMs),
-        // An older registry keeps no list.
+        // The frame says when the list is missing, and shows the rest.
         this.api.ask('/v1/problems', {}, limitMs).catch(() => undefined),
       ]);
       await this.#count(networks);

@@ -30,10 +30,6 @@ it("passes on only an agent's own metrics, so that a host cannot silence the clu
   expect(await scrape('h1', { metrics: { text } })).toBe(`${own.join('\n')}\n`);
 });
 
-it('counts an older agent as up', async () => {
-  expect(await scrape('h1', { status: {} })).toMatch(/^# This agent is too old/);
-});
-
 it.each([
   ['h1', 'unavailable'],
   ['h9', 'target_not_found'],

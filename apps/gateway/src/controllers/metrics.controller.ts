@@ -3,7 +3,6 @@
 import { Controller, Inject } from '@nestjs/common';
 import {
   agentMetricsContract,
-  agentStatusContract,
   metricsContracts,
   metricsTargetSchema,
   SkeinError,
@@ -29,8 +28,6 @@ const targetParams = z.strictObject({
 const targetGroups = z.array(
   z.object({ targets: z.array(z.string()), labels: z.record(z.string(), z.string()) }),
 );
-
-const olderAgentText = '# This agent is too old to send its metrics through the gateway.\n';
 
 @Controller()
 @Tag('metrics')
@@ -102,15 +99,8 @@ export class MetricsController {
     const options = { instance: id, requestId };
     if (service !== 'host-agent')
       return (await this.messenger.request(metricsContracts[service], {}, options)).text;
-    try {
-      const answer = await this.messenger.request(agentMetricsContract, {}, options);
-      return onlyAgentMetrics(agentMetricsContract.reply.parse(answer).text);
-    } catch (thrown) {
-      if (SkeinError.from(thrown).code !== 'unavailable') throw thrown;
-      // NATS says the same of a dead agent and of one that does not know the request.
-      await this.messenger.request(agentStatusContract, { rows: false }, options);
-      return olderAgentText;
-    }
+    const answer = await this.messenger.request(agentMetricsContract, {}, options);
+    return onlyAgentMetrics(agentMetricsContract.reply.parse(answer).text);
   }
 
   /** An agent chooses the code and the text of its errors, so the client gets neither as its own. */

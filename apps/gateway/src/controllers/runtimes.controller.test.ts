@@ -8,7 +8,7 @@ import { RuntimesController } from './runtimes.controller';
 
 const host = (id: string, more: object = {}) => ({ id, state: 'up', labels: { a: '1' }, ...more });
 const pages = [
-  { hosts: [host('ready'), host('down', { state: 'down' }), host('old')], cursor: 'old' },
+  { hosts: [host('ready'), host('down', { state: 'down' }), host('away')], cursor: 'away' },
   { hosts: [host('other', { labels: {} }), host('clash'), host('stalled')] },
 ];
 
@@ -16,7 +16,7 @@ it('asks each live host of the network once, and lists those that do not confirm
   const asked: string[] = [];
   const request = async (_contract: unknown, _body: unknown, { instance = '' }: RequestOptions) => {
     asked.push(instance);
-    if (instance === 'old') throw new SkeinError('unavailable', 'No service responds');
+    if (instance === 'away') throw new SkeinError('unavailable', 'No service responds');
     if (instance === 'stalled') throw new SkeinError('deadline_exceeded', 'Request timed out');
     return instance === 'clash' ? { fault: 'the name is taken' } : {};
   };
@@ -30,10 +30,10 @@ it('asks each live host of the network once, and lists those that do not confirm
   >[0];
   expect(await controller.awaitRuntimes(input, { ask } as unknown as RouteContext)).toEqual({
     unconfirmed: [
-      { host: 'old', reason: 'its agent is not connected, or is too old to confirm' },
+      { host: 'away', reason: 'its agent is not connected' },
       { host: 'clash', reason: 'the name is taken' },
       { host: 'stalled', reason: 'its agent has not answered in time' },
     ],
   });
-  expect(asked).toEqual(['ready', 'old', 'clash', 'stalled']);
+  expect(asked).toEqual(['ready', 'away', 'clash', 'stalled']);
 });

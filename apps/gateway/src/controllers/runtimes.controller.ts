@@ -53,7 +53,7 @@ export class RuntimesController {
     const answers = hosts
       .filter((host) => host.state === 'up' && isChosen(network, host))
       .map(async ({ id: host }) => {
-        // Sent once: NATS tells at once that an older agent does not serve it.
+        // Sent once: NATS tells at once if the agent is not connected.
         const options = { instance: host, timeoutMs: waitMs + answerMs, requestId };
         const { fault } = await this.messenger
           .request(awaitNetworkContract, { networkId: network.id, waitMs }, options)
@@ -73,6 +73,6 @@ async function allHosts(ask: RouteContext['ask'], cursor?: string): Promise<Host
 
 function silenceOf(thrown: unknown): string {
   return SkeinError.from(thrown).code === 'unavailable'
-    ? 'its agent is not connected, or is too old to confirm'
+    ? 'its agent is not connected'
     : 'its agent has not answered in time';
 }
