@@ -74,10 +74,8 @@ describe('zone', () => {
     ['replica.1.web', 'A', ['10.1.0.20']],
     ['pay_api', 'A', ['10.1.0.20', '10.1.0.21']],
     ['tasks.pay_api.web', 'A', ['10.1.0.20', '10.1.0.21']],
-    // Names in the form of earlier releases.
-    ['my-db', 'A', ['10.1.0.20']],
-    ['pay-api', 'A', ['10.1.0.20', '10.1.0.21']],
-    // Another endpoint's own name takes precedence.
+    ['my-db', 'A', 'absent'],
+    ['pay-api', 'A', 'absent'],
     ['replica-1', 'A', ['10.1.0.22']],
   ])('answers %s %s', (name, type, expected) => {
     expect(dataOf(name, type)).toEqual(expected);
@@ -180,7 +178,6 @@ describe('a service with addresses', () => {
     ['Shop.web.', 'AAAA', ['fd00::100']],
     ['single', 'A', ['10.1.0.101']],
     ['no_one', 'A', ['10.1.0.102']],
-    ['no-one', 'A', ['10.1.0.102']],
     ['one', 'A', ['10.1.0.5']],
     ['slow', 'A', ['10.1.0.104']],
     ['tasks.shop', 'A', ['10.1.0.6']],
@@ -232,7 +229,6 @@ describe('a container', () => {
     ['k2', 'pool', [2, 1]],
     ['k3', 'kafka', [3, 1, 2]],
     ['pay', 'pay_api', [4]],
-    ['pay', 'pay-api', [4]],
   ])('%s gets its own address first for %s, and then the other backends', (asker, name, hosts) => {
     for (const each of Object.values(zones)) {
       const answer = (turn: number) => hostsOf(each.answer({ name, type: 'A' }, { asker, turn }));

@@ -16,7 +16,7 @@ import {
   type Address,
   formatAddress,
 } from '@skein/ip';
-import { isEnding, labelOf, soleOwnerOf } from '@skein/share';
+import { isEnding, soleOwnerOf } from '@skein/share';
 
 /** The fields of a network that matter for names. */
 export interface NamedNetwork {
@@ -109,12 +109,8 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   /** Names and aliases, without the network's suffix. */
   readonly #names = new Map<string, Endpoint[]>();
   readonly #services = new Map<string, Endpoint[]>();
-  /** Endpoint `my_db` is also found as `my-db`, as in earlier versions. */
-  readonly #dashed = new Map<string, Endpoint[]>();
   readonly #ofDownHosts = new Map<string, Endpoint[]>();
   readonly #virtual = new Map<string, NamedService>();
-  /** The names of `#virtual` that are no DNS labels, by their form with dashes. */
-  readonly #virtualDashed = new Map<string, string>();
   /** Names without the network's, by reverse name. Built at the first reverse query. */
   #pointers: ReadonlyMap<string, string> | null = null;
   /** By address without prefix length. Built at the first use. */
@@ -146,15 +142,11 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const { name, addresses } = service;
     if (this.#virtual.get(name)?.addresses.join() !== addresses.join()) this.#pointers = null;
     this.#virtual.set(name, service);
-    const label = labelOf(name) ?? name;
-    if (label !== name) this.#virtualDashed.set(label, name);
   }
 
   removeService(name: string): void {
     this.#pointers = null;
     this.#virtual.delete(name);
-    const label = labelOf(name) ?? name;
-    if (this.#virtualDashed.get(label) === name) this.#virtualDashed.delete(label);
   }
 
   add(endpoint: Endpoint): void {
@@ -232,10 +224,6 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     yield [this.#names, name];
     for (const alias of aliases) yield [this.#names, alias];
     if (service !== undefined) yield [this.#services, service];
-    if (endpoint.given === undefined) return;
-    yield [this.#dashed, endpoint.name];
-    for (const alias of endpoint.aliases) yield [this.#dashed, alias];
-    if (endpoint.service !== undefined) yield [this.#dashed, endpoint.service];
   }
 
   #resolveFor(asked: string, { asker, local }: Asking): Resolved | undefined {
@@ -263,7 +251,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   /** Returns all endpoints that have the name in any way. */
   #bearersOf(name: string): readonly Endpoint[] {
-    const indexes = this.#isTaken(name) ? [this.#names, this.#services] : [this.#dashed];
+    const indexes = [this.#names, this.#services];
     return [...new Set(indexes.flatMap((index) => index.get(name) ?? []))];
   }
 
@@ -271,13 +259,8 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   #ownerOf(name: string): Endpoint | undefined {
     const [named, second] = this.#names.get(name) ?? [];
     if (named !== undefined && second === undefined && ownNameOf(named) === name) return named;
-    const isUnbalanced = this.#network.hasAutoServices && this.#virtualOf(name) === undefined;
+    const isUnbalanced = this.#network.hasAutoServices && !this.#virtual.has(name);
     return soleOwnerOf(name, this.#bearersOf(name), isUnbalanced === true);
-  }
-
-  #virtualOf(name: string): NamedService | undefined {
-    const isExact = this.#isTaken(name) || this.#virtual.has(name);
-    return this.#virtual.get(isExact ? name : (this.#virtualDashed.get(name) ?? name));
   }
 
   /** Compose also links the name of a service to one of its containers. That name still means the whole service. */
@@ -294,7 +277,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   #resolve(name: string): Omit<Resolved, 'own'> | undefined {
     const owner = this.#ownerOf(name);
     if (owner !== undefined) return { others: addressesOf(owner) };
-    const service = this.#virtualOf(name);
+    const service = this.#virtual.get(name);
     if (service !== undefined) {
       const others = service.addresses.map((text) => address(text));
       if (service.serving.length > 0) return { others };
@@ -316,9 +299,8 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     if (named.length + backends.length > 0) {
       return this.#undrained(serving([...new Set([...backends, ...named])], name));
     }
-    const others = name.startsWith(tasksPrefix)
-      ? this.#services.get(name.slice(tasksPrefix.length))
-      : this.#dashed.get(name);
+    if (!name.startsWith(tasksPrefix)) return undefined;
+    const others = this.#services.get(name.slice(tasksPrefix.length));
     return others && this.#undrained(serving(others, name));
   }
 

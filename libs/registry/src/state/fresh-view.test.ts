@@ -55,7 +55,7 @@ describe('a view', () => {
     expect(view.endpoint('n1', 'back')).toBeUndefined();
   });
 
-  it('finds an endpoint by its former DNS label, unless another endpoint has that name', async () => {
+  it('tells an underscore in a name from a dash', async () => {
     const { store, view } = await populated();
     const attach = async (id: string, name: string): Promise<void> => {
       const value = JSON.stringify(endpointRecord(id, 'n1', 'h1', { name }));
@@ -63,7 +63,7 @@ describe('a view', () => {
       await view.reached(revision, 1_000);
     };
     await attach('e1', 'my_db');
-    expect(view.endpoint('n1', 'my-db')?.id).toBe('e1');
+    expect(view.endpoint('n1', 'my-db')).toBeUndefined();
     await attach('e2', 'my-db');
     expect(view.endpoint('n1', 'my-db')?.id).toBe('e2');
     expect(view.endpoint('n1', 'my_db')?.id).toBe('e1');

@@ -107,14 +107,12 @@ export class FreshView {
     return this.state.host(reference) ?? (id === undefined ? undefined : this.state.host(id));
   }
 
-  /** Finds an endpoint by id, name or alias. `my-db` also finds `my_db`, unless another endpoint has that name. */
+  /** Finds an endpoint by id, name or alias. */
   endpoint(networkId: string, reference: string): EndpointEntry | undefined {
     const endpoints = this.state.endpointsOf(networkId);
     const name = reference.toLowerCase();
     if (name.includes('@')) return this.#endpointOnHost(networkId, name);
-    const id = this.#names.endpointByLabel(networkId, name);
-    const named = this.endpointNamed(networkId, name);
-    return endpoints.get(reference) ?? named ?? (id === undefined ? undefined : endpoints.get(id));
+    return endpoints.get(reference) ?? this.endpointNamed(networkId, name);
   }
 
   /** `NAME@HOST`, for containers that have the same name on several hosts. */
