@@ -1,5 +1,6 @@
 // skein flows and skein policy suggest: who has talked to whom, and the rules that would allow it.
 
+import { listed } from '@skein/basics';
 import type { FlowCoverage, FlowList, LeftOutFlow } from '@skein/contracts';
 import { colors, counted, time, type Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
@@ -16,7 +17,6 @@ interface FlowsOptions {
 }
 
 const followEveryMs = 1_000;
-const maxNamed = 5;
 
 export async function flows({ api, out }: Session, network: string, options: FlowsOptions) {
   const { follow: isFollowing, ...query } = options;
@@ -125,8 +125,7 @@ function unevenNote(names: readonly string[]): string {
 }
 
 function endedNote(names: readonly string[]): string {
-  const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : '';
-  const text = `Some rules select containers that have ended: ${names.slice(0, maxNamed).join(', ')}${more}. A new container with another name will be refused. Start such jobs with a fixed --name, or with a label such as --label job=backup, and write label:job=backup in their rules.`;
+  const text = `Some rules select containers that have ended: ${listed(names)}. A new container with another name will be refused. Start such jobs with a fixed --name, or with a label such as --label job=backup, and write label:job=backup in their rules.`;
   return `${colors.yellow('warning:')} ${printableLine(text)}`;
 }
 

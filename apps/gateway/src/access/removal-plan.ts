@@ -1,5 +1,6 @@
 // Decides what the removal of a person ends, and what is left to the operator. Pure.
 
+import { listed } from '@skein/basics';
 import {
   SkeinError,
   type AccessEntry,
@@ -52,7 +53,7 @@ export function findKept(
   const message =
     own === undefined
       ? `Cannot keep '${reference}': ${person} neither holds it nor has created it`
-      : `Cannot keep '${reference}', which names ${listOf(found.map(labelOf))}: give an id, or NETWORK/DEVICE`;
+      : `Cannot keep '${reference}', which names ${listed(found.map(labelOf), maxNamed)}: give an id, or NETWORK/DEVICE`;
   throw new SkeinError('invalid_request', message, { field: 'keep' });
 }
 
@@ -76,7 +77,7 @@ export function remainingOf(person: string, { all, kept, identities }: Findings)
   const isUnowned = ({ kind, author }: AccessEntry): boolean =>
     kind !== 'configured-token' && author === undefined;
   const ifAny = (names: readonly string[], what: string, step: string): Remaining =>
-    names.length === 0 ? [] : [{ what: `${what}: ${listOf(names)}`, step }];
+    names.length === 0 ? [] : [{ what: `${what}: ${listed(names, maxNamed)}`, step }];
   return [
     ...ifAny(
       kept.map(labelOf),
@@ -126,9 +127,4 @@ export function remainingOf(person: string, { all, kept, identities }: Findings)
       step: `Look through \`skein events --by ${person}\`.`,
     },
   ];
-}
-
-function listOf(names: readonly string[]): string {
-  const more = names.length - maxNamed;
-  return `${names.slice(0, maxNamed).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

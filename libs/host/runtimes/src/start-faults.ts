@@ -1,5 +1,6 @@
 // The faults by which `doctor` and `status` name the containers that could not start. Pure.
 
+import { listed } from '@skein/basics';
 import { noNetwork, type AgentFault } from '@skein/contracts';
 import type { DownContainer, RuntimePlugin } from './runtime-plugin';
 
@@ -27,18 +28,19 @@ export function startFaults(plugins: readonly RuntimePlugin[]): AgentFault[] {
 
 function messageOf(first: DownContainer, all: readonly DownContainer[]): string {
   if (first.state === 'left') {
-    const reasons = listOf(all.map(({ name, reason }) => `${name} (${reason})`));
+    const reasons = listed(
+      all.map(({ name, reason }) => `${name} (${reason})`),
+      maxNamed,
+    );
     return `Skein does not start these containers, so start or remove them yourself: ${reasons}`;
   }
-  const names = listOf(all.map(({ name }) => name));
+  const names = listed(
+    all.map(({ name }) => name),
+    maxNamed,
+  );
   if (first.state === 'waiting') return `These containers start when the drain ends: ${names}`;
   const error = first.reason
     ?.replace(/^.*\bremote: |: see 'skein doctor'.*/g, '')
     .slice(0, maxErrorLength);
   return `These containers are down, since they got no network: ${names}. The error of ${first.name}: ${error}`;
-}
-
-function listOf(names: readonly string[]): string {
-  const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : '';
-  return `${names.slice(0, maxNamed).join(', ')}${more}`;
 }

@@ -1,5 +1,6 @@
 // The step of a path about the network's rules: which rule allows the connection, or which command would. Pure.
 
+import { listed } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import {
   allowCommand,
@@ -101,7 +102,7 @@ export function policySteps({ network, rules, from, to, port }: PolicyQuestion):
   const refused = pairs.filter(({ allowing }) => allowing.length === 0);
   if (refused.length === 0) {
     const used = [...new Set(pairs.flatMap(({ allowing }) => allowing))].map(ruleText);
-    const detail = `Allowed${onPort} by ${used.length === 1 ? 'the rule' : 'the rules'} ${listed(used.map(ruleLine), '; ')}`;
+    const detail = `Allowed${onPort} by ${used.length === 1 ? 'the rule' : 'the rules'} ${listed(used.map(ruleLine), maxNamed, '; ')}`;
     return [
       step('policy', true, detail, {
         policy,
@@ -114,7 +115,7 @@ export function policySteps({ network, rules, from, to, port }: PolicyQuestion):
   const named = (party: Party, side: 'source' | 'target'): string =>
     refused.length === pairs.length
       ? selectorOf(party).replace(/^\w+=|\/\d+$/g, '')
-      : listed([...new Set(refused.flatMap((pair) => pair[side].names))], ', ');
+      : listed([...new Set(refused.flatMap((pair) => pair[side].names))]);
   const anyPort = new RuleIndex(rules.map((rule) => ({ ...rule, ports: undefined, rule })));
   const allowed = refused
     .flatMap(({ source, target }) =>
@@ -122,7 +123,7 @@ export function policySteps({ network, rules, from, to, port }: PolicyQuestion):
     )
     .flatMap(({ rule }) => rule.ports?.map(formatRulePort) ?? []);
   const others =
-    allowed.length === 0 ? '' : ` The rules allow only ${listed([...new Set(allowed)], ', ')}.`;
+    allowed.length === 0 ? '' : ` The rules allow only ${listed([...new Set(allowed)])}.`;
   const outcome = isRefusing ? 'they are refused' : 'the policy deny would refuse them';
   const detail = `No rule allows connections from ${named(from, 'source')} to ${named(to, 'target')}${onPort}, so ${outcome}.${others} To allow them, run \`${command}\``;
   return [step('policy', !isRefusing, detail, { policy, isAllowed: false, command })];
@@ -156,11 +157,6 @@ function selectorOf(party: Party): string {
   if (first?.device !== undefined) return selectorKey(deviceSelector(first.name));
   const service = party.service ?? first?.service;
   return selectorKey(service === undefined ? { name: first?.name } : { service });
-}
-
-function listed(texts: readonly string[], separator: string): string {
-  const more = texts.length > maxNamed ? ` and ${texts.length - maxNamed} more` : '';
-  return `${texts.slice(0, maxNamed).join(separator)}${more}`;
 }
 
 /** Whether the network has a way to the outside, or from its hosts. */

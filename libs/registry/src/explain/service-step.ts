@@ -1,5 +1,6 @@
 // The steps of a path that concern a service: its backends, its published ports, and where a host's kernel sends its connections. Pure.
 
+import { listed } from '@skein/basics';
 import type { Backend, ServiceView } from '@skein/contracts';
 import { formatPort, isUnready, memberRemedy, unreadyRemedy } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
@@ -58,7 +59,7 @@ export function portSteps(
       publishing?.labelFaults[0] ?? `run \`skein service publish ${network} ${name} PORT:TARGET\``;
     return [step('port', false, `Service ${name} has no published port: ${remedy}`, facts)];
   }
-  const published = `Service ${name} has ${listed(facts.ports)}`;
+  const published = `Service ${name} has ${listed(facts.ports, maxNamed)}`;
   if (hostCount === 0) {
     const detail = `${published}, but no host that is up has the labels and features to accept a port`;
     return [step('port', false, detail, facts)];
@@ -74,7 +75,7 @@ export function portSteps(
   const seen =
     masqueraded.length === 0
       ? `The backends see the client's address ${client}`
-      : `${listed(masqueraded)} see their gateway instead of ${client}: their default route does not use this network (see --outbound)`;
+      : `${listed(masqueraded, maxNamed)} see their gateway instead of ${client}: their default route does not use this network (see --outbound)`;
   return [
     step('port', true, `${published} on ${hostCount} host(s)`, facts),
     ...hostFaults.map(({ host, code, message }) =>
@@ -107,7 +108,7 @@ export function balancerStep({ hostId: host, status, digest }: HostEnd, wanted: 
   const extra = found.filter((target) => !targets.includes(target));
   if (row !== undefined && missing.length + extra.length === 0) {
     const does = found.length === 0 ? 'refuses' : 'sends';
-    const to = found.length === 0 ? '' : ` to ${listed(found)}`;
+    const to = found.length === 0 ? '' : ` to ${listed(found, maxNamed)}`;
     return step('balancer', true, `Host ${host} ${does} connections for ${text}${to}`, facts);
   }
   if (status.digest !== digest) {
@@ -118,17 +119,12 @@ export function balancerStep({ hostId: host, status, digest }: HostEnd, wanted: 
     row === undefined
       ? 'has no entry for it'
       : extra.length > 0
-        ? `also uses ${listed(extra)}`
-        : `leaves out ${listed(missing)}`;
+        ? `also uses ${listed(extra, maxNamed)}`
+        : `leaves out ${listed(missing, maxNamed)}`;
   return step(
     'balancer',
     false,
     `Host ${host} should balance ${text}, but its kernel ${fault}`,
     facts,
   );
-}
-
-function listed(texts: readonly string[]): string {
-  const more = texts.length > maxNamed ? ` and ${texts.length - maxNamed} more` : '';
-  return `${texts.slice(0, maxNamed).join(', ')}${more}`;
 }
