@@ -60,6 +60,6 @@ it('a network with a configured MTU works again on a path that loses large frame
 });
 
 it('the name of a lone member leads to its container again', async () => {
-  await follow(stack, 'problems/service-problems: skein service update');
+  await follow(stack, 'table/networks: skein service update');
   expect(await addressesOfService()).toEqual([]);
 });

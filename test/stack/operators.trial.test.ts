@@ -215,7 +215,7 @@ describe('an operator', () => {
         expect((await skein('kv put new life', env)).code).toBe(0);
         const early = await skein('kv history kept --from 1', env);
         expect(early.stderr).toContain('revision_compacted');
-        await follow(fresh, 'problems/stored-facts: skein cluster confirm-restore', {
+        await follow(fresh, 'table/upkeep: skein cluster confirm-restore', {
           'confirm-restore': 'confirm-restore --yes',
         });
       } finally {

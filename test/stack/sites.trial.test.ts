@@ -73,7 +73,7 @@ describeWherePossible(await lackingWireguard(), 'two hosts behind NAT', () => {
     const commands = await eventually(async () => {
       const printed = await printedByDoctor(stack);
       return [
-        adviceOf('problems/paths: skein host relay', lineOf(printed, 'no frames pass')),
+        adviceOf('table/hosts: skein host relay', lineOf(printed, 'no frames pass')),
         adviceOf('errors/path-remedy: skein host relay', lineOf(printed, 'through the tunnel')),
       ];
     }, 120_000);

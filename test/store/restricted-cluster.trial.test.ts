@@ -57,7 +57,7 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
     const printed = await skein('doctor');
     expect(printed).toContain('alarm nospace');
     // This user may not clear an alarm, and learns the administrator's command.
-    const clear = advised('problems/store-problems: skein cluster alarms clear', printed);
+    const clear = advised('table/upkeep: skein cluster alarms clear', printed);
     expect(await skein(clear.replace('skein ', ''))).toContain('etcdctl alarm disarm');
     expect(await skein('endpoint create web --name refused --host h1')).toMatch(/is full|no space/);
     await freeSpace(etcd);

@@ -144,7 +144,7 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
       fence,
       time,
       logger,
-      failingTasks: () => [...tasks.lasting(), ...this.state.tasks.lasting()],
+      failingTasks: () => [...tasks.failures(), ...this.state.tasks.failures()],
       historyFault: () => this.state.historyFault,
     });
   }

@@ -9,8 +9,14 @@ const head = `# Problems
 These are all problems that Skein can tell of. [Troubleshooting](../guides/troubleshooting.md) shows how to read and mute them. \`skein doctor\` ends with 5 if one is \`broken\`. A problem is shown below its cause while it follows from another.`;
 
 function remedyOf({ remedy, steps = [] }: ProblemKind): string {
-  const commands = steps.flatMap((step) => (step === 'boot HOST' ? [] : `\`${step.run}\``));
-  return commands.length === 0 ? remedy : `${remedy} Run ${commands.join(', and then ')}.`;
+  // A step that begins with a value says nothing without it.
+  const commands = steps.flatMap((step) =>
+    step === 'boot HOST' || step.run.startsWith('{') ? [] : `\`${step.run}\``,
+  );
+  const text = commands.length === 0 ? remedy : `${remedy} Run ${commands.join(', and then ')}.`;
+  return text.replace(/\{(\w+)\}/g, (_, word: string) =>
+    word.replace(/[A-Z]/g, '_$&').toUpperCase(),
+  );
 }
 
 function rowOf(code: string, kind: ProblemKind): string {

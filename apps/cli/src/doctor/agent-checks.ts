@@ -15,9 +15,9 @@ import {
 import { agentUnit, askAgent } from '../client/local-agent';
 import { readDescription, settingsPath, stateDir, type HostDescription } from '@skein/install';
 import { addressFault } from '../machine/choices';
-import { failed, findingOf, passed, run, type Finding } from './finding';
+import { failed, findingOf, passed, type Finding } from './finding';
 import { limitMs } from './time-limits';
-import { isStopped, lastErrorText, startRemedy, stateOfUnit } from './unit-checks';
+import { isStopped, lastErrorText, maskedAmong, stateOfUnit } from './unit-checks';
 
 /** Where this machine has the files. */
 export interface AgentPlaces {
@@ -43,9 +43,7 @@ export function isWorker(places: AgentPlaces): boolean {
 export async function checkAddress(): Promise<Finding[]> {
   const host = process.getuid?.() === 0 ? readDescription() : undefined;
   const fault = host && addressFault(host);
-  if (fault === undefined) return [];
-  const remedy = [run(fault.command)];
-  return [{ ...failed('address', 'address_gone', fault.text), remedy }];
+  return fault === undefined ? [] : [failed('address', 'address_gone', fault)];
 }
 
 const check = 'agent';
@@ -59,19 +57,14 @@ export async function checkAgent(
   if (!existsSync(places.settings)) return [];
   const status = await askAgent(places.stateDir, limitMs());
   if (status !== null) return findingsOf(status, host, await manager);
-  const about = { check, state: 'broken', hosts: host && [host.hostId] } as const;
+  const hosts = host && [host.hostId];
   const unit = await stateOfUnit(agentUnit);
-  if (isStopped(unit)) {
-    const detail = 'does not answer, because it is stopped';
-    return [{ ...about, detail, problem: 'agent_stopped', remedy: startRemedy([unit]) }];
-  }
-  const detail =
-    unit.state === 'frozen'
-      ? 'does not answer, because it is frozen'
-      : `does not answer: see systemctl status ${agentUnit}${lastErrorText(agentUnit)}`;
+  if (isStopped(unit))
+    return [failed(check, 'agent_stopped', { maskedUnits: maskedAmong([unit]) }, { hosts })];
+  if (unit.state === 'frozen') return [failed(check, 'agent_silent.frozen', {}, { hosts })];
   // A restart does not help an agent that systemd restarts anyway.
-  const remedy = unit.state === 'failing' ? undefined : [run(`systemctl restart ${agentUnit}`)];
-  return [{ ...about, detail, problem: 'agent_silent', remedy }];
+  const about = { hosts, ...(unit.state === 'failing' && { stepsOn: [] }) };
+  return [failed(check, 'agent_silent.running', { lastError: lastErrorText(agentUnit) }, about)];
 }
 
 /** Undefined if the host does not run from its saved state. */
@@ -87,18 +80,14 @@ function findingsOf(
 ): Finding[] {
   const { host, paths, downHosts = [] } = status;
   const savedState = savedStateText(status);
+  const stepsOn = manager === undefined ? [] : [manager];
   const findings: Finding[] = [
-    ...troubleFindings(status, manager),
+    ...troubleFindings(status, stepsOn),
     ...pathFindings(status, own),
-    ...downHosts.map((peer): Finding => ({
-      check: `host ${peer}`,
-      state: 'warning',
-      detail: 'is down, so its containers may be out of reach; a manager can tell why',
-      problem: 'host_down',
-      hosts: [peer],
-      remedy: manager === undefined ? undefined : [run('skein doctor', manager)],
-    })),
-    ...(savedState ? [failed(check, 'runs_from_saved_state', `host ${host} ${savedState}`)] : []),
+    ...downHosts.map((peer) =>
+      failed(`host ${peer}`, 'host_down.peer', {}, { hosts: [peer], stepsOn }),
+    ),
+    ...(savedState ? [failed(check, 'runs_from_saved_state', { host, savedState })] : []),
     ...reportedFindings(status, manager),
   ];
   const broken = findings.filter(({ state }) => state === 'broken');
@@ -119,7 +108,7 @@ function reportedFindings(status: LocalStatus, manager: string | undefined): Fin
   ].map((problem) => {
     // A worker has no token for the commands of the cluster.
     const remedy = problem.remedy?.map((step) =>
-      step.action === 'run' ? run(step.command, step.host ?? manager) : step,
+      step.action === 'run' ? { ...step, host: step.host ?? manager } : step,
     );
     return { ...findingOf(problem), remedy };
   });
@@ -134,25 +123,13 @@ const unansweredCodes: readonly unknown[] = [
 
 function troubleFindings(
   { host, trouble, troubleCode }: LocalStatus,
-  manager: string | undefined,
+  managers: readonly string[],
 ): Finding[] {
   if (trouble === undefined) return [];
-  const about = {
-    check,
-    state: 'broken',
-    detail: `host ${host} is not up: ${trouble}`,
-    hosts: [host],
-  } as const;
   // The registry's text offers two remedies, and only the operator can choose one.
-  if (troubleCode === 'host_removed') return [{ ...about, problem: 'host_removed' }];
-  const mayAsk = manager !== undefined && unansweredCodes.includes(troubleCode);
-  return [
-    {
-      ...about,
-      problem: 'agent_cut_off',
-      remedy: mayAsk ? [run('skein doctor', manager)] : undefined,
-    },
-  ];
+  const id = troubleCode === 'host_removed' ? 'host_removed' : 'agent_cut_off';
+  const stepsOn = unansweredCodes.includes(troubleCode) ? managers : [];
+  return [failed(check, id, { host, trouble }, { hosts: [host], stepsOn })];
 }
 
 function pathFindings(
@@ -161,17 +138,13 @@ function pathFindings(
 ): Finding[] {
   const broken = paths.filter(({ state }) => state !== 'ok');
   const isSilent = ({ host: peer }: Reachability): boolean => silentHosts.includes(peer);
-  const off = broken.filter(isSilent).map(({ host: peer }): Finding => ({
-    check: `host ${peer}`,
-    state: 'warning',
-    detail: 'answers neither gossip nor probes: the machine is off, or cut off from this one',
-    problem: 'host_off',
-    hosts: [peer],
-    remedy: [{ action: 'boot', host: peer }],
-  }));
+  const off = broken
+    .filter(isSilent)
+    .map(({ host: peer }) => failed(`host ${peer}`, 'host_off.peer', {}, { hosts: [peer] }));
   const ofPaths = broken.map((path) => {
-    const detail = `${host} → ${path.host} on ${path.network}: ${isSilent(path) ? 'no frames arrive' : pathRemedy(path)}`;
-    return raise('path_broken', ofHost({ id: host }), detail, { hosts: [host, path.host] });
+    const cause = isSilent(path) ? 'no frames arrive' : pathRemedy(path);
+    const values = { from: host, to: path.host, network: path.network, cause };
+    return raise('path_broken', ofHost({ id: host }), values, { hosts: [host, path.host] });
   });
   const toRunning = paths
     .filter((path) => !isSilent(path))

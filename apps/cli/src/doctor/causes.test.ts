@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it } from '@jest/globals';
 import { forTerminal } from '@skein/machine';
 import { causeLines, causesOf, passedLines } from './causes';
-import { run, type Finding } from './finding';
+import type { Finding } from './finding';
 
 /** `host_off! h2` is a warning about h2. Without the mark, the finding is broken. */
 function findingOf(text: string): Finding {
@@ -117,7 +117,11 @@ describe('the causes of findings', () => {
 });
 
 it('the report begins with the cause and its remedy, and has one line each for what follows and for what is well', () => {
-  const remedy = [{ action: 'boot', host: 'h2' } as const, run('skein doctor', 'h3'), run('true')];
+  const remedy = [
+    { action: 'boot', host: 'h2' },
+    { action: 'run', command: 'skein doctor', host: 'h3' },
+    { action: 'run', command: 'true' },
+  ] as const;
   const findings: Finding[] = [
     { check: 'gateway', state: 'ok', detail: 'answers', url: 'https://h2:8480' },
     { check: 'agent', state: 'ok', detail: 'is up' },

@@ -3,13 +3,12 @@
 import { all } from '@skein/cli-output';
 import type { HostView, Problem } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import type { ProblemCode } from '@skein/problems';
 import type { GatewayAddress } from '../client/address';
 import type { Api } from '../client/api';
 import { contextRenewal, readContexts, type Context } from '../client/contexts';
 import { authorityFindings } from './authority-checks';
 import { withCauseOfSilence } from './down-hosts';
-import { failed, findingOf, passed, run, type Finding } from './finding';
+import { failed, findingOf, passed, type Finding } from './finding';
 import { natsFindings } from './nats-checks';
 import { hostOfUrl } from './probes';
 
@@ -31,12 +30,12 @@ export async function examineCluster(api: Api, isHost = false): Promise<Finding[
 export async function examined(
   check: string,
   examine: () => Promise<Finding[]>,
-  problem: ProblemCode = 'request_failed',
+  id: 'not_ready' | 'request_failed.doctor' = 'request_failed.doctor',
 ): Promise<Finding[]> {
   try {
     return await examine();
   } catch (thrown) {
-    return [failed(check, problem, failureText(thrown))];
+    return [failed(check, id, { error: failureText(thrown) })];
   }
 }
 
@@ -59,7 +58,7 @@ async function gateway(api: Api): Promise<Finding[]> {
   } catch (thrown) {
     const { code, message, facts } = SkeinError.from(thrown);
     const reason = typeof facts['reason'] === 'string' ? `: ${facts['reason']}` : '';
-    return [failed('gateway', 'gateway_silent', `${message}${reason} (${code})`)];
+    return [failed('gateway', 'gateway_silent', { error: `${message}${reason} (${code})` })];
   }
 }
 
@@ -71,12 +70,14 @@ async function token(api: Api): Promise<Finding[]> {
   );
   if (refusal?.code !== 'unauthenticated') return [];
   const context = contextOf(api.address);
-  const hint = context
-    ? ''
-    : `; ${String(refusal.facts['hint'] ?? "set SKEIN_TOKEN to a token from 'skein token create NAME --role ROLE'")}`;
-  const remedy = context && [run(contextRenewal(context, hostOfUrl(api.answeringUrl)))];
-  const detail = `the gateway refuses it: ${refusal.message} (${refusal.code})${hint}`;
-  return [{ ...failed('token', 'token_refused', detail), remedy }];
+  const error = `${refusal.message} (${refusal.code})`;
+  if (context !== undefined) {
+    const renewal = contextRenewal(context, hostOfUrl(api.answeringUrl));
+    return [failed('token', 'token_refused.context', { error, renewal })];
+  }
+  const { hint } = refusal.facts;
+  if (typeof hint === 'string') return [failed('token', 'token_refused.hinted', { error, hint })];
+  return [failed('token', 'token_refused.plain', { error })];
 }
 
 async function readiness(api: Api): Promise<Finding[]> {
@@ -122,7 +123,7 @@ function passedParts(hosts: readonly HostView[], problems: readonly Problem[]): 
   const arePathsWell = hosts.every(({ brokenPathsTo }) => brokenPathsTo === undefined);
   return [
     passed('registry', 'answers'),
-    ...(hosts.length === 0 ? [failed('hosts', 'no_hosts', 'no host has registered')] : []),
+    ...(hosts.length === 0 ? [failed('hosts', 'no_hosts', {})] : []),
     ...(hosts.length > 0 && areHostsWell ? [ofHosts] : []),
     ...(areNetworksWell ? [passed('networks', 'none has a problem')] : []),
     ...(arePathsWell ? [passed('overlay', 'no tested path between hosts is broken')] : []),

@@ -22,7 +22,7 @@ import { authorityFindings } from './authority-checks';
 import { causeLines, causesOf, lineOf, passedLines } from './causes';
 import { contextOf, examineCluster, examined } from './cluster-checks';
 import { checkEngines } from './engine-checks';
-import { failed, passed, run, type Finding } from './finding';
+import { failed, passed, type Finding } from './finding';
 import { clusterNotes, firewallNotes } from './notes';
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
 import { limitMs } from './time-limits';
@@ -130,19 +130,12 @@ export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding
   if (!existsSync(places.settings) && !existsSync(places.gateway))
     return [noClusterFinding(), ...ofCluster];
   if (!isWorker(places)) return [...ofCluster, ...ofAgent];
-  const detail =
-    'none is configured, so only this host is checked: to check the cluster, set SKEIN_URL and SKEIN_TOKEN';
-  return [failed('gateway', 'list_missing', detail), ...ofAgent];
+  return [failed('gateway', 'list_missing', {}), ...ofAgent];
 }
 
 function noClusterFinding(): Finding {
   const skein = commandName();
-  const [detail, command] =
-    skein === 'skein'
-      ? [
-          "this machine is in no cluster: join one with 'skein join TOKEN', use one with 'skein context add NAME', or create one",
-          'skein init',
-        ]
-      : ['no local cluster is running', `${skein} up`];
-  return { ...failed('cluster', 'no_cluster', detail), remedy: [run(command)] };
+  return failed('cluster', skein === 'skein' ? 'no_cluster.installed' : 'no_cluster.local', {
+    skein,
+  });
 }

@@ -17,11 +17,8 @@ export async function withCauseOfSilence(
     return problem;
   const { name, gossip, reason = 'no reason given' } = host;
   const state = await probePort(listenerAt(gossip));
-  if (state === 'unreachable') {
-    const detail = `down: ${reason}; the machine is off or cut off; if it is lost for good: skein host remove ${name}`;
-    return { ...problem, ...raise('host_off', ofHost(host), detail) };
-  }
-  if (state !== 'refused') return { ...problem, detail: `down: ${reason}; the machine runs` };
-  const detail = `down: ${reason}; the machine runs, but its agent does not, or another machine has its address`;
-  return { ...problem, ...raise('host_stopped', ofHost(host), detail) };
+  if (state === 'unreachable')
+    return { ...problem, ...raise('host_off.down', ofHost(host), { reason, name }) };
+  const id = state === 'refused' ? 'host_stopped.down' : 'host_down.running';
+  return { ...problem, ...raise(id, ofHost(host), { reason }) };
 }

@@ -10,8 +10,7 @@ import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { snapWarning } from '../docker/docker-snap';
 import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
-import { agentUnit } from '../client/local-agent';
-import { failed, passed, run, type Finding } from './finding';
+import { failed, passed, type Finding } from './finding';
 import { checkNames, installedResolver } from './name-checks';
 import { limitMs } from './time-limits';
 
@@ -44,12 +43,6 @@ const usualPlaces: EnginePlaces = {
   cniConfigurations: '/etc/cni/net.d',
 };
 
-const pluginUnavailable = {
-  state: 'broken',
-  problem: 'plugin_unavailable',
-  remedy: [run(`systemctl restart ${agentUnit}`)],
-} as const;
-
 const infoSchema = z.object({
   ServerVersion: z.string(),
   DockerRootDir: z.string().optional(),
@@ -79,10 +72,8 @@ export async function checkEngines(places = usualPlaces): Promise<Finding[]> {
   return findings;
 }
 
-function withoutPlugin(check: string): Finding {
-  const detail = 'its containers cannot use the networks: run skein cni install --network NAME';
-  return failed(check, 'runtime_not_connected', detail);
-}
+const withoutPlugin = (check: string): Finding =>
+  failed(check, 'runtime_not_connected.noPlugin', {});
 
 function fileIn(folders: readonly string[], name: string): string | undefined {
   return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
@@ -92,30 +83,20 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
   if (!existsSync(socket)) return [];
   const check = 'Docker';
   const info = await answerOf(socket, 'GET', '/info');
-  if (info === null) {
-    const detail = `no engine answers at ${socket}`;
-    // A restart also starts an engine that is stopped.
-    const remedy = [run('systemctl restart docker')];
-    return [{ check, state: 'broken', detail, problem: 'engine_silent', remedy }];
-  }
+  if (info === null) return [failed(check, 'engine_silent', { socket })];
   const { ServerVersion: version, DockerRootDir, Plugins, Swarm } = infoSchema.parse(info);
   const answer = await answerOf(plugin, 'POST', '/Plugin.Activate');
   const own: Finding =
     answer === null || proxyAnswerSchema.safeParse(answer).success
-      ? { check, detail: `no plugin answers at ${plugin}`, ...pluginUnavailable }
+      ? failed(check, 'plugin_unavailable.docker', { socket: plugin })
       : { check, state: 'ok', detail: `the plugin answers Docker ${version}` };
-  const warning = snapWarning(DockerRootDir);
-  const findings =
-    warning === undefined ? [own] : [own, failed(check, 'runtime_not_connected', warning)];
+  const isSnap = snapWarning(DockerRootDir) !== undefined;
+  const findings = isSnap ? [own, failed(check, 'runtime_not_connected.snap', {})] : [own];
   if (Swarm?.LocalNodeState !== 'active') return findings;
   const hasPlugin = Plugins?.Network?.includes(swarmDriver) === true;
   const ofServices = hasPlugin
     ? passed('Docker Swarm', 'services can use the networks')
-    : failed(
-        'Docker Swarm',
-        'runtime_not_connected',
-        'services cannot use the networks: run skein docker enable-swarm',
-      );
+    : failed('Docker Swarm', 'runtime_not_connected.swarm', {});
   return [...findings, ofServices];
 }
 
@@ -142,8 +123,8 @@ async function cni({ cniPlugins, cniConfigurations: folder }: EnginePlaces): Pro
   const program = fileIn(cniPlugins, 'skein');
   if (program === undefined) {
     const [, network = 'NAME'] = /"network" *: *"([\w.-]+)"/.exec(configuration.text) ?? [];
-    const detail = `${configuration.path} names a plugin that is in none of ${cniPlugins.join(', ')}: run skein cni install --network ${network}`;
-    return [{ ...failed(check, 'runtime_not_connected', detail), state: 'broken' }];
+    const values = { path: configuration.path, folders: cniPlugins.join(', '), network };
+    return [failed(check, 'runtime_not_connected.lostPlugin', values)];
   }
   return checkPlugin(check, program, pluginConfiguration(configuration.text));
 }
@@ -180,11 +161,12 @@ function checkPlugin(check: string, program: string, configuration: string): Pro
   const env = { PATH: process.env['PATH'], CNI_COMMAND: 'STATUS', CNI_PATH: program };
   const findingOf = (error: ExecFileException | null, output: string): Finding => {
     if (error === null) return { check, state: 'ok', detail: `the agent answers ${program}` };
-    if (error.killed === true)
-      return { check, detail: `the agent does not answer ${program}`, ...pluginUnavailable };
-    const { code = 0, msg: detail = error.message } = refusalIn(output) ?? {};
-    if (unavailableCodes.includes(code)) return { check, detail, ...pluginUnavailable };
-    return { ...failed(check, 'runtime_not_connected', detail), state: 'broken' };
+    if (error.killed === true) return failed(check, 'plugin_unavailable.silent', { program });
+    const { code = 0, msg = error.message } = refusalIn(output) ?? {};
+    const isAway = unavailableCodes.includes(code);
+    return failed(check, isAway ? 'plugin_unavailable.refused' : 'runtime_not_connected.refused', {
+      error: msg,
+    });
   };
   return new Promise((resolve) => {
     const child = execFile(program, { env, timeout: limitMs() }, (error, output) =>

@@ -1,7 +1,8 @@
 // One result of `skein doctor`: a problem of the cluster's list, or of a check on this machine.
 
 import type { Problem, RemedyStep } from '@skein/contracts';
-import { problemTable, type ProblemCode } from '@skein/problems';
+import { ofCluster, ofHost, raise, type Circumstances } from '@skein/problems';
+import type { ReportId, ValuesOf } from '@skein/problems';
 
 export interface Finding extends Partial<Pick<Problem, 'subject' | 'since' | 'isMuted'>> {
   readonly check: string;
@@ -18,9 +19,23 @@ export interface Finding extends Partial<Pick<Problem, 'subject' | 'since' | 'is
 
 export const passed = (check: string, detail: string): Finding => ({ check, state: 'ok', detail });
 
-/** For a check of `doctor` itself. The state is the severity in the table. */
-export function failed(check: string, problem: ProblemCode, detail: string): Finding {
-  return { check, state: problemTable[problem].severity, detail, problem };
+/** For a check of `doctor` itself. It has no subject, so the cluster's list cannot replace it. */
+export function failed<Id extends ReportId>(
+  check: string,
+  id: Id,
+  values: ValuesOf<Id>,
+  circumstances: Circumstances = {},
+): Finding {
+  const [host] = circumstances.hosts ?? [];
+  const subject = host === undefined ? ofCluster : ofHost({ id: host });
+  const {
+    severity: state,
+    detail,
+    code: problem,
+    hosts,
+    remedy,
+  } = raise(id, subject, values, circumstances);
+  return { check, state, detail, problem, hosts, remedy: remedy?.length ? remedy : undefined };
 }
 
 export function findingOf(problem: Problem): Finding {
@@ -28,13 +43,3 @@ export function findingOf(problem: Problem): Finding {
   const { subject, since, isMuted } = problem;
   return { check, state, detail, problem: code, hosts, remedy, subject, since, isMuted };
 }
-
-/** A command without a host runs where `doctor` ran. */
-export const run = (command: string, host?: string): RemedyStep => ({
-  action: 'run',
-  command,
-  host,
-});
-
-/** This command starts all units of Skein that a host needs. */
-export const startSkein = 'systemctl start skein.target';

@@ -8,8 +8,7 @@ import { resolverSocket, type ResolverStatus } from '@skein/names';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { settingsPath } from '@skein/install';
-import { agentUnit } from '../client/local-agent';
-import { failed, run, type Finding } from './finding';
+import { failed, type Finding } from './finding';
 import { limitMs } from './time-limits';
 
 const check = 'names';
@@ -46,27 +45,24 @@ export async function checkNames(resolver: string, docker: string): Promise<Find
   const before = await engineEndpoints(docker);
   const status = await statusOf(resolver);
   if (status === null) {
-    const detail = `no resolver answers at ${resolver}`;
-    // A resolver that hangs would outlive a restart of the agent, and keep a part of the queries.
-    const restart = `systemctl kill --signal=KILL ${agentUnit}`;
-    const remedy = [run(process.getuid?.() === 0 ? restart : 'sudo skein doctor')];
-    return [{ check, state: 'broken', detail, problem: 'resolver_silent', remedy }];
+    const id = process.getuid?.() === 0 ? 'resolver_silent.root' : 'resolver_silent.user';
+    return [failed(check, id, { socket: resolver })];
   }
   const after = before.size === 0 ? before : await engineEndpoints(docker);
-  const unserved = [...after].flatMap(([id, name]) => {
+  const unserved = [...after].flatMap(([id, container]) => {
     const fault = status.engineEndpoints[id];
     if (fault === null || !before.has(id)) return [];
-    return `container ${name} cannot resolve containers of other hosts: ${fault ?? 'the agent does not know it; restart the container'}`;
+    if (fault === undefined) return failed(check, 'names_not_served.unknown', { container });
+    return failed(check, 'names_not_served.container', { container, fault });
   });
-  const details = [
-    ...status.faults.map((fault) => `no resolver for ${fault}`),
-    ...new Set(unserved),
+  const findings = [
+    ...status.faults.map((fault) => failed(check, 'names_not_served.network', { fault })),
+    ...new Map(unserved.map((finding) => [finding.detail, finding])).values(),
   ];
-  if (details.length === 0) return [{ check, state: 'ok', detail: 'the resolver is running' }];
-  const more = details.length > maxListed ? [`and ${details.length - maxListed} more`] : [];
-  return [...details.slice(0, maxListed), ...more].map((detail) =>
-    failed(check, 'names_not_served', detail),
-  );
+  if (findings.length === 0) return [{ check, state: 'ok', detail: 'the resolver is running' }];
+  const count = findings.length - maxListed;
+  const more = count > 0 ? [failed(check, 'names_not_served.more', { count })] : [];
+  return [...findings.slice(0, maxListed), ...more];
 }
 
 function statusOf(path: string): Promise<ResolverStatus | null> {

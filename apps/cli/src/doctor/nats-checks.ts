@@ -15,6 +15,5 @@ export function natsFindings(
   const isLocal = source.endsWith('client.json') && url.startsWith('http://127.0.0.1:');
   if (version === undefined || isLocal) return [];
   if (compareVersions(version, fixedIn) >= 0) return [];
-  const detail = `anyone who reaches the port of version ${version} can crash it without credentials (GHSA-g33f-6538-grxh): upgrade every NATS server to ${fixedIn} or newer; Skein's Debian package contains one`;
-  return [failed('nats-server', 'nats_outdated', detail)];
+  return [failed('nats-server', 'nats_outdated', { version, fixedIn })];
 }

@@ -5,7 +5,7 @@ import { hostAndPort, type HostDescription } from '@skein/install';
 import type { GatewayAddress } from '../client/address';
 import type { Api } from '../client/api';
 import { movedManagersHint } from '../machine/choices';
-import { run, startSkein, type Finding } from './finding';
+import { failed, type Finding } from './finding';
 import { hostOfUrl, probeGateway, probePort, type GatewayState, type PortState } from './probes';
 import { listed } from '../output/texts';
 
@@ -88,29 +88,21 @@ export function quorumFindings(
   if (managers.some(({ gateway }) => gateway === 'ready')) return findings;
   const stranger = others.find(({ gateway }) => gateway === 'untrusted');
   if (stranger !== undefined && renewal !== undefined) {
-    const detail = `${stranger.id} has a certificate that this machine does not know: the cluster has probably replaced its secrets without this machine`;
-    const remedy = [run(renewal(stranger.address))];
-    return [
-      { check: 'certificate', state: 'broken', detail, problem: 'certificate_unknown', remedy },
-      ...findings,
-    ];
+    const values = { manager: stranger.id, renewal: renewal(stranger.address) };
+    return [failed('certificate', 'certificate_unknown', values), ...findings];
   }
   const missing = others.filter(isMissing).map(({ id }) => id);
   const left = managers.length - missing.length;
   const needed = hasEtcd ? 1 : Math.floor(managers.length / 2) + 1;
   if (left >= needed) return findings;
-  const absent = `${listed(missing)} ${missing.length === 1 ? 'does' : 'do'} not answer`;
-  const detail =
-    left > 0
-      ? `${absent}, and the cluster needs ${needed} of its ${managers.length} managers; if they are lost for good, see skein cluster recover --help`
-      : `${absent}, so no manager is left; if they run, check the network of this machine${hostId === undefined ? '' : `; ${movedManagersHint}`}`;
+  const verb = missing.length === 1 ? 'does' : 'do';
+  const hint = hostId === undefined ? '' : `; ${movedManagersHint}`;
+  const values = { missing: listed(missing), verb, needed, count: managers.length, hint };
+  const id = left > 0 ? 'quorum_lost.few' : 'quorum_lost.none';
   const remedy = findings
     .filter(({ hosts = [] }) => missing.includes(hosts[0] ?? ''))
     .flatMap((each) => each.remedy ?? []);
-  return [
-    { check: 'managers', state: 'broken', detail, problem: 'quorum_lost', hosts: missing, remedy },
-    ...findings,
-  ];
+  return [{ ...failed('managers', id, values, { hosts: missing }), remedy }, ...findings];
 }
 
 function isMissing({ gateway, nats, isStoreSilent = false }: ProbedManager): boolean {
@@ -126,26 +118,22 @@ function troubleOf({
   isStoreSilent,
   runsBehind,
 }: ProbedManager): Finding | undefined {
-  const about = { check: `manager ${id}`, state: 'warning', hosts: [id] } as const;
+  const check = `manager ${id}`;
+  const about = { hosts: [id] };
   const states = [gateway, nats?.state];
   const isClosed = gateway === 'unreachable';
   if (isClosed && (nats?.state ?? gateway) === 'unreachable' && runsBehind === undefined) {
-    const detail = `nothing answers at ${address}: the machine is off or cut off; if it is lost for good: skein host remove ${nats === undefined ? 'HOST' : id}`;
-    return { ...about, detail, problem: 'host_off', remedy: [{ action: 'boot', host: id }] };
+    const name = nats === undefined ? 'HOST' : id;
+    return failed(check, 'host_off.manager', { address, name }, about);
   }
   if (nats?.state === 'unreachable') {
     const ports = [nats.port, ...(isClosed ? [runsBehind] : [])].map((port) => `${port}/tcp`);
-    const detail = `runs, but a firewall on it or before it drops port ${ports.join(' and ')} of ${address}`;
-    return {
-      ...about,
-      detail,
-      problem: 'nats_port_closed',
-      remedy: [run(`skein firewall open ${ports.join(' ')}`, id)],
-    };
+    const values = { dropped: ports.join(' and '), address, ports: ports.join(' ') };
+    return failed(check, 'nats_port_closed', values, about);
   }
   if (states.includes('refused')) {
-    const detail = `the machine runs, but ${nats?.state === 'refused' ? 'Skein' : 'its gateway'} does not`;
-    return { ...about, detail, problem: 'host_stopped', remedy: [run(startSkein, id)] };
+    const part = nats?.state === 'refused' ? 'Skein' : 'its gateway';
+    return failed(check, 'host_stopped.manager', { part }, about);
   }
   if (!states.includes('silent') && isStoreSilent !== true) return undefined;
   const part =
@@ -154,6 +142,5 @@ function troubleOf({
       : gateway === 'silent'
         ? 'gateway'
         : 'copy of the store';
-  const detail = `the machine runs, but its ${part} does not answer`;
-  return { ...about, detail, problem: 'host_silent', remedy: [run('skein doctor', id)] };
+  return failed(check, 'host_silent', { part }, about);
 }

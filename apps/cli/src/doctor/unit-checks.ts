@@ -1,12 +1,11 @@
 // The part of `skein doctor` that looks at the systemd units of this machine.
 
-import type { RemedyStep } from '@skein/contracts';
 import { unitsOf, type HostDescription } from '@skein/install';
 import { readText } from '@skein/machine';
 import { agentUnit, loggedError } from '../client/local-agent';
 import { lostManagerPorts } from '../machine/ports';
 import { outputOf } from '../machine/programs';
-import { run, startSkein, type Finding } from './finding';
+import { failed, type Finding } from './finding';
 import { listed } from '../output/texts';
 
 /** How far back the log is searched. It must be long, because a service logs a repeated error only once. */
@@ -41,12 +40,10 @@ function isSuspended(pid: string): boolean {
 export const isStopped = ({ state }: UnitState): boolean =>
   state === 'stopped' || state === 'masked';
 
-export function startRemedy(units: readonly UnitState[]): RemedyStep[] {
+/** Undefined if none of the units is masked. */
+export function maskedAmong(units: readonly UnitState[]): string | undefined {
   const masked = units.filter(({ state }) => state === 'masked').map(({ unit }) => unit);
-  return [
-    ...(masked.length === 0 ? [] : [run(`systemctl unmask ${masked.join(' ')}`)]),
-    run(startSkein),
-  ];
+  return masked.length === 0 ? undefined : masked.join(' ');
 }
 
 /** Returns an empty text if the unit has logged no error. */
@@ -62,31 +59,28 @@ export async function checkServices(host: HostDescription): Promise<Finding[]> {
       .filter((unit) => unit !== agentUnit)
       .map(stateOfUnit),
   );
-  const about = { check: 'services', state: 'warning', hosts: [host.hostId] } as const;
-  const findings = units.flatMap(({ unit, state }): Finding[] => {
-    if (state === 'frozen')
-      return [
-        {
-          ...about,
-          detail: `${unit} is frozen`,
-          problem: 'service_frozen',
-          remedy: [run(`systemctl restart ${unit}`)],
-        },
-      ];
+  const check = 'services';
+  const about = { hosts: [host.hostId] };
+  const findings = units.flatMap(({ unit, state }) => {
+    if (state === 'frozen') return failed(check, 'service_frozen', { unit }, about);
     if (state !== 'failing') return [];
-    const detail = `${unit} has failed, and systemd starts it again: see journalctl -u ${unit}${lastErrorText(unit)}`;
-    return [{ ...about, detail, problem: 'service_stopped' }];
+    return failed(
+      check,
+      'service_stopped.failing',
+      { unit, lastError: lastErrorText(unit) },
+      about,
+    );
   });
   // A unit that keeps failing runs for most of the time, so its state does not tell of this.
-  for (const text of host.role === 'manager' ? lostManagerPorts(host) : []) {
-    const detail = `${text}, so this manager cannot start: stop that program`;
-    findings.unshift({ ...about, detail, problem: 'service_stopped' });
-  }
+  for (const holder of host.role === 'manager' ? lostManagerPorts(host) : [])
+    findings.unshift(failed(check, 'service_stopped.portLost', { holder }, about));
   const stopped = units.filter(isStopped);
   if (stopped.length === 0) return findings;
-  const detail = `${listed(stopped.map(({ unit }) => unit))} ${stopped.length === 1 ? 'is' : 'are'} stopped`;
-  return [
-    { ...about, detail, problem: 'service_stopped', remedy: startRemedy(stopped) },
-    ...findings,
-  ];
+  const verb = stopped.length === 1 ? 'is' : 'are';
+  const values = {
+    units: listed(stopped.map(({ unit }) => unit)),
+    verb,
+    maskedUnits: maskedAmong(stopped),
+  };
+  return [failed(check, 'service_stopped.stopped', values, about), ...findings];
 }

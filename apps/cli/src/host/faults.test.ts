@@ -1,14 +1,15 @@
 // Faults of hosts in the output of `host show`, `doctor`, `host matrix` and `explain`.
 
 import { describe, expect, it } from '@jest/globals';
-import { brokenPathText, hostFaultText } from '@skein/problems';
+import { brokenPath, hostFaultText, textOf } from '@skein/problems';
 import { defaultTunnelPort } from '@skein/share';
 import { verdictText } from '../address/address';
 
-const sentence = (
-  pair: Parameters<typeof brokenPathText>[0],
-  hosts: { id: string; name: string }[],
-) => brokenPathText(pair, (id) => hosts.find((host) => host.id === id));
+const sentence = (pair: Parameters<typeof brokenPath>[0], hosts: { id: string; name: string }[]) =>
+  textOf(
+    'path_broken',
+    brokenPath(pair, (id) => hosts.find((host) => host.id === id)),
+  );
 
 const reason = { code: 'program_failed', message: 'Permission denied' };
 

@@ -1,7 +1,7 @@
 // skein host matrix: which hosts reach each other over the overlay.
 
 import type { HostView, reachabilityContract, ReplyOf } from '@skein/contracts';
-import { brokenPathText } from '@skein/problems';
+import { brokenPath, textOf } from '@skein/problems';
 import { colors } from '@skein/cli-output';
 import type { Session } from '../framework/session';
 
@@ -34,7 +34,11 @@ export async function matrix({ api, out }: Session) {
       ? [colors.dim('in brackets: the time since the last handshake')]
       : [];
     const hostOf = (id: string) => known.find((host) => host.id === id);
-    return [shown, ...legend, ...faulty.map((pair) => brokenPathText(pair, hostOf))].join('\n');
+    return [
+      shown,
+      ...legend,
+      ...faulty.map((pair) => textOf('path_broken', brokenPath(pair, hostOf))),
+    ].join('\n');
   });
 }
 

@@ -1,3 +1,4 @@
+import { adviceOf } from '@skein/problems';
 import { describe, expect, it } from '@jest/globals';
 import {
   addressFault,
@@ -70,9 +71,8 @@ it.each([
   ['192.0.2.1', 'manager', /skein init --address 192\.0\.2\.9$/],
 ] as const)('tells whether the address %s of a %s is gone', (address, role, expected) => {
   const own = [{ device: 'eth0', address: '192.0.2.9' }];
-  expect(Object.values(addressFault({ address, role }, own) ?? ['none']).join(': ')).toMatch(
-    expected,
-  );
+  const values = addressFault({ address, role }, own);
+  expect(values ? adviceOf('address_gone', values) : 'none').toMatch(expected);
 });
 
 describe('a DNS name', () => {

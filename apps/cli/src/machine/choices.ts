@@ -7,6 +7,7 @@ import { SkeinError } from '@skein/errors';
 import type { HostDescription } from '@skein/install';
 import { formatAddress, parseAddress } from '@skein/ip';
 import { stderr } from '@skein/machine';
+import type { ValuesOf } from '@skein/problems';
 import { invalidField } from '../framework/invalid-field';
 import type { PortOptions } from './ports';
 
@@ -42,13 +43,17 @@ export function ownAddresses(): (OwnAddress & { readonly mac: string })[] {
 export function addressFault(
   { address, role }: Pick<HostDescription, 'address' | 'role'>,
   own: readonly OwnAddress[] = ownAddresses(),
-): { readonly text: string; readonly command: string } | undefined {
+): ValuesOf<'address_gone'> | undefined {
   if (own.some((each) => each.address === address)) return undefined;
   const candidates = candidatesOf(own);
-  const next = candidates.length === 1 ? candidates[0]?.address : 'ADDRESS';
-  const command = `skein ${role === 'manager' ? 'init' : 'join'} --address ${next}`;
-  const text = `no interface that is up has the address ${address}; this machine has ${listed(candidates)}. If it is a copy of another machine, run 'skein leave --force'. Otherwise restore the address, or move the host`;
-  return { text, command };
+  const [only] = candidates.length === 1 ? candidates : [];
+  const command = role === 'manager' ? 'init' : 'join';
+  return {
+    address,
+    candidates: listed(candidates),
+    command,
+    newAddress: only?.address ?? 'ADDRESS',
+  };
 }
 
 /** The hint for a worker that reaches no manager. */

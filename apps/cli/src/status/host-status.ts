@@ -3,7 +3,7 @@
 import { colors, Output } from '@skein/cli-output';
 import { readDescription, stateDir, unitsOf } from '@skein/install';
 import { heldText } from '@skein/share';
-import { drainText, hostFaultText, isDrainFault } from '@skein/problems';
+import { adviceOf, drainText, hostFaultText, isDrainFault } from '@skein/problems';
 import { askAgent } from '../client/local-agent';
 import { savedStateText } from '../doctor/agent-checks';
 import { addressFault, movedManagersHint } from '../machine/choices';
@@ -21,7 +21,7 @@ export async function hostStatus(json: boolean): Promise<void> {
     }),
   );
   const moved = addressFault(host);
-  const fault = moved && `${moved.text}: ${moved.command}`;
+  const fault = moved && adviceOf('address_gone', moved);
   const trouble = fault ?? (agent === null ? 'the agent does not answer' : agent.trouble);
   const isCutOff = host.role === 'worker' && trouble !== fault && agent?.awaitsRestore !== true;
   const {

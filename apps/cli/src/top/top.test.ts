@@ -21,7 +21,9 @@ function viewOf(hosts: number, networks: number): TopView {
   return {
     at,
     failure: null,
-    problems: [raise('program_failed', ofHost({ id: 'h4' }), 'Permission denied')],
+    problems: [
+      raise('program_failed.kernel', ofHost({ id: 'h4' }), { error: 'Permission denied' }),
+    ],
     cluster: {
       leaderId: 'm2',
       term: 7,

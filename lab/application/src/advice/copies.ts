@@ -32,11 +32,7 @@ export const copies: Story = {
   async 'copy-of-worker'(reader) {
     await bootCopy(reader, 'h2', 'h3');
     await reader.follow('h3', {
-      'machine/choices: skein leave --force': await reader.untilPrints(
-        'h3',
-        'skein status',
-        'copy',
-      ),
+      'table/access: skein leave --force': await reader.untilPrints('h3', 'skein status', 'copy'),
       'hosts/host-record: skein leave --force': await refusedMove(reader, 'h3'),
     });
     await reader.demandClean('h3');

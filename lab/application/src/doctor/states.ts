@@ -81,11 +81,11 @@ async function addWorker(operator: Operator): Promise<void> {
   await hosts.on(worker, 'skein leave --force --yes');
   const { stdout: printed } = await hosts.try(worker, 'skein doctor');
   const [TOKEN = ''] = /skein1-\S+/.exec(await operator.skein('host token create')) ?? [];
-  await hosts.on(worker, advised('doctor/doctor: skein join', printed, { TOKEN }));
+  await hosts.on(worker, advised('table/access: skein join', printed, { TOKEN }));
   await operator.skein(`network create ${network}`);
   for (const host of [...hostIds, worker] as const) await startContainer(operator, host);
   const login = await operator.skein('context export laptop --role viewer --ttl 30d');
-  const add = advised('doctor/doctor: skein context add', printed, { NAME: 'prod' });
+  const add = advised('table/access: skein context add', printed, { NAME: 'prod' });
   await hosts.on(worker, `${asLaptop}${add} <<'END'\n${login}\nEND`);
 }
 
@@ -121,7 +121,7 @@ export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
     askedOn: [worker],
     problem: 'no_cluster',
     names: ['skein join'],
-    steps: ['doctor/doctor: skein init'],
+    steps: ['table/access: skein init'],
     tidy: addWorker,
   },
   ...advisedStates(network),
@@ -130,14 +130,14 @@ export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
     cause: on(worker, 'systemctl stop skein-agent'),
     askedOn: [worker],
     problem: 'agent_stopped',
-    steps: ['doctor/finding: systemctl start'],
+    steps: ['table/access: systemctl start'],
   },
   {
     title: "a worker's agent is masked",
     cause: on(worker, 'systemctl mask --now skein-agent'),
     askedOn: [worker],
     problem: 'agent_stopped',
-    steps: ['doctor/unit-checks: systemctl unmask'],
+    steps: ['table/access: systemctl unmask'],
   },
   {
     title: "a worker's agent is frozen",
@@ -145,14 +145,14 @@ export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
     askedOn: [worker],
     problem: 'agent_silent',
     names: ['frozen'],
-    steps: ['doctor/agent-checks: systemctl restart'],
+    steps: ['table/access: systemctl restart'],
   },
   {
     title: "a worker's resolver is frozen",
     cause: on(worker, "kill -STOP $(pgrep -f 'skein.*[r]esolver')"),
     askedOn: [worker],
     problem: 'resolver_silent',
-    steps: ['doctor/name-checks: systemctl kill', 'table/hosts: systemctl kill'],
+    steps: ['table/hosts: systemctl kill'],
     tidy: on(
       worker,
       `for time in $(seq 10); do timeout 4 docker exec checked-${worker} getent hosts checked-h1; done`,
@@ -169,7 +169,7 @@ export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
     cause: on(worker, freeze('docker')),
     askedOn: [worker],
     problem: 'engine_silent',
-    steps: ['doctor/engine-checks: systemctl restart'],
+    steps: ['table/hosts: systemctl restart'],
   },
   {
     title: 'a container waits on a drained worker',
@@ -252,7 +252,7 @@ export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
     cause: on('h1', freeze(unitOf('gateway'))),
     askedOn: ['h1'],
     problem: 'service_frozen',
-    steps: ['doctor/unit-checks: systemctl restart'],
+    steps: ['table/access: systemctl restart'],
   },
   {
     title: "another manager's NATS server is frozen",
@@ -268,7 +268,7 @@ export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
     askedOn: [worker],
     problem: 'nats_port_closed',
     names: ['h3', '4222/tcp'],
-    steps: ['doctor/quorum-checks: skein firewall open'],
+    steps: ['table/access: skein firewall open'],
     isWarning: true,
     tidy: on('h3', 'nft delete table inet own'),
   },

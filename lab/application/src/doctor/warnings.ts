@@ -35,7 +35,7 @@ export const advisedStates = (network: string): readonly AdvisedState[] => [
     cause: on('h1', 'echo skein-no-such-token-0123456789abcdef >/root/token'),
     host: 'h1',
     env: `${gateway} SKEIN_TOKEN=$(head -n 1 /root/token)`,
-    advice: ['doctor/cluster-checks: skein token create --role'],
+    advice: ['table/access: skein token create --role'],
     values: { NAME: 'script', ROLE: 'viewer' },
     follow: ({ hosts }, command) => hosts.on('h1', `${command} >/root/token`),
     tidy: on('h1', `! ${gateway} SKEIN_TOKEN=$(head -n 1 /root/token) skein network create more`),
@@ -44,20 +44,20 @@ export const advisedStates = (network: string): readonly AdvisedState[] => [
     title: 'Podman lacks the plugin',
     cause: on('h4', 'rm $(find /usr -path "*/netavark/skein")'),
     host: 'h4',
-    advice: ['doctor/engine-checks: skein cni install --network'],
+    advice: ['table/hosts: skein cni install --network'],
     values: { NAME: network },
   },
   {
     title: "a CNI configuration has lost Skein's plugin",
     cause: on('h4', 'rm $(find /opt/cni/bin /usr/lib/cni -name skein 2>/dev/null)'),
     host: 'h4',
-    advice: ['doctor/engine-checks: skein cni install --network'],
+    advice: ['table/hosts: skein cni install --network'],
   },
   {
     title: 'Docker has become a swarm',
     cause: on('h4', 'docker swarm init --advertise-addr 192.0.2.4 --data-path-port 4790'),
     host: 'h4',
-    advice: ['doctor/engine-checks: skein docker enable-swarm'],
+    advice: ['table/hosts: skein docker enable-swarm'],
     tidy: on('h4', 'skein docker disable-swarm; docker swarm leave --force'),
   },
   {
@@ -67,7 +67,7 @@ export const advisedStates = (network: string): readonly AdvisedState[] => [
       await operator.run('h4', 'mapping', `--network ${network} -p 8099:80`);
     },
     host: 'h1',
-    advice: ['problems/container-problems: skein network update'],
+    advice: ['table/networks: skein network update'],
     tidy: on(
       'h4',
       `nsenter -t $(docker inspect -f '{{.State.Pid}}' mapping) -n ip route get 1.1.1.1 | grep eth0
@@ -117,9 +117,10 @@ export const lostManager: AdvisedState = {
   title: 'a manager is lost for good',
   cause: ({ hosts }) => hosts.cutPower('h4'),
   host: 'h1',
+  // `doctor` advises it for the silent manager, for its host, and for the manager that is down.
   advice: [
-    'doctor/quorum-checks: skein host remove',
-    'doctor/down-hosts: skein host remove',
+    'table/access: skein host remove',
+    'table/access: skein host remove',
     'table/access: skein host remove',
   ],
   follow: ({ hosts }, command) => hosts.on('h1', `${command} --yes`),

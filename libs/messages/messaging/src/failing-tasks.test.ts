@@ -18,5 +18,5 @@ it.each([
     logger.warn({}, 'the clock has jumped');
   }
   seconds = askedAt;
-  expect(tasks.lasting()).toEqual(isListed ? ['keeps failing to read flows: EPERM'] : []);
+  expect(tasks.failures()).toEqual(isListed ? [{ task: 'read flows', error: 'EPERM' }] : []);
 });

@@ -45,13 +45,17 @@ export class FailingTasks {
     };
   }
 
-  /** Returns a text such as "keeps failing to read flows: EPERM" for each such task. */
   lasting(): string[] {
+    return this.failures().map(({ task, error }) => `keeps failing to ${task}: ${error}`);
+  }
+
+  /** Returns each task that keeps failing, with its last error. */
+  failures(): { readonly task: string; readonly error: string }[] {
     const nowMs = this.time.monotonicMs();
     return [...this.#series].flatMap(([task, { firstMs, lastMs, gapMs, count, error }]) => {
       const hasLasted = count >= lasting.count && lastMs - firstMs >= lasting.ms;
       const isOver = nowMs - lastMs > Math.max(quietMs, 2 * gapMs);
-      return hasLasted && !isOver ? `keeps failing to ${task}: ${error}` : [];
+      return hasLasted && !isOver ? { task, error } : [];
     });
   }
 

@@ -1,10 +1,37 @@
-// Turns what an agent reports into problems. The registry does this for all hosts, and
-// `skein doctor` for its own machine.
+// What an agent reports: faults, which its replies carry too (P6, P7), and other problems. The
+// registry turns both into problems for all hosts, and `skein doctor` for its own machine.
 
-import type { HostFault, ReportedProblem } from '@skein/contracts';
-import { inNetwork, ofHost, ofNetwork, raise, type RaisedProblem } from './raise';
+import { noNetwork } from '@skein/contracts';
+import type { AgentFault, ErrorCode, HostFault, ReportedProblem } from '@skein/contracts';
+import { inNetwork, ofHost, ofNetwork, problemOf, type RaisedProblem } from './raise';
+import type { Circumstances, Subject } from './raise';
 import { hostProblems } from './table/hosts';
-import { isProblemCode, usualPatienceMs, type ProblemCode } from './table/table';
+import { isProblemCode, problemTable, usualPatienceMs, type ProblemCode } from './table/table';
+import { textOf, wordingOf, type ReportId, type ValuesOf } from './wording';
+
+/** Only `fault` and `report` make such a text, so no part can word a problem by itself. */
+type Worded = string & { readonly isFromTable: true };
+export type Fault = AgentFault & { readonly message: Worded };
+export type Report = ReportedProblem & { readonly detail: Worded };
+
+/** `about.code`: the error that requests fail with, if that is not the code of the problem. */
+export function fault<Id extends ReportId<keyof typeof hostProblems>>(
+  id: Id,
+  values: ValuesOf<Id>,
+  about: Omit<AgentFault, 'code' | 'message'> & { code?: ErrorCode } = { vni: noNetwork },
+): Fault {
+  return { code: wordingOf(id).code, ...about, message: textOf(id, values) as Worded };
+}
+
+export function report<Id extends ReportId>(
+  id: Id,
+  values: ValuesOf<Id>,
+  subject: Pick<ReportedProblem, 'network' | 'name'> = {},
+  isCertain = true,
+): Report {
+  const detail = textOf(id, values) as Worded;
+  return { code: wordingOf(id).code, ...subject, detail, ...(!isCertain && { isTentative: true }) };
+}
 
 export interface ReportingHost {
   readonly id: string;
@@ -13,8 +40,21 @@ export interface ReportingHost {
   readonly isDraining?: boolean | undefined;
 }
 
-/** The registry's requests to an agent fail with these. */
-const unansweredCodes = ['unavailable', 'deadline_exceeded', 'unknown_outcome'];
+type ProblemsByError = Readonly<Partial<Record<ErrorCode, ProblemCode>>>;
+
+/** The problems of the faults that have the code of an error. */
+const problemsOfHost: ProblemsByError = {
+  // The agent has not learned yet that the drain has ended.
+  host_draining: 'start_failed',
+  unavailable: 'host_not_following',
+  deadline_exceeded: 'host_not_following',
+  unknown_outcome: 'host_not_following',
+};
+const problemsOfEndpoint: ProblemsByError = {
+  ...problemsOfHost,
+  program_failed: 'endpoint_failed',
+  sandbox_not_found: 'endpoint_failed',
+};
 
 /** What the host failed to program, and why. */
 export function hostFaultText({ network, endpoint, code, message }: HostFault): string {
@@ -27,42 +67,42 @@ export const isDrainFault = ({ code }: HostFault): boolean => code === 'host_dra
 /** The agent's fault names the containers that wait. */
 export function drainText(faults: readonly HostFault[]): string {
   const waiting = faults.filter(isDrainFault).map(({ message }) => message);
-  return ['is drained, so it accepts no new containers', ...waiting].join('. ');
+  return [textOf('host_drained.host', {}), ...waiting].join('. ');
 }
 
 export function faultProblems(host: ReportingHost): RaisedProblem[] {
   const { faults = [], isDraining = false } = host;
   const problems = faults
-    .filter((fault) => !isDraining || !isDrainFault(fault))
-    .map((fault) =>
-      raise(codeOfFault(fault), ofHost(host), hostFaultText(fault), { network: fault.network }),
+    .filter((found) => !isDraining || !isDrainFault(found))
+    .map((found) =>
+      received(codeOfFault(found), ofHost(host), hostFaultText(found), { network: found.network }),
     );
   if (!isDraining) return problems;
   const patienceMs = faults.some(isDrainFault) ? usualPatienceMs : undefined;
-  return [...problems, raise('host_drained', ofHost(host), drainText(faults), { patienceMs })];
+  return [...problems, received('host_drained', ofHost(host), drainText(faults), { patienceMs })];
 }
 
-function codeOfFault(fault: HostFault): ProblemCode {
-  const { code, endpoint } = fault;
-  const isOfKernel = code === 'program_failed' || code === 'sandbox_not_found';
-  if (isOfKernel && endpoint !== undefined) return 'endpoint_failed';
-  // The agent has not learned yet that the drain has ended.
-  if (isDrainFault(fault)) return 'start_failed';
-  if (unansweredCodes.includes(code)) return 'host_not_following';
-  return isProblemCode(code) && code in hostProblems ? code : 'host_fault';
+function codeOfFault({ code, endpoint }: HostFault): string {
+  const byError = endpoint === undefined ? problemsOfHost : problemsOfEndpoint;
+  if (Object.hasOwn(byError, code)) return byError[code as ErrorCode] ?? code;
+  return code in hostProblems ? code : 'host_fault';
+}
+
+/** Makes a problem of a text that an agent has worded. A newer agent may know more codes. */
+function received(
+  given: string,
+  subject: Subject,
+  text: string,
+  more: Circumstances,
+): RaisedProblem {
+  const code = isProblemCode(given) ? given : 'host_fault';
+  return problemOf({ code, ...problemTable[code] }, subject, text, more);
 }
 
 export function reportedProblem(host: ReportingHost, reported: ReportedProblem): RaisedProblem {
   const { code, network, name, detail, isTentative } = reported;
-  const ofItsHost = { hosts: [host.id], values: { HOST: host.id } };
-  const known = isProblemCode(code) ? code : 'host_fault';
-  const facts = { ...ofItsHost, ...(isTentative && { patienceMs: Infinity }) };
-  if (network === undefined) return raise(known, ofHost(host), detail, facts);
+  const facts = { hosts: [host.id], ...(isTentative && { patienceMs: Infinity }) };
+  if (network === undefined) return received(code, ofHost(host), detail, facts);
   const subject = name === undefined ? ofNetwork(network) : inNetwork(network, 'service', name);
-  return raise(known, subject, detail, facts);
-}
-
-export function downProblem(host: ReportingHost & { reason?: string | undefined }): RaisedProblem {
-  const { reason = 'no reason given' } = host;
-  return raise('host_down', ofHost(host), `down: ${reason}; start the machine if it is off`);
+  return received(code, subject, detail, facts);
 }

@@ -9,3 +9,4 @@ export * from './raise';
 export type { ProblemKind } from './table/kind';
 export * from './table/table';
 export * from './texts';
+export { adviceOf, textOf, type ReportId, type ValuesOf } from './wording';

@@ -3,6 +3,7 @@
 import { pathRemedy, type HostFault, type Reachability } from '@skein/contracts';
 import { defaultTunnelPort } from '@skein/share';
 import { listed, ofCluster, raise, type RaisedProblem } from './raise';
+import { type ValuesOf } from './wording';
 
 export const defaultVxlanPort = 4_789;
 
@@ -20,14 +21,14 @@ interface PathEnd {
 const unrelatedFault = /^(firewall_|host_access_|uplink_|port_|attach_|start_|host_draining$)/;
 
 /** Says what is wrong with a path. A fault of one of its hosts explains more than the probes. */
-export function brokenPathText(
+export function brokenPath(
   path: Path & Pick<Reachability, 'network' | 'mtu'>,
   hostOf: (id: string) => PathEnd | undefined,
-): string {
+): ValuesOf<'path_broken'> {
   const from = hostOf(path.from);
   const to = hostOf(path.to);
   const cause = faultAt(from, path.network) ?? faultAt(to, path.network) ?? pathRemedy(path);
-  return `${from?.name ?? path.from} → ${to?.name ?? path.to} on ${path.network}: ${cause}`;
+  return { from: from?.name ?? path.from, to: to?.name ?? path.to, network: path.network, cause };
 }
 
 function faultAt(host: PathEnd | undefined, network: string): string | undefined {
@@ -48,18 +49,17 @@ export function closedPortProblems(
   tunnelPortOf: (host: string) => number | undefined = () => undefined,
 ): RaisedProblem[] {
   const kinds = [
-    { path: undefined, name: 'VXLAN', portsOf: () => [vxlanPort], more: '' },
+    { path: undefined, id: 'overlay_port_closed.vxlan', portsOf: () => [vxlanPort] },
     {
       path: 'encrypted',
-      name: 'WireGuard',
+      id: 'overlay_port_closed.wireguard',
       portsOf: (host: string) => {
         const first = tunnelPortOf(host) ?? defaultTunnelPort;
         return [first, first + 1];
       },
-      more: '; hosts behind NAT may need a relay: skein host relay HOST',
     },
-  ];
-  return kinds.flatMap(({ path, name, portsOf, more }) => {
+  ] as const;
+  return kinds.flatMap(({ path, id, portsOf }) => {
     const own = paths.filter((tested) => tested.path === path);
     const dead = own.filter(({ state }) => state === 'none');
     if (dead.length === 0) return [];
@@ -72,9 +72,8 @@ export function closedPortProblems(
     const peers = common.length > 0 ? ends.filter((host) => !common.includes(host)) : [];
     const between = peers.length === 0 ? listed(hosts) : `${listed(hosts)} and ${listed(peers)}`;
     const udp = [...new Set(hosts.flatMap(portsOf))].map((port) => `${port}/udp`);
-    const detail = `no frames pass between ${between}, although they run: a firewall on them or between them probably drops ${udp.join(' and ')} (${name})${more}`;
-    const values = { PORTS: udp.join(' ') };
-    return raise('overlay_port_closed', ofCluster, detail, { hosts, stepsOn: hosts, values });
+    const values = { between, dropped: udp.join(' and '), ports: udp.join(' ') };
+    return raise(id, ofCluster, values, { hosts, stepsOn: hosts });
   });
 }
 

@@ -1,10 +1,8 @@
-// Makes a problem from its entry in the table, its subject and the facts of its case.
+// Makes a problem from its entry in the table, its subject and its values.
 
-import type { Problem, RemedyStep } from '@skein/contracts';
-import { problemTable, type ProblemCode } from './table/table';
-
-/** For the words in capitals of a title, a remedy or a step. */
-type Values = Readonly<Record<string, string | number | undefined>>;
+import type { Problem } from '@skein/contracts';
+import { filled, stepsOf, wordingOf } from './wording';
+import type { ReportId, Values, ValuesOf, Wording } from './wording';
 
 export interface Subject extends Pick<Problem, 'subjectKind' | 'subject' | 'network' | 'hosts'> {
   readonly values: Values;
@@ -34,52 +32,47 @@ export interface RaisedProblem extends Problem {
   readonly patienceMs?: number | undefined;
 }
 
-export interface Case extends Partial<
+export interface Circumstances extends Partial<
   Pick<RaisedProblem, 'severity' | 'title' | 'network' | 'hosts' | 'patienceMs'>
 > {
-  readonly values?: Values;
   /** The steps are repeated for each of these hosts. Default: once, for the subject. */
   readonly stepsOn?: readonly string[];
 }
 
-export function raise(
-  code: ProblemCode,
-  { values: ofSubject, ...subject }: Subject,
-  facts: string,
-  { values: ofCase, stepsOn, ...differences }: Case = {},
+export function raise<Id extends ReportId>(
+  id: Id,
+  subject: Subject,
+  values: ValuesOf<Id>,
+  circumstances?: Circumstances,
 ): RaisedProblem {
-  const { severity, remedy, steps, tailored, title } = problemTable[code];
-  const values = { ...ofSubject, ...ofCase };
+  const wording = wordingOf(id);
+  const all = { ...values, ...subject.values };
+  return problemOf(wording, { ...subject, values: all }, filled(wording.says, all), circumstances);
+}
+
+/** `text` is worded already. */
+export function problemOf(
+  kind: Omit<Wording, 'says'>,
+  { values, ...subject }: Subject,
+  text: string,
+  { stepsOn, ...differences }: Circumstances = {},
+): RaisedProblem {
+  const { code, severity, facts, remedy, steps, title } = kind;
   const rounds = stepsOn?.map((host) => ({ ...values, HOST: host })) ?? [values];
-  const isRemedyAdded = steps === undefined && tailored !== true;
   return {
     code,
     severity,
     ...subject,
     title: title === undefined ? titleOf(subject) : filled(title, values),
-    detail: isRemedyAdded ? `${facts}. ${filled(remedy, values).replace(/\.$/, '')}` : facts,
-    ...(steps && { remedy: rounds.flatMap((round) => stepsOf(code, round)) }),
+    detail: facts === undefined ? text : `${text}. ${filled(remedy, values).replace(/\.$/, '')}`,
+    ...(steps && { remedy: rounds.flatMap((round) => stepsOf(kind, round)) }),
     ...differences,
   };
-}
-
-export function stepsOf(code: ProblemCode, values: Values): RemedyStep[] {
-  const host = filled('HOST', values);
-  return (problemTable[code].steps ?? []).map((step) => {
-    if (step === 'boot HOST') return { action: 'boot', host };
-    const command = filled(step.run, values);
-    return step.on === undefined ? { action: 'run', command } : { action: 'run', command, host };
-  });
 }
 
 function titleOf({ subjectKind, subject, network }: Omit<Subject, 'values'>): string {
   if (subjectKind === 'cluster') return subject;
   return subjectKind === 'host' ? `host ${subject}` : `network ${network}`;
-}
-
-/** A word without a value stays, for the operator to fill in. */
-function filled(template: string, values: Values): string {
-  return template.replace(/\b[A-Z]{3,}\b/g, (word) => String(values[word] ?? word));
 }
 
 /** A problem is the same one for as long as its code and its subject are. */

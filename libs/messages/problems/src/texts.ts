@@ -5,15 +5,6 @@ import type { HostView, NetworkView, ReplyOf, waysOutContract } from '@skein/con
 import { hostReasonTexts, leavingRemedy, type HostReason } from '@skein/share';
 import { listed } from './raise';
 
-export const managerAdvice = {
-  one: 'If the only manager fails, nothing can be changed',
-  two: 'With two managers, neither may fail; add a third',
-  removed: "was a manager, and has the cluster's secrets until you replace them",
-};
-
-/** The cost of encryption on a host whose kernel has no WireGuard. */
-export const programCost = 'wireguard-go, which takes a whole core for a few hundred Mbit/s';
-
 export const onlyText = (reason: HostReason): string => `only ${hostReasonTexts[reason]}`;
 
 /** Returns how the host leaves the network. Undefined if it has endpoints there, and is up. */

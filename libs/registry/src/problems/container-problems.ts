@@ -21,7 +21,7 @@ import {
   shortIdOf,
 } from '@skein/share';
 import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
-import { areApart, bearersOf, otherProjectText, placeOf } from './missing-names';
+import { areApart, bearersOf, otherProject, placeOf } from './missing-names';
 import { OutsideRules } from './outside-rules';
 
 const maxNames = 10;
@@ -38,16 +38,18 @@ export function containerProblems(state: EntryState, network: NetworkEntry): Rai
   const onUpHosts = endpoints.filter(({ host }) => state.host(host)?.state === 'up');
   const subject = ofNetwork(network.name);
   return [
-    ...composeWarnings(endpoints).map((detail) => raise('definitions_differ', subject, detail)),
-    ...hostnameWarnings(onUpHosts).map((detail) => raise('hostname_twice', subject, detail)),
+    ...composeWarnings(endpoints).map((warning) =>
+      raise('definitions_differ', subject, { warning }),
+    ),
+    ...hostnameWarnings(onUpHosts).map((warning) => raise('hostname_twice', subject, { warning })),
     ...endpoints.flatMap((endpoint) => labelProblems(state, network, endpoint)),
     ...mappedPortProblems(state, network, endpoints),
     ...returnedProblems(state, network, onUpHosts),
     ...onUpHosts
       .filter(({ unready, service }) => unready === 'paused' && service === undefined)
       .map((endpoint) => {
-        const detail = `${placeOf(state, endpoint)} is paused, so its clients wait`;
-        return raise('container_paused', subjectOf(network.name, endpoint), detail);
+        const place = placeOf(state, endpoint);
+        return raise('container_paused', subjectOf(network.name, endpoint), { place });
       }),
   ];
 }
@@ -65,8 +67,10 @@ function labelProblems(
   const isNamed = container !== undefined || unready !== 'starting';
   const faults = faultsOfLabels(labels, isNamed ? allNamesOf(endpoint) : undefined);
   return [
-    ...faults.map((fault) => raise('label_ignored', subject, `${place}: ${fault}`)),
-    ...ignoredOptionWarnings(place, labels).map((text) => raise('option_ignored', subject, text)),
+    ...faults.map((fault) => raise('label_ignored.invalid', subject, { place, fault })),
+    ...ignoredOptionWarnings(place, labels).map((warning) =>
+      raise('option_ignored.container', subject, { warning }),
+    ),
   ];
 }
 
@@ -83,10 +87,8 @@ function mappedPortProblems(
   if (network.policy === 'deny') return openPortProblems(state, network, mapping);
   if (network.confined) return [];
   const flags = network.outbound ? '--confined' : '--confined --outbound';
-  const detail =
-    `Containers with -p (${listed(mapping.map(containerNameOf), maxNames)}) have their default route and their mapped ports at an address of Docker's bridge. ` +
-    `Software that advertises its address, or listens only on its name, fails there. Run \`skein network update ${network.name} ${flags}\``;
-  return [raise('second_address', ofNetwork(network.name), detail)];
+  const names = listed(mapping.map(containerNameOf), maxNames);
+  return [raise('second_address', ofNetwork(network.name), { names, flags })];
 }
 
 /**
@@ -103,9 +105,9 @@ function openPortProblems(
     return runtimePortsOf(endpoint.labels)
       .filter((mapped) => !local.includes(mapped.port) && !rules.allowEverybody(endpoint, mapped))
       .map(({ port, targetPort, protocol }) => {
-        const detail = `Port ${port}/${protocol} of its host leads everybody to ${placeOf(state, endpoint)}, since rules do not hold for Docker's -p`;
-        const values = rules.remedyValues(endpoint, { targetPort, protocol });
-        return raise('port_bypasses_policy', subjectOf(network.name, endpoint), detail, { values });
+        const rule = rules.remedyValues(endpoint, { targetPort, protocol });
+        const values = { ...rule, mapped: `${port}/${protocol}`, place: placeOf(state, endpoint) };
+        return raise('port_bypasses_policy', subjectOf(network.name, endpoint), values);
       });
   });
 }
@@ -125,10 +127,13 @@ function returnedProblems(
     const copy = running.find((other) => other.host !== host.id && placedNameOf(other) === name);
     if (copy === undefined) return [];
     const runtime = endpoint.container?.runtime;
-    const command = runtime === 'cni' ? '' : `: run \`${runtime} rm -f ${id}\` on ${host.name}`;
-    const facts = `Container ${containerNameOf(endpoint)} runs again on ${host.name}. While that host was down, another ${name} was started on ${state.host(copy.host)?.name}, so the name leads to both`;
-    const remedy = `If that one has replaced it, remove the old one${command}. If both are meant to run, recreate the old one to end this warning`;
-    return raise('container_returned', subjectOf(network.name, endpoint), `${facts}. ${remedy}`);
+    return raise('container_returned', subjectOf(network.name, endpoint), {
+      container: containerNameOf(endpoint),
+      host: host.name,
+      name,
+      other: state.host(copy.host)?.name ?? copy.host,
+      removal: runtime === 'cni' ? '' : `: run \`${runtime} rm -f ${id}\` on ${host.name}`,
+    });
   });
 }
 
@@ -165,6 +170,7 @@ function splitProblem(
     .filter(({ id }) => bearersOf(state, id, endpoint.service ?? '').length > 0)
     .flatMap(({ id }) => bearersOf(state, id, dependency));
   if (own === undefined || bearer === undefined) return undefined;
-  const detail = `${placeOf(state, endpoint)} depends on ${dependency}, which its project lacks. ${otherProjectText(state, bearer)}`;
-  return raise('project_split', ofNetwork(own.name), detail, { hosts: [endpoint.host] });
+  const need = `${placeOf(state, endpoint)} depends on ${dependency}, which its project lacks`;
+  const values = { need, ...otherProject(state, bearer) };
+  return raise('project_split', ofNetwork(own.name), values, { hosts: [endpoint.host] });
 }

@@ -34,9 +34,9 @@ function downHostProblems(
   return [...namesByHost].flatMap(([id, names]) => {
     const host = state.host(id);
     if (host?.state !== 'down') return [];
-    const detail = `The devices ${listed(names.sort())} cannot connect, since they enter through ${host.name}, which is down`;
+    const values = { names: listed(names.sort()), host: host.name };
     const facts = { hosts: [id], ...(host.isDraining && { patienceMs: rebootMs }) };
-    return raise('device_host_down', ofNetwork(network.name), detail, facts);
+    return raise('device_host_down', ofNetwork(network.name), values, facts);
   });
 }
 
@@ -52,9 +52,9 @@ function expiryProblems(
     .filter((entry) => endOf(entry) - entry.created.at > jobLifeMs)
     .sort((a, b) => Number(endOf(a) <= nowMs) - Number(endOf(b) <= nowMs) || endOf(a) - endOf(b))
     .map((entry) => {
-      const detail = `${endOf(entry) <= nowMs ? 'has expired' : 'expires'} at ${timeText(endOf(entry))}`;
-      const subject = inNetwork(network.name, 'device', entry.name);
-      return raise('device_expires', subject, detail, { values: { KEY: entry.device.publicKey } });
+      const verb = endOf(entry) <= nowMs ? 'has expired' : 'expires';
+      const values = { verb, end: timeText(endOf(entry)), key: entry.device.publicKey };
+      return raise('device_expires', inNetwork(network.name, 'device', entry.name), values);
     });
 }
 
@@ -87,8 +87,8 @@ async function ofMovedHost(
     await changing.catch(() => undefined);
   }
   return waiting.map(({ network, name, port }) => {
-    const detail = `has not connected since ${host.name} moved to ${entryAddressOf(host)}, where it enters at port ${port}`;
+    const values = { host: host.name, address: entryAddressOf(host), port };
     const facts = { hosts: [host.id] };
-    return raise('device_host_moved', inNetwork(network, 'device', name), detail, facts);
+    return raise('device_host_moved', inNetwork(network, 'device', name), values, facts);
   });
 }

@@ -1,12 +1,11 @@
 // The problems of hosts, from their records, their heartbeats and their probes.
 
-import { compareVersions, newestVersion, versionOf, type Time } from '@skein/basics';
-import { spoofingRemedy, type HostView, type UnregisteredHost } from '@skein/contracts';
+import { compareVersions, versionOf, type Time } from '@skein/basics';
+import type { HostView, UnregisteredHost } from '@skein/contracts';
 import {
   timeText,
-  brokenPathText,
+  brokenPath,
   closedPortProblems,
-  downProblem,
   faultProblems,
   listed,
   ofCluster,
@@ -50,7 +49,13 @@ export class HostProblems {
   /** A host that was drained, or whose agent has said that it stops, is usually back soon. */
   #ofDown(host: HostView): RaisedProblem {
     const isPlanned = host.isDraining ?? this.domain.roster.heard(host.id)?.isStopping;
-    return { ...downProblem(host), ...(isPlanned && { patienceMs: rebootMs }) };
+    const values = { reason: host.reason ?? 'no reason given' };
+    return raise(
+      'host_down.silent',
+      ofHost(host),
+      values,
+      isPlanned ? { patienceMs: rebootMs } : {},
+    );
   }
 
   #ofUp(host: HostView): RaisedProblem[] {
@@ -61,23 +66,16 @@ export class HostProblems {
         ? missingNameProblem(view, host, reported)
         : reportedProblem(host, reported),
     );
-    if (silentMs !== undefined) {
-      const detail = 'runs, but does not reach the managers, so it gets no changes';
-      problems.push(raise('host_cut_off', ofHost(host), detail));
-    }
+    const subject = ofHost(host);
+    if (silentMs !== undefined) problems.push(raise('host_cut_off', subject, {}));
     // A restored store sends nothing until all hosts have reported.
-    if (!view.isRestored && (feeds.feed(host.id)?.acked ?? 0) < this.#dueRevision) {
-      const detail = 'is behind: it has not programmed the latest changes';
-      problems.push(raise('host_behind', ofHost(host), detail));
-    }
+    if (!view.isRestored && (feeds.feed(host.id)?.acked ?? 0) < this.#dueRevision)
+      problems.push(raise('host_behind', subject, {}));
     if (udpBlockedFrom !== undefined) {
-      const detail = `gets no gossip over UDP from ${listed(udpBlockedFrom)}: open the gossip port ${gossip.split(':').at(-1)}/udp`;
-      problems.push(raise('gossip_blocked', ofHost(host), detail));
+      const port = gossip.slice(gossip.lastIndexOf(':') + 1);
+      problems.push(raise('gossip_blocked', subject, { peers: listed(udpBlockedFrom), port }));
     }
-    if (this.#keepsSpoofing(host)) {
-      const detail = `drops frames that its containers send from other addresses than their own: ${spoofingRemedy}`;
-      problems.push(raise('frames_spoofed', ofHost(host), detail));
-    }
+    if (this.#keepsSpoofing(host)) problems.push(raise('frames_spoofed', subject, {}));
     return problems;
   }
 
@@ -103,9 +101,9 @@ export class HostProblems {
       ...closedPortProblems(pairs, vxlanPort, (id) => view.state.host(id)?.tunnel?.port),
       ...broken.map((pair) => {
         const { from, to, network } = pair;
-        const detail = brokenPathText(pair, (id) => byId.get(id));
+        const values = brokenPath(pair, (id) => byId.get(id));
         const subject = ofHost(byId.get(from) ?? { id: from });
-        return raise('path_broken', subject, detail, { hosts: [from, to], network });
+        return raise('path_broken', subject, values, { hosts: [from, to], network });
       }),
     ];
   }
@@ -116,12 +114,12 @@ export function versionProblems(
   hosts: readonly Pick<HostView, 'name' | 'version'>[],
 ): RaisedProblem[] {
   const versions = [...new Set(hosts.map(versionOf))].sort(compareVersions);
-  const newest = newestVersion(versions);
+  const newest = versions.at(-1) ?? '';
   return versions.slice(0, -1).map((version) => {
     const behind = hosts.filter((host) => versionOf(host) === version).map(({ name }) => name);
     const verb = behind.length === 1 ? 'runs' : 'run';
-    const detail = `${listed(behind.sort())} still ${verb} ${version}: upgrade to ${newest}, the managers first`;
-    return raise('versions_differ', ofCluster, detail);
+    const names = listed(behind.sort());
+    return raise('versions_differ', ofCluster, { names, verb, version, newest });
   });
 }
 
@@ -131,8 +129,7 @@ export function unregisteredProblems(
 ): RaisedProblem[] {
   return hosts
     .filter(({ joinedAt }) => nowMs - joinedAt > registerWithinMs)
-    .map(({ id, joinedAt, joinToken }) => {
-      const detail = `joined at ${timeText(joinedAt)} with token ${joinToken}, but has never registered`;
-      return raise('host_unregistered', ofHost({ id }), detail);
-    });
+    .map(({ id, joinedAt, joinToken }) =>
+      raise('host_unregistered', ofHost({ id }), { time: timeText(joinedAt), joinToken }),
+    );
 }

@@ -28,7 +28,6 @@ export function managerProblems(
   { managers, rollout, removed = [] }: ManagerList,
   hosts: readonly Pick<HostView, 'id' | 'state'>[],
 ): RaisedProblem[] {
-  const unfinished = 'their replacement is not finished, so the old ones may still work';
   const ofRemoved = removed
     .map(
       ({ id, removedAt }) => `${id}, removed at ${timeText(removedAt)}, ${managerAdvice.removed}`,
@@ -37,27 +36,26 @@ export function managerProblems(
   return [
     ...managers.flatMap((manager) => problemOf(manager) ?? []),
     ...countProblems(managers, hosts),
-    ...(rollout?.isFinished === false ? [raise('rotation_unfinished', ofCluster, unfinished)] : []),
-    ...(removed.length > 0 ? [raise('secrets_on_removed_host', ofCluster, ofRemoved)] : []),
+    ...(rollout?.isFinished === false ? [raise('rotation_unfinished', ofCluster, {})] : []),
+    ...(removed.length > 0
+      ? [raise('secrets_on_removed_host', ofCluster, { managers: ofRemoved })]
+      : []),
   ];
 }
 
 function problemOf(manager: ManagerView): RaisedProblem | undefined {
   const { state, isUp, waitsFor, fault, faultCode } = manager;
   const subject = ofHost(manager);
-  if (!isUp) return raise('manager_down', subject, 'is down');
-  if (faultCode === 'not_promoted')
-    return raise('not_promoted', subject, "has joined again, and lacks the managers' secrets");
-  if (fault !== undefined)
-    return raise('upkeep_failed', subject, `its upkeep has failed: ${fault}`);
+  if (!isUp) return raise('manager_down', subject, {});
+  if (faultCode === 'not_promoted') return raise('not_promoted', subject, {});
+  if (fault !== undefined) return raise('upkeep_failed', subject, { fault });
   const waiting = waitsFor === undefined ? '' : `: waiting for ${waitsFor}`;
   if (state !== 'active') {
     const change = state === 'joining' ? 'promoted' : 'demoted';
-    return raise('manager_changing', subject, `is being ${change}${waiting}`);
+    return raise('manager_changing', subject, { change, waiting });
   }
   if (waitsFor === undefined) return undefined;
-  const title = `manager ${manager.id}`;
-  return raise('member_unhealthy', subject, `does not vote${waiting}`, { title, stepsOn: [] });
+  return raise('member_unhealthy.learner', subject, { waitsFor });
 }
 
 function countProblems(
@@ -71,8 +69,8 @@ function countProblems(
     .map(({ id }) => id)
     .slice(0, enough - count);
   if (count === 1 && stepsOn.length < 2) return [];
-  const detail = count === 1 ? managerAdvice.one : managerAdvice.two;
-  return [raise('too_few_managers', ofCluster, detail, { stepsOn })];
+  const id = count === 1 ? 'too_few_managers.one' : 'too_few_managers.two';
+  return [raise(id, ofCluster, {}, { stepsOn })];
 }
 
 export function layoutProblems(
@@ -85,14 +83,9 @@ export function layoutProblems(
   const separate = idsWith('separate');
   if (combined === '') return [];
   const endpoints = hosts.reduce((sum, host) => sum + host.endpoints, 0);
-  if (hosts.length > combinedLimits.hosts || endpoints > combinedLimits.endpoints) {
-    const detail = `with ${hosts.length} hosts and ${endpoints} endpoints, the cluster has outgrown the combined layout`;
-    return [raise('layout_outgrown', ofCluster, detail)];
-  }
-  if (separate === '') return [];
-  return [
-    raise('layout_mixed', ofCluster, `is combined on ${combined} and separate on ${separate}`),
-  ];
+  if (hosts.length > combinedLimits.hosts || endpoints > combinedLimits.endpoints)
+    return [raise('layout_outgrown', ofCluster, { hosts: hosts.length, endpoints })];
+  return separate === '' ? [] : [raise('layout_mixed', ofCluster, { combined, separate })];
 }
 
 /**
@@ -109,11 +102,9 @@ export function backupProblems(
   const times = managers.filter(({ isUp }) => isUp).map(({ backupAt }) => backupAt ?? nowMs);
   const ageMs = nowMs - Math.max(...times);
   const isOverdue = keep > 0 && times.length > 0 && ageMs >= Math.max(everyMs, dayMs) + dayMs;
-  const overdue = `none has succeeded for ${Math.floor(ageMs / dayMs)} days`;
-  const withoutKey =
-    'the cluster has no recovery key, so no backup can bring it back after the loss of all managers';
+  const days = Math.floor(ageMs / dayMs);
   return [
-    ...(isOverdue ? [raise('backup_overdue', ofCluster, overdue)] : []),
-    ...(hasRecoveryKey ? [] : [raise('recovery_key_missing', ofCluster, withoutKey)]),
+    ...(isOverdue ? [raise('backup_overdue', ofCluster, { days })] : []),
+    ...(hasRecoveryKey ? [] : [raise('recovery_key_missing', ofCluster, {})]),
   ];
 }

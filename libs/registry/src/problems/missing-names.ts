@@ -2,7 +2,7 @@
 // registry adds where else the cluster has that name.
 
 import type { ReportedProblem } from '@skein/contracts';
-import { ofNetwork, raise, reportedProblem } from '@skein/problems';
+import { ofNetwork, raise, reportedProblem, textOf } from '@skein/problems';
 import type { RaisedProblem, ReportingHost } from '@skein/problems';
 import { containerNameOf, dockerNetworkLabel, projectOf } from '@skein/share';
 import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
@@ -14,19 +14,21 @@ export function missingNameProblem(
   reported: ReportedProblem,
 ): RaisedProblem {
   const { state } = view;
-  const { name = '', detail } = reported;
+  const { name = '', detail: asked } = reported;
   const network = view.network(reported.network ?? '');
   const problem = reportedProblem(host, reported);
   if (network === undefined) return problem;
-  const withCause = (cause: string): RaisedProblem => ({ ...problem, detail: detail + cause });
+  const saying = (detail: string): RaisedProblem => ({ ...problem, detail });
   const [own] = bearersOf(state, network.id, name);
   if (own !== undefined) {
     const isUp = state.host(own.host)?.state === 'up';
-    const reason = isUp ? `is ${own.unready ?? 'not ready'}` : 'is on a host that is down';
-    return withCause(`. The container ${placeOf(state, own)} ${reason}`);
+    const reason = isUp ? (own.unready ?? 'not ready') : 'on a host that is down';
+    return saying(
+      textOf('name_not_found.unready', { asked, bearer: placeOf(state, own), state: reason }),
+    );
   }
   const stopped = view.stoppedNote(network.id, name);
-  if (stopped !== '') return withCause(`${stopped}, or keeps restarting`);
+  if (stopped !== '') return saying(textOf('name_not_found.stopped', { asked, stopped }));
   const elsewhere = state.networks().flatMap((other) => {
     const [bearer] = bearersOf(state, other.id, name);
     return bearer === undefined ? [] : { network: other, bearer };
@@ -34,17 +36,13 @@ export function missingNameProblem(
   const twin = elsewhere.find((found) => areApart(state, network, found.network));
   if (twin !== undefined) {
     const { patienceMs, hosts } = problem;
-    const facts = `${detail}. ${otherProjectText(state, twin.bearer)}`;
-    return raise('project_split', ofNetwork(network.name), facts, { patienceMs, hosts });
+    const values = { need: asked, ...otherProject(state, twin.bearer) };
+    return raise('project_split', ofNetwork(network.name), values, { patienceMs, hosts });
   }
   const [found] = elsewhere;
-  if (found === undefined)
-    return withCause(
-      ". No container in Skein's networks has that name: check its spelling, and that its container runs in this network",
-    );
-  return withCause(
-    `. The container ${placeOf(state, found.bearer)} has that name in network ${found.network.name}: connect both to one network`,
-  );
+  if (found === undefined) return saying(textOf('name_not_found.nowhere', { asked }));
+  const values = { asked, bearer: placeOf(state, found.bearer), network: found.network.name };
+  return saying(textOf('name_not_found.elsewhere', values));
 }
 
 export function bearersOf(state: EntryState, networkId: string, name: string): EndpointEntry[] {
@@ -60,9 +58,12 @@ export function areApart(state: EntryState, one: NetworkEntry, other: NetworkEnt
   return hosts.every((host) => state.endpointsOn(other.id, host) === 0);
 }
 
-export function otherProjectText(state: EntryState, bearer: EndpointEntry): string {
-  const network = state.network(bearer.networkId)?.name;
-  return `${placeOf(state, bearer)} has that name in the Compose project ${projectOf(bearer)}, which has its own network ${network}`;
+export function otherProject(
+  state: EntryState,
+  bearer: EndpointEntry,
+): Record<'bearer' | 'project' | 'network', string> {
+  const network = state.network(bearer.networkId)?.name ?? bearer.networkId;
+  return { bearer: placeOf(state, bearer), project: projectOf(bearer) ?? '', network };
 }
 
 export function placeOf(state: EntryState, endpoint: EndpointEntry): string {

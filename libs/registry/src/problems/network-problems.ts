@@ -42,19 +42,16 @@ function overlapProblems(network: NetworkView, hosts: readonly HostView[]): Rais
   return [...hostsByRoute].flatMap(([route, routing]) => {
     const subnet = network.subnets.find((own) => overlaps(cidr(own.cidr), cidr(route)));
     if (subnet === undefined) return [];
-    const detail = `Its subnet ${subnet.cidr} overlaps the route to ${route} on ${listed(routing.map(({ name }) => name))}, so its containers do not reach those machines`;
+    const values = { subnet: subnet.cidr, route, names: listed(routing.map(({ name }) => name)) };
     const facts = { hosts: routing.map(({ id }) => id) };
-    return raise('subnet_overlaps_route', ofNetwork(network.name), detail, facts);
+    return raise('subnet_overlaps_route', ofNetwork(network.name), values, facts);
   });
 }
 
 function routeProblems({ name, routes = {}, routeGateways = {} }: NetworkView): RaisedProblem[] {
   return Object.entries(routes)
     .filter(([prefix]) => routeGateways[prefix] === undefined)
-    .map(([prefix, via]) => {
-      const detail = `The route to ${prefix} has no effect, since ${via} is not attached`;
-      return raise('route_without_gateway', ofNetwork(name), detail);
-    });
+    .map(([prefix, via]) => raise('route_without_gateway', ofNetwork(name), { prefix, via }));
 }
 
 function egressProblems(state: EntryState, network: NetworkView): RaisedProblem[] {
@@ -69,16 +66,12 @@ function egressProblems(state: EntryState, network: NetworkView): RaisedProblem[
   const unusable = Object.entries(egressRoutes).flatMap(([prefix, { hosts }]) => {
     const reasons = hosts.flatMap(reasonOf);
     if (reasons.length === 0) return [];
-    const isRefused = reasons.length === hosts.length;
-    const effect = isRefused
-      ? 'has no egress host, so its connections are refused'
-      : 'has fewer egress hosts than it names';
-    const detail = `The route to ${prefix} ${effect}: ${listed(reasons)}`;
-    return isRefused
-      ? raise('egress_refused', subject, detail)
-      : raise('egress_host_unusable', subject, detail);
+    const id = reasons.length === hosts.length ? 'egress_refused.unusable' : 'egress_host_unusable';
+    return raise(id, subject, { prefix, reasons: listed(reasons) });
   });
-  const open = openFamilyTexts(network).map((text) => raise('egress_bypassed', subject, text));
+  const open = openFamilyTexts(network).map((warning) =>
+    raise('egress_bypassed', subject, { warning }),
+  );
   return [...unusable, ...open];
 }
 
@@ -90,8 +83,7 @@ function recordProblems(state: EntryState, { id, name }: NetworkView): RaisedPro
     const short = shortNameIn(name, target);
     const isInside = !isAddress(target) && (short !== target || !target.includes('.'));
     if (!isInside || isTaken(short) || recordFor(records, name, target) !== undefined) return [];
-    const detail = `The record ${record} leads to ${short}, but no container has that name`;
-    return raise('record_without_target', ofNetwork(name), detail);
+    return raise('record_without_target', ofNetwork(name), { record, target: short });
   });
 }
 
@@ -106,8 +98,8 @@ export function poolProblems(
       pools.reduce((all, pool) => all + Number(pool[key]), 0);
     if (sum('available') >= sum('size') * minAvailablePart) return [];
     const holders = heldText(...pools.map(({ held }) => held));
-    const detail = `has ${sum('available')} of ${sum('size')} ${family} addresses left: ${holders}`;
-    return raise('addresses_low', ofNetwork(network), detail);
+    const values = { available: sum('available'), size: sum('size'), family, holders };
+    return raise('addresses_low', ofNetwork(network), values);
   });
 }
 
@@ -120,9 +112,9 @@ export async function bypassProblems(
   const isProtected = policy === 'deny' || egressRoutes !== undefined;
   if (!isProtected || view.state.endpointsOf(id).size === 0) return [];
   const found = await waysOut.list(id, context).catch((thrown: unknown) => SkeinError.from(thrown));
-  const problemOf = (detail: string) => raise('policy_bypassed', ofNetwork(name), detail);
-  const pastEgress = (found instanceof SkeinError ? [] : (found.pastEgress ?? [])).map((detail) =>
-    raise('egress_bypassed', ofNetwork(name), detail),
+  const problemOf = (warning: string) => raise('policy_bypassed', ofNetwork(name), { warning });
+  const pastEgress = (found instanceof SkeinError ? [] : (found.pastEgress ?? [])).map((warning) =>
+    raise('egress_bypassed', ofNetwork(name), { warning }),
   );
   if (policy !== 'deny') return pastEgress;
   if (found instanceof SkeinError) return wayOutTexts(found).map(problemOf);

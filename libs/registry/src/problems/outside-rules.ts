@@ -29,8 +29,8 @@ export class OutsideRules {
   /** Returns the words of the rule that would allow everybody. */
   remedyValues({ service, name, shared }: EndpointEntry, { protocol, targetPort }: Target) {
     return {
-      NAME: service ?? `name=${shared?.name ?? name}`,
-      PORT: protocol === 'tcp' ? targetPort : `${targetPort}/${protocol}`,
+      name: service ?? `name=${shared?.name ?? name}`,
+      port: protocol === 'tcp' ? targetPort : `${targetPort}/${protocol}`,
     };
   }
 

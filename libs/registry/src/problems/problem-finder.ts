@@ -9,7 +9,7 @@ import {
   type HostView,
   type Mute,
 } from '@skein/contracts';
-import { Deadline, type Messenger, type RequestContext } from '@skein/messaging';
+import { Deadline, type FailingTasks, type Messenger, type RequestContext } from '@skein/messaging';
 import { ofCluster, raise, type RaisedProblem } from '@skein/problems';
 import type { Store } from '@skein/store-client';
 import type { Domain } from '../domain';
@@ -33,7 +33,7 @@ export interface ProblemSources {
   /** Answers `cluster-status` for an external etcd too. */
   readonly messenger: Pick<Messenger, 'request'>;
   readonly time: Time;
-  readonly failingTasks: () => string[];
+  readonly failingTasks: FailingTasks['failures'];
   readonly historyFault: () => string | undefined;
 }
 
@@ -153,14 +153,12 @@ export class ProblemFinder {
     const { domain, failingTasks, historyFault } = this.sources;
     const fault = historyFault();
     return [
-      ...(fault === undefined
-        ? []
-        : [raise('history_failed', ofCluster, `cannot record history: ${fault}`)]),
-      ...failingTasks().map((text) =>
-        raise('task_failing', ofCluster, text, { title: 'registry' }),
+      ...(fault === undefined ? [] : [raise('history_failed', ofCluster, { fault })]),
+      ...failingTasks().map((failure) =>
+        raise('task_failing', ofCluster, failure, { title: 'registry' }),
       ),
       ...[...domain.view.malformed.keys()].map((key) =>
-        raise('record_malformed', ofCluster, `ignores the key ${key}, whose value is invalid`),
+        raise('record_malformed', ofCluster, { key }),
       ),
     ];
   }
@@ -206,8 +204,7 @@ export class ProblemFinder {
 }
 
 /** `skein doctor` asks these services by itself, and fails if one is away. */
-function unanswered(title: string, thrown: unknown): RaisedProblem {
+function unanswered(service: string, thrown: unknown): RaisedProblem {
   const { message, code } = SkeinError.from(thrown);
-  const detail = `the registry gets no answer: ${message} (${code})`;
-  return raise('request_failed', ofCluster, detail, { title, severity: 'warning' });
+  return raise('request_failed.registry', ofCluster, { service, error: `${message} (${code})` });
 }

@@ -6,8 +6,13 @@ import { ofCluster, ofHost, ofNetwork, raise, type RaisedProblem } from '@skein/
 import { ProblemTracker } from './problem-tracker';
 import { shortened } from './short-list';
 
-const down = (id: string) => raise('host_down', ofHost({ id }), 'is down');
-const cutOff = raise('port_without_backend', ofNetwork('shop'), 'refuses', { hosts: ['h1'] });
+const down = (id: string) => raise('host_down.silent', ofHost({ id }), { reason: 'silent' });
+const cutOff = raise(
+  'port_without_backend',
+  ofNetwork('shop'),
+  { ports: '80', stopped: '' },
+  { hosts: ['h1'] },
+);
 const namesOf = (problems: readonly Problem[]) => problems.map((one) => one.code);
 
 let nowMs = 0;
@@ -68,7 +73,7 @@ it('keeps the problems of the last registry until the hosts can have reported ag
 });
 
 it('mutes one subject with its consequences, but no unconfirmed restore', () => {
-  const restored = raise('restore_unconfirmed', ofCluster, 'was restored');
+  const restored = raise('restore_unconfirmed.advice', ofCluster, {});
   const mutes = [down('h1'), restored].map(({ code, subject }) => ({ code, subject }));
   during(60, [down('h1'), cutOff, down('h2'), restored], mutes);
   expect(tracker.announced().map(({ subject }) => subject)).toEqual(['h2', 'cluster']);

@@ -23,7 +23,7 @@ export function serviceProblems(domain: Domain, network: NetworkEntry): RaisedPr
     const subject = inNetwork(network.name, 'service', service.name);
     const faults = settingFaultsOf(network, service, view.options);
     return [
-      ...faults.map((fault) => raise('option_ignored', subject, `Service ${view.name}: ${fault}`)),
+      ...faults.map((fault) => raise('option_ignored.service', subject, { fault })),
       ...unreadyProblems(network, view),
       ...aloneProblems(view),
       ...portProblems(domain, network, service, view),
@@ -46,17 +46,15 @@ function refusedLabels(domain: Domain, network: NetworkEntry): RaisedProblem[] {
   const ofPorts = [...portLabels.faults].flatMap(([id, faults]) => {
     const [networkId, name] = splitServiceId(id);
     if (networkId !== network.id) return [];
-    return faults.map((fault) => {
-      const detail = `The label skein.publish of ${name} has no effect: ${fault}`;
-      return raise('port_refused', inNetwork(network.name, 'service', name), detail);
-    });
+    const subject = inNetwork(network.name, 'service', name);
+    return faults.map((fault) => raise('port_refused', subject, { fault }));
   });
   const ofAddresses = [...view.endpointsWithAddressLabels()].flatMap((id) => {
     const endpoint = view.state.endpointsOf(network.id).get(id);
     const fault = endpoint && allowances.labelFaultOf(id);
     if (!fault) return [];
-    const detail = `The label skein.allow-address of ${endpoint.name} has no effect: ${fault}`;
-    return raise('label_ignored', subjectOf(network.name, endpoint), detail);
+    const values = { name: endpoint.name, fault };
+    return raise('label_ignored.address', subjectOf(network.name, endpoint), values);
   });
   return [...ofPorts, ...ofAddresses];
 }
@@ -68,25 +66,22 @@ export function unreadyProblems(
   const { name, unreadyForMs = 0, resolvesTo, live, backends } = service;
   const subject = inNetwork(network.name, 'service', name);
   if (backends.length > 0 && backends.every(({ reason }) => reason === 'paused'))
-    return [raise('service_unready', subject, `All containers of service ${name} are paused`)];
+    return [raise('service_unready.paused', subject, { name })];
   const isStarting = backends.some(({ reason }) => reason === 'starting');
   if (unreadyForMs < (isStarting ? longStartMs : longFailureMs)) return [];
-  const facts = `All running backends of service ${name} are unready`;
-  const isReached = resolvesTo !== undefined || live > 0;
-  const detail = isReached
-    ? `${facts}. Its name still ${resolvesTo ? 'resolves' : 'leads'} to its container: look at the container's health check and log`
-    : `${facts}, so clients cannot reach it by its name. ${unreadyRemedy(network, service)}`;
-  return [raise('service_unready', subject, detail)];
+  if (resolvesTo !== undefined || live > 0)
+    return [
+      raise('service_unready.reached', subject, { name, verb: resolvesTo ? 'resolves' : 'leads' }),
+    ];
+  const advice = unreadyRemedy(network, service);
+  return [raise('service_unready.unreached', subject, { name, advice })];
 }
 
 /** Names a service with one container and an address that `--services auto` has left it. */
 export function aloneProblems(service: ServiceView): RaisedProblem[] {
   const { network, name, aloneForMs = 0, resolvesTo } = service;
   if (aloneForMs < longAloneMs || resolvesTo !== undefined) return [];
-  const update = `skein service update ${network} ${name}`;
-  const facts = `Service ${name} has one container, but its name still resolves to the service address that it got when it had several`;
-  const remedy = `If it is a member of a cluster, run \`${update} --no-address\`. To keep the address, run \`${update} --address\``;
-  return [raise('service_alone', inNetwork(network, 'service', name), `${facts}. ${remedy}`)];
+  return [raise('service_alone', inNetwork(network, 'service', name), {})];
 }
 
 function portProblems(
@@ -99,14 +94,12 @@ function portProblems(
   const { ports = [], unsupportedHosts = [] } = publishing ?? {};
   if (ports.length === 0) return [];
   const subject = inNetwork(network.name, 'service', name);
-  const portsText = `the published port ${listed(ports.map(formatPort))} of ${name}`;
+  const portsText = listed(ports.map(formatPort));
   const problems: RaisedProblem[] = [];
   if (service.accepted.size === 0 || unsupportedHosts.length > 0) {
-    const detail =
-      unsupportedHosts.length > 0
-        ? `${listed(unsupportedHosts)} cannot accept ${portsText}`
-        : `No host accepts ${portsText}`;
-    problems.push(raise('port_without_host', subject, detail, { hosts: unsupportedHosts }));
+    const id = unsupportedHosts.length > 0 ? 'port_without_host.some' : 'port_without_host.none';
+    const values = { hosts: listed(unsupportedHosts), ports: portsText };
+    problems.push(raise(id, subject, values, { hosts: unsupportedHosts }));
   }
   const running = backends.filter(({ reason }) => reason !== 'stopped' && reason !== 'host_down');
   if (running.length === 0) {
@@ -115,16 +108,14 @@ function portProblems(
     const isOfLabel = ports.every(({ fromLabel }) => fromLabel);
     if (isOfLabel && backends.length === 0 && stopped === '') return problems;
     const hosts = backends.map(({ host }) => host);
-    const detail = `No container runs behind ${portsText}, so its clients are refused${stopped}`;
-    problems.push(raise('port_without_backend', subject, detail, { hosts }));
+    problems.push(raise('port_without_backend', subject, { ports: portsText, stopped }, { hosts }));
   }
   const endpoint = state.endpoint(running[0]?.endpointId ?? '');
   if (network.policy !== 'deny' || endpoint === undefined) return problems;
   const rules = new OutsideRules(state, network);
   for (const port of ports.filter((published) => !rules.allowSomebody(endpoint, published))) {
-    const detail = `No rule allows clients from outside at the published port ${formatPort(port)} of ${name}`;
-    const values = rules.remedyValues(endpoint, port);
-    problems.push(raise('port_without_rule', subject, detail, { values }));
+    const values = { ...rules.remedyValues(endpoint, port), published: formatPort(port) };
+    problems.push(raise('port_without_rule', subject, values));
   }
   return problems;
 }

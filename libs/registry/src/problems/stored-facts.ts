@@ -63,10 +63,11 @@ export async function readStoredFacts(store: Store): Promise<StoredFacts> {
 
 /** The advice comes first, since a long list is cut. */
 export function restoreProblems({ reopened }: StoredFacts): RaisedProblem[] {
-  const advice =
-    'Something may be open again. Close what must be closed, and then run: skein cluster confirm-restore';
-  const details = reopened === undefined ? [] : [advice, ...reopened];
-  return details.map((detail) => raise('restore_unconfirmed', ofCluster, detail));
+  if (reopened === undefined) return [];
+  const listed = reopened.map((warning) =>
+    raise('restore_unconfirmed.reopened', ofCluster, { warning }),
+  );
+  return [raise('restore_unconfirmed.advice', ofCluster, {}), ...listed];
 }
 
 export function optionsLeftOn(
@@ -75,6 +76,6 @@ export function optionsLeftOn(
 ): RaisedProblem[] {
   return [...declared].flatMap(([host, { [network.id]: own }]) => {
     const details = own === undefined ? [] : removedOptionWarnings(host, own, network, defaults);
-    return details.map((detail) => raise('option_left_on', ofNetwork(network.name), detail));
+    return details.map((warning) => raise('option_left_on', ofNetwork(network.name), { warning }));
   });
 }

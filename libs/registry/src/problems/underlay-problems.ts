@@ -2,7 +2,7 @@
 // which hosts keep a network from using it. Pure.
 
 import type { Feature, HostView, NetworkView } from '@skein/contracts';
-import { leavingText, listed, ofCluster, ofNetwork, programCost, raise } from '@skein/problems';
+import { leavingText, listed, ofCluster, ofNetwork, raise } from '@skein/problems';
 import type { RaisedProblem } from '@skein/problems';
 import {
   carriedMtu,
@@ -57,21 +57,22 @@ function mtuProblem(network: Network, hosts: readonly Host[]): RaisedProblem | u
     paths.length > 0 ? blame(paths) : { hosts: small, text: `the underlay of ${named(small)}` };
   const subject = { ...ofNetwork(name), hosts: tight.map(({ id }) => id) };
   const ways = waysOut(network, tight);
-  if (fullSizeOf({ mtu: used, pathMtu: least }) < used) {
-    const detail = `has an MTU of ${used}, the least for IPv6 and for older agents, but ${underlay} supports only ${least}: TCP adapts, and other large packets are fragmented or lost${ways}`;
-    return raise('mtu_lowered', subject, detail);
-  }
+  if (fullSizeOf({ mtu: used, pathMtu: least }) < used)
+    return raise('mtu_lowered.least', subject, { used, underlay, least, ways });
   if (mtu === undefined) {
     const others = paths.length > 0 ? 'the links of its hosts' : 'other hosts';
-    const detail = `has an MTU of ${least} because of ${underlay}; ${others} support ${most}${ways}`;
-    return raise('mtu_lowered', subject, detail);
+    return raise('mtu_lowered.lowered', subject, { least, underlay, others, most, ways });
   }
   // A sender's kernel reports a frame that its own underlay can't carry. A frame that is too large
   // for another host is dropped silently by a switch.
   const isLost = least < most;
-  const effect = isLost ? 'larger frames are lost' : 'larger frames must be sent again in parts';
-  const detail = `has an MTU of ${mtu}, but ${underlay} supports only ${least}, so ${effect}: raise the MTU there, or let Skein choose that of the network`;
-  return raise('mtu_too_high', subject, detail, { severity: isLost ? 'broken' : 'warning' });
+  const values = {
+    mtu,
+    underlay,
+    least,
+    effect: isLost ? 'are lost' : 'must be sent again in parts',
+  };
+  return raise('mtu_too_high', subject, values, { severity: isLost ? 'broken' : 'warning' });
 }
 
 /** Returns how those of the hosts leave the network that are down, or have no endpoints in it. */
@@ -86,10 +87,11 @@ function waysOut(network: Network, hosts: readonly Host[]): string {
 /** A change of encryption goes on only when all hosts of the network have confirmed its stage. */
 export function stageProblems(network: Network, hosts: readonly Host[]): RaisedProblem[] {
   const { name, encrypted, encryptionStage: stage } = network;
-  const awaited = stage ? hosts.filter(({ state }) => state === 'down') : [];
-  if (awaited.length === 0) return [];
-  const detail = `is not ${encrypted ? 'encrypted' : 'clear'} yet: the stage ${stage} waits for ${named(awaited)}${waysOut(network, awaited)}`;
-  return [raise('encryption_unfinished', ofNetwork(name), detail)];
+  const awaited = hosts.filter(({ state }) => state === 'down');
+  if (!stage || awaited.length === 0) return [];
+  const goal = encrypted ? 'encrypted' : 'clear';
+  const values = { goal, stage, names: named(awaited), ways: waysOut(network, awaited) };
+  return [raise('encryption_unfinished', ofNetwork(name), values)];
 }
 
 /** A cluster that encrypts nothing needs no WireGuard. */
@@ -104,11 +106,9 @@ export function wireguardProblems(
     (host) => members.has(host.id) && has(host, 'encryption') && !has(host, 'wireguard-module'),
   );
   const unable = encrypted.length === 0 ? [] : hosts.filter((host) => !has(host, 'encryption'));
-  const ofSlow = `runs on ${named(slow)} as ${programCost}`;
-  const ofUnable = `is missing on ${named(unable)}, which can't join encrypted networks`;
   return [
-    ...(slow.length > 0 ? [raise('wireguard_slow', ofCluster, ofSlow)] : []),
-    ...(unable.length > 0 ? [raise('wireguard_missing', ofCluster, ofUnable)] : []),
+    ...(slow.length > 0 ? [raise('wireguard_slow', ofCluster, { names: named(slow) })] : []),
+    ...(unable.length > 0 ? [raise('wireguard_missing', ofCluster, { names: named(unable) })] : []),
   ];
 }
 

@@ -1,7 +1,7 @@
-// The problems of one host, and of the paths between hosts. Most have the code of the fault by
-// which the host's agent reports them.
+// The problems of one host, and of the paths between hosts. Agents report most of them as faults.
 
-import { agentAway, hostLost } from './access';
+import { spoofingRemedy } from '@skein/contracts';
+import { agentAway, hostLost, restartAgent } from './access';
 import { maintenanceMs, usualPatienceMs, type ProblemKind } from './kind';
 
 const hostAway = [...hostLost, ...agentAway, 'host_down'] as const;
@@ -10,47 +10,108 @@ const ofPath = {
   followsOnHost: [...hostAway, 'tunnel_address_missing', 'program_failed'],
 } as const;
 
-/** For the faults whose message has the remedy. */
-const told = (severity: ProblemKind['severity'], text: string, remedy: string) =>
-  ({ severity, text, remedy, tailored: true }) as const;
 const followMessage = 'Run the command in the message.';
 const readKernelError = "The message has the kernel's error. The agent keeps trying.";
+/** A resolver that hangs would outlive a restart of the agent, and keep a part of the queries. */
+const killAgent = 'systemctl kill --signal=KILL skein-agent.service';
+const unserved = 'container {container} cannot resolve containers of other hosts';
+const portInUse = 'UDP port {port} is in use on this host; free it, or';
+const noFrames =
+  'no frames pass between {between}, although they run: a firewall on them or between them probably drops {dropped}';
+const closedPort = '`{rule}` blocks {part}the port {port} of {service}: to open it,';
+const trustUplinks =
+  'run `firewall-cmd --permanent --zone=trusted --add-interface={uplinks}; firewall-cmd --reload`';
+const missedAddresses =
+  'the rules of {program} in DOCKER-USER know containers as {prefix}, and miss those of Skein, which the host sees as {range}: run `{command}`';
+export const foreignNetwork =
+  "{host} has a network {name} that is not Skein's, so its containers do not reach those of other hosts";
 
 export const hostProblems = {
-  engine_silent: told('broken', 'Docker does not answer on this host.', 'Restart Docker.'),
+  engine_silent: {
+    severity: 'broken',
+    text: 'Docker does not answer on this host.',
+    remedy: 'Restart Docker.',
+    message: 'no engine answers at {socket}',
+    // A restart also starts an engine that is stopped.
+    steps: [{ run: 'systemctl restart docker' }],
+  },
   plugin_unavailable: {
-    ...told('broken', "The agent does not answer a runtime's calls.", 'Restart the agent.'),
+    severity: 'broken',
+    text: "The agent does not answer a runtime's calls.",
+    remedy: 'Restart the agent.',
+    message: {
+      docker: 'no plugin answers at {socket}',
+      silent: 'the agent does not answer {program}',
+      refused: '{error}',
+    },
+    steps: restartAgent,
     follows: [...agentAway, 'host_removed', 'agent_cut_off'],
   },
-  runtime_not_connected: told(
-    'warning',
-    'The containers of a runtime on this host cannot use the networks.',
-    followMessage,
-  ),
+  runtime_not_connected: {
+    severity: 'warning',
+    text: 'The containers of a runtime on this host cannot use the networks.',
+    remedy: followMessage,
+    message: {
+      noPlugin: 'its containers cannot use the networks: run skein cni install --network NAME',
+      swarm: 'services cannot use the networks: run skein docker enable-swarm',
+      snap: 'Docker from snap is not supported. It may start containers before Skein after a reboot, and Skein does not read its DNS settings. Use the package docker.io or docker-ce instead.',
+      lostPlugin: {
+        says: '{path} names a plugin that is in none of {folders}: run skein cni install --network {network}',
+        severity: 'broken',
+      },
+      refused: { says: '{error}', severity: 'broken' },
+    },
+  },
   resolver_silent: {
     severity: 'broken',
     text: "A host's resolver does not answer, so its containers resolve no names.",
     remedy: 'End the agent with its resolver. systemd starts both again.',
-    steps: [{ run: 'systemctl kill --signal=KILL skein-agent.service', on: 'HOST' }],
+    message: {
+      agent: 'its resolver does not answer',
+      root: { says: 'no resolver answers at {socket}', steps: [{ run: killAgent }] },
+      user: { says: 'no resolver answers at {socket}', steps: [{ run: 'sudo skein doctor' }] },
+    },
+    steps: [{ run: killAgent, on: 'HOST' }],
     follows: agentAway,
     followsOnHost: ['resolver_silent'],
     settleMs: usualPatienceMs,
   },
   names_not_served: {
-    ...told(
-      'broken',
-      'The resolver cannot serve a network or a container.',
-      'The message has the reason. The resolver keeps trying.',
-    ),
+    severity: 'broken',
+    text: 'The resolver cannot serve a network or a container.',
+    remedy: 'The message has the reason. The resolver keeps trying.',
+    message: {
+      network: 'no resolver for {fault}',
+      port: 'no resolver for {fault}. Another program has port 293: stop it',
+      container: `${unserved}: {fault}`,
+      unknown: `${unserved}: the agent does not know it; restart the container`,
+      more: 'and {count} more',
+    },
     followsOnHost: ['names_not_served'],
     settleMs: usualPatienceMs,
   },
   tunnel_address_missing: {
-    ...told('broken', 'No device of a host has its address.', 'Give the address back to it.'),
+    severity: 'broken',
+    text: 'No device of a host has its address.',
+    remedy: 'Give the address back to it.',
+    message: 'no link that is up has the tunnel address {vtep}',
     follows: ['address_gone'],
   },
   program_failed: {
-    ...told('broken', 'A host cannot program a network into its kernel.', readKernelError),
+    severity: 'broken',
+    text: 'A host cannot program a network into its kernel.',
+    remedy: readKernelError,
+    message: {
+      kernel: '{error}',
+      host: "the host can't carry any network: {reason}. Restart the agent when that is fixed",
+      fastPath: 'containers work, but {netns} lacks a part of the fast path: {error}',
+      vni: 'VNI {vni} is in use on this host, for example by Docker Swarm; create the network again with another --vni: {error}',
+      vxlanPort: `${portInUse} set another SKEIN_VXLAN_PORT on all hosts: {error}`,
+      tunnelPort: `${portInUse} set another SKEIN_TUNNEL_PORT: {error}`,
+      devicePort: `${portInUse} add the devices with another --port: {error}`,
+      deviceKey:
+        'this host has lost its key for devices; remove them all, and add them again: {error}',
+    },
     follows: ['address_gone'],
     followsOnHost: ['tunnel_address_missing'],
   },
@@ -58,23 +119,28 @@ export const hostProblems = {
     severity: 'broken',
     text: "A network's MTU is more than the underlay of one of its hosts carries.",
     remedy: 'Raise the MTU of the underlay, or let Skein choose that of the network.',
+    message:
+      'has an MTU of {mtu}, but {underlay} supports only {least}, so larger frames {effect}: raise the MTU there, or let Skein choose that of the network',
     steps: [{ run: 'skein network update NETWORK --mtu auto' }],
   },
   overlay_port_closed: {
     severity: 'broken',
     text: 'No frames pass between hosts that run.',
     remedy: 'Open the UDP ports of the overlay.',
-    steps: [{ run: 'skein firewall open PORTS', on: 'HOST' }],
+    message: {
+      vxlan: `${noFrames} (VXLAN)`,
+      wireguard: `${noFrames} (WireGuard); hosts behind NAT may need a relay: skein host relay HOST`,
+    },
+    steps: [{ run: 'skein firewall open {ports}', on: 'HOST' }],
     title: 'overlay',
     follows: ofPath.follows,
     followsOnHost: [...ofPath.followsOnHost, 'overlay_port_closed'],
   },
   path_broken: {
-    ...told(
-      'broken',
-      'Frames between two hosts are lost or damaged.',
-      'Check the firewalls, the MTU and the checksum offloading on the path.',
-    ),
+    severity: 'broken',
+    text: 'Frames between two hosts are lost or damaged.',
+    remedy: 'Check the firewalls, the MTU and the checksum offloading on the path.',
+    message: '{from} → {to} on {network}: {cause}',
     title: 'overlay',
     follows: ofPath.follows,
     followsOnHost: [...ofPath.followsOnHost, 'mtu_too_high', 'overlay_port_closed'],
@@ -83,16 +149,23 @@ export const hostProblems = {
     severity: 'warning',
     text: 'A host runs, but does not reach the managers, so it gets no changes.',
     remedy: 'Check that machine.',
+    message: 'runs, but does not reach the managers, so it gets no changes',
     steps: [{ run: 'skein doctor', on: 'HOST' }],
     followsOnHost: [...hostAway, 'nats_port_closed', 'agent_cut_off'],
   },
   host_not_following: {
-    ...told('broken', 'The registry cannot send changes to a host.', 'Check that machine.'),
+    severity: 'broken',
+    text: 'The registry cannot send changes to a host.',
+    remedy: 'Check that machine.',
+    message: "its agent does not answer the managers: run 'skein doctor' on that host",
     followsOnHost: [...hostAway, 'host_cut_off'],
     patienceMs: 2 * usualPatienceMs,
   },
   host_behind: {
-    ...told('warning', 'A host has not programmed the latest changes.', 'Check that machine.'),
+    severity: 'warning',
+    text: 'A host has not programmed the latest changes.',
+    remedy: 'Check that machine.',
+    message: 'is behind: it has not programmed the latest changes',
     follows: ofPath.follows,
     followsOnHost: [...ofPath.followsOnHost, 'host_cut_off', 'host_not_following'],
     settleMs: usualPatienceMs,
@@ -101,93 +174,216 @@ export const hostProblems = {
     severity: 'warning',
     text: 'A host is drained, so it accepts no new containers.',
     remedy: 'End the drain when the maintenance is over.',
+    message: {
+      host: 'is drained, so it accepts no new containers',
+      waiting: 'These containers start when the drain ends: {names}',
+    },
     steps: [{ run: 'skein host undrain HOST' }],
     followsOnHost: ['host_drained'],
     patienceMs: maintenanceMs,
   },
-  network_hidden: told(
-    'broken',
-    "A runtime has another network with the name of one of Skein's, so its containers are alone.",
-    'Remove that network, and create its containers again.',
-  ),
-  endpoint_failed: told('broken', 'A host cannot connect a container.', readKernelError),
-  attach_failed: told('broken', 'The last attach on a host has failed.', readKernelError),
-  removal_failed: told('broken', 'A host cannot remove an interface.', readKernelError),
-  probe_failed: told('broken', 'A host cannot test its paths to the others.', readKernelError),
-  devices_failed: told('broken', 'A host cannot let devices in.', readKernelError),
-  endpoint_lost: told('broken', 'A container runs without its interface.', 'Restart it.'),
-  start_failed: told('warning', 'Containers are down, since they got no network.', 'Start them.'),
-  feature_missing: told(
-    'broken',
-    'A host lacks a feature that one of its networks needs.',
-    'Upgrade its agent or its kernel, or turn the option off.',
-  ),
-  encryption_kept: told(
-    'broken',
-    'A host keeps a network encrypted although the store does not.',
-    followMessage,
-  ),
-  report_missing: told(
-    'broken',
-    'A restored cluster waits for the report of a host.',
-    'Start the host, or remove it.',
-  ),
-  save_failed: told('broken', 'An agent cannot write a file.', 'Free space on its disk.'),
-  port_in_use: told(
-    'broken',
-    'Another program has a published port on a host.',
-    'Stop that program, or publish another port.',
-  ),
-  port_lost: told(
-    'warning',
-    'Another program has a port of an agent.',
-    'Stop that program, or give Skein another port.',
-  ),
-  swarm_port_missed: told(
-    'warning',
-    "Docker Swarm has no overlay networks, since the agent had Swarm's port when it started.",
-    followMessage,
-  ),
-  firewall_blocks: told('broken', "A host's firewall blocks containers.", followMessage),
-  firewall_may_block: told('warning', "A host's firewall may block containers.", followMessage),
-  firewall_closes_port: told('warning', 'A firewall closes a published port.', followMessage),
-  firewall_opened: told(
-    'warning',
-    "Containers pass a rule of the host's firewall that holds for a bridge.",
-    followMessage,
-  ),
-  uplink_diverted: told('broken', 'A VPN takes the replies to containers.', followMessage),
-  host_access_overlaps: told(
-    'warning',
-    'Two networks with host access have the same addresses.',
-    followMessage,
-  ),
-  domain_limit_reached: told(
-    'warning',
-    'A container has learned too many addresses by domain rules.',
-    'Allow its servers by a prefix.',
-  ),
-  fast_path_left: told(
-    'warning',
-    'The packets of the fast path are lost, so a host uses the ordinary path.',
-    'Let the switch pass VXLAN without a UDP checksum, or turn the fast path off for the card.',
-  ),
-  host_fault: told('broken', 'A host reports another fault.', 'The message has the reason.'),
+  network_hidden: {
+    severity: 'broken',
+    text: "A runtime has another network with the name of one of Skein's, so its containers are alone.",
+    remedy: 'Remove that network, and create its containers again.',
+    message: `${foreignNetwork}. Remove those containers, run \`{runtime} network rm {name}\` on {host}, and create them again`,
+  },
+  endpoint_failed: {
+    severity: 'broken',
+    text: 'A host cannot connect a container.',
+    remedy: readKernelError,
+    message: '{error}',
+  },
+  attach_failed: {
+    severity: 'broken',
+    text: 'The last attach on a host has failed.',
+    remedy: readKernelError,
+    message: 'The last attach failed, and none has succeeded since: {reason}',
+  },
+  removal_failed: {
+    severity: 'broken',
+    text: 'A host cannot remove an interface.',
+    remedy: readKernelError,
+    message: '{error}',
+  },
+  probe_failed: {
+    severity: 'broken',
+    text: 'A host cannot test its paths to the others.',
+    remedy: readKernelError,
+    message:
+      'containers work, but the paths of {netns} are not probed, and restarts there reach other hosts only through a manager: {error}',
+  },
+  devices_failed: {
+    severity: 'broken',
+    text: 'A host cannot let devices in.',
+    remedy: readKernelError,
+    message: 'containers work, but devices may not enter {netns}: {error}',
+  },
+  endpoint_lost: {
+    severity: 'broken',
+    text: 'A container runs without its interface.',
+    remedy: 'Restart it.',
+    message:
+      '{name} runs without its interface on network {network}, because the cluster no longer has its endpoint ({addresses}): create the network if it is missing, then replace the container or attach it again',
+  },
+  start_failed: {
+    severity: 'warning',
+    text: 'Containers are down, since they got no network.',
+    remedy: 'Start them.',
+    message: {
+      left: 'Skein does not start these containers, so start or remove them yourself: {names}',
+      failed:
+        'These containers are down, since they got no network: {names}. The error of {first}: {error}',
+    },
+  },
+  feature_missing: {
+    severity: 'broken',
+    text: 'A host lacks a feature that one of its networks needs.',
+    remedy: 'Upgrade its agent or its kernel, or turn the option off.',
+    message: '{error}',
+  },
+  encryption_kept: {
+    severity: 'broken',
+    text: 'A host keeps a network encrypted although the store does not.',
+    remedy: followMessage,
+    message:
+      "keeps network {name} encrypted, although the registry does not: upgrade all managers, or run 'skein network update {name} --encrypted'",
+  },
+  report_missing: {
+    severity: 'broken',
+    text: 'A restored cluster waits for the report of a host.',
+    remedy: 'Start the host, or remove it.',
+    message:
+      "has not reported its endpoints since the restore, so no host can attach: start its agent, or if it is lost for good, run 'skein host remove {name}'",
+  },
+  save_failed: {
+    severity: 'broken',
+    text: 'An agent cannot write a file.',
+    remedy: 'Free space on its disk.',
+    message:
+      'the agent cannot save {content}, and continues without it: free space on its disk ({reason})',
+  },
+  port_in_use: {
+    severity: 'broken',
+    text: 'Another program has a published port on a host.',
+    remedy: 'Stop that program, or publish another port.',
+    message: {
+      program: '{error}',
+      container:
+        'The container {name} on this host has mapped the published port {port}/{protocol}; stop it, or publish another port',
+    },
+  },
+  port_lost: {
+    severity: 'warning',
+    text: 'Another program has a port of an agent.',
+    remedy: 'Stop that program, or give Skein another port.',
+    message: {
+      gossip:
+        "{holder} has port {port}, so this host does not gossip, and failures of hosts are noticed later: stop that program, or repeat this host's init or join with --gossip-port",
+      kernel:
+        '{holder} has port {port}, so the traffic that needs this port does not pass: stop that program',
+      edge: '{cause}, so the edge check does not answer: change SKEIN_EDGE_CHECK_PORT or SKEIN_EDGE_CHECK_ADDRESS',
+    },
+  },
+  swarm_port_missed: {
+    severity: 'warning',
+    text: "Docker Swarm has no overlay networks, since the agent had Swarm's port when it started.",
+    remedy: followMessage,
+    message:
+      'Docker Swarm has no overlay networks, because the agent had port {port} when the swarm started: run systemctl restart docker',
+  },
+  firewall_blocks: {
+    severity: 'broken',
+    text: "A host's firewall blocks containers.",
+    remedy: followMessage,
+    message: {
+      iptables: '`{rule}` blocks {traffic}: run `{command}`',
+      firewalld: `firewalld rejects outbound traffic: ${trustUplinks}`,
+    },
+  },
+  firewall_may_block: {
+    severity: 'warning',
+    text: "A host's firewall may block containers.",
+    remedy: followMessage,
+    message:
+      "the policy of the nftables chain {table} {name} drops forwarded packets: run `nft '{rules}'`, and add that to its file",
+  },
+  firewall_closes_port: {
+    severity: 'warning',
+    text: 'A firewall closes a published port.',
+    remedy: followMessage,
+    message: {
+      ufw: `${closedPort} find it with \`ufw status numbered\`, and delete it`,
+      other: `${closedPort} run \`{command}\``,
+    },
+  },
+  firewall_opened: {
+    severity: 'warning',
+    text: "Containers pass a rule of the host's firewall that holds for a bridge.",
+    remedy: followMessage,
+    message: {
+      policy:
+        'Skein lets {traffic} pass the DROP policy of {firewall}: run `{command}` to confirm it, or set SKEIN_IPTABLES=false',
+      firewalld: `published ports pass firewalld, whatever its zones allow: ${trustUplinks} to confirm it`,
+      ufwAddresses: missedAddresses,
+      addresses: `${missedAddresses}, and save the rules`,
+      ufwRoute:
+        '`ufw route allow out on {uplinks}` lets all published ports pass the rules of {program} in DOCKER-USER: run `ufw route delete allow out on {uplinks}`',
+    },
+  },
+  uplink_diverted: {
+    severity: 'broken',
+    text: 'A VPN takes the replies to containers.',
+    remedy: followMessage,
+    message:
+      'routing table {table} sends {traffic} to {device}: run `{ip} rule add to {prefix} lookup main priority 83`, also after each boot',
+  },
+  host_access_overlaps: {
+    severity: 'warning',
+    text: 'Two networks with host access have the same addresses.',
+    remedy: followMessage,
+    message:
+      'networks {first} and {name} overlap, so the host reaches only one at those addresses, and has no names of {name}: run `skein network update {name} --no-host-access`',
+  },
+  domain_limit_reached: {
+    severity: 'warning',
+    text: 'A container has learned too many addresses by domain rules.',
+    remedy: 'Allow its servers by a prefix.',
+    message:
+      'These containers have passed the limit of {addresses} learned addresses, or of {rules} domain rules for one address, so some of their connections may be refused: {names}. Allow their servers by a prefix instead',
+  },
+  fast_path_left: {
+    severity: 'warning',
+    text: 'The packets of the fast path are lost, so a host uses the ordinary path.',
+    remedy:
+      'Let the switch pass VXLAN without a UDP checksum, or turn the fast path off for the card.',
+    message:
+      "containers work, but their traffic with {peers} takes the slower VXLAN device, because the fast path's packets are lost. A switch, a firewall or the card's driver may drop VXLAN without a UDP checksum. The host returns by itself when its probes pass",
+  },
+  host_fault: {
+    severity: 'broken',
+    text: 'A host reports another fault.',
+    remedy: 'The message has the reason.',
+    message: '{name} runs, but other hosts may not reach it: {error}',
+  },
   task_failing: {
     severity: 'warning',
     text: 'A background task of an agent or of the registry keeps failing.',
     remedy: 'Skein tries again by itself when the cause has gone.',
+    facts: 'keeps failing to {task}: {error}',
     follows: ['store_full'],
     followsOnHost: ['engine_silent', 'resolver_silent', 'agent_cut_off', 'network_hidden'],
   },
-  gossip_blocked: told(
-    'warning',
-    'A host gets no gossip over UDP, so failures are found later.',
-    'Open the gossip port for UDP.',
-  ),
-  frames_spoofed: told(
-    'warning',
-    'A container keeps sending from an address that is not its own. Its host drops that.',
-    'Allow the address, if the container routes or shares it.',
-  ),
+  gossip_blocked: {
+    severity: 'warning',
+    text: 'A host gets no gossip over UDP, so failures are found later.',
+    remedy: 'Open the gossip port for UDP.',
+    message: 'gets no gossip over UDP from {peers}: open the gossip port {port}/udp',
+  },
+  frames_spoofed: {
+    severity: 'warning',
+    text: 'A container keeps sending from an address that is not its own. Its host drops that.',
+    remedy: 'Allow the address, if the container routes or shares it.',
+    message: `drops frames that its containers send from other addresses than their own: ${spoofingRemedy}`,
+  },
 } as const satisfies Record<string, ProblemKind>;

@@ -2,16 +2,25 @@
 
 import type { Problem } from '@skein/contracts';
 
-/** Words in capitals, such as HOST, NETWORK and NAME, are filled in when a problem is raised. */
+/** What a problem says in one of its cases, and where that case differs from its kind. */
+export interface ProblemCase extends Partial<Pick<ProblemKind, 'severity' | 'steps' | 'title'>> {
+  readonly says: string;
+}
+
+/** One text, or one for each case. */
+type Said = string | Readonly<Record<string, string | ProblemCase>>;
+
+/** A report's values fill the words in braces, and its subject fills HOST, NETWORK and NAME. */
 export interface ProblemKind<Code extends string = string> {
   readonly severity: Problem['severity'];
-  /** What is wrong, for the reference. A raised problem has the facts of its case instead. */
+  /** What is wrong, for the reference. */
   readonly text: string;
-  /** Added to the facts, unless the problem has `steps` or is `tailored`. */
   readonly remedy: string;
+  /** What a raised problem says, followed by `remedy`. */
+  readonly facts?: Said;
+  /** In place of `facts`, if the problem has `steps` or its remedy depends on the case. */
+  readonly message?: Said;
   readonly steps?: readonly ({ readonly run: string; readonly on?: 'HOST' } | 'boot HOST')[];
-  /** The remedy depends on the case, so the part that raises the problem words it. */
-  readonly tailored?: true;
   /** Default: the host or the network of its subject. */
   readonly title?: string;
   /** The problems that cause it, wherever they are. */

@@ -8,6 +8,7 @@ import { networkProblems } from './networks';
 import { upkeepProblems } from './upkeep';
 
 export { rebootMs, usualPatienceMs } from './kind';
+export { managerAdvice, programCost } from './upkeep';
 
 /** The table in the sections of the reference. */
 export const problemSections = {
@@ -19,7 +20,8 @@ export const problemSections = {
 
 const all = { ...accessProblems, ...hostProblems, ...networkProblems, ...upkeepProblems };
 
-export type ProblemCode = keyof typeof all;
+export type Table = typeof all;
+export type ProblemCode = keyof Table;
 
 export const problemTable: Readonly<Record<ProblemCode, ProblemKind<ProblemCode>>> = all;
 
