@@ -6,9 +6,9 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { Journal, readOwnFile, replaceFile } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
-import { LedgerFile, serviceEntries } from '../../apps/host-agent/src/share/ledger-file';
-import { DiskStateFile } from '../../apps/host-agent/src/share/state-file';
-import { UnsavedFiles } from '../../apps/host-agent/src/share/unsaved-files';
+import { LedgerFile, serviceEntries } from '../../apps/host-agent/src/files/ledger-file';
+import { DiskStateFile } from '../../apps/host-agent/src/files/state-file';
+import { UnsavedFiles } from '../../apps/host-agent/src/files/unsaved-files';
 import { PluginState } from '../../libs/host/runtimes/src/docker/plugin-core';
 import { PluginStateFile } from '../../libs/host/runtimes/src/docker/plugin-state-file';
 

@@ -1,10 +1,10 @@
 // Reachability between hosts as the agents' probes find it, and what the API reports when the underlay has a fault.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { unusedProbeEveryMs } from '@skein/agent';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { ClusterPoller } from '../../apps/cli/src/top/cluster-poller';
+import { unusedProbeEveryMs } from '../../apps/host-agent/src/probes/prober';
 import { apiOf } from '../support/cli-api';
 
 /** Nothing but probes is sent in this network, so the next one may be far off. */

@@ -6,6 +6,7 @@ import { HostAgent } from './host-agent';
 import { hostAgentConfigSchema } from './host-agent.config';
 import { HostAgentModule } from './host-agent.module';
 import { identify } from './identity/identify';
+import { buildParts } from './parts';
 
 export const hostAgent = service({
   name: 'host-agent',
@@ -14,18 +15,16 @@ export const hostAgent = service({
   instanceId: (config) => config.hostId,
   runsWithoutNats: true,
   prepare: async (config, logger, atStop) => {
-    const host = new HostAgent(config, logger);
+    const { parts, agent, underlay, unsaved } = buildParts(config, logger);
+    const host = new HostAgent(parts);
     atStop(() => host.stop());
     // First, so that a Docker engine that starts after this unit always finds its plugin.
-    await host.openPlugins();
+    await host.open();
     await tellSystemd(logger);
     host.start();
-    return host;
+    return { host, agent, underlay, unsaved, started: host.started };
   },
   identify,
-  isWell: (host) => host.canCarryNetworks,
-  module: (_config, _parts, host) => ({
-    module: HostAgentModule,
-    providers: [{ provide: HostAgent, useValue: host }],
-  }),
+  isWell: ({ underlay }) => underlay.faults.length === 0,
+  module: (_config, _parts, { host }) => HostAgentModule.of(host),
 });

@@ -1,10 +1,10 @@
 // Starts an agent's view of its underlay on several kinds of links, with and without the permission to tune them. Prints the observations;
 // underlay.test.ts checks them.
 
-import { tryKernel } from '@skein/agent';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel, underlayLinkOf } from '@skein/netlink';
-import { Underlay } from '../../../apps/host-agent/src/kernel/underlay';
+import { tryKernel } from '../../../apps/host-agent/src/underlay/kernel-abilities';
+import { Underlay } from '../../../apps/host-agent/src/underlay/underlay';
 import { sh } from '../support/shell';
 
 sh(`mount -t tmpfs tmpfs /run; ip link set lo up; ip addr add 192.0.2.9/32 dev lo

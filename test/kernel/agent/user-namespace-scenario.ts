@@ -1,9 +1,9 @@
 // Uses the features that must work without root, in the world of services. Prints the
 // observations; user-namespace.test.ts checks them.
 
-import { tryKernel } from '@skein/agent';
 import { NetlinkKernel } from '@skein/netlink';
 import { parseRule } from '@skein/share';
+import { tryKernel } from '../../../apps/host-agent/src/underlay/kernel-abilities';
 import {
   agentOf,
   agents,

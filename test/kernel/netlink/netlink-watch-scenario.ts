@@ -2,7 +2,7 @@
 
 import { hostNetns } from '@skein/kernel';
 import { eventually } from '@skein/waiting';
-import { NetlinkWatch } from '../../../apps/host-agent/src/kernel/netlink-watch';
+import { NetlinkWatch } from '../../../apps/host-agent/src/netlink/netlink-watch';
 import { cases } from './netlink-watch-cases';
 import { sh } from '../support/shell';
 

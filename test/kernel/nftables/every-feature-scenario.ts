@@ -3,7 +3,6 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { tryKernel } from '@skein/agent';
 import { isFirewall, nftScript, type Change, type KernelFault } from '@skein/kernel';
 import { NetlinkKernel } from '@skein/netlink';
 import {
@@ -14,6 +13,7 @@ import {
   sampleTunnel,
   type OverlayShare,
 } from '@skein/dataplane';
+import { tryKernel } from '../../../apps/host-agent/src/underlay/kernel-abilities';
 import { memberFilter } from '../../../libs/host/dataplane/src/overlay/member-filter';
 import { makeKey, privateKeys } from '../../support/wireguard';
 import { ReconciledHost } from '../support/reconciled-host';

@@ -4,7 +4,7 @@
 import { silentLogger } from '@skein/messaging';
 import { loadLibc, OpenNamespace } from '@skein/netlink';
 import type { OverlayShare } from '@skein/dataplane';
-import { AnnouncingKernel } from '../../../apps/host-agent/src/kernel/announcing-kernel';
+import { AnnouncingKernel } from '../../../apps/host-agent/src/netlink/announcing-kernel';
 import { ReconciledHost } from '../support/reconciled-host';
 import { sh } from '../support/shell';
 

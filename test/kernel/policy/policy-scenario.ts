@@ -1,9 +1,9 @@
 // Policies on the real kernel, in the world of services. Prints the observations; policy.test.ts checks them.
 
-import { tryKernel } from '@skein/agent';
 import { NetlinkKernel } from '@skein/netlink';
 import { parseRule } from '@skein/share';
 import type { OverlayShare } from '@skein/dataplane';
+import { tryKernel } from '../../../apps/host-agent/src/underlay/kernel-abilities';
 import { afterMove, fromOnePort } from '../support/entry-hosts';
 import {
   agentOf,

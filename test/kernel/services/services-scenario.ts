@@ -1,9 +1,9 @@
 // Service addresses on the real kernel. Prints the observations; services.test.ts checks them.
 
-import { tryKernel } from '@skein/agent';
 import { midwayMark } from '@skein/kernel';
 import { NetlinkKernel } from '@skein/netlink';
 import { eventually } from '@skein/waiting';
+import { tryKernel } from '../../../apps/host-agent/src/underlay/kernel-abilities';
 import {
   agentOf,
   forEach,

@@ -1,6 +1,5 @@
 // The program of a `HostProcess`. It gets its requests over Node's IPC.
 
-import { EgressChecks } from '@skein/agent';
 import { Mutex } from '@skein/basics';
 import type { Share } from '@skein/contracts';
 import type { KernelLimits, OverlayShare } from '@skein/dataplane';
@@ -8,7 +7,7 @@ import { tunnelNetns } from '@skein/kernel';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
-import { askEgressHost, ownAddresses } from '../../../apps/host-agent/src/uplink/egress-sockets';
+import { egressPart } from '../../../apps/host-agent/src/egress/part';
 import type { HostRequest, Tunnel } from './host-process';
 import { ReconciledHost } from './reconciled-host';
 
@@ -20,18 +19,19 @@ const settings = { self, vtep, vxlanPort: Number(port), netnsPrefix };
 const kernel = new NetlinkKernel({ netnsDir: '/run/netns', netnsPrefix, privateKeyOf });
 let share: OverlayShare = { hosts: [], networks: [], endpoints: [] };
 const mutex = new Mutex();
-const egress = new EgressChecks({
-  settings,
-  share: () => share as Share,
-  hasJoined: (id) => share.endpoints.some(({ networkId }) => networkId === id),
-  ask: (check, timeoutMs) => askEgressHost(check, kernel.pathOf(check.netns), timeoutMs),
-  ownAddresses,
-  onChange: () => void mutex.pass(() => host.program(share)),
-  time: systemTime,
-  logger: silentLogger,
-});
+const part = egressPart(
+  {
+    settings,
+    share: () => share as Share,
+    current: { hasJoined: (id) => share.endpoints.some(({ networkId }) => networkId === id) },
+    mailbox: { post: () => void mutex.pass(() => host.program(share)) },
+    time: systemTime,
+    logger: silentLogger,
+  },
+  kernel,
+);
 const host = new ReconciledHost({ ...settings, ...(JSON.parse(limits) as KernelLimits) }, kernel, {
-  egress,
+  parts: [part],
 });
 
 async function answer(request: HostRequest): Promise<unknown> {
@@ -42,18 +42,18 @@ async function answer(request: HostRequest): Promise<unknown> {
     host.reconciler.arePortsClosed = true;
     return host.program(share);
   }
-  if (request === 'egressStates') return Object.fromEntries(egress.view.states);
+  if (request === 'egressStates') return Object.fromEntries(part.egress.view.states);
   if (request.share.networks.some(({ fastPath }) => fastPath))
     await host.useFastPath(request.share);
   ({ share, tunnel } = request);
-  egress.follow();
+  part.share?.(null);
   host.reconciler.tunnelPlan = tunnel?.plan;
   return host.program(request.share);
 }
 
 process.on('message', (request: HostRequest) => {
   mutex
-    .pass(() => answer(request))
+    .pass(() => answer(request).finally(part.rerouted))
     .then(
       (outcome) => process.send?.({ outcome }),
       (thrown: Error) => process.send?.({ fault: thrown.stack }),

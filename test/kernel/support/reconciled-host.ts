@@ -1,17 +1,12 @@
 // One host of the kernel tests: the agent's reconciler on the real kernel, without DNS names. It records the changes that it makes.
 
-import { Reconciler, type Names, type Repair } from '@skein/agent';
+import { Reconciler, type Names, type Part, type Repair } from '@skein/agent';
 import type { Share } from '@skein/contracts';
 import { keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel, underlayLinkOf } from '@skein/netlink';
-import {
-  guardRenewal,
-  type EgressView,
-  type OverlaySettings,
-  type OverlayShare,
-} from '@skein/dataplane';
+import { guardRenewal, type OverlaySettings, type OverlayShare } from '@skein/dataplane';
 import { namespacesPerCheck } from '../../../libs/host/agent/src/kernel/drift-schedule';
 import { kernelLimits } from './kernel-limits';
 
@@ -48,7 +43,7 @@ export class ReconciledHost {
   constructor(
     private readonly settings: OverlaySettings,
     readonly kernel = new NetlinkKernel({ netnsDir: '/run/netns', ...settings }),
-    { hasLease = true, egress }: { hasLease?: boolean; egress?: { view: EgressView } } = {},
+    { hasLease = true, parts }: { hasLease?: boolean; parts?: readonly Part[] } = {},
   ) {
     const recording: Kernel = {
       connections: kernel.connections,
@@ -64,7 +59,7 @@ export class ReconciledHost {
     this.reconciler = new Reconciler({
       settings: { ...kernelLimits(), ...settings },
       underlay: this.#underlay,
-      egress,
+      parts,
       ...ports,
     });
     // With a lease, the reconciler opens the guards that it takes over from an earlier release.
@@ -111,7 +106,6 @@ export class ReconciledHost {
     this.#made = [];
     const repairs = await work();
     for (const id of this.#networks) await this.reconciler.forbidden.ended(id);
-    await this.reconciler.rerouted;
     const { faults, dropped } = this.reconciler;
     return {
       tookMs: performance.now() - startMs,

@@ -1,13 +1,11 @@
 // Creates and deletes the sandboxes of cluster tests on this host. The registry attaches them like any other namespace.
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit } from '@nestjs/common';
-import { CurrentShare } from '@skein/agent';
+import type { CurrentShare } from '@skein/agent';
 import { SkeinError, type ProbeResult, type TestProbe } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { loadLibc, NamespaceFiles, ownNamespace } from '@skein/netlink';
-import { engineResolver, NameFeed } from '@skein/resolver';
-import { CONFIG, LOGGER } from '@skein/service-boot';
+import { engineResolver, type NameFeed } from '@skein/resolver';
 import type { HostAgentConfig } from '../host-agent.config';
 import { connect, TestSandbox, type NameProbe } from './test-sandbox';
 
@@ -21,27 +19,17 @@ const unusedCheckMs = 60_000;
 /** The resolver process has tried again to open a sandbox within this time. */
 const resolverRetryMs = 2_000;
 
-@Injectable()
-export class TestSandboxes implements OnModuleInit, OnModuleDestroy {
+export class TestSandboxes {
   readonly #files: NamespaceFiles;
   readonly #tests = new Map<string, OpenTest>();
 
   constructor(
-    @Inject(CONFIG) private readonly config: HostAgentConfig,
-    @Inject(CurrentShare) private readonly current: CurrentShare,
-    @Inject(NameFeed) private readonly names: NameFeed,
-    @Inject(LOGGER) private readonly logger: Logger,
+    private readonly config: HostAgentConfig,
+    private readonly current: CurrentShare,
+    private readonly names: NameFeed,
+    private readonly logger: Logger,
   ) {
     this.#files = new NamespaceFiles(config, 'test-[a-z0-9]{8}-[a-z]+-[0-9]+');
-  }
-
-  /** The sandboxes of an agent that was killed have lost their sockets, so no test can use them. */
-  onModuleInit(): Promise<void> {
-    return this.close();
-  }
-
-  onModuleDestroy(): Promise<void> {
-    return this.close();
   }
 
   async open(test: string, names: readonly string[]) {

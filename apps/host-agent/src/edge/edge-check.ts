@@ -3,13 +3,10 @@
 
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
-import type { Agent } from '@skein/agent';
 import { noNetwork, type AgentFault } from '@skein/contracts';
 import { parsePorts, type SharedPort } from '@skein/share';
 import type { HostAgentConfig } from '../host-agent.config';
-import type { Gossip } from '../membership/gossip';
-import { edgeRefusal, triedHosts, type EdgeFacts } from './edge-verdict';
-import { SilentHosts, type SilentHostsOptions } from './silent-hosts';
+import { edgeRefusal, type EdgeFacts } from './edge-verdict';
 
 export type EdgeSettings = Pick<
   HostAgentConfig,
@@ -21,24 +18,6 @@ export type FindFacts = () => Promise<Omit<EdgeFacts, 'isShuttingDown'>>;
 const maxConnections = 256;
 const idleMs = 5_000;
 const portsPath = /^\/ports\/(?<ports>.+?)\/?$/;
-
-export function factsOf(agent: Agent, gossip: Gossip, options: SilentHostsOptions): FindFacts {
-  const silentHosts = new SilentHosts((host) => gossip.networkAnswers(host), options);
-  return async () => {
-    const share = agent.state.share();
-    const { lostHosts } = agent.reconciler;
-    const published = (share.services ?? []).filter(({ ports }) => ports !== undefined);
-    return {
-      isCutOff: await gossip.cutOff.check(),
-      isDrained: agent.heartbeats.isDrained,
-      isRefused: agent.pushes.isClosed,
-      share,
-      lostHosts,
-      silentHosts: silentHosts.among(published.map((service) => triedHosts(service, lostHosts))),
-      faults: agent.status.faults,
-    };
-  };
-}
 
 export class EdgeCheck {
   faults: readonly AgentFault[] = [];

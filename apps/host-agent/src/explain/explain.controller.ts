@@ -1,15 +1,17 @@
-// This host's part in `skein explain --connect`.
+// This host's part in `skein explain`.
 
 import { Controller, Inject } from '@nestjs/common';
 import {
   beginTraceContract,
   connectTracedContract,
   endTraceContract,
+  inspectLinksContract,
   resolveNameContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { Serve } from '@skein/service-boot';
 import { ContainerClient } from './container-client';
+import { ContainerLinks } from './container-links';
 import { Traces } from './traces';
 
 @Controller()
@@ -17,7 +19,13 @@ export class AgentExplainController {
   constructor(
     @Inject(Traces) private readonly traces: Traces,
     @Inject(ContainerClient) private readonly client: ContainerClient,
+    @Inject(ContainerLinks) private readonly containers: ContainerLinks,
   ) {}
+
+  @Serve(inspectLinksContract)
+  async links({ endpointIds, target }: ParsedRequestOf<typeof inspectLinksContract>) {
+    return { containers: await this.containers.inspect(endpointIds, target) };
+  }
 
   @Serve(resolveNameContract)
   resolve(request: ParsedRequestOf<typeof resolveNameContract>) {

@@ -1,13 +1,14 @@
 // Creates the agent's NATS identity from its settings. Without SKEIN_IDENTITY_DIR, the agent uses the credential from its environment,
 // like any other service.
 
+import type { Agent } from '@skein/agent';
 import { hostInboxPrefix } from '@skein/authority';
 import type { Logger, Messenger } from '@skein/messaging';
 import { credentialsOf, type CommonConfiguration, type Identity } from '@skein/service-boot';
 import { systemTime } from '@skein/machine';
-import type { HostAgent } from '../host-agent';
+import type { UnsavedFiles } from '../files/unsaved-files';
 import type { HostAgentConfig } from '../host-agent.config';
-import { knownServers, ManagerFolder } from '../managers/manager-folder';
+import { knownServers, ManagerFolder } from '../upkeep/manager-folder';
 import { HostIdentity } from './host-identity';
 import { IdentityFolder } from './identity-folder';
 import { joinClient } from './join-client';
@@ -17,7 +18,7 @@ export async function identify(
   config: HostAgentConfig,
   common: CommonConfiguration,
   logger: Logger,
-  { unsaved, agent, started }: Pick<HostAgent, 'unsaved' | 'agent' | 'started'>,
+  { unsaved, agent, started }: { unsaved: UnsavedFiles; agent: Agent; started: Promise<void> },
 ): Promise<Identity | undefined> {
   const { hostId, identityDir, joinToken } = config;
   const credentials = credentialsOf(common);

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createHostKey, isSeed, publicKeyOf } from '@skein/authority';
 import { ensureFolder, fileError, readValue, replaceFile } from '@skein/machine';
-import type { UnsavedFiles } from '../share/unsaved-files';
+import type { UnsavedFiles } from '../files/unsaved-files';
 
 export class IdentityFolder {
   readonly seed: Uint8Array;

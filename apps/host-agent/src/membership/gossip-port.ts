@@ -6,7 +6,7 @@ import { gossipPorts, movedGossipName, noNetwork, type AgentFault } from '@skein
 import { listensAt, readOwnFile, replaceFile, type PortHolder } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { swarmGossipPort } from '@skein/runtimes';
-import type { UnsavedFiles } from '../share/unsaved-files';
+import type { UnsavedFiles } from '../files/unsaved-files';
 
 export interface GossipPortOptions {
   readonly vtep: string;

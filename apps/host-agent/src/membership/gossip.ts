@@ -1,7 +1,7 @@
 // This host's SWIM member: joins the hosts that the registry or the saved share names, and reports the state of the others to the
 // registry, and lost hosts to the balancer.
 
-import { LostHosts, type HostState, type Poster } from '@skein/agent';
+import type { HostState, Poster } from '@skein/agent';
 import type { agentStatusContract, Opinion, ReplyOf, Share } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { isLive, swimConfig } from '@skein/swim';
@@ -11,11 +11,13 @@ import { CutOff } from './cut-off';
 import { GossipKeyFile } from './gossip-keys';
 import type { GossipPort } from './gossip-port';
 import { kernelAnswers } from './kernel-answers';
+import { LostHosts } from './lost-hosts';
 import { networkAnswers, type Asking } from './network-answers';
 import { formatAddress, parseAddress } from './swim-udp/socket-address';
 import { SwimUdp, type Detour, type Peer } from './swim-udp/swim-udp';
 
-export interface GossipOptions extends HostAgentConfig, Asking {
+export interface GossipOptions extends Asking {
+  readonly config: HostAgentConfig;
   /** To the hosts of other sites. */
   readonly detour: Detour;
   readonly port: GossipPort;
@@ -49,8 +51,8 @@ export class Gossip {
   #searched = 0;
 
   constructor(options: GossipOptions) {
-    const { gossipPreset, current, mailbox, detour } = options;
-    const answerMs = Math.max(minAnswerMs, swimConfig(gossipPreset).probeTimeoutMs);
+    const { config, current, mailbox, detour, time, logger } = options;
+    const answerMs = Math.max(minAnswerMs, swimConfig(config.gossipPreset).probeTimeoutMs);
     this.#options = options;
     const answers = (address: string) => kernelAnswers(address, answerMs, detour);
     this.networkAnswers = (host) => networkAnswers(host, answerMs, options);
@@ -58,17 +60,18 @@ export class Gossip {
       others: () => new Map(this.#others().map(({ name, address }) => [name, address])),
       suspects: () => this.#suspects(),
       answers,
-      time: options.time,
+      time,
     });
     this.#lostHosts = new LostHosts({
-      ...options,
       onChange: (hosts) => mailbox.post({ kind: 'hostsLost', hosts }),
       services: () => current.share.services ?? [],
-      isListed: (host) => options.discoveryDir !== undefined && isListed(host, current.share),
+      isListed: (host) => config.discoveryDir !== undefined && isListed(host, current.share),
       suspects: () => this.#suspects(),
       isAlone: () => this.#isAlone,
       networkAnswers: this.networkAnswers,
       answers,
+      time,
+      logger,
     });
   }
 
@@ -79,8 +82,8 @@ export class Gossip {
 
   /** The address at which other hosts reach this one. */
   get address(): string {
-    const { vtep: host, port } = this.#options;
-    return formatAddress({ host, port: port.current });
+    const { config, port } = this.#options;
+    return formatAddress({ host: config.vtep, port: port.current });
   }
 
   /** The first encrypts. */
@@ -90,7 +93,7 @@ export class Gossip {
 
   /** Reads the keys, and throws if there are none in their file. */
   prepare(): void {
-    this.#keys = bytesOf(this.#startKeyFile() ?? this.#options.gossipKeys);
+    this.#keys = bytesOf(this.#startKeyFile() ?? this.#options.config.gossipKeys);
     this.#cancelSearch = every(this.#options.time, search.everyMs, () => {
       // A failure of the sockets shows as a lost port.
       if (this.#options.port.isLost) void this.start().catch(() => undefined);
@@ -123,7 +126,7 @@ export class Gossip {
 
   /** Joins the hosts of the share while this one has no manager. Never rejects: its own address may come up late after a boot. */
   async search(): Promise<void> {
-    const { current, port, gossipPort, logger } = this.#options;
+    const { current, port, config, logger } = this.#options;
     if (!this.#isAlone || current.share.hosts.length === 0) return;
     await this.start().catch((thrown: unknown) => {
       logger.warn({ fault: String(thrown) }, 'failed to start gossip');
@@ -133,13 +136,14 @@ export class Gossip {
     const some = [...absent.slice(from), ...absent.slice(0, from)].slice(0, search.hosts);
     // A share does not tell ports. Hosts of the same swarm have probably moved like this one.
     const moved = some.map((address) => address.replace(/\d+$/, String(port.current)));
-    this.rejoin(port.current === gossipPort ? some : [...new Set([...some, ...moved])]);
+    this.rejoin(port.current === config.gossipPort ? some : [...new Set([...some, ...moved])]);
   }
 
   async #open(): Promise<void> {
     if (this.#swim !== null || this.#state === 'stopped') return;
-    const { hostId: name, bootId, vtep: host, port, detour, logger } = this.#options;
-    const config = swimConfig(this.#options.gossipPreset);
+    const { hostId: name, port, detour, logger } = this.#options;
+    const { bootId, vtep: host, gossipPreset } = this.#options.config;
+    const config = swimConfig(gossipPreset);
     const bind = { host, port: port.current };
     try {
       this.#swim = await SwimUdp.start({ name, bootId, config, bind, keys: this.#keys, detour });
@@ -169,7 +173,8 @@ export class Gossip {
   }
 
   #startKeyFile(): readonly string[] | undefined {
-    const { gossipKeysFile: path, time, logger } = this.#options;
+    const { config, time, logger } = this.#options;
+    const path = config.gossipKeysFile;
     if (path === undefined) return undefined;
     const onKeys = (keys: readonly string[]): void => {
       this.#keys = bytesOf(keys);
@@ -214,7 +219,8 @@ export class Gossip {
   }
 
   #suspects(): Map<string, string> {
-    const { hostId, gossipPort: port, current } = this.#options;
+    const { hostId, config, current } = this.#options;
+    const port = config.gossipPort;
     const suspects = new Map<string, string>();
     // Gossip forgets dead members, and a restarted agent has never known them.
     const { hosts, peers = [] } = current.share;

@@ -6,7 +6,8 @@ import type { CurrentShare } from '@skein/agent';
 import { probeOf } from '@skein/dataplane';
 import { inNamespace, loadLibc } from '@skein/netlink';
 import { clientSocket } from '@skein/resolver';
-import { hasIpv6, probePort } from '../kernel/overlay-probes';
+import { probePort } from '../probes/overlay-probes';
+import { hasIpv6 } from '../underlay/underlay';
 import { kernelAnswers } from './kernel-answers';
 import { formatAddress } from './swim-udp/socket-address';
 

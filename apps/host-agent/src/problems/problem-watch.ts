@@ -4,8 +4,7 @@
 import { Rounds, type Time } from '@skein/basics';
 import { maxReportedLength, maxReportedProblems, type ReportedProblem } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-
-export type ProblemSource = () => Promise<readonly ReportedProblem[]> | readonly ReportedProblem[];
+import type { HostPart } from '../host-part';
 
 const lookEveryMs = 5_000;
 /** So that one kind of problem leaves room for the others. */
@@ -16,7 +15,7 @@ export class ProblemWatch {
   readonly #looks: Rounds;
 
   constructor(
-    private readonly sources: readonly ProblemSource[],
+    private readonly parts: readonly HostPart[],
     private readonly options: { readonly time: Time; readonly logger: Logger },
   ) {
     this.#looks = new Rounds(() => this.#look(), options);
@@ -31,7 +30,7 @@ export class ProblemWatch {
   }
 
   async #look(): Promise<void> {
-    const found = await Promise.all(this.sources.map((source) => this.#ask(source)));
+    const found = await Promise.all(this.parts.map((part) => this.#ask(part)));
     const counts = new Map<string, number>();
     this.problems = found
       .flat()
@@ -41,9 +40,9 @@ export class ProblemWatch {
       .map((problem) => ({ ...problem, detail: problem.detail.slice(0, maxReportedLength) }));
   }
 
-  async #ask(source: ProblemSource): Promise<readonly ReportedProblem[]> {
+  async #ask(part: HostPart): Promise<readonly ReportedProblem[]> {
     try {
-      return await source();
+      return (await part.problems?.()) ?? [];
     } catch (thrown) {
       this.options.logger.warn({ fault: String(thrown) }, 'failed to look for problems');
       return [];

@@ -1,10 +1,10 @@
 // The clients that this host turns away: by the policy, or because a port lacks their family.
 
 import { networkInterfaces } from 'node:os';
-import type { FlowCollector } from '@skein/agent';
 import type { Time } from '@skein/basics';
 import type { ReportedProblem, Share } from '@skein/contracts';
 import { flowPortText, flowsByService, formatPort, peerText, type Flow } from '@skein/share';
+import type { FlowCollector } from '../flows/flow-collector';
 
 /** A client that still needs the connection has tried again within this time. */
 const recentMs = 60_000;

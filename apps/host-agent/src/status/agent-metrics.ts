@@ -1,12 +1,10 @@
 // Metrics of an agent, taken from its status without the kernel's rows.
 
+import type { Agent } from '@skein/agent';
 import type { Meter } from '@skein/telemetry';
-import type { HostAgent } from '../host-agent';
+import type { AgentReport } from './agent-report';
 
-export function measureAgent(
-  meter: Meter,
-  { report, flows, agent }: Pick<HostAgent, 'report' | 'flows' | 'agent'>,
-): void {
+export function measureAgent(meter: Meter, agent: Agent, report: AgentReport): void {
   const { status, reconciler, state: host } = agent;
   meter.gauge('programmedRevision', () => status.programmed.revision);
   meter.gauge('repairs', () =>
@@ -21,14 +19,6 @@ export function measureAgent(
   );
   meter.gauge('fastBytes', async () =>
     (await report.fastTraffic()).map(({ network, bytes }) => [{ network }, bytes] as const),
-  );
-  meter.gauge('policyRefusals', () =>
-    flows.tables.flatMap(([network, { refused }]) =>
-      Object.entries(refused).map(([verdict, count]) => [{ network, verdict }, count] as const),
-    ),
-  );
-  meter.gauge('flowsMissed', () =>
-    flows.tables.map(([network, { missed }]) => [{ network }, missed] as const),
   );
   meter.gauge('tunnelPeers', () => {
     const { plan, reached } = host.tunnel;

@@ -1,6 +1,6 @@
 // Reports what this host has programmed, dropped and received, for status requests and metrics.
 
-import { statusRows, type Agent, type HostState, type Prober, type Reconciler } from '@skein/agent';
+import type { Agent, HostState, Reconciler } from '@skein/agent';
 import {
   maxStatusRows,
   type AgentFault,
@@ -13,6 +13,8 @@ import {
 import { receivedIn, spoofedIn, strangersIn } from '@skein/dataplane';
 import type { NetlinkKernel } from '@skein/netlink';
 import type { Gossip } from '../membership/gossip';
+import type { Prober } from '../probes/prober';
+import { statusRows } from './status-rows';
 
 interface ReportedParts extends Pick<HostState, 'hostId' | 'netnsPrefix' | 'current'> {
   readonly status: Agent['status'];

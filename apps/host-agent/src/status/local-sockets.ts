@@ -4,10 +4,11 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { heldOnHost, type Agent } from '@skein/agent';
+import type { Agent } from '@skein/agent';
 import type { LocalStatus, Reachability, ReportedProblem } from '@skein/contracts';
 import { listenAt, statusSocketName, withdrawSocketName } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
+import { heldOnHost } from './held-on-host';
 
 export interface StatusSources {
   readonly agent: Agent;

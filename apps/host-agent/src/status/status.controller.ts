@@ -1,14 +1,12 @@
 // Tells what this host has programmed, received and attached.
 
 import { Controller, Inject } from '@nestjs/common';
-import { Agent, FlowCollector } from '@skein/agent';
+import { Agent } from '@skein/agent';
 import {
-  agentFlowsContract,
   agentStatusContract,
   agentTrafficContract,
   connectionsEndedContract,
   countConnectionsContract,
-  inspectLinksContract,
   reportEndpointsContract,
   reportServicesContract,
   type ParsedRequestOf,
@@ -16,7 +14,6 @@ import {
 import { withoutPrefix } from '@skein/ip';
 import { acceptedConnections } from '@skein/netlink';
 import { Serve } from '@skein/service-boot';
-import { ContainerLinks } from '../containers/container-links';
 import { AgentReport } from './agent-report';
 
 @Controller()
@@ -24,8 +21,6 @@ export class AgentStatusController {
   constructor(
     @Inject(Agent) private readonly agent: Agent,
     @Inject(AgentReport) private readonly report: AgentReport,
-    @Inject(FlowCollector) private readonly collector: FlowCollector,
-    @Inject(ContainerLinks) private readonly containers: ContainerLinks,
   ) {}
 
   @Serve(agentStatusContract)
@@ -38,20 +33,10 @@ export class AgentStatusController {
     return this.report.traffic();
   }
 
-  @Serve(agentFlowsContract)
-  flows({ networkId }: ParsedRequestOf<typeof agentFlowsContract>) {
-    return this.collector.report(networkId);
-  }
-
   @Serve(connectionsEndedContract)
   async connectionsEnded({ networkId }: ParsedRequestOf<typeof connectionsEndedContract>) {
     await this.agent.reconciler.forbidden.ended(networkId);
     return {};
-  }
-
-  @Serve(inspectLinksContract)
-  async links({ endpointIds, target }: ParsedRequestOf<typeof inspectLinksContract>) {
-    return { containers: await this.containers.inspect(endpointIds, target) };
   }
 
   @Serve(countConnectionsContract)

@@ -3,7 +3,7 @@
 // after it may have changed. What was set stays when the agent ends (P4).
 
 import { networkInterfaces } from 'node:os';
-import type { Listener, ShareChanges } from '@skein/agent';
+import type { ShareChanges } from '@skein/agent';
 import { atMost, Rounds, type Time } from '@skein/basics';
 import { noNetwork, type AgentFault, type Share, type ShareNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
@@ -30,7 +30,7 @@ const pauseMs = { from: 5_000, to: 5_000 };
 /** How long the answer to a share waits at most for the programs. */
 const maxWaitMs = 1_000;
 
-export class HostServices implements Listener {
+export class HostServices {
   readonly #options: HostServicesOptions;
   /** Those with an uplink. */
   #networks: readonly ShareNetwork[] = [];

@@ -15,8 +15,8 @@ import { silentLogger, type Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { ServiceTransport } from '@skein/service-boot';
 import { serveControllers } from '@skein/simulation';
-import { HeartbeatController } from '../../../../apps/host-agent/src/managers/heartbeat.controller';
-import { ShareController } from '../../../../apps/host-agent/src/share/share.controller';
+import { HeartbeatController } from '../../../../apps/host-agent/src/actor/heartbeat.controller';
+import { ShareController } from '../../../../apps/host-agent/src/actor/share.controller';
 
 /** One in this many hosts keeps its share and checks the digests. The shares of all hosts would not fit into one process. */
 const checkingEvery = 20;

@@ -7,8 +7,8 @@ import {
   Mailbox,
   type AgentPorts,
   type LedgerEntry,
-  type Listener,
   type Names,
+  type Part,
   type ProgramReply,
   type ProgramRequest,
   type StatePorts,
@@ -19,11 +19,11 @@ import { ServiceTransport } from '@skein/service-boot';
 import { createSwim, seededRandom, swimConfig } from '@skein/swim';
 import type { Change } from '@skein/kernel';
 import { probeOf, type OverlaySettings } from '@skein/dataplane';
-import { KeptEndpointsController } from '../../../../apps/host-agent/src/containers/kept-endpoints.controller';
-import { HeartbeatController } from '../../../../apps/host-agent/src/managers/heartbeat.controller';
-import { ShareController } from '../../../../apps/host-agent/src/share/share.controller';
+import { KeptEndpointsController } from '../../../../apps/host-agent/src/actor/kept-endpoints.controller';
+import { HeartbeatController } from '../../../../apps/host-agent/src/actor/heartbeat.controller';
+import { ShareController } from '../../../../apps/host-agent/src/actor/share.controller';
 import { AgentStatusController } from '../../../../apps/host-agent/src/status/status.controller';
-import { TunnelController } from '../../../../apps/host-agent/src/tunnel/tunnel.controller';
+import { TunnelController } from '../../../../apps/host-agent/src/actor/tunnel.controller';
 import type { EventQueue } from '../event-queue';
 import { GossipMember, type GossipPacket } from '../gossip-member';
 import type { SimulatedNetwork } from '../network';
@@ -179,7 +179,7 @@ export class Host implements KernelPlace {
       new HeartbeatController(agent.heartbeats),
       new TunnelController(state.tunnel),
       new KeptEndpointsController({ releaseKept }),
-      new AgentStatusController(agent, { status } as never, {} as never, {} as never),
+      new AgentStatusController(agent, { status } as never),
     ]);
     this.startGossip();
     agent.start();
@@ -230,17 +230,17 @@ export class Host implements KernelPlace {
       peers: { send },
       sealing: { seal: (text) => text, open: (text) => text },
       random: () => 0.5,
-      registration: () => ({
-        name: `host-${this.id}`,
-        gossip: this.gossipAddress,
-        underlayMtu: 1_500,
-        labels: this.labels,
-        features,
-      }),
-      heartbeat: () => ({ features, opinions: this.opinions() }),
-      listeners: [
-        this.unreliable<Listener>({}, ['taken', 'share', 'programmed']),
+      parts: [
+        this.unreliable<Part>({}, ['taken', 'share', 'programmed']),
         {
+          registration: () => ({
+            name: `host-${this.id}`,
+            gossip: this.gossipAddress,
+            underlayMtu: 1_500,
+            labels: this.labels,
+            features,
+          }),
+          heartbeat: () => ({ features, opinions: this.opinions() }),
           connect: (addresses = []) => this.join(addresses),
           event: (event) => {
             if (event.kind === 'repaired')

@@ -10,13 +10,15 @@ import type { HostState } from './host-state';
 import { DriftCheck } from './kernel/drift-check';
 import { Reconciler } from './kernel/reconciler';
 import type { AgentEvent } from './mailbox';
-import { HeartbeatLoop } from './managers/heartbeat-loop';
+import { HeartbeatLoop, type Heartbeat, type Registration } from './managers/heartbeat-loop';
+import { limitReports } from './managers/host-reports';
 import { HostStatus } from './managers/host-status';
 import { LateRuns } from './managers/late-runs';
 import { PushGate } from './managers/push-gate';
 import { UseReports } from './managers/use-reports';
+import type { Part } from './part';
 import { StatementExchange } from './peers/statement-exchange';
-import type { AgentPorts, Listener } from './ports';
+import type { AgentPorts } from './ports';
 import { SavedStart } from './saved/saved-start';
 import { stoppedItem } from './share/own-endpoint';
 import { AgentSteps } from './steps';
@@ -27,48 +29,127 @@ export class Agent {
   readonly pushes: PushGate;
   readonly heartbeats: HeartbeatLoop;
   readonly endpoints: HostEndpoints;
-  readonly #listeners: readonly Listener[];
-  readonly #drift: DriftCheck;
+  readonly #parts: readonly Part[];
+  /** All that has timers or loops, in the order in which it was built. */
+  readonly #running: { stop(): void }[];
   readonly #reports: UseReports;
   readonly #runs: LateRuns;
   readonly #savedStart: SavedStart;
   readonly #exchange: StatementExchange;
   readonly #steps: AgentSteps;
 
-  /** Each part gets only parts that are built before it. Nothing runs before `start` is called. */
+  /** Each object gets only those that are built before it. Nothing runs before `start`. */
   constructor(
     readonly state: HostState,
     ports: AgentPorts,
   ) {
-    const { hostId, bootId, settings, files, loaded, tunnel, ledger } = state;
-    const base = { ...state, ...ports };
-    this.#listeners = ports.listeners;
+    const { hostId, bootId, netnsPrefix, settings, kernel, underlay, files, time, logger } = state;
+    const { mailbox, messenger, link, tunnel, ledger, waiters } = state;
+    const { loaded, saved, committed, own, heard, revived, current } = state;
+    const { parts, watch, names, dockerBridge, openBridges, peers, sealing } = ports;
+    const { reconcileMs, waitsForManager, random } = ports;
+    this.#parts = parts;
+    this.#running = [link, tunnel, revived];
 
     // The kernel.
-    const reconciler = (this.reconciler = new Reconciler(base));
-    const drift = (this.#drift = new DriftCheck({ ...base, reconciler }));
+    const reconciler = (this.reconciler = new Reconciler({
+      settings,
+      underlay,
+      openBridges,
+      kernel,
+      watch,
+      names,
+      dockerBridge,
+      parts,
+      time,
+      logger,
+    }));
+    const drift = this.#stopLater(
+      new DriftCheck({ reconcileMs, reconciler, committed, mailbox, time, logger }),
+    );
 
     // The managers.
-    const reports = (this.#reports = new UseReports(base));
-    const faultSources = [...ports.listeners, tunnel, ledger, reports];
-    const status = (this.status = new HostStatus({ ...base, reconciler, faultSources }));
-    const pushes = (this.pushes = new PushGate({ ...base, status }));
-    const heartbeats = (this.heartbeats = new HeartbeatLoop({
-      ...base,
-      registration: () => ({ id: hostId, bootId, vtep: settings.vtep, ...ports.registration() }),
-      heartbeat: () => ({ ...status.heartbeat, ...ports.heartbeat() }),
-      needsLease: () => reconciler.guarded.length > 0,
+    const reports = (this.#reports = this.#stopLater(
+      new UseReports({ hostId, bootId, own, link, waiters, messenger, mailbox, time }),
+    ));
+    const status = (this.status = new HostStatus({
+      hostId,
+      bootId,
+      netnsPrefix,
+      current,
+      reconciler,
+      faultSources: () => [...parts, tunnel, ledger, reports],
     }));
-    this.#runs = new LateRuns({ ...base, saved: loaded?.own ?? [], storage: files.runs });
-    const savedStart = (this.#savedStart = new SavedStart(base));
+    const pushes = (this.pushes = new PushGate({ committed, status, mailbox, time }));
+    const heartbeats = (this.heartbeats = this.#stopLater(
+      new HeartbeatLoop({
+        registration: () => this.#registration(),
+        heartbeat: () => this.#heartbeat(),
+        needsLease: () => reconciler.guarded.length > 0,
+        messenger,
+        mailbox,
+        time,
+        logger,
+      }),
+    ));
+    const earlier = { saved: loaded?.own ?? [], storage: files.runs };
+    this.#runs = this.#stopLater(
+      new LateRuns({ ...earlier, hostId, own, link, messenger, time, logger }),
+    );
+    const savedStart = (this.#savedStart = this.#stopLater(
+      new SavedStart({
+        loaded,
+        saved,
+        committed,
+        waitsForManager,
+        messenger,
+        link,
+        mailbox,
+        time,
+        logger,
+      }),
+    ));
 
     // The other hosts, and the containers.
-    const exchange = (this.#exchange = new StatementExchange({ ...base, heartbeats }));
-    const parts = { ...base, reports, status, heartbeats, savedStart, exchange };
-    const endpoints = (this.endpoints = new HostEndpoints(parts));
+    const exchange = (this.#exchange = this.#stopLater(
+      new StatementExchange({
+        hostId,
+        current,
+        own,
+        heard,
+        revived,
+        link,
+        heartbeats,
+        peers,
+        sealing,
+        mailbox,
+        time,
+        logger,
+      }),
+    ));
+    const endpoints = (this.endpoints = new HostEndpoints({
+      hostId,
+      committed,
+      current,
+      own,
+      ledger,
+      waiters,
+      link,
+      heartbeats,
+      savedStart,
+      status,
+      reports,
+      exchange,
+      messenger,
+      mailbox,
+      random,
+      time,
+      logger,
+    }));
 
-    this.#steps = new AgentSteps({ ...parts, reconciler, drift, pushes, endpoints });
-    state.mailbox.open((event) => this.#handle(event));
+    const workers = { parts, reconciler, drift, status, pushes, heartbeats, exchange, endpoints };
+    this.#steps = this.#stopLater(new AgentSteps(state, workers));
+    mailbox.open((event) => this.#handle(event));
   }
 
   /** Gives a manager a moment to answer, and then runs from the saved state. */
@@ -100,15 +181,30 @@ export class Agent {
 
   /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
   stop(): void {
-    const { link, revived, tunnel } = this.state;
-    const managers = [this.#savedStart, this.heartbeats, link, this.#reports, this.#runs];
-    for (const part of [...managers, this.#exchange, revived, tunnel, this.#steps, this.#drift])
-      part.stop();
+    for (const running of this.#running.toReversed()) running.stop();
+  }
+
+  #stopLater<Running extends { stop(): void }>(running: Running): Running {
+    this.#running.push(running);
+    return running;
+  }
+
+  #registration(): Registration {
+    const { hostId: id, bootId, settings } = this.state;
+    const ofParts = this.#parts.map((part) => part.registration?.());
+    return Object.assign({ id, bootId, vtep: settings.vtep }, ...ofParts) as Registration;
+  }
+
+  #heartbeat(): Heartbeat {
+    const ofParts = this.#parts.map((part) => part.heartbeat?.());
+    const whole = Object.assign(this.status.heartbeat, ...ofParts) as Heartbeat;
+    const { opinions, reachability = [] } = whole;
+    return { ...whole, ...limitReports(this.state.hostId, { opinions, reachability }) };
   }
 
   #handle(event: AgentEvent): void {
     const { mailbox, saved, link, own, waiters } = this.state;
-    for (const listener of this.#listeners) listener.event?.(event);
+    for (const part of this.#parts) part.event?.(event);
     switch (event.kind) {
       case 'push':
       case 'program':
@@ -138,8 +234,7 @@ export class Agent {
       case 'savedStarted':
         return this.#connect();
       case 'heartbeatEnded':
-        if (event.isAnswered && link.answered())
-          for (const listener of this.#listeners) listener.resume?.();
+        if (event.isAnswered && link.answered()) for (const part of this.#parts) part.resume?.();
         return this.#steps.updateLink();
       case 'natsChanged':
         return this.#steps.updateLink();
@@ -162,14 +257,14 @@ export class Agent {
       case 'enrolmentChanged':
       case 'handshakesRead':
       case 'repaired':
-        // These concern only the listeners.
+        // These concern only the parts.
         return;
     }
   }
 
   #connect(gossip?: readonly string[]): void {
     this.endpoints.cluster.connect();
-    for (const listener of this.#listeners) listener.connect?.(gossip);
+    for (const part of this.#parts) part.connect?.(gossip);
   }
 
   #removeNetworks(refusal: SkeinError): void {

@@ -19,18 +19,28 @@ export type HostState = ReturnType<typeof loadHostState>;
 
 /** Reads the files, and starts nothing. */
 export function loadHostState(ports: StatePorts) {
-  const { bootId, settings, files, time, mailbox } = ports;
+  const { bootId, settings, files, kernel, underlay, messenger, mailbox, time, logger } = ports;
   const { self: hostId, netnsPrefix } = settings;
-  const nats = ports.messenger;
-  const base = { ...ports, hostId, netnsPrefix, nats };
-  const loaded = loadState(files.state, base);
-  const link = new ManagerLink({ ...base, aloneSince: loaded?.aloneSince });
-  const tunnel = new Tunnel({ ...base, port: ports.tunnelPort, storage: files.tunnel });
+  const loaded = loadState(files.state, { hostId, bootId });
+  const link = new ManagerLink({ aloneSince: loaded?.aloneSince, mailbox, time });
+  const tunnel = new Tunnel({
+    hostId,
+    netnsPrefix,
+    port: ports.tunnelPort,
+    storage: files.tunnel,
+    kernel,
+    underlay,
+    messenger,
+    mailbox,
+    time,
+    logger,
+  });
   const committed = new ShareIntake((share) => tunnel.guard(share));
   const own = new OwnUses({
-    ...base,
+    hostId,
     committed,
     link,
+    mailbox,
     writer: hashToHex(hashText(`${bootId} ${time.wallMs()} ${time.monotonicMs()}`)).slice(0, 8),
     leastVersion: loaded?.hasRebooted === true ? Math.floor(time.wallMs()) : 0,
     saved: loaded?.own ?? [],
@@ -40,11 +50,31 @@ export function loadHostState(ports: StatePorts) {
   const revived = new RevivedHosts(committed, time, mailbox);
   const current = new CurrentShare(committed, [own, heard, revived]);
   const share = () => current.share;
-  const parts = { ...base, loaded, link, tunnel, committed, own, heard, revived, current, share };
+  const { hasSandbox } = ports;
   return {
-    ...parts,
-    saved: new SavedState({ ...parts, file: files.state }),
-    ledger: new EndpointLedger({ ...parts, storage: files.endpoints }),
+    ...ports,
+    hostId,
+    netnsPrefix,
+    loaded,
+    link,
+    tunnel,
+    committed,
+    own,
+    heard,
+    revived,
+    current,
+    share,
+    saved: new SavedState({
+      hostId,
+      bootId,
+      file: files.state,
+      loaded,
+      committed,
+      own,
+      heard,
+      link,
+    }),
+    ledger: new EndpointLedger({ hostId, storage: files.endpoints, share, hasSandbox }),
     services: new ServiceLedger(files.services, share),
     /** Checked when the share, the link to the managers or a report has changed. */
     waiters: new Waiters(time),

@@ -10,12 +10,12 @@ import type { AgentEvent, ProgramEvent, PushEvent } from './mailbox';
 import type { HeartbeatLoop } from './managers/heartbeat-loop';
 import type { HostStatus } from './managers/host-status';
 import type { PushGate } from './managers/push-gate';
+import type { Part } from './part';
 import type { StatementExchange } from './peers/statement-exchange';
-import type { Listener } from './ports';
 import type { EndpointChange, Push } from './share/share-intake';
 
-export interface StepsOptions extends HostState {
-  readonly listeners: readonly Listener[];
+export interface StepsWorkers {
+  readonly parts: readonly Part[];
   readonly reconciler: Reconciler;
   readonly drift: DriftCheck;
   readonly status: HostStatus;
@@ -37,12 +37,15 @@ export class AgentSteps {
   #isPushed = false;
   #cancelRepeat: (() => void) | undefined;
 
-  constructor(private readonly parts: StepsOptions) {}
+  constructor(
+    private readonly state: HostState,
+    private readonly workers: StepsWorkers,
+  ) {}
 
   add(event: AgentEvent): void {
     if (event.kind === 'push' || event.kind === 'program') {
       this.#waiting.push(event);
-      this.parts.drift.outdate(event.kind === 'push');
+      this.workers.drift.outdate(event.kind === 'push');
     } else if (event.kind === 'kernelRead') this.#look = event.look;
     else this.#isCheckDue = true;
     if (!this.#isBusy) void this.#work();
@@ -50,8 +53,9 @@ export class AgentSteps {
 
   /** A manager counts as present when it answers, and has sent this run of the agent a share. */
   updateLink(): void {
-    const { link, nats, heartbeats, committed } = this.parts;
-    link.update(nats.connected && heartbeats.isAnswered && committed.revision > 0);
+    const { link, messenger, committed } = this.state;
+    const { heartbeats } = this.workers;
+    link.update(messenger.connected && heartbeats.isAnswered && committed.revision > 0);
   }
 
   stop(): void {
@@ -60,7 +64,8 @@ export class AgentSteps {
   }
 
   async #work(): Promise<void> {
-    const { drift, committed } = this.parts;
+    const { committed } = this.state;
+    const { drift } = this.workers;
     this.#isBusy = true;
     // The part that has posted the event finishes its change first.
     await Promise.resolve();
@@ -79,7 +84,8 @@ export class AgentSteps {
   }
 
   async #round(events: readonly (PushEvent | ProgramEvent)[]): Promise<void> {
-    const { committed, reconciler, status, time, logger } = this.parts;
+    const { committed, time, logger } = this.state;
+    const { reconciler, status } = this.workers;
     const pushes = events.filter((event) => event.kind === 'push');
     const others = events.filter((event) => event.kind === 'program');
     const startMs = time.monotonicMs();
@@ -112,7 +118,8 @@ export class AgentSteps {
    * confirmed until a round has programmed the whole share.
    */
   #fail(thrown: unknown): SkeinError {
-    const { status, mailbox, time, logger } = this.parts;
+    const { mailbox, time, logger } = this.state;
+    const { status } = this.workers;
     const failure = `The agent has failed to program the host: ${String(thrown)}`;
     if (failure !== status.failure)
       logger.error(
@@ -126,7 +133,8 @@ export class AgentSteps {
   }
 
   #take(push: Push): boolean {
-    const { committed, own, pushes, saved } = this.parts;
+    const { committed, own, saved } = this.state;
+    const { pushes } = this.workers;
     // The empty share of a removed host is not the registry's, and needs no admission.
     const admits = (share: Share): boolean => pushes.isClosed || own.admits(share);
     const isTaken = committed.take(push, admits);
@@ -136,8 +144,9 @@ export class AgentSteps {
   }
 
   async #run(isWhole: boolean): Promise<void> {
-    const { hostId, committed, current, saved, waiters, ledger, services, time } = this.parts;
-    const { listeners, endpoints, tunnel, reconciler, heartbeats, exchange, status } = this.parts;
+    const { hostId, committed, current, saved, waiters, ledger, services, tunnel, time } =
+      this.state;
+    const { parts, endpoints, reconciler, heartbeats, exchange, status } = this.workers;
 
     // 1. Save the committed share.
     const received = committed.changes();
@@ -150,14 +159,14 @@ export class AgentSteps {
     // 3. Answer the runtimes that wait for an address, before the kernel competes for the CPU.
     this.updateLink();
     waiters.check();
-    for (const listener of listeners) listener.taken?.(changes);
+    for (const part of parts) part.taken?.(changes);
     if (endpoints.attaches.shareChanged()) await new Promise<void>((goOn) => time.soon(goOn));
 
-    // 4. Give the share to the ledgers and the listeners.
+    // 4. Give the share to the ledgers and the parts.
     if (ledger.follow(changes?.endpoints ?? null, this.#isPushed))
-      for (const listener of listeners) listener.restored?.();
+      for (const part of parts) part.restored?.();
     services.follow(changes?.services ?? null);
-    for (const listener of listeners) listener.share?.(changes);
+    for (const part of parts) part.share?.(changes);
 
     // 5. Plan the tunnel, and program the kernel and the names.
     await tunnel.follow(committed.peers);
@@ -173,7 +182,7 @@ export class AgentSteps {
     if (!isDone || changes.endpoints.some(isOwn)) {
       await heartbeats.programmed();
       await reconciler.guard.refresh();
-      await Promise.all(listeners.map(async (listener) => listener.programmed?.()));
+      await Promise.all(parts.map(async (part) => part.programmed?.()));
     }
 
     // 7. Tell the other hosts if no manager does. Only then does the round confirm its pushes.
@@ -183,7 +192,8 @@ export class AgentSteps {
   }
 
   async #repair(look: Look): Promise<void> {
-    const { reconciler, drift, status, mailbox } = this.parts;
+    const { mailbox } = this.state;
+    const { reconciler, drift, status } = this.workers;
     this.#look = undefined;
     if (status.failure !== undefined) return drift.end();
     try {
@@ -201,7 +211,8 @@ export class AgentSteps {
 
   /** `changed` is null after a whole share. */
   #noteProgrammed(changed: readonly EndpointChange[] | null): void {
-    const { status, tunnel, reconciler } = this.parts;
+    const { tunnel } = this.state;
+    const { status, reconciler } = this.workers;
     status.noteProgrammed(changed);
     tunnel.programmed(reconciler.tunnelPlan, reconciler.hasOutdatedRows);
   }

@@ -26,13 +26,11 @@ export function bareAgent(time: Time, reconcileMs: number, given: Partial<Reconc
   const agent = new Agent(state, {
     reconcileMs,
     waitsForManager: false,
-    listeners: [],
+    parts: [],
     watch: unused,
     names: unused,
     peers: unused,
     sealing: unused,
-    registration: unused,
-    heartbeat: unused,
   });
   Object.assign(agent.reconciler, given);
   return agent;

@@ -1,7 +1,7 @@
 // The table of plugins for container runtimes. Starts, connects and stops those that this host is configured for.
 
 import { join } from 'node:path';
-import type { AgentEvent, HostEndpoints, Listener, ShareChanges, TimeLimit } from '@skein/agent';
+import type { AgentEvent, HostEndpoints, Part, ShareChanges, TimeLimit } from '@skein/agent';
 import type { AgentFault, ReportedProblem } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
@@ -38,13 +38,13 @@ const pluginTable: readonly OpenPlugin[] = [
   },
 ];
 
-export class Runtimes implements Listener {
+export class Runtimes implements Part {
   readonly #plugins: RuntimePlugin[] = [];
-  /** Undefined before `start`, and once the plugins are connected. */
+  /** Undefined before `openPlugins`, and once the plugins are connected. */
   #unconnected: HostEndpoints | undefined;
 
   /** Calls that need a share wait for `connect`. */
-  async start(
+  async openPlugins(
     config: RuntimeSettings,
     endpoints: HostEndpoints,
     logger: Logger,
@@ -58,7 +58,7 @@ export class Runtimes implements Listener {
     this.#unconnected = endpoints;
   }
 
-  /** In place of `start`, for plugins that the caller has started on its own ports. */
+  /** In place of `openPlugins`, for plugins that the caller has started on its own ports. */
   use(plugins: readonly RuntimePlugin[], endpoints: HostEndpoints): void {
     this.#plugins.push(...plugins);
     this.#unconnected = endpoints;
@@ -99,7 +99,7 @@ export class Runtimes implements Listener {
     for (const plugin of this.#plugins) plugin.shareChanged?.(changes);
   }
 
-  get heartbeatFields(): { enrolment?: string } {
+  heartbeat(): { enrolment?: string } {
     const [enrolment] = this.#plugins.flatMap(({ enrolmentMark }) => enrolmentMark ?? []);
     return enrolment === undefined ? {} : { enrolment };
   }

@@ -108,12 +108,7 @@ export class DockerHost extends Host {
   protected override ports(): AgentPorts {
     const ports = super.ports();
     const { runtimes, names } = this;
-    return {
-      ...ports,
-      names,
-      listeners: [...ports.listeners, runtimes],
-      heartbeat: () => ({ ...ports.heartbeat(), ...runtimes.heartbeatFields }),
-    };
+    return { ...ports, names, parts: [...ports.parts, runtimes] };
   }
 
   private isListeningAt(address: string): boolean {

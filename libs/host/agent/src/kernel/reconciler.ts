@@ -26,12 +26,12 @@ import {
   spoofedIn,
   strangersIn,
   tablePrefixIn,
-  type EgressView,
   type GuardedNetwork,
   type Narrowed,
   type OverlaySettings,
   type TunnelPlan,
 } from '@skein/dataplane';
+import type { Part } from '../part';
 import type { HostShare } from '../share/current-share';
 import { DriftSchedule } from './drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
@@ -48,7 +48,6 @@ import type {
 } from './kernel-ports';
 import { trackOlderConnections } from './older-connections';
 import { repairsOf, type Repair } from './repairs';
-import { forgetRerouted } from './rerouted-connections';
 import type { ShareChanges } from '../share/share-intake';
 
 /** The objects that were found, by namespace. */
@@ -65,14 +64,13 @@ export interface Dropped {
 export interface ReconcilerOptions {
   readonly settings: OverlaySettings;
   readonly underlay?: Partial<UnderlayFacts>;
-  readonly openBridges?: OpenBridges;
-  /** Absent: each egress host counts as ready. */
-  readonly egress?: { readonly view: EgressView } | undefined;
+  readonly openBridges?: OpenBridges | undefined;
   readonly kernel: Kernel;
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;
   readonly names: Names;
   readonly dockerBridge?: BridgeGuardSource | undefined;
+  readonly parts?: readonly Part[] | undefined;
   readonly time: Pick<Time, 'after' | 'monotonicMs' | 'wallMs'>;
   readonly logger: Logger;
 }
@@ -100,8 +98,6 @@ export class Reconciler {
   lostHosts: ReadonlySet<string> = new Set();
   /** Takes effect with the next share or changes. */
   tunnelPlan: TunnelPlan | undefined;
-  /** Resolves when the open connections follow the egress routes that were programmed so far. */
-  rerouted: Promise<void> = Promise.resolve();
   #downHosts: ReadonlySet<string> = new Set();
   /** The endpoints with port mappings, and by service id the faults that they cause. */
   #mapping: readonly ShareEndpoint[] = [];
@@ -119,10 +115,10 @@ export class Reconciler {
   constructor(options: ReconcilerOptions) {
     this.#options = options;
     this.#desired = new DesiredState(options.settings);
-    const { kernel, logger } = options;
+    const { kernel, time, logger } = options;
     const desired = (): DesiredState => this.#desired;
     this.forbidden = new ForbiddenConnections({ connections: kernel.connections, desired, logger });
-    this.guard = new LeaseGuard({ ...options, guarded: () => this.guarded });
+    this.guard = new LeaseGuard({ kernel, time, logger, guarded: () => this.guarded });
   }
 
   /** Everything that could not be programmed. */
@@ -370,8 +366,8 @@ export class Reconciler {
   }
 
   async #pass(): Promise<Pass> {
-    const { kernel, settings, dockerBridge, egress, logger } = this.#options;
-    if (egress !== undefined) this.#desired.setEgressView(egress.view);
+    const { kernel, settings, dockerBridge, parts = [], logger } = this.#options;
+    for (const part of parts) part.desire?.(this.#desired);
     if (dockerBridge !== undefined) this.#desired.setBridgeGuard(dockerBridge.guard);
     const narrowed = this.#desired.policies.settle();
     this.#desired.devices.settle();
@@ -410,8 +406,7 @@ export class Reconciler {
       else this.#failed.delete(netns);
     }
     await this.#closeUnfiltered();
-    const parts = { connections: kernel.connections, desired: this.#desired, logger };
-    this.rerouted = this.rerouted.then(() => forgetRerouted(changes, parts));
+    for (const part of parts) part.applied?.(changes, this.#desired);
     trackOlderConnections(kernel.connections, this.#desired, made).catch((thrown: unknown) =>
       logger.warn({ fault: String(thrown) }, 'failed to track open connections'),
     );
@@ -438,6 +433,7 @@ export class Reconciler {
   #release(netns: string): void {
     this.#options.names.release(netns);
     this.#options.watch?.release(netns);
+    for (const part of this.#options.parts ?? []) part.release?.(netns);
     this.#dropped.spoofed.delete(netns);
   }
 

@@ -15,7 +15,7 @@ export interface HostStatusOptions {
   readonly current: CurrentShare;
   readonly reconciler: Reconciler;
   /** The parts with faults that concern the whole host. */
-  readonly faultSources: readonly { faults?(): readonly AgentFault[] }[];
+  readonly faultSources: () => readonly { faults?(): readonly AgentFault[] }[];
 }
 
 /** The faults of a reply must fit into one message. */
@@ -37,7 +37,7 @@ export class HostStatus {
   /** Faults with a wider effect come first. */
   get faults(): readonly AgentFault[] {
     const { faultSources, reconciler } = this.options;
-    const ofHost = faultSources.flatMap((source) => source.faults?.() ?? []);
+    const ofHost = faultSources().flatMap((source) => source.faults?.() ?? []);
     if (this.failure !== undefined)
       ofHost.unshift({ code: 'program_failed', message: this.failure });
     return [...ofHost, ...this.#lastAttach.faults, ...reconciler.faults].slice(0, maxFaults);

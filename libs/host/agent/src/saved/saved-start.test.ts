@@ -35,7 +35,7 @@ async function runsAfterMs(
     saved: { saveAll: () => undefined },
     committed: new ShareIntake(),
     waitsForManager,
-    nats: { connected: isConnected },
+    messenger: { connected: isConnected },
     link: { goAlone: () => void (atMs = Date.now()) },
     mailbox: new Mailbox(),
     time,

@@ -12,7 +12,7 @@ export interface SavedStartOptions {
   readonly saved: Pick<SavedState, 'saveAll'>;
   readonly committed: ShareIntake;
   readonly waitsForManager: boolean;
-  readonly nats: { readonly connected: boolean };
+  readonly messenger: { readonly connected: boolean };
   readonly link: { goAlone(): void };
   readonly mailbox: Mailbox;
   readonly time: Time;
@@ -38,13 +38,13 @@ export class SavedStart {
   }
 
   start(): void {
-    const { loaded, time, nats } = this.options;
+    const { loaded, time, messenger } = this.options;
     const run = (): void => void this.now();
     if (loaded === undefined) return;
     if (loaded.isConfirmed) this.#cancel = time.after(afterRestartMs, run);
     else {
       this.#cancel = time.after(afterBootMs.toConnect, () => {
-        if (nats.connected) this.#cancel = time.after(afterBootMs.toRegister, run);
+        if (messenger.connected) this.#cancel = time.after(afterBootMs.toRegister, run);
         else run();
       });
     }

@@ -8,7 +8,7 @@
 // when its container is known to be free, and never because a file or the share lacks that
 // container.
 
-import type { BridgeGuardSource, Listener, ShareChanges } from '@skein/agent';
+import type { BridgeGuardSource, Part, ShareChanges } from '@skein/agent';
 import type { Time } from '@skein/basics';
 import { SkeinError, type ShareEndpoint, type ShareNetwork } from '@skein/contracts';
 import { dockerBridge, type BridgeGuard } from '@skein/dataplane';
@@ -56,7 +56,7 @@ const retryMs = 1_000;
 /** A container that changes its routes all the time gets a tenth of the agent's time at most. */
 const pausesPerVisit = 9;
 
-export class DockerBridge implements BridgeGuardSource, Listener {
+export class DockerBridge implements BridgeGuardSource, Part {
   guard: BridgeGuard = { closed: [] };
   #device = dockerBridge;
   #sandboxes: readonly JoinedSandbox[] = [];

@@ -1,0 +1,44 @@
+// Counts the connections that policies allow and refuse, for `skein flows` and the metrics.
+
+import type { HostState } from '@skein/agent';
+import type { NetlinkKernel } from '@skein/netlink';
+import type { NameFeed } from '@skein/resolver';
+import type { Traces } from '../explain/traces';
+import type { HostPart } from '../host-part';
+import { FlowCollector } from './flow-collector';
+import { AgentFlowsController } from './flows.controller';
+
+export function flowsPart(
+  { hostId, netnsPrefix, share, time, logger }: HostState,
+  kernel: NetlinkKernel,
+  names: NameFeed,
+  traces: Traces,
+): HostPart & { flows: FlowCollector } {
+  const flows = new FlowCollector({
+    hostId,
+    netnsPrefix,
+    kernel,
+    share,
+    namesOf: (netns, pairs) => names.process.ask('namesOf', netns, pairs),
+    isTracing: () => traces.isTracing,
+    time,
+    logger,
+  });
+  return {
+    flows,
+    controllers: [AgentFlowsController],
+    providers: [flows],
+    stop: () => flows.stop(),
+    share: (changes) => flows.follow(changes),
+    measure: (meter) => {
+      meter.gauge('policyRefusals', () =>
+        flows.tables.flatMap(([network, { refused }]) =>
+          Object.entries(refused).map(([verdict, count]) => [{ network, verdict }, count] as const),
+        ),
+      );
+      meter.gauge('flowsMissed', () =>
+        flows.tables.map(([network, { missed }]) => [{ network }, missed] as const),
+      );
+    },
+  };
+}

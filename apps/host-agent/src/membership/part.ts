@@ -1,0 +1,75 @@
+// Gossips with the other hosts, directly or through the tunnel, to learn which of them are alive.
+
+import type { HostState, Sealing } from '@skein/agent';
+import { tunnelNetns } from '@skein/kernel';
+import { portHolders } from '@skein/machine';
+import type { NetlinkKernel } from '@skein/netlink';
+import { SwarmWatch } from '@skein/runtimes';
+import type { UnsavedFiles } from '../files/unsaved-files';
+import type { HostAgentConfig } from '../host-agent.config';
+import type { HostPart } from '../host-part';
+import { Gossip } from './gossip';
+import { GossipPort } from './gossip-port';
+import { Sites } from './sites';
+import { sealingWith } from './statement-sealing';
+
+export function membershipPart(
+  config: HostAgentConfig,
+  { hostId, netnsPrefix, current, link, tunnel, mailbox, time, logger }: HostState,
+  kernel: NetlinkKernel,
+  unsaved: UnsavedFiles,
+): HostPart & { gossip: Gossip; gossipPort: GossipPort; swarm: SwarmWatch; sealing: Sealing } {
+  const { vtep, gossipPort, stateDir } = config;
+  const pathOf = (netns: string): string => kernel.pathOf(netns);
+  const swarm = new SwarmWatch(vtep, () => void gossip.leavePortToSwarm());
+  const port = new GossipPort({
+    vtep,
+    gossipPort,
+    stateDir,
+    swarm,
+    holders: portHolders,
+    unsaved,
+    onChange: () => mailbox.post({ kind: 'registrationChanged' }),
+    logger,
+  });
+  const sites = new Sites({ netns: pathOf(tunnelNetns(netnsPrefix)), port, tunnel, time, logger });
+  const gossip: Gossip = new Gossip({
+    config,
+    hostId,
+    netnsPrefix,
+    current,
+    pathOf,
+    port,
+    detour: sites.sockets,
+    link,
+    mailbox,
+    time,
+    logger,
+  });
+  return {
+    gossip,
+    gossipPort: port,
+    swarm,
+    sealing: sealingWith(gossip),
+    open: () => {
+      // At a boot, Docker starts right after this.
+      if (config.dockerSocket !== undefined) swarm.follow();
+      gossip.prepare();
+    },
+    join: () => gossip.start(),
+    stop: () => {
+      swarm.stop();
+      sites.sockets.close();
+      return gossip.stop();
+    },
+    check: () => port.checkSwarm(),
+    connect: (peers) => (peers ? gossip.join(peers) : void gossip.search()),
+    event: ({ kind }) => {
+      if (kind === 'handshakesRead') void sites.follow().then((reached) => gossip.rejoin(reached));
+      if (kind === 'displaced') void gossip.stop();
+    },
+    registration: () => ({ gossip: gossip.address }),
+    heartbeat: () => ({ opinions: sites.withPorts(gossip.opinions()) }),
+    faults: () => port.faults,
+  };
+}

@@ -1,0 +1,54 @@
+// Tells what this host has done: to the registry, to Prometheus, and to root on this machine.
+
+import type { Agent } from '@skein/agent';
+import type { NetlinkKernel } from '@skein/netlink';
+import type { Runtimes } from '@skein/runtimes';
+import type { EdgeCheck } from '../edge/edge-check';
+import type { HostAgentConfig } from '../host-agent.config';
+import type { HostPart } from '../host-part';
+import type { Gossip } from '../membership/gossip';
+import type { Prober } from '../probes/prober';
+import type { ProblemWatch } from '../problems/problem-watch';
+import { measureAgent } from './agent-metrics';
+import { AgentReport } from './agent-report';
+import { serveStatus, serveWithdrawals } from './local-sockets';
+import { AgentStatusController } from './status.controller';
+
+interface StatusNeeds {
+  readonly kernel: NetlinkKernel;
+  readonly gossip: Gossip;
+  readonly prober: Prober;
+  readonly problemWatch: ProblemWatch;
+  readonly edge: EdgeCheck;
+  readonly runtimes: Runtimes;
+}
+
+export function statusPart(
+  { identityDir }: HostAgentConfig,
+  agent: Agent,
+  { kernel, gossip, prober, problemWatch, edge, runtimes }: StatusNeeds,
+): HostPart {
+  const { hostId, netnsPrefix, current, logger } = agent.state;
+  const { reconciler, status } = agent;
+  const reported = { hostId, netnsPrefix, current, status, reconciler, kernel, gossip, prober };
+  const report = new AgentReport(reported);
+  const withdrawals = {
+    announce: () => edge.announceShutdown(),
+    host: () => agent.withdrawHost(),
+    engine: () => runtimes.withdraw(),
+  };
+  let closers: (() => void)[] = [];
+  return {
+    controllers: [AgentStatusController],
+    providers: [report],
+    start: async () => {
+      if (identityDir === undefined) return;
+      closers = await Promise.all([
+        serveStatus(identityDir, { agent, prober, gossip, watch: problemWatch }, logger),
+        serveWithdrawals(identityDir, withdrawals, logger),
+      ]);
+    },
+    stop: () => closers.forEach((close) => close()),
+    measure: (meter) => measureAgent(meter, agent, report),
+  };
+}

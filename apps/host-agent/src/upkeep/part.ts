@@ -1,0 +1,40 @@
+// Hands `skein upkeep` the changes of this host's role and address. Only a host with a folder for
+// its identity has an upkeep.
+
+import type { HostState } from '@skein/agent';
+import type { UnsavedFiles } from '../files/unsaved-files';
+import type { HostAgentConfig } from '../host-agent.config';
+import type { HostPart } from '../host-part';
+import { tunnelCheck } from '../underlay/underlay';
+import { watchAddress } from './address-watch';
+import { ManagerFolder } from './manager-folder';
+import { ManagerFollower } from './manager-follower';
+
+export function upkeepPart(
+  { identityDir, vtep }: HostAgentConfig,
+  { hostId, time, logger }: HostState,
+  unsaved: UnsavedFiles,
+): HostPart {
+  if (identityDir === undefined) return {};
+  const folder = new ManagerFolder(identityDir);
+  const addressFaults = tunnelCheck(vtep);
+  let follower: ManagerFollower | undefined;
+  return {
+    start: () =>
+      watchAddress({
+        hostId,
+        folder,
+        isAddressGone: () => addressFaults().length > 0,
+        save: (write) => unsaved.save('the request for an upkeep', write),
+        after: (delayMs, work) => void setTimeout(work, delayMs).unref(),
+      }),
+    join: (messenger) => {
+      follower = new ManagerFollower({ hostId, vtep, folder, messenger, unsaved, time, logger });
+    },
+    event: (event) => {
+      if (event.kind === 'managersListed') void follower?.answered(event.areNew);
+      if (event.kind === 'dismissed')
+        unsaved.save('the list of managers', () => folder.resign(hostId));
+    },
+  };
+}
