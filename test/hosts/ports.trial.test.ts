@@ -114,10 +114,7 @@ describeWherePossible(lacking, 'ports that others need', () => {
     const signal = 'systemctl kill --kill-whom main skein-agent -s';
     await world.on('h2', `${signal} STOP; ${join}; sleep 2; ${signal} CONT`);
     const advice = await soon(async () =>
-      advised(
-        'membership/gossip-port: systemctl restart',
-        JSON.parse(await world.faultsOf('h2'))[0].message,
-      ),
+      advised('table/hosts: systemctl restart', JSON.parse(await world.faultsOf('h2'))[0].message),
     );
     await world.on('h2', advice);
     expect(await soon(() => reaches('h2', 'later', 'task'))).toBe('task');

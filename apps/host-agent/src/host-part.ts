@@ -2,8 +2,8 @@
 
 import type { Type } from '@nestjs/common';
 import type { Part } from '@skein/agent';
-import type { ReportedProblem } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
+import type { Report } from '@skein/problems';
 import type { Meter } from '@skein/telemetry';
 
 export interface HostPart extends Part {
@@ -14,7 +14,7 @@ export interface HostPart extends Part {
   /** Is called every few seconds. Never rejects. */
   check?(): Promise<void>;
   /** Is asked every few seconds for the list of problems (P15). */
-  problems?(): Promise<readonly ReportedProblem[]> | readonly ReportedProblem[];
+  problems?(): Promise<readonly Report[]> | readonly Report[];
   /** Declares the part's metrics. */
   measure?(meter: Meter): void;
   /** These answer requests over NATS. */

@@ -4,6 +4,7 @@
 import { Mailbox } from '@skein/agent';
 import { systemTime } from '@skein/machine';
 import { FailingTasks, type Logger } from '@skein/messaging';
+import { report } from '@skein/problems';
 import { actorPart, loadState } from './actor/part';
 import { clusterTestPart } from './cluster-test/part';
 import { devicesPart } from './devices/part';
@@ -75,7 +76,7 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   const { flows } = add(flowsPart(state, kernel, names, traces));
   add(lostPortsPart(agent, gossipPort));
   const { problemWatch } = add(problemsPart(state, parts, names, flows));
-  add({ problems: () => tasks.lasting().map((detail) => ({ code: 'task_failing', detail })) });
+  add({ problems: () => tasks.failures().map((failure) => report('task_failing', failure)) });
   add(statusPart(config, agent, { kernel, gossip, prober, problemWatch, edge, runtimes }));
 
   // The host registers when all other parts have joined.

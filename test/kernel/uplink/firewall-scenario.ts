@@ -85,7 +85,7 @@ inside(
 );
 const faults = keep(web);
 const before = await passing(300);
-obey('uplink/iptables-plan: nft', faults);
+obey('table/hosts: nft', faults);
 observed['nftables'] = { faults, before, after: await passing(), left: keep(web) };
 inside(
   'h1',

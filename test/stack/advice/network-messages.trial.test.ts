@@ -291,7 +291,7 @@ describe('a host', () => {
       await attach(name, `${name}-a`);
     }
     const printed = await untilShown('host show h1', 'overlap');
-    const step = 'uplink/host-services: skein network update --no-host-access';
+    const step = 'table/hosts: skein network update --no-host-access';
     await user.changes('second', { hostAccess: false }, step, printed);
     await untilGone('host show h1', 'overlap');
     await stack.output(['ping', '-c', '1', '-W', '5', '10.77.0.2'], 'host-h1');
@@ -305,7 +305,7 @@ describe('a host', () => {
     await user.does('network update secret --encrypted --wait 30000');
     await user.does(`kv put ${keys.network(id)} ${kvs[0].value} --yes`);
     const printed = await untilShown('host show h1', 'keeps network secret encrypted');
-    await user.follows('tunnel/tunnel: skein network update --encrypted', printed);
+    await user.follows('table/hosts: skein network update --encrypted', printed);
     await untilGone('host show h1', 'keeps network');
     expect(await user.json('network show secret')).toMatchObject({ encrypted: true });
     await soon(() => reaches('secret-a', target));

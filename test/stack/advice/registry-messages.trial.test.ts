@@ -122,7 +122,11 @@ describe('after a lost host is removed', () => {
       expect(refusal).toContain('(h3)');
       return source === 'refusal' ? refusal : user.does('host show h3');
     }, 30_000);
-    await user.follows('restore/restore-merge: skein host remove', printed, { HOST: 'h3' });
+    const step =
+      source === 'refusal'
+        ? 'restore/restore-merge: skein host remove'
+        : 'table/hosts: skein host remove';
+    await user.follows(step, printed, { HOST: 'h3' });
     await eventually(() => start('h1'), 30_000);
   });
 });

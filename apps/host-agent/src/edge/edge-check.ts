@@ -3,7 +3,7 @@
 
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
-import { noNetwork, type AgentFault } from '@skein/contracts';
+import { fault, type Fault } from '@skein/problems';
 import { parsePorts, type SharedPort } from '@skein/share';
 import type { HostAgentConfig } from '../host-agent.config';
 import { edgeRefusal, type EdgeFacts } from './edge-verdict';
@@ -20,7 +20,7 @@ const idleMs = 5_000;
 const portsPath = /^\/ports\/(?<ports>.+?)\/?$/;
 
 export class EdgeCheck {
-  faults: readonly AgentFault[] = [];
+  faults: readonly Fault[] = [];
   #server: Server | undefined;
   #state: 'new' | 'started' | 'stopped' = 'new';
   #isShuttingDown = false;
@@ -60,8 +60,7 @@ export class EdgeCheck {
         (thrown as NodeJS.ErrnoException).code === 'EADDRINUSE'
           ? `another program has port ${port}/tcp`
           : `the agent cannot listen at ${address}`;
-      const message = `${cause}, so the edge check does not answer: change SKEIN_EDGE_CHECK_PORT or SKEIN_EDGE_CHECK_ADDRESS`;
-      this.faults = [{ vni: noNetwork, code: 'port_lost', message }];
+      this.faults = [fault('port_lost.edge', { cause })];
     }
   }
 

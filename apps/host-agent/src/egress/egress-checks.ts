@@ -3,11 +3,12 @@
 // fails on a host that has rebooted, or that lacks the route's source address.
 
 import { every, type Time } from '@skein/basics';
-import type { ReportedProblem, Share, ShareEndpoint, ShareNetwork } from '@skein/contracts';
+import type { Share, ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { egressChecksOf, egressChoice, emptyEgressView } from '@skein/dataplane';
 import { plannedRoutes, routeTaken } from '@skein/dataplane';
 import type { EgressCheck, EgressState, EgressView, OverlaySettings } from '@skein/dataplane';
 import type { Logger } from '@skein/messaging';
+import { report, type Report } from '@skein/problems';
 import { hasEgress } from '@skein/share';
 
 /** `closing`: the host is shutting down. `untried`: this host could not send the check. */
@@ -70,7 +71,7 @@ export class EgressChecks {
     return { prefix: route.prefix, host: egressChoice(network, route, this.#states).chosen };
   }
 
-  problems(): ReportedProblem[] {
+  problems(): Report[] {
     const { self } = this.options.settings;
     return this.#networks().flatMap((network) =>
       plannedRoutes(network).flatMap((route) => {
@@ -81,18 +82,15 @@ export class EgressChecks {
         const having = source === undefined ? '' : ` with the address ${source}`;
         if (chosen === undefined) {
           const hasSource = hosts.includes(self) && this.#ownAddresses.includes(source ?? '');
-          const cause = hasSource
-            ? 'It has that address itself, but its answer to the check gets lost. If a routing rule of the host matches that address, add the rules of "A second uplink" in the guide to the edge'
-            : [];
-          const refusal = `Host ${self} refuses connections to ${prefix}, since it reaches no egress host${having}: ${hosts.join(', ')}`;
-          const detail = [refusal, cause].flat().join('. ');
-          return { code: 'egress_refused', network: network.name, detail };
+          const id = hasSource ? 'egress_refused.ownSource' : 'egress_refused.unreached';
+          const values = { host: self, prefix, having, hosts: hosts.join(', ') };
+          return report(id, values, { network: network.name });
         }
         // Usually only one host has the source address.
         const lost = source === undefined ? hosts.filter((host) => !kept.includes(host)) : [];
         if (lost.length === 0) return [];
-        const detail = `Host ${self} does not reach the egress host ${lost.join(', ')}, and uses ${chosen} for ${prefix}`;
-        return { code: 'egress_host_unreachable', network: network.name, detail };
+        const values = { host: self, lost: lost.join(', '), chosen, prefix };
+        return report('egress_host_unreachable', values, { network: network.name });
       }),
     );
   }

@@ -1,8 +1,8 @@
 // Files that the agent could not write, as on a full disk. The agent goes on without them, reports a fault, and tries again.
 
-import { noNetwork, type AgentFault } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import type { Time } from '@skein/basics';
+import { fault, type Fault } from '@skein/problems';
 
 const retryMs = 5_000;
 
@@ -14,12 +14,10 @@ export class UnsavedFiles {
     private readonly logger: Logger,
   ) {}
 
-  get faults(): AgentFault[] {
-    return [...this.#failed].map(([content, { reason }]) => ({
-      vni: noNetwork,
-      code: 'save_failed',
-      message: `the agent cannot save ${content}, and continues without it: free space on its disk (${reason})`,
-    }));
+  get faults(): Fault[] {
+    return [...this.#failed].map(([content, { reason }]) =>
+      fault('save_failed', { content, reason }),
+    );
   }
 
   /** Calls `write` until it succeeds, or the same content is saved again. Never throws. */

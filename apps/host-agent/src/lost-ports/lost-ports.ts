@@ -1,19 +1,18 @@
 // Names the programs that have ports which the agent needs. The agent goes on without those ports,
 // and takes each as soon as it is free.
 
-import { noNetwork, type AgentFault } from '@skein/contracts';
 import type { PortHolder } from '@skein/machine';
+import { fault, type Fault } from '@skein/problems';
 
 export interface LostPort {
   readonly port: number;
-  /** What does not work, and what to do. */
-  readonly effect: string;
+  readonly id: 'port_lost.gossip' | 'port_lost.kernel';
   /** Whether this socket is in the way. */
   readonly isInTheWay: (holder: PortHolder) => boolean;
 }
 
 export class LostPorts {
-  faults: readonly AgentFault[] = [];
+  faults: readonly Fault[] = [];
 
   constructor(
     private readonly lost: () => readonly LostPort[],
@@ -22,10 +21,9 @@ export class LostPorts {
 
   /** To be called regularly. Never rejects. */
   async check(): Promise<void> {
-    const faults = this.lost().map(async ({ port, effect, isInTheWay }): Promise<AgentFault> => {
+    const faults = this.lost().map(async ({ port, id, isInTheWay }): Promise<Fault> => {
       const holder = (await this.holders(port).catch(() => [])).find(isInTheWay);
-      const message = `${holder?.name ?? 'another program'} has port ${holder?.port ?? port}, so ${effect}`;
-      return { vni: noNetwork, code: 'port_lost', message };
+      return fault(id, { holder: holder?.name ?? 'another program', port: holder?.port ?? port });
     });
     this.faults = await Promise.all(faults);
   }

@@ -2,9 +2,10 @@
 // Swarm. It stays at the new port, because an operator may have opened it in the firewalls.
 
 import { join } from 'node:path';
-import { gossipPorts, movedGossipName, noNetwork, type AgentFault } from '@skein/contracts';
+import { gossipPorts, movedGossipName } from '@skein/contracts';
 import { listensAt, readOwnFile, replaceFile, type PortHolder } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
+import { fault, type Fault } from '@skein/problems';
 import { swarmGossipPort } from '@skein/runtimes';
 import type { UnsavedFiles } from '../files/unsaved-files';
 
@@ -41,10 +42,9 @@ export class GossipPort {
     return this.current === swarmGossipPort && this.options.swarm.needsPort;
   }
 
-  get faults(): AgentFault[] {
+  get faults(): Fault[] {
     if ((this.#swarmChecks ?? 0) < checksForSwarm) return [];
-    const message = `Docker Swarm has no overlay networks, because the agent had port ${swarmGossipPort} when the swarm started: run systemctl restart docker`;
-    return [{ vni: noNetwork, code: 'swarm_port_missed', message }];
+    return [fault('swarm_port_missed', { port: swarmGossipPort })];
   }
 
   /** Takes the first free port. If all are taken, gossip loses the first. */

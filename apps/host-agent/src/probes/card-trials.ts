@@ -5,8 +5,9 @@
 // answer has come, the second takes the card in both directions, and the cache notes that in it.
 
 import type { Time } from '@skein/basics';
-import { cachedAfterMs, noNetwork, type AgentFault } from '@skein/contracts';
+import { cachedAfterMs } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
+import { fault, type Fault } from '@skein/problems';
 import { headersBytes, smallestFrameBytes, trialFlags } from './probe-frame';
 
 export interface CardPort {
@@ -81,16 +82,12 @@ export class CardTrials {
   constructor(private readonly options: CardTrialsOptions) {}
 
   /** The fault of a host that has left the card's part of the fast path. */
-  get faults(): AgentFault[] {
+  get faults(): Fault[] {
     const vteps = [...this.#peers].flatMap(([vtep, { isBroken }]) => (isBroken ? vtep : []));
     if (vteps.length === 0) return [];
     const names = vteps.sort().slice(0, namedHosts).join(', ');
     const more = vteps.length > namedHosts ? ` and ${vteps.length - namedHosts} more` : '';
-    const message =
-      `containers work, but their traffic with ${names}${more} takes the slower VXLAN device, ` +
-      "because the fast path's packets are lost. A switch, a firewall or the card's driver may " +
-      'drop VXLAN without a UDP checksum. The host returns by itself when its probes pass';
-    return [{ vni: noNetwork, code: 'fast_path_left', message }];
+    return [fault('fast_path_left', { peers: `${names}${more}` })];
   }
 
   /** Forgets all other hosts. */

@@ -2,9 +2,10 @@
 // from a server. It reads their sockets and their kernel's counters, a few containers at a time.
 
 import type { Time } from '@skein/basics';
-import type { ReportedProblem, Share } from '@skein/contracts';
+import type { Share } from '@skein/contracts';
 import { address as ipAddress, cidr, contains, withoutPrefix } from '@skein/ip';
 import { tcpStateOf, type TcpState } from '@skein/netlink';
+import { report, type Report, type ReportId } from '@skein/problems';
 import { append } from '@skein/share';
 import type { OwnContainer } from './own-containers';
 
@@ -53,7 +54,7 @@ export class SocketWatch {
     private readonly read = tcpStateOf,
   ) {}
 
-  async problems(containers: readonly OwnContainer[], share: Share): Promise<ReportedProblem[]> {
+  async problems(containers: readonly OwnContainer[], share: Share): Promise<Report[]> {
     await this.#readSome(new Set(containers.map(({ netns }) => netns)));
     const targets = targetPortsIn(share, containers);
     const problems = containers.flatMap((container) => {
@@ -89,80 +90,73 @@ function listenerProblem(
   { endpoint, place, subject }: OwnContainer,
   { state: { listeners }, sinceMs, readAtMs, refusedAtMs }: Seen,
   targets: readonly number[],
-): ReportedProblem | undefined {
+): Report | undefined {
   const own = ['0.0.0.0', '::', ...endpoint.addresses.map(withoutPrefix)];
   const open = listeners.filter(({ address }) => own.includes(address)).map(({ port }) => port);
   const missing = targets.find((port) => !open.includes(port));
   const refusals = refusedAtMs.filter((atMs) => readAtMs - atMs < recentMs).length;
   const ageMs = readAtMs - sinceMs;
   if ((missing === undefined && refusals === 0) || ageMs < shortStartMs) return undefined;
-  const sockets = listeners.map(socketText);
-  const listening =
-    sockets.length === 0 ? 'on no TCP port' : `only on ${sockets.slice(0, maxNamed).join(', ')}`;
-  const facts =
+  const sockets = listeners.slice(0, maxNamed).map(socketText).join(', ');
+  const finding =
     missing === undefined
-      ? `${place} refuses connections. It listens ${listening}`
-      : `A published port leads to port ${missing} of ${place}, which listens ${listening}`;
-  const detail = `${facts}. ${listenerRemedy(listeners, missing)}`;
-  const hasStarted = sockets.length > 0 || ageMs >= longStartMs;
+      ? `${place} refuses connections. It listens`
+      : `A published port leads to port ${missing} of ${place}, which listens`;
+  const hasStarted = listeners.length > 0 || ageMs >= longStartMs;
   const isCertain = hasStarted && (missing !== undefined || refusals > 1);
-  return { code: 'not_listening', ...subject, detail, ...(!isCertain && { isTentative: true }) };
+  return report(listenerCase(listeners, missing), { finding, sockets }, subject, isCertain);
 }
 
-function listenerRemedy(listeners: TcpState['listeners'], missing: number | undefined): string {
-  if (listeners.length === 0) return 'Look at its log. A UDP port needs /udp';
+function listenerCase(
+  listeners: TcpState['listeners'],
+  missing: number | undefined,
+): ReportId<'not_listening'> {
+  if (listeners.length === 0) return 'not_listening.nowhere';
   const isLocal = ({ address, port }: Wait['server']): boolean =>
     isLoopback(address) && port === (missing ?? port);
-  if (listeners.some(isLocal)) return 'Let it listen on 0.0.0.0';
-  return missing === undefined
-    ? 'Other containers must use its own port, and not one that is published or mapped to it'
-    : 'Publish the port at which it listens';
+  if (listeners.some(isLocal)) return 'not_listening.loopback';
+  return missing === undefined ? 'not_listening.otherPort' : 'not_listening.unpublished';
 }
 
 function localhostProblem(
   { place, subject }: OwnContainer,
   { refusedItselfAtMs, readAtMs, sinceMs }: Seen,
-): ReportedProblem | undefined {
+): Report | undefined {
   if (refusedItselfAtMs.filter((atMs) => readAtMs - atMs < waitLastsMs).length < 2)
     return undefined;
-  const detail = `${place} keeps connecting to itself, at a port on which it does not listen`;
   // A start script may wait for its own server.
   const isCertain = readAtMs - sinceMs >= longStartMs;
-  return { code: 'calls_localhost', ...subject, detail, ...(!isCertain && { isTentative: true }) };
+  return report('calls_localhost', { place }, subject, isCertain);
 }
 
 /** Names the server that it has awaited longest. A crawler always waits for some, but not twice. */
 function waitProblem(
   { place, subject }: OwnContainer,
   { waits }: Seen,
-  share: Share,
-): ReportedProblem | undefined {
+  { networks, endpoints, services = [] }: Share,
+): Report | undefined {
   const spanOf = ({ firstMs, lastMs }: Wait): number => lastMs - firstMs;
   const [wait] = [...waits.values()].sort((a, b) => spanOf(b) - spanOf(a));
   if (wait === undefined) return undefined;
-  const { code = 'connection_unanswered', text = '' } = whereIs(wait.server.address, share);
-  const detail = `${place} gets no answer from ${socketText(wait.server)}${text}`;
-  return { code, ...subject, detail, ...(spanOf(wait) === 0 && { isTentative: true }) };
-}
-
-function whereIs(
-  server: string,
-  { networks, endpoints, services = [] }: Share,
-): { code?: string; text?: string } {
-  const holder = endpoints.find(({ addresses }) => addresses.map(withoutPrefix).includes(server));
+  const { address } = wait.server;
+  const server = socketText(wait.server);
+  const isCertain = spanOf(wait) > 0;
+  const unanswered = (which: string): Report =>
+    report('connection_unanswered', { place, server, which }, subject, isCertain);
+  const holder = endpoints.find(({ addresses }) => addresses.map(withoutPrefix).includes(address));
   if (holder?.isKept)
-    return { code: 'address_unused', text: ', the address of a stopped container' };
-  if (holder) return { text: `, which is ${(holder.given ?? holder).name} on ${holder.host}` };
-  const service = services.find(({ addresses }) => addresses.includes(server));
-  if (service) return { text: `, which is the service ${service.name}` };
-  for (const { name, subnets } of networks) {
-    const subnet = subnets.find((own) => contains(cidr(own.cidr), ipAddress(server)));
-    if (subnet?.gateway === server) return { text: `, the gateway of network ${name}` };
+    return report('address_unused.stopped', { place, server }, subject, isCertain);
+  if (holder) return unanswered(`, which is ${(holder.given ?? holder).name} on ${holder.host}`);
+  const service = services.find(({ addresses }) => addresses.includes(address));
+  if (service) return unanswered(`, which is the service ${service.name}`);
+  for (const { name: network, subnets } of networks) {
+    const subnet = subnets.find((own) => contains(cidr(own.cidr), ipAddress(address)));
+    if (subnet?.gateway === address) return unanswered(`, the gateway of network ${network}`);
     if (subnet === undefined) continue;
-    const text = `. That address is in the subnet ${subnet.cidr} of network ${name}, and no container has it`;
-    return { code: 'address_unused', text };
+    const values = { place, server, subnet: subnet.cidr, network };
+    return report('address_unused.free', values, subject, isCertain);
   }
-  return {};
+  return unanswered('');
 }
 
 /** A client that tries ::1 and then 127.0.0.1 has a failure too, but also a success. */

@@ -2,7 +2,8 @@
 
 import { networkInterfaces } from 'node:os';
 import type { Time } from '@skein/basics';
-import type { ReportedProblem, Share } from '@skein/contracts';
+import type { Share } from '@skein/contracts';
+import { report, type Report } from '@skein/problems';
 import { flowPortText, flowsByService, formatPort, peerText, type Flow } from '@skein/share';
 import type { FlowCollector } from '../flows/flow-collector';
 
@@ -14,7 +15,7 @@ const repeatedMs = 4_000;
 export class DeniedConnections {
   /** By network: its rules, and since when it has them. A refusal before that says nothing. */
   #rules = new Map<string, { readonly text: string; readonly since: number }>();
-  /** By the problem's text: when its present series of refusals began. */
+  /** By network, client, port and server: when its present series of refusals began. */
   #begun = new Map<string, number>();
 
   constructor(
@@ -22,7 +23,7 @@ export class DeniedConnections {
     private readonly time: Pick<Time, 'wallMs'>,
   ) {}
 
-  problems({ networks, rules = [] }: Share): ReportedProblem[] {
+  problems({ networks, rules = [] }: Share): Report[] {
     const now = this.time.wallMs();
     const before = { rules: this.#rules, begun: this.#begun };
     this.#rules = new Map();
@@ -36,11 +37,16 @@ export class DeniedConnections {
         this.#rules.set(id, { text, since });
         const denied = this.flows.deniedSince(id, Math.max(since, now - recentMs));
         return flowsByService(denied.filter(isOfApplication)).map((flow) => {
-          const detail = `${peerText(flow.from)} is refused at ${flowPortText(flow)} of ${peerText(flow.to)}`;
-          const begun = before.begun.get(`${id} ${detail}`) ?? flow.lastAt;
-          this.#begun.set(`${id} ${detail}`, begun);
-          const problem = { code: 'connection_denied', network, name: flow.from.name, detail };
-          return flow.lastAt - begun >= repeatedMs ? problem : { ...problem, isTentative: true };
+          const values = {
+            from: peerText(flow.from),
+            port: flowPortText(flow),
+            to: peerText(flow.to),
+          };
+          const key = [id, ...Object.values(values)].join(' ');
+          const begun = before.begun.get(key) ?? flow.lastAt;
+          this.#begun.set(key, begun);
+          const isRepeated = flow.lastAt - begun >= repeatedMs;
+          return report('connection_denied', values, { network, name: flow.from.name }, isRepeated);
         });
       });
   }
@@ -52,7 +58,7 @@ function isOfApplication({ from, to }: Flow): boolean {
 }
 
 /** Names the published ports that IPv6 clients would reach this host for, and not get. */
-export function ipv6Problems({ networks, services = [] }: Share, vtep: string): ReportedProblem[] {
+export function ipv6Problems({ networks, services = [] }: Share, vtep: string): Report[] {
   const withoutIpv6 = networks.filter(({ subnets }) =>
     subnets.every(({ cidr }) => !cidr.includes(':')),
   );
@@ -60,8 +66,8 @@ export function ipv6Problems({ networks, services = [] }: Share, vtep: string): 
     const network = withoutIpv6.find(({ id }) => id === networkId)?.name;
     const refusing = ports.filter(({ address }) => address === undefined);
     if (network === undefined || refusing.length === 0 || backends.length === 0) return [];
-    const detail = `The published port ${refusing.map(formatPort).join(', ')} of ${name} refuses IPv6 clients, since the network has no IPv6 subnet`;
-    return { code: 'port_refuses_ipv6', network, name, detail };
+    const values = { ports: refusing.map(formatPort).join(', '), name };
+    return report('port_refuses_ipv6', values, { network, name });
   });
   return problems.length > 0 && hasIpv6Clients(vtep) ? problems : [];
 }

@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import type { AgentFault, Feature } from '@skein/contracts';
+import type { Feature } from '@skein/contracts';
 import { address, formatAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { every, type Time } from '@skein/basics';
@@ -18,6 +18,7 @@ import {
   type FastPathSettings,
   type UnderlayLink,
 } from '@skein/netlink';
+import { fault, type Fault } from '@skein/problems';
 import { tunnelMtuOf } from '@skein/share';
 import {
   gsoMaxBytesOf,
@@ -111,11 +112,9 @@ export class Underlay {
   }
 
   /** A host that can't carry the overlay has a fault even while it has no networks. */
-  get faults(): AgentFault[] {
+  get faults(): Fault[] {
     const reason = overlayRefusal(this.#facts);
-    if (reason === undefined) return [];
-    const message = `the host can't carry any network: ${reason}. Restart the agent when that is fixed`;
-    return [{ code: 'program_failed', message }];
+    return reason === undefined ? [] : [fault('program_failed.host', { reason }, {})];
   }
 
   get hasFastPath(): boolean {
@@ -246,7 +245,7 @@ export function tunnelCheck(
   vtep: string,
   addressesNow: () => readonly string[] = ownAddresses,
   time: Pick<Time, 'monotonicMs'> = systemTime,
-): () => AgentFault[] {
+): () => Fault[] {
   const wanted = formatAddress(address(vtep));
   let foundAt = -Infinity;
   return () => {
@@ -255,8 +254,7 @@ export function tunnelCheck(
       foundAt = time.monotonicMs();
       return [];
     }
-    const message = `no link that is up has the tunnel address ${vtep}`;
-    return [{ code: 'tunnel_address_missing', message }];
+    return [fault('tunnel_address_missing', { vtep }, {})];
   };
 }
 

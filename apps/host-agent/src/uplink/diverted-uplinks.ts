@@ -2,14 +2,15 @@
 // and a VPN with a default route may put its own table first. Skein changes no routing rule of the
 // host.
 
-import type { AgentFault, ShareNetwork } from '@skein/contracts';
+import type { ShareNetwork } from '@skein/contracts';
 import { hostRanges, uplinkOf } from '@skein/dataplane';
 import { detoursOf } from '@skein/netlink';
+import { fault, type Fault } from '@skein/problems';
 
 export async function divertedUplinks(
   networks: readonly ShareNetwork[],
   vtep: string,
-): Promise<Pick<AgentFault, 'code' | 'message'>[]> {
+): Promise<Fault[]> {
   const targets = networks.flatMap((network) => {
     const { hostDevice, families } = uplinkOf(network, { vtep });
     return [
@@ -31,8 +32,13 @@ export async function divertedUplinks(
   return targets.flatMap(({ hostDevice, address, prefix, traffic }) => {
     const detour = detours.get(address);
     if (detour === undefined || detour.device === hostDevice) return [];
-    const command = `${prefix.includes(':') ? 'ip -6 rule' : 'ip rule'} add to ${prefix} lookup main priority 83`;
-    const message = `routing table ${detour.table} sends ${traffic} to ${detour.device}: run \`${command}\`, also after each boot`;
-    return { code: 'uplink_diverted', message };
+    const ipRule = prefix.includes(':') ? 'ip -6 rule' : 'ip rule';
+    return fault('uplink_diverted', {
+      table: detour.table,
+      traffic,
+      device: detour.device,
+      ipRule,
+      prefix,
+    });
   });
 }

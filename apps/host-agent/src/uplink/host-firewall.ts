@@ -6,6 +6,7 @@ import { hostLinkPrefix } from '@skein/kernel';
 import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { forwardChains } from '@skein/netlink';
+import type { Fault } from '@skein/problems';
 import { addressRules, mayHaveAddressRules } from './address-rules';
 import {
   dropsByPolicy,
@@ -14,7 +15,6 @@ import {
   isOfIptables,
   nftablesFindings,
   nftablesPortFindings,
-  type FirewallFinding,
   type UplinkUse,
 } from './iptables-plan';
 import { findProgram, runProgram } from './programs';
@@ -35,8 +35,8 @@ const isUsed = (use: UplinkUse): boolean => use.hasOutbound || use.hasPorts;
 export async function keepFirewall(
   { ipv4, ipv6, mayChange, isShared, netnsPrefix }: FirewallNeeds,
   logger: Logger,
-): Promise<FirewallFinding[]> {
-  const findings: FirewallFinding[] = [];
+): Promise<Fault[]> {
+  const findings: Fault[] = [];
   for (const [family, use] of [
     ['ip', ipv4],
     ['ip6', ipv6],

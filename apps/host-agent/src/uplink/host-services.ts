@@ -5,14 +5,15 @@
 import { networkInterfaces } from 'node:os';
 import type { ShareChanges } from '@skein/agent';
 import { atMost, Rounds, type Time } from '@skein/basics';
-import { noNetwork, type AgentFault, type Share, type ShareNetwork } from '@skein/contracts';
+import type { Share, ShareNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import { hasOutbound, hasUplink, hostLinkName } from '@skein/dataplane';
+import { fault, type Fault } from '@skein/problems';
 import { divertedUplinks } from './diverted-uplinks';
 import { hasLegacyTables, keepFirewall, type FirewallNeeds } from './host-firewall';
 import { hiddenNetworks, keepHostNames } from './host-names';
-import type { FirewallFinding, UplinkUse } from './iptables-plan';
+import type { UplinkUse } from './iptables-plan';
 
 export interface HostServicesOptions {
   readonly hostId: string;
@@ -38,7 +39,7 @@ export class HostServices {
   #text: string | undefined;
   #isDue = false;
   readonly #checks: Rounds;
-  #faults: readonly AgentFault[] = [];
+  #faults: readonly Fault[] = [];
   #lastFailure = '';
   /** The needs for which the firewall was last found in order. */
   #metNeeds: string | undefined;
@@ -48,7 +49,7 @@ export class HostServices {
     this.#checks = new Rounds(() => this.#tryKeep(), { time: options.time, pauseMs });
   }
 
-  faults(): readonly AgentFault[] {
+  faults(): readonly Fault[] {
     return this.#faults;
   }
 
@@ -107,24 +108,21 @@ export class HostServices {
     const findings = [
       ...(await this.#keepFirewall(needs)),
       ...(await divertedUplinks(networks, this.#options.vtep)),
-      ...[...hidden].map(([{ name }, first]) => ({
-        code: 'host_access_overlaps',
-        message: `networks ${first.name} and ${name} overlap, so the host reaches only one at those addresses, and has no names of ${name}: run \`skein network update ${name} --no-host-access\``,
-      })),
+      ...[...hidden].map(([{ name }, first]) =>
+        fault('host_access_overlaps', { first: first.name, name }),
+      ),
     ];
     for (const { code, message } of findings) {
       if (!this.#faults.some((known) => known.message === message)) logger.warn({ code }, message);
     }
-    this.#faults = [
-      ...new Map(findings.map((each) => [each.message, { vni: noNetwork, ...each }])).values(),
-    ];
+    this.#faults = [...new Map(findings.map((found) => [found.message, found])).values()];
     await keepHostNames(
       networks,
       new Set(networks.filter((each) => each.hostAccess === true && !hidden.has(each))),
     );
   }
 
-  async #keepFirewall(needs: FirewallNeeds): Promise<FirewallFinding[]> {
+  async #keepFirewall(needs: FirewallNeeds): Promise<Fault[]> {
     const { hasFirewallChanged, logger } = this.#options;
     const text = JSON.stringify(needs);
     // The legacy variant of iptables announces nothing.

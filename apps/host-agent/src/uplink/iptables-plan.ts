@@ -3,7 +3,9 @@
 // An accept in Skein's own nftables table can't undo a drop in another table. So Skein adds a chain at the very end of FORWARD. That
 // overrides only the policy, which Docker and ufw set to DROP. Every rule of the operator comes first.
 
+import { noNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
+import { fault, type Fault } from '@skein/problems';
 import { formatPort, type SharedPort } from '@skein/share';
 import { copyingCommand, type AddressRules } from './address-rules';
 import { asIptables } from './nftables-rules';
@@ -17,17 +19,6 @@ export const uplinks = `${hostLinkPrefix}+`;
 
 /** The lines of `iptables -S`. */
 export type Listing = readonly string[];
-
-export interface FirewallFinding {
-  readonly code:
-    | 'firewall_blocks'
-    | 'firewall_may_block'
-    | 'firewall_opened'
-    | 'firewall_closes_port';
-  /** If no client reaches a port of this service. */
-  readonly serviceId?: string;
-  readonly message: string;
-}
 
 const rulesOf = (listing: Listing, name: string): string[] =>
   listing.filter((line) => line.startsWith(`-A ${name} `));
@@ -99,14 +90,15 @@ function portFindings(
   if (ports.length === 0) return { findings: [], areAccepted: false };
   const verdictOf = portVerdicts(listing, chain);
   const verdicts = ports.map((each) => ({ ...each, ...verdictOf(each.port) }));
-  const findings = verdicts.flatMap(
-    ({ serviceId, service, port, rule, isPartly }): FirewallFinding[] => {
-      if (rule === undefined) return [];
-      const { text, remedy } = named(rule);
-      const message = `\`${text}\` blocks ${isPartly ? 'some connections to ' : ''}the port ${formatPort(port)} of ${service}: to open it, ${remedy}`;
-      return [{ code: 'firewall_closes_port', message, ...(!isPartly && { serviceId }) }];
-    },
-  );
+  const findings = verdicts.flatMap(({ serviceId, service, port, rule, isPartly }): Fault[] => {
+    if (rule === undefined) return [];
+    const { text, command, keeper } = named(rule);
+    const part = isPartly ? 'some connections to ' : '';
+    const values = { rule: text, part, port: formatPort(port), service, command };
+    // The service is named only if no client reaches its port.
+    const about = { vni: noNetwork, ...(!isPartly && { serviceId }) };
+    return [fault(`firewall_closes_port.${keeper}`, values, about)];
+  });
   return {
     findings: findings.slice(0, maxNamedPorts),
     areAccepted: verdicts.every(({ isAccepted }) => isAccepted),
@@ -120,23 +112,21 @@ export function iptablesFindings(
   use: UplinkUse,
   hasChain: boolean,
   byAddress?: AddressRules,
-): FirewallFinding[] {
+): Fault[] {
   const isUfw = listing.some((line) => /^-A FORWARD -j ufw6?-before-forward$/.test(line));
   // Docker sets the policy to protect its own networks, not because the operator wants the host closed.
   const isOfDocker =
     !isUfw && listing.includes('-N DOCKER-USER') && !listing.includes('-P INPUT DROP');
   const { findings: ofPorts, areAccepted } = portFindings(listing, use, (rule) => ({
     text: `${program} ${rule}`,
-    // ufw would write the rule again.
-    remedy: rule.startsWith('-A ufw')
-      ? 'find it with `ufw status numbered`, and delete it'
-      : `run \`${program} -D ${rule.slice('-A '.length)}\``,
+    command: `${program} -D ${rule.slice('-A '.length)}`,
+    keeper: rule.startsWith('-A ufw') ? 'ufw' : 'iptables',
   }));
   const sides = [
     { side: '-i', way: 'in', traffic: 'outbound traffic', isUsed: use.hasOutbound },
     { side: '-o', way: 'out', traffic: 'published ports', isUsed: use.hasPorts && !areAccepted },
   ] as const;
-  const ofAll = sides.flatMap(({ side, way, traffic, isUsed }): FirewallFinding[] => {
+  const ofAll = sides.flatMap(({ side, way, traffic, isUsed }): Fault[] => {
     const verdict = verdictIn(listing, 'FORWARD', side);
     if (!isUsed || (verdict?.accepts ?? !dropsByPolicy(listing))) return [];
     // ufw accepts replies by itself. It takes no rule that differs from another only in its action.
@@ -144,19 +134,18 @@ export function iptablesFindings(
       verdict?.rule ?? '',
     )?.[1];
     const action = denial ? `delete ${denial === 'DROP' ? 'deny' : 'reject'}` : 'allow';
-    const allow = isUfw
-      ? `ufw route ${action} ${way} on ${uplinks}`
-      : sides.map((each) => `${program} -I FORWARD ${each.side} ${uplinks} -j ACCEPT`).join('; ');
+    const command = sides
+      .map((both) => `${program} -I FORWARD ${both.side} ${uplinks} -j ACCEPT`)
+      .join('; ');
+    const values = { traffic, program, command, action, way, uplinks };
     if (verdict !== undefined || !hasChain) {
       const rule = `${program} ${verdict?.rule ?? '-P FORWARD DROP'}`;
-      return [
-        { code: 'firewall_blocks', message: `\`${rule}\` blocks ${traffic}: run \`${allow}\`` },
-      ];
+      const id = isUfw ? 'firewall_blocks.ufw' : 'firewall_blocks.iptables';
+      return [fault(id, { ...values, rule })];
     }
     // Rules that know containers by their addresses must decide, and the advice would bypass them.
     if (isOfDocker || byAddress) return [];
-    const message = `Skein lets ${traffic} pass the DROP policy of ${isUfw ? 'ufw' : program}: run \`${allow}\` to confirm it, or set SKEIN_IPTABLES=false`;
-    return [{ code: 'firewall_opened', message }];
+    return [fault(isUfw ? 'firewall_opened.ufw' : 'firewall_opened.iptables', values)];
   });
   const ofAddresses = byAddress ? addressFindings(program, listing, byAddress, isUfw) : [];
   return [...ofAll, ...ofPorts, ...ofAddresses];
@@ -167,25 +156,19 @@ function addressFindings(
   listing: Listing,
   byAddress: AddressRules,
   isUfw: boolean,
-): FirewallFinding[] {
+): Fault[] {
   const { prefix, range, missing } = byAddress;
-  const rules = `the rules of ${program} in DOCKER-USER`;
-  const messages = [];
+  const findings: Fault[] = [];
   if (missing.length > 0) {
+    const id = isUfw ? 'firewall_opened.ufwAddresses' : 'firewall_opened.addresses';
     const command = copyingCommand(program, byAddress, isUfw);
-    messages.push(
-      `${rules} know containers as ${prefix}, and miss those of Skein, which the host sees as ${range}: run \`${command}\`${isUfw ? '' : ', and save the rules'}`,
-    );
+    findings.push(fault(id, { program, prefix, range, command }));
   }
   // ufw-docker asks the rules of `ufw route` first.
   const asksUfw = listing.includes('-A DOCKER-USER -j ufw-user-forward');
-  if (asksUfw && listing.includes(`-A ufw-user-forward -o ${uplinks} -j ACCEPT`)) {
-    const allowance = `allow out on ${uplinks}`;
-    messages.push(
-      `\`ufw route ${allowance}\` lets all published ports pass ${rules}: run \`ufw route delete ${allowance}\``,
-    );
-  }
-  return messages.map((message) => ({ code: 'firewall_opened', message }));
+  if (asksUfw && listing.includes(`-A ufw-user-forward -o ${uplinks} -j ACCEPT`))
+    findings.push(fault('firewall_opened.ufwRoute', { program, uplinks }));
+  return findings;
 }
 
 /** A base chain of nftables at the forward hook. */
@@ -206,36 +189,25 @@ export function nftablesPortFindings(
   { table, name }: ForwardChain,
   listing: Listing,
   use: UplinkUse,
-): FirewallFinding[] {
+): Fault[] {
   const rules = asIptables(table, name, listing);
   return portFindings([...rules.keys()], use, (rule) => rules.get(rule) as NamedRule).findings;
 }
 
 /** Skein changes no table of another program in nftables: that program would undo it. */
-export function nftablesFindings(
-  chains: readonly ForwardChain[],
-  use: UplinkUse,
-): FirewallFinding[] {
-  const findings = chains.flatMap((chain): FirewallFinding[] => {
+export function nftablesFindings(chains: readonly ForwardChain[], use: UplinkUse): Fault[] {
+  const findings = chains.flatMap((chain): Fault[] => {
     const { table, name, dropsByPolicy, hasWord: knowsUplinks } = chain;
     if (knowsUplinks || isOfIptables(chain) || !(use.hasOutbound || use.hasPorts)) return [];
     if (table === 'inet firewalld') {
-      const allow = `run \`firewall-cmd --permanent --zone=trusted --add-interface=${uplinks}; firewall-cmd --reload\``;
-      return use.hasOutbound
-        ? [{ code: 'firewall_blocks', message: `firewalld rejects outbound traffic: ${allow}` }]
-        : [
-            {
-              code: 'firewall_opened',
-              message: `published ports pass firewalld, whatever its zones allow: ${allow} to confirm it`,
-            },
-          ];
+      const id = use.hasOutbound ? 'firewall_blocks.firewalld' : 'firewall_opened.firewalld';
+      return [fault(id, { uplinks })];
     }
     if (!dropsByPolicy) return [];
     const allow = ['iifname', 'oifname'].map(
       (side) => `insert rule ${table} ${name} ${side} "${hostLinkPrefix}*" accept`,
     );
-    const message = `the policy of the nftables chain ${table} ${name} drops forwarded packets: run \`nft '${allow.join('; ')}'\`, and add that to its file`;
-    return [{ code: 'firewall_may_block', message }];
+    return [fault('firewall_may_block', { table, name, rules: allow.join('; ') })];
   });
   return [...new Map(findings.map((each) => [each.message, each])).values()];
 }

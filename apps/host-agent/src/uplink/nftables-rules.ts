@@ -19,7 +19,8 @@ export function asIptables(
   base: string,
   listing: readonly string[],
 ): Map<string, NamedRule> {
-  const rules = new Map([[`-A FORWARD -j nft-${base}`, { text: '', remedy: '' }]]);
+  const rules = new Map<string, NamedRule>();
+  rules.set(`-A FORWARD -j nft-${base}`, { text: '', command: '', keeper: 'nftables' });
   let chain = '';
   for (const line of listing) {
     chain = /^\tchain (\S+) \{/.exec(line)?.[1] ?? chain;
@@ -33,7 +34,8 @@ export function asIptables(
     const target = verdict?.toUpperCase() ?? `nft-${next}`;
     rules.set(`-A nft-${chain}${conditionsOf(matches)} --comment ${handle} -j ${target}`, {
       text: `nft ${table} ${chain}: ${text}`,
-      remedy: `run \`nft delete rule ${table} ${chain} handle ${handle}\`, and remove it from its file`,
+      command: `nft delete rule ${table} ${chain} handle ${handle}`,
+      keeper: 'nftables',
     });
   }
   return rules;

@@ -15,10 +15,11 @@ interface Rule {
   readonly namesPort: boolean;
 }
 
-/** A rule as the operator knows it, and how to remove it. */
+/** A rule as the operator knows it, and the command that removes it. */
 export interface NamedRule {
   readonly text: string;
-  readonly remedy: string;
+  readonly command: string;
+  readonly keeper: 'ufw' | 'iptables' | 'nftables';
 }
 
 export interface PortVerdict {

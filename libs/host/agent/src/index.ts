@@ -17,7 +17,6 @@ export { newContainerRefused, noLimit } from './containers/cluster-access';
 export type { ClusterAccess, ClusterSide, TimeLimit } from './containers/cluster-access';
 export { HostEndpoints, UsedIdError } from './containers/host-endpoints';
 export type { AttachRequest, CommittedEndpoint } from './containers/registry-attaches';
-export { lostPortOf } from './kernel/faults';
 export { withoutHosts } from './kernel/lost-backends';
 export { Reconciler } from './kernel/reconciler';
 export type { Repair } from './kernel/repairs';

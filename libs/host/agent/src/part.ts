@@ -1,9 +1,9 @@
 // A part is a feature of a host, such as its probes or its container runtimes. The agent has one
 // ordered list of parts, and calls the hooks of each part in that order. All hooks are optional.
 
-import type { AgentFault } from '@skein/contracts';
 import type { DesiredState } from '@skein/dataplane';
 import type { Change } from '@skein/kernel';
+import type { Fault } from '@skein/problems';
 import type { AgentEvent } from './mailbox';
 import type { Heartbeat, Registration } from './managers/heartbeat-loop';
 import type { ShareChanges } from './share/share-intake';
@@ -41,5 +41,5 @@ export interface Part {
   registration?(): Partial<Registration>;
   /** Returns this part's fields of a heartbeat. */
   heartbeat?(): Partial<Heartbeat>;
-  faults?(): readonly AgentFault[];
+  faults?(): readonly Fault[];
 }

@@ -1,8 +1,9 @@
 // For tests of a runtime's plugin: the host's endpoints, with a registry whose answers are given. The host keeps no addresses.
 
 import { Waiters, type Time } from '@skein/basics';
-import type { AgentFault, Share } from '@skein/contracts';
+import type { Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
+import type { Fault } from '@skein/problems';
 import { Mailbox } from '../src/mailbox';
 import { ManagerLink } from '../src/managers/manager-link';
 import { HostEndpoints } from '../src/containers/host-endpoints';
@@ -55,7 +56,7 @@ export function withGivenRegistry(given: GivenRegistry): {
     },
     status: {
       get faults() {
-        return faults() as AgentFault[];
+        return faults() as Fault[];
       },
     },
     mailbox: { program: () => Promise.resolve() },

@@ -1,7 +1,8 @@
 // The problems of a runtime that has a network of its own under a name that one of Skein's has on
 // other hosts. Its containers start without an error, and are alone. Pure.
 
-import { goesWithLastUser, type EnrolledNetwork, type ReportedProblem } from '@skein/contracts';
+import { goesWithLastUser, type EnrolledNetwork } from '@skein/contracts';
+import { report, type Report } from '@skein/problems';
 import { dockerNetworkLabel } from '@skein/share';
 
 type Named = Pick<EnrolledNetwork, 'name' | 'labels'>;
@@ -13,14 +14,11 @@ export function hiddenNetworkProblems(
   networks: readonly Named[],
   foreign: ReadonlySet<string>,
   { hostId, runtime }: { readonly hostId: string; readonly runtime: 'docker' | 'podman' },
-): ReportedProblem[] {
+): Report[] {
   return networks.flatMap((network) => {
     const name = engineNameOf(network);
     if (!foreign.has(name)) return [];
-    const facts = `${hostId} has a network ${name} that is not Skein's, so its containers do not reach those of other hosts`;
-    if (goesWithLastUser(network))
-      return { code: 'project_on_bridge', network: network.name, detail: facts };
-    const remedy = `Remove those containers, run \`${runtime} network rm ${name}\` on ${hostId}, and create them again`;
-    return { code: 'network_hidden', network: network.name, detail: `${facts}. ${remedy}` };
+    const id = goesWithLastUser(network) ? 'project_on_bridge' : 'network_hidden';
+    return report(id, { host: hostId, name, runtime }, { network: network.name });
   });
 }

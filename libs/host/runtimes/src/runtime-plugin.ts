@@ -2,8 +2,8 @@
 // `HostEndpoints` to attach and detach.
 
 import type { ClusterSide, ShareChanges } from '@skein/agent';
-import type { ReportedProblem } from '@skein/contracts';
 import type { Deadline } from '@skein/messaging';
+import type { Report } from '@skein/problems';
 
 /** A container with a restart policy that got no network. */
 export interface DownContainer {
@@ -25,7 +25,7 @@ export interface RuntimePlugin {
   withdraw?(): Promise<void>;
   readonly down?: readonly DownContainer[] | undefined;
   /** What the runtime's containers ask for, and do not get. */
-  readonly problems?: readonly ReportedProblem[] | undefined;
+  readonly problems?: readonly Report[] | undefined;
   /** Called after a restore of the store, which may lack what the plugin has sent. */
   sendAgain?(): void;
   /** For a plugin that lists the networks that this host may attach to. The mark identifies its list, and is sent with heartbeats. */

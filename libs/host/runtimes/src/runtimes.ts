@@ -2,9 +2,9 @@
 
 import { join } from 'node:path';
 import type { AgentEvent, HostEndpoints, Part, ShareChanges, TimeLimit } from '@skein/agent';
-import type { AgentFault, ReportedProblem } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
+import type { Fault, Report } from '@skein/problems';
 import type { NameFeed } from '@skein/resolver';
 import { runCheck } from './services/run-check';
 import { ServiceChecks } from './services/service-checks';
@@ -83,11 +83,11 @@ export class Runtimes implements Part {
     await Promise.all(this.#plugins.map(async (plugin) => plugin.withdraw?.()));
   }
 
-  faults(): AgentFault[] {
+  faults(): Fault[] {
     return startFaults(this.#plugins);
   }
 
-  problems(): ReportedProblem[] {
+  problems(): Report[] {
     return this.#plugins.flatMap((plugin) => plugin.problems ?? []);
   }
 

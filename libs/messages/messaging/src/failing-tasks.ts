@@ -45,10 +45,6 @@ export class FailingTasks {
     };
   }
 
-  lasting(): string[] {
-    return this.failures().map(({ task, error }) => `keeps failing to ${task}: ${error}`);
-  }
-
   /** Returns each task that keeps failing, with its last error. */
   failures(): { readonly task: string; readonly error: string }[] {
     const nowMs = this.time.monotonicMs();

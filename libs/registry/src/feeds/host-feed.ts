@@ -17,6 +17,7 @@ import {
   type Touched,
 } from '@skein/share';
 import type { Time } from '@skein/basics';
+import { textOf } from '@skein/problems';
 import { RevisionWaiters } from '../state/revision-waiters';
 import type { FreshView } from '../state/fresh-view';
 import type { Program, ProgramReply, ProgramRequest } from './agent-programs';
@@ -61,7 +62,6 @@ const maxOriginLookups = 64;
 const largeShare = 1_000;
 /** Two heartbeat intervals. */
 const firstHeartbeatMs = 1_000;
-const silentText = "its agent does not answer the managers: run 'skein doctor' on that host";
 /** Number of consecutive heartbeats that must differ, since one may have been sent before an acknowledgement and arrive after it. */
 const disagreementsNeeded = 2;
 
@@ -327,7 +327,7 @@ export class HostFeed {
     const { hostId, logger } = this.#options;
     const facts = { host: hostId, code, error: message };
     const isSilent = code === 'unavailable' || code === 'deadline_exceeded';
-    this.#failure = { code, message: isSilent ? silentText : message };
+    this.#failure = { code, message: isSilent ? textOf('host_not_following', {}) : message };
     if (retryable) logger.debug(facts, 'the agent did not answer');
     else logger.warn(facts, 'failed to send the state to the agent');
     this.#restorePending();

@@ -18,6 +18,7 @@ import { withoutPrefix } from '@skein/ip';
 import { Deadline, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
 import { readAll, type Store } from '@skein/store-client';
 import { atMost, elapsed, type Time } from '@skein/basics';
+import { fault } from '@skein/problems';
 import { hasServiceAddresses } from '@skein/share';
 import { isRefusal, waitOf } from '../endpoints/attachments';
 import { generatedName } from '../endpoints/described-record';
@@ -103,8 +104,7 @@ export class RestoreMerge {
 
   faultsOf({ id, name, bootId }: HostEntry): AgentFault[] {
     if (!this.#options.view.isRestored || this.#reports.get(id)?.bootId === bootId) return [];
-    const message = `has not reported its endpoints since the restore, so no host can attach: start its agent, or if it is lost for good, run 'skein host remove ${name}'`;
-    return [{ code: 'report_missing', message }];
+    return [fault('report_missing', { name }, {})];
   }
 
   async #merge(): Promise<void> {

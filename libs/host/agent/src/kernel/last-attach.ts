@@ -1,7 +1,8 @@
 // Remembers that the last attach on this host failed. A runtime rolls such an attach back, and its faults go with the endpoint, so the host
 // would look healthy although no container can start on it.
 
-import { noNetwork, type AgentFault, type ShareEndpoint } from '@skein/contracts';
+import type { AgentFault, ShareEndpoint } from '@skein/contracts';
+import { fault, type Fault } from '@skein/problems';
 import type { CurrentShare } from '../share/current-share';
 import type { EndpointChange } from '../share/share-intake';
 
@@ -18,11 +19,10 @@ export class LastAttach {
   ) {}
 
   /** None while the endpoint exists, since its own fault is reported then. */
-  get faults(): AgentFault[] {
+  get faults(): Fault[] {
     const failed = this.#failed;
     if (failed === undefined || this.intake.endpoint(failed.endpoint.id) !== undefined) return [];
-    const message = `The last attach failed, and none has succeeded since: ${failed.reason}`;
-    return [{ vni: noNetwork, code: 'attach_failed', message }];
+    return [fault('attach_failed', { reason: failed.reason })];
   }
 
   /** Call after the kernel was programmed, with what could not be. `changes` is null if they are not known. */
@@ -34,9 +34,9 @@ export class LastAttach {
     if (attached.length === 0) return;
     this.#failed = undefined;
     for (const endpoint of attached) {
-      const fault = faults.find((each) => this.#fails(endpoint, each));
-      if (fault === undefined) continue;
-      this.#failed = { endpoint, reason: fault.message };
+      const cause = faults.find((found) => this.#fails(endpoint, found));
+      if (cause === undefined) continue;
+      this.#failed = { endpoint, reason: cause.message };
       return;
     }
   }

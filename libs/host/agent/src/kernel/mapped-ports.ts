@@ -1,12 +1,8 @@
 // A container of this host may have mapped a port before a service published it. Like a program, it keeps the port, although no socket
 // shows that. Pure.
 
-import {
-  noNetwork,
-  type AgentFault,
-  type ShareEndpoint,
-  type ShareService,
-} from '@skein/contracts';
+import { noNetwork, type ShareEndpoint, type ShareService } from '@skein/contracts';
+import { fault, type Fault } from '@skein/problems';
 import { portsOverlap, type SharedPort } from '@skein/share';
 
 /** Only the endpoints of this host have these fields. Without a default route, a mapping is not programmed. */
@@ -18,17 +14,20 @@ export function mappedPortsOf(endpoint: ShareEndpoint | undefined): readonly Sha
 export function withoutMappedPorts(
   service: ShareService,
   endpoints: readonly ShareEndpoint[],
-): { readonly service: ShareService; readonly fault?: AgentFault } {
-  let message: string | undefined;
+): { readonly service: ShareService; readonly fault?: Fault } {
+  const about = { vni: noNetwork, serviceId: service.id };
+  let first: Fault | undefined;
   const ports = service.ports?.filter((own) => {
     const holder = endpoints.find((each) =>
       mappedPortsOf(each).some((port) => portsOverlap(own, port)),
     );
     if (holder === undefined) return true;
-    message ??= `The container ${(holder.given ?? holder).name} on this host has mapped the published port ${own.port}/${own.protocol}; stop it, or publish another port`;
+    first ??= fault(
+      'port_in_use.container',
+      { ...own, name: (holder.given ?? holder).name },
+      about,
+    );
     return false;
   });
-  if (message === undefined) return { service };
-  const fault = { vni: noNetwork, serviceId: service.id, code: 'port_in_use', message };
-  return { service: { ...service, ports }, fault };
+  return first === undefined ? { service } : { service: { ...service, ports }, fault: first };
 }

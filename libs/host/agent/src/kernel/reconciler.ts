@@ -2,7 +2,7 @@
 // A new share is compared with the last one. The kernel itself is read at the start, after a failure, and in the checks for drift.
 
 import { atMost, type Time } from '@skein/basics';
-import type { AgentFault, ShareEndpoint, ShareService } from '@skein/contracts';
+import type { ShareEndpoint, ShareService } from '@skein/contracts';
 import {
   commandOf,
   hostNetns,
@@ -31,10 +31,11 @@ import {
   type OverlaySettings,
   type TunnelPlan,
 } from '@skein/dataplane';
+import type { Fault } from '@skein/problems';
 import type { Part } from '../part';
 import type { HostShare } from '../share/current-share';
 import { DriftSchedule } from './drift-schedule';
-import { agentFaults, isReported, type FailedChange } from './faults';
+import { agentFaults, isReported, lostPortsOf, type FailedChange } from './faults';
 import { ForbiddenConnections } from './forbidden-connections';
 import { LeaseGuard } from './lease-guard';
 import { withoutHosts } from './lost-backends';
@@ -101,7 +102,7 @@ export class Reconciler {
   #downHosts: ReadonlySet<string> = new Set();
   /** The endpoints with port mappings, and by service id the faults that they cause. */
   #mapping: readonly ShareEndpoint[] = [];
-  readonly #portFaults = new Map<string, AgentFault>();
+  readonly #portFaults = new Map<string, Fault>();
   readonly #options: ReconcilerOptions;
   readonly #schedule = new DriftSchedule();
   #desired: DesiredState;
@@ -109,7 +110,7 @@ export class Reconciler {
   #isInStep = false;
   /** The failed changes, by namespace. They are tried again with the next changes of that namespace, and at each check. */
   readonly #failed = new Map<string, readonly FailedChange[]>();
-  #faults: readonly AgentFault[] = [];
+  #faults: readonly Fault[] = [];
   readonly #dropped = { spoofed: new Map<string, number>(), strangers: new Map<string, number>() };
 
   constructor(options: ReconcilerOptions) {
@@ -122,8 +123,13 @@ export class Reconciler {
   }
 
   /** Everything that could not be programmed. */
-  get faults(): readonly AgentFault[] {
+  get faults(): readonly Fault[] {
     return [...this.#faults, ...this.#portFaults.values()];
+  }
+
+  /** The UDP ports that the kernel could not open, because other programs have them. */
+  get lostPorts(): number[] {
+    return lostPortsOf([...this.#failed.values()].flat(), this.#options.settings.vxlanPort);
   }
 
   /** Whether the kernel has refused to replace a forwarding row, or a route of the tunnel. */

@@ -1,7 +1,8 @@
 // What this host has programmed, repaired and dropped, and what has failed. The registry gets it in
 // heartbeats and in the answers to its pushes.
 
-import { maxListedFaults, type AgentFault } from '@skein/contracts';
+import { maxListedFaults } from '@skein/contracts';
+import { fault, type Fault } from '@skein/problems';
 import { LastAttach } from '../kernel/last-attach';
 import type { Reconciler } from '../kernel/reconciler';
 import type { Repair } from '../kernel/repairs';
@@ -15,7 +16,7 @@ export interface HostStatusOptions {
   readonly current: CurrentShare;
   readonly reconciler: Reconciler;
   /** The parts with faults that concern the whole host. */
-  readonly faultSources: () => readonly { faults?(): readonly AgentFault[] }[];
+  readonly faultSources: () => readonly { faults?(): readonly Fault[] }[];
 }
 
 /** The faults of a reply must fit into one message. */
@@ -35,11 +36,11 @@ export class HostStatus {
   }
 
   /** Faults with a wider effect come first. */
-  get faults(): readonly AgentFault[] {
+  get faults(): readonly Fault[] {
     const { faultSources, reconciler } = this.options;
     const ofHost = faultSources().flatMap((source) => source.faults?.() ?? []);
     if (this.failure !== undefined)
-      ofHost.unshift({ code: 'program_failed', message: this.failure });
+      ofHost.unshift(fault('program_failed.kernel', { error: this.failure }, {}));
     return [...ofHost, ...this.#lastAttach.faults, ...reconciler.faults].slice(0, maxFaults);
   }
 

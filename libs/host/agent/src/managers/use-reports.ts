@@ -7,10 +7,10 @@ import {
   maxEndedOfReport,
   reportUseContract,
   SkeinError,
-  type AgentFault,
   type EndpointDescription,
 } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
+import { fault, type Fault } from '@skein/problems';
 import { isRunning, keptAs } from '@skein/uses';
 import type { Poster } from '../mailbox';
 import { keyOf } from '../share/current-share';
@@ -51,13 +51,13 @@ export class UseReports {
   constructor(private readonly options: UseReportsOptions) {}
 
   /** One fault for each container that runs although the registry refuses it. */
-  faults(): AgentFault[] {
+  faults(): Fault[] {
     return [...this.options.own.aheadKeys].flatMap((key) => {
       const { use, refusal } = this.#answers.get(key) ?? {};
       const isRefused = use?.state === 'running' && use === this.options.own.at(key)?.use;
       if (!isRefused || refusal === undefined) return [];
-      const message = `${use.container?.name ?? use.id} runs, but other hosts may not reach it: ${refusal.message}`;
-      return { endpointId: use.id, code: refusal.code, message };
+      const values = { name: use.container?.name ?? use.id, error: refusal.message };
+      return fault('host_fault', values, { endpointId: use.id, code: refusal.code });
     });
   }
 

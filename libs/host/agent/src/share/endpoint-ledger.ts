@@ -4,7 +4,6 @@
 import {
   pageOf,
   shareEndpointSchema,
-  type AgentFault,
   type PageRequest,
   type ReplyOf,
   type reportEndpointsContract,
@@ -12,6 +11,7 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
+import { fault, type Fault } from '@skein/problems';
 import { hashText, hashToHex, isOfRuntime } from '@skein/share';
 import * as z from 'zod';
 import type { EndpointChange } from './share-intake';
@@ -58,8 +58,8 @@ export class EndpointLedger {
   }
 
   /** One fault for each container that runs without its endpoint. */
-  faults(): AgentFault[] {
-    const faults: AgentFault[] = [];
+  faults(): Fault[] {
+    const faults: Fault[] = [];
     for (const id of this.#lost) {
       const entry = this.#entries.get(id);
       const netns = entry?.endpoint.sandbox?.netns ?? '';
@@ -165,13 +165,14 @@ export class EndpointLedger {
   }
 }
 
-function faultOf({ endpoint, network }: LedgerEntry): AgentFault {
+function faultOf({ endpoint, network }: LedgerEntry): Fault {
   const { id: endpointId, name, given, addresses } = endpoint;
-  const plain = addresses.map(withoutPrefix).join(', ');
-  const message =
-    `${given?.name ?? name} runs without its interface on network ${network}, because the cluster no longer has its endpoint ` +
-    `(${plain}): create the network if it is missing, then replace the container or attach it again`;
-  return { endpointId, code: 'endpoint_lost', message };
+  const values = {
+    name: given?.name ?? name,
+    network,
+    addresses: addresses.map(withoutPrefix).join(', '),
+  };
+  return fault('endpoint_lost', values, { endpointId });
 }
 
 /**

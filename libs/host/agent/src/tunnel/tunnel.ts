@@ -2,18 +2,17 @@
 // key, no timer and no plan.
 
 import { Waiters, type Time } from '@skein/basics';
-import {
-  noNetwork,
-  type AgentFault,
-  type ParsedRequestOf,
-  type Share,
-  type ShareNetwork,
-  type TunnelStatus,
-  type tunnelStatusContract,
+import type {
+  ParsedRequestOf,
+  Share,
+  ShareNetwork,
+  TunnelStatus,
+  tunnelStatusContract,
 } from '@skein/contracts';
 import { tunnelNetns, type Kernel, type Peer } from '@skein/kernel';
 import type { TunnelPeer } from '@skein/share';
 import type { PlannedPeer, TunnelPlan } from '@skein/dataplane';
+import { fault, type Fault } from '@skein/problems';
 import type { Poster } from '../mailbox';
 import { FirstHandshakes } from './first-handshakes';
 import { HandshakeTurns } from './handshake-turns';
@@ -96,12 +95,8 @@ export class Tunnel {
     return this.#reached;
   }
 
-  faults(): AgentFault[] {
-    return this.#overruled.map(({ name }) => ({
-      vni: noNetwork,
-      code: 'encryption_kept',
-      message: `keeps network ${name} encrypted, although the registry does not: upgrade all managers, or run 'skein network update ${name} --encrypted'`,
-    }));
+  faults(): Fault[] {
+    return this.#overruled.map(({ name }) => fault('encryption_kept', { name }));
   }
 
   /** The share to program in place of this one (P9). */

@@ -7,7 +7,7 @@ import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { Mutex, Rounds, type Time } from '@skein/basics';
 import { goesWithLastUser, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import type { ReportedProblem } from '@skein/contracts';
+import type { Report } from '@skein/problems';
 import { Enrolment } from '../enrolment';
 import type { Declaration } from '../docker/plugin-core';
 import { noteFile } from '../note-file';
@@ -40,7 +40,7 @@ export class PodmanNetworks {
   readonly #passes: Rounds;
   /** The last error, to log it only once. */
   #fault: string | undefined;
-  problems: readonly ReportedProblem[] = [];
+  problems: readonly Report[] = [];
 
   constructor(options: PodmanNetworksOptions) {
     this.#options = options;

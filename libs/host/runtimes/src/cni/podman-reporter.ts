@@ -3,15 +3,11 @@
 
 import { existsSync } from 'node:fs';
 import { isCommitted, type ClusterSide, type HostEndpoints } from '@skein/agent';
-import {
-  SkeinError,
-  type Readiness,
-  type ReportedProblem,
-  type ShareEndpoint,
-} from '@skein/contracts';
+import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
+import { report, type Report } from '@skein/problems';
 import { cniIdStart, hostnameLabels } from '@skein/share';
 import type { NameFeed } from '@skein/resolver';
 import type { Client } from 'undici';
@@ -60,7 +56,7 @@ const stoppedPauseMs = 10_000;
 const aliveStates: ReadonlySet<string> = new Set(['running', 'paused', 'stopping']);
 
 export class PodmanReporter implements RuntimePlugin {
-  problems: readonly ReportedProblem[] = [];
+  problems: readonly Report[] = [];
   readonly #options: PodmanReporterOptions;
   readonly #client: Client;
   readonly #inspections: PodmanInspections;
@@ -148,10 +144,7 @@ export class PodmanReporter implements RuntimePlugin {
     this.problems = (await Promise.all(found)).flat();
   }
 
-  async #nameProblems(
-    { networkId }: ShareEndpoint,
-    container: Container,
-  ): Promise<ReportedProblem[]> {
+  async #nameProblems({ networkId }: ShareEndpoint, container: Container): Promise<Report[]> {
     const { hostId, endpoints } = this.#options;
     const { Id: id, Networks: networks } = container;
     if (!networks || networks.length < 2) return [];
@@ -159,9 +152,9 @@ export class PodmanReporter implements RuntimePlugin {
     const [other] = await this.#inspections.networksWithDns(id, networks).catch(() => []);
     if (other === undefined) return [];
     const name = nameOf(container);
-    const detail = `${name} on ${hostId} is also in Podman's network ${other}, so it resolves the names of only one of its networks`;
+    const values = { place: `${name} on ${hostId}`, other };
     const network = endpoints.network(networkId)?.name;
-    return [{ code: 'two_name_servers', network, name: name.toLowerCase(), detail }];
+    return [report('two_name_servers', values, { network, name: name.toLowerCase() })];
   }
 
   /** If Podman cannot inspect a container, the endpoint keeps the listings that it has. */

@@ -14,7 +14,7 @@ import {
 import { cidrAround, cidrText, parseAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { hostnameLabels, ignoredOptionsLabels, isNamedByCompose } from '@skein/share';
-import type { ReportedProblem } from '@skein/contracts';
+import { report, type Report } from '@skein/problems';
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
 import { portLabels } from '../services/published-ports';
@@ -73,9 +73,9 @@ export class ContainerReporter {
   /** The last warning about the names of an endpoint. */
   readonly #warnings = new Map<string, string>();
   /** By endpoint: what its container's names and settings do not get. */
-  readonly #problems = new Map<string, ReportedProblem[]>();
+  readonly #problems = new Map<string, Report[]>();
   /** By endpoint: the guests that are still in its container's former namespace. */
-  readonly #leftGuests = new Map<string, ReportedProblem[]>();
+  readonly #leftGuests = new Map<string, Report[]>();
   /** By container. Reports of one container run one after the other, so that an older one never replaces a newer one. */
   readonly #reporting = new Map<string, Promise<void>>();
   /** Containers that were paused when they were last seen. */
@@ -95,7 +95,7 @@ export class ContainerReporter {
     for (const cancel of this.#timers.values()) cancel();
   }
 
-  get problems(): ReportedProblem[] {
+  get problems(): Report[] {
     const { holds } = this.#options.pluginState;
     return [...this.#problems, ...this.#leftGuests].flatMap(([id, problems]) =>
       holds.has(id) ? problems : [],
@@ -223,8 +223,8 @@ export class ContainerReporter {
       .filter((guest) => !sharesNamespace(guest, owner))
       .map(({ Name }) => {
         const name = Name.replace(/^\//, '');
-        const detail = `${name} on ${hostId} has no network: it used that of ${owner.Name.replace(/^\//, '')}, which has restarted since`;
-        return { code: 'sidecar_left', network, name: name.toLowerCase(), detail };
+        const values = { place: `${name} on ${hostId}`, owner: owner.Name.replace(/^\//, '') };
+        return report('sidecar_left', values, { network, name: name.toLowerCase() });
       });
     this.#leftGuests.set(hold.id, problems);
   }
@@ -307,10 +307,7 @@ export class ContainerReporter {
     const netns = sandboxPath(container, sandboxes);
     const network = share()?.networks.find((each) => each.id === hold.network);
     const place = `${name.replace(/^\//, '')} on ${host}`;
-    const unusable = refused.map((text) => ({
-      code: 'name_unusable',
-      detail: `${place} has a name that does not resolve: ${text}`,
-    }));
+    const unusable = refused.map((text) => report('name_unusable', { place, name: text }));
     const subject = { network: network?.name, name: names.service ?? names.name };
     const problems = [...unusable, ...settingProblems(container, place)];
     this.#problems.set(

@@ -1,20 +1,19 @@
 // The settings of a Docker container that keep it from reaching others by their names. Pure.
 
+import { report, type Report } from '@skein/problems';
 import type { Container } from './engine-api';
 
 const ownNames = /^(localhost|127\..*|::1|\[::1\])?$/;
 
-/** Returns the code and the fact of each. `place` names the container. */
+/**  `place` names the container. */
 export function settingProblems(
   { Mounts, Config }: Pick<Container, 'Mounts' | 'Config'>,
   place: string,
-): { code: string; detail: string }[] {
+): Report[] {
   const hasOwnFile = Mounts?.some(({ Destination }) => Destination === '/etc/resolv.conf');
-  const ofFile = `${place} mounts a file over its /etc/resolv.conf, so it does not resolve other containers`;
-  const ofProxy = `${place} sends its HTTP requests for other containers to an outside proxy`;
   return [
-    ...(hasOwnFile ? [{ code: 'resolver_replaced', detail: ofFile }] : []),
-    ...(proxiesContainers(Config.Env ?? []) ? [{ code: 'proxy_in_the_way', detail: ofProxy }] : []),
+    ...(hasOwnFile ? [report('resolver_replaced', { place })] : []),
+    ...(proxiesContainers(Config.Env ?? []) ? [report('proxy_in_the_way', { place })] : []),
   ];
 }
 

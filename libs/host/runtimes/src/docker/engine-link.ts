@@ -6,7 +6,7 @@ import { elapsed, every, Rounds } from '@skein/basics';
 import { SkeinError, swarmDriver, withRetry } from '@skein/contracts';
 import { dockerBridge } from '@skein/dataplane';
 import { EngineNotRunning } from '@skein/machine';
-import type { ReportedProblem } from '@skein/contracts';
+import type { Report } from '@skein/problems';
 import { createBridgeApart } from './bridge/bridge-subnet';
 import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
 import { DataRoots } from './data-roots';
@@ -113,7 +113,7 @@ export class EngineLink {
     });
   }
 
-  get problems(): ReportedProblem[] {
+  get problems(): Report[] {
     const { hostId, enrolment } = this.#options;
     const place = { hostId, runtime: 'docker' } as const;
     const hidden = hiddenNetworkProblems(enrolment.networks ?? [], this.#foreign, place);

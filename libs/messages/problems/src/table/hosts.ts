@@ -297,6 +297,7 @@ export const hostProblems = {
     text: "A host's firewall blocks containers.",
     remedy: followMessage,
     message: {
+      ufw: '`{rule}` blocks {traffic}: run `ufw route {action} {way} on {uplinks}`',
       iptables: '`{rule}` blocks {traffic}: run `{command}`',
       firewalld: `firewalld rejects outbound traffic: ${trustUplinks}`,
     },
@@ -313,8 +314,10 @@ export const hostProblems = {
     text: 'A firewall closes a published port.',
     remedy: followMessage,
     message: {
+      // ufw would write the rule again.
       ufw: `${closedPort} find it with \`ufw status numbered\`, and delete it`,
-      other: `${closedPort} run \`{command}\``,
+      iptables: `${closedPort} run \`{command}\``,
+      nftables: `${closedPort} run \`{command}\`, and remove it from its file`,
     },
   },
   firewall_opened: {
@@ -322,8 +325,9 @@ export const hostProblems = {
     text: "Containers pass a rule of the host's firewall that holds for a bridge.",
     remedy: followMessage,
     message: {
-      policy:
-        'Skein lets {traffic} pass the DROP policy of {firewall}: run `{command}` to confirm it, or set SKEIN_IPTABLES=false',
+      ufw: 'Skein lets {traffic} pass the DROP policy of ufw: run `ufw route {action} {way} on {uplinks}` to confirm it, or set SKEIN_IPTABLES=false',
+      iptables:
+        'Skein lets {traffic} pass the DROP policy of {program}: run `{command}` to confirm it, or set SKEIN_IPTABLES=false',
       firewalld: `published ports pass firewalld, whatever its zones allow: ${trustUplinks} to confirm it`,
       ufwAddresses: missedAddresses,
       addresses: `${missedAddresses}, and save the rules`,
@@ -336,7 +340,7 @@ export const hostProblems = {
     text: 'A VPN takes the replies to containers.',
     remedy: followMessage,
     message:
-      'routing table {table} sends {traffic} to {device}: run `{ip} rule add to {prefix} lookup main priority 83`, also after each boot',
+      'routing table {table} sends {traffic} to {device}: run `{ipRule} add to {prefix} lookup main priority 83`, also after each boot',
   },
   host_access_overlaps: {
     severity: 'warning',

@@ -129,7 +129,7 @@ export const networkProblems = {
     text: "A container's connections to a server time out.",
     remedy:
       "Check that address, and the firewalls on the way, also the rules for the host's own ports. `skein explain --connect` names a rule that drops them.",
-    facts: '{place} gets no answer from {server}',
+    facts: '{place} gets no answer from {server}{which}',
     followsOnHost: ['path_broken', 'firewall_blocks', 'uplink_diverted', 'subnet_overlaps_route'],
   },
   service_unready: {
