@@ -20,7 +20,7 @@ function remedyOf({ remedy, steps = [] }: ProblemKind): string {
 }
 
 function rowOf(code: string, kind: ProblemKind): string {
-  const { severity, text, follows = [], followsOnHost = [] } = kind;
+  const { severity = 'warning', text, follows = [], followsOnHost = [] } = kind;
   const causes = [...new Set([...follows, ...followsOnHost])].filter((cause) => cause !== code);
   const cells = [`\`${code}\``, severity, text, remedyOf(kind), causes.join(', ')];
   return `| ${cells.join(' | ')} |`;

@@ -57,7 +57,7 @@ export function problemOf(
   text: string,
   { stepsOn, ...differences }: Circumstances = {},
 ): RaisedProblem {
-  const { code, severity, facts, remedy, steps, title } = kind;
+  const { code, severity = 'warning', facts, remedy, steps, title } = kind;
   const rounds = stepsOn?.map((host) => ({ ...values, HOST: host })) ?? [values];
   return {
     code,

@@ -58,7 +58,6 @@ export const accessProblems = {
     steps: [{ run: 'skein {command} --address {newAddress}' }],
   },
   service_stopped: {
-    severity: 'warning',
     text: 'A unit of this manager is stopped, or keeps failing.',
     remedy: 'Start it, or read its last error.',
     message: {
@@ -70,7 +69,6 @@ export const accessProblems = {
     follows: ['address_gone'],
   },
   service_frozen: {
-    severity: 'warning',
     text: 'A unit of this manager is frozen.',
     remedy: 'Restart it.',
     message: '{unit} is frozen',
@@ -132,7 +130,6 @@ export const accessProblems = {
     follows: ['address_gone'],
   },
   not_promoted: {
-    severity: 'warning',
     text: "A manager has joined again, and lacks the managers' secrets.",
     remedy: 'Promote it again.',
     message: "has joined again, and lacks the managers' secrets",
@@ -140,7 +137,6 @@ export const accessProblems = {
     title: 'manager HOST',
   },
   nats_port_closed: {
-    severity: 'warning',
     text: 'A firewall drops the connections to a manager.',
     remedy: 'Open its ports.',
     message: 'runs, but a firewall on it or before it drops port {dropped} of {address}',
@@ -177,7 +173,6 @@ export const accessProblems = {
     followsOnHost: [...unreached, 'host_stopped', 'host_off'],
   },
   host_silent: {
-    severity: 'warning',
     text: 'A manager runs, but one of its parts does not answer.',
     remedy: 'Check that machine.',
     message: 'the machine runs, but its {part} does not answer',
@@ -202,7 +197,6 @@ export const accessProblems = {
     followsOnHost: [...hostLost, ...agentAway, 'host_down'],
   },
   manager_down: {
-    severity: 'warning',
     text: 'A manager is down.',
     remedy: 'If it is lost for good, run `skein host remove HOST`.',
     facts: 'is down',
@@ -211,7 +205,6 @@ export const accessProblems = {
     followsOnHost: [...hostLost, ...agentAway, 'host_down'],
   },
   member_unhealthy: {
-    severity: 'warning',
     text: 'A copy of the store does not answer, lags behind or does not vote.',
     remedy: 'Check that machine.',
     message: {
@@ -264,14 +257,12 @@ export const accessProblems = {
     patienceMs: 3 * usualPatienceMs,
   },
   list_missing: {
-    severity: 'warning',
     text: "This machine gets no list of the cluster's problems.",
     remedy: 'Give it the address of a gateway.',
     message:
       'none is configured, so only this host is checked: to check the cluster, set SKEIN_URL and SKEIN_TOKEN',
   },
   no_hosts: {
-    severity: 'warning',
     text: 'No host has registered.',
     remedy: 'Start an agent.',
     message: 'no host has registered',
@@ -285,7 +276,6 @@ export const accessProblems = {
     follows: [...noAccess, 'host_removed', 'nats_port_closed', 'not_ready'],
   },
   runs_from_saved_state: {
-    severity: 'warning',
     text: 'This host runs without a manager.',
     remedy: 'Bring the managers back.',
     message: 'host {host} {savedState}',

@@ -48,7 +48,6 @@ export const hostProblems = {
     follows: [...agentAway, 'host_removed', 'agent_cut_off'],
   },
   runtime_not_connected: {
-    severity: 'warning',
     text: 'The containers of a runtime on this host cannot use the networks.',
     remedy: followMessage,
     message: {
@@ -146,7 +145,6 @@ export const hostProblems = {
     followsOnHost: [...ofPath.followsOnHost, 'mtu_too_high', 'overlay_port_closed'],
   },
   host_cut_off: {
-    severity: 'warning',
     text: 'A host runs, but does not reach the managers, so it gets no changes.',
     remedy: 'Check that machine.',
     message: 'runs, but does not reach the managers, so it gets no changes',
@@ -162,7 +160,6 @@ export const hostProblems = {
     patienceMs: 2 * usualPatienceMs,
   },
   host_behind: {
-    severity: 'warning',
     text: 'A host has not programmed the latest changes.',
     remedy: 'Check that machine.',
     message: 'is behind: it has not programmed the latest changes',
@@ -171,7 +168,6 @@ export const hostProblems = {
     settleMs: usualPatienceMs,
   },
   host_drained: {
-    severity: 'warning',
     text: 'A host is drained, so it accepts no new containers.',
     remedy: 'End the drain when the maintenance is over.',
     message: {
@@ -227,7 +223,6 @@ export const hostProblems = {
       '{name} runs without its interface on network {network}, because the cluster no longer has its endpoint ({addresses}): create the network if it is missing, then replace the container or attach it again',
   },
   start_failed: {
-    severity: 'warning',
     text: 'Containers are down, since they got no network.',
     remedy: 'Start them.',
     message: {
@@ -274,7 +269,6 @@ export const hostProblems = {
     },
   },
   port_lost: {
-    severity: 'warning',
     text: 'Another program has a port of an agent.',
     remedy: 'Stop that program, or give Skein another port.',
     message: {
@@ -286,7 +280,6 @@ export const hostProblems = {
     },
   },
   swarm_port_missed: {
-    severity: 'warning',
     text: "Docker Swarm has no overlay networks, since the agent had Swarm's port when it started.",
     remedy: followMessage,
     message:
@@ -303,14 +296,12 @@ export const hostProblems = {
     },
   },
   firewall_may_block: {
-    severity: 'warning',
     text: "A host's firewall may block containers.",
     remedy: followMessage,
     message:
       "the policy of the nftables chain {table} {name} drops forwarded packets: run `nft '{rules}'`, and add that to its file",
   },
   firewall_closes_port: {
-    severity: 'warning',
     text: 'A firewall closes a published port.',
     remedy: followMessage,
     message: {
@@ -321,7 +312,6 @@ export const hostProblems = {
     },
   },
   firewall_opened: {
-    severity: 'warning',
     text: "Containers pass a rule of the host's firewall that holds for a bridge.",
     remedy: followMessage,
     message: {
@@ -343,21 +333,18 @@ export const hostProblems = {
       'routing table {table} sends {traffic} to {device}: run `{ipRule} add to {prefix} lookup main priority 83`, also after each boot',
   },
   host_access_overlaps: {
-    severity: 'warning',
     text: 'Two networks with host access have the same addresses.',
     remedy: followMessage,
     message:
       'networks {first} and {name} overlap, so the host reaches only one at those addresses, and has no names of {name}: run `skein network update {name} --no-host-access`',
   },
   domain_limit_reached: {
-    severity: 'warning',
     text: 'A container has learned too many addresses by domain rules.',
     remedy: 'Allow its servers by a prefix.',
     message:
       'These containers have passed the limit of {addresses} learned addresses, or of {rules} domain rules for one address, so some of their connections may be refused: {names}. Allow their servers by a prefix instead',
   },
   fast_path_left: {
-    severity: 'warning',
     text: 'The packets of the fast path are lost, so a host uses the ordinary path.',
     remedy:
       'Let the switch pass VXLAN without a UDP checksum, or turn the fast path off for the card.',
@@ -371,7 +358,6 @@ export const hostProblems = {
     message: '{name} runs, but other hosts may not reach it: {error}',
   },
   task_failing: {
-    severity: 'warning',
     text: 'A background task of an agent or of the registry keeps failing.',
     remedy: 'Skein tries again by itself when the cause has gone.',
     facts: 'keeps failing to {task}: {error}',
@@ -379,13 +365,11 @@ export const hostProblems = {
     followsOnHost: ['engine_silent', 'resolver_silent', 'agent_cut_off', 'network_hidden'],
   },
   gossip_blocked: {
-    severity: 'warning',
     text: 'A host gets no gossip over UDP, so failures are found later.',
     remedy: 'Open the gossip port for UDP.',
     message: 'gets no gossip over UDP from {peers}: open the gossip port {port}/udp',
   },
   frames_spoofed: {
-    severity: 'warning',
     text: 'A container keeps sending from an address that is not its own. Its host drops that.',
     remedy: 'Allow the address, if the container routes or shares it.',
     message: `drops frames that its containers send from other addresses than their own: ${spoofingRemedy}`,

@@ -12,7 +12,8 @@ type Said = string | Readonly<Record<string, string | ProblemCase>>;
 
 /** A report's values fill the words in braces, and its subject fills HOST, NETWORK and NAME. */
 export interface ProblemKind<Code extends string = string> {
-  readonly severity: Problem['severity'];
+  /** Default: `warning`. */
+  readonly severity?: Problem['severity'];
   /** What is wrong, for the reference. */
   readonly text: string;
   readonly remedy: string;

@@ -9,7 +9,6 @@ const noEgressHost =
 
 export const networkProblems = {
   project_split: {
-    severity: 'warning',
     text: 'Hosts run one application under two project names, so it has two networks.',
     remedy:
       'Compose names a project after its folder. Set the same `name:` in the file on all hosts, and create the containers again.',
@@ -17,14 +16,12 @@ export const networkProblems = {
       '{need}. {bearer} has that name in the Compose project {project}, which has its own network {network}',
   },
   project_on_bridge: {
-    severity: 'warning',
     text: "A host runs a Compose project on a bridge, while others run it on Skein's network.",
     remedy:
       'Give the network `driver: skein` in the Compose file there, and take the project down and up again.',
     facts: foreignNetwork,
   },
   name_not_found: {
-    severity: 'warning',
     text: 'A container asks for a name that leads to no container of its networks.',
     remedy: 'Start that container, connect it to the network, or correct the name.',
     message: {
@@ -38,40 +35,34 @@ export const networkProblems = {
     },
   },
   resolver_replaced: {
-    severity: 'warning',
     text: "A container does not ask Skein's resolver.",
     remedy: 'Remove that mount. To choose its name servers, use the option `dns`.',
     facts:
       '{place} mounts a file over its /etc/resolv.conf, so it does not resolve other containers',
   },
   two_name_servers: {
-    severity: 'warning',
     text: 'A Podman container is also in a network with a name server of Podman.',
     remedy: "Put those containers into Skein's network too, or create that one with --disable-dns.",
     facts:
       "{place} is also in Podman's network {other}, so it resolves the names of only one of its networks",
   },
   sidecar_left: {
-    severity: 'warning',
     text: 'A Docker container uses the network of another container, which has restarted without it.',
     remedy: 'Restart it too.',
     facts: '{place} has no network: it used that of {owner}, which has restarted since',
   },
   container_paused: {
-    severity: 'warning',
     text: 'A container that is in no service is paused, so its clients wait.',
     remedy: 'Unpause it.',
     facts: '{place} is paused, so its clients wait',
     settleMs: usualPatienceMs,
   },
   proxy_in_the_way: {
-    severity: 'warning',
     text: 'A container has `HTTP_PROXY`, and no exception for other containers.',
     remedy: "Add their names to NO_PROXY, or to `noProxy` in Docker's config.json.",
     facts: '{place} sends its HTTP requests for other containers to an outside proxy',
   },
   lookup_failed: {
-    severity: 'warning',
     text: 'A container gets no answer for an outside name.',
     remedy: 'Check its name servers. An internal network resolves no outside names.',
     message: {
@@ -81,7 +72,6 @@ export const networkProblems = {
     },
   },
   not_listening: {
-    severity: 'warning',
     text: 'A container does not listen where its clients or its published port arrive.',
     remedy:
       'Let it listen on 0.0.0.0, and use the port at which it listens. A UDP port needs /udp.',
@@ -94,20 +84,17 @@ export const networkProblems = {
     },
   },
   calls_localhost: {
-    severity: 'warning',
     text: 'A container connects only to itself, where nothing listens at that port.',
     remedy: "In a container, localhost is that container. Use the other container's name.",
     facts: '{place} keeps connecting to itself, at a port on which it does not listen',
   },
   subnet_overlaps_route: {
-    severity: 'warning',
     text: 'A network has addresses that a host routes elsewhere, such as to a LAN or a VPN.',
     remedy: 'If they must reach them, create the network again with another subnet.',
     facts:
       'Its subnet {subnet} overlaps the route to {route} on {names}, so its containers do not reach those machines',
   },
   address_unused: {
-    severity: 'warning',
     text: 'A container connects to an address of its network that no container has.',
     remedy:
       'If a container had it before a redeploy, restart the client, and give the server a service address. If a machine outside has it, create the network again with another subnet.',
@@ -118,14 +105,12 @@ export const networkProblems = {
     followsOnHost: ['subnet_overlaps_route'],
   },
   connection_denied: {
-    severity: 'warning',
     text: 'The policy has refused a connection of a container or a device in the last minute.',
     remedy: 'If that connection is wanted, add a rule for it.',
     facts: '{from} is refused at {port} of {to}',
     title: 'policy of NETWORK',
   },
   connection_unanswered: {
-    severity: 'warning',
     text: "A container's connections to a server time out.",
     remedy:
       "Check that address, and the firewalls on the way, also the rules for the host's own ports. `skein explain --connect` names a rule that drops them.",
@@ -133,7 +118,6 @@ export const networkProblems = {
     followsOnHost: ['path_broken', 'firewall_blocks', 'uplink_diverted', 'subnet_overlaps_route'],
   },
   service_unready: {
-    severity: 'warning',
     text: 'All running containers of a service are unready or paused.',
     remedy: 'Look at their health check.',
     message: {
@@ -145,13 +129,11 @@ export const networkProblems = {
     },
   },
   port_refused: {
-    severity: 'warning',
     text: 'A label asks for a published port that the service cannot have.',
     remedy: 'Choose another port, unless this service is meant to replace the other.',
     facts: 'The label skein.publish of NAME has no effect: {fault}',
   },
   port_without_backend: {
-    severity: 'warning',
     text: 'A published port leads to no running container.',
     remedy: 'Start a container of the service, or close the port.',
     facts:
@@ -160,7 +142,6 @@ export const networkProblems = {
     settleMs: usualPatienceMs,
   },
   port_without_host: {
-    severity: 'warning',
     text: 'A published port is not accepted by a host that it is meant for, or by any.',
     remedy: 'Check the labels that select its hosts, and the features of those hosts.',
     facts: {
@@ -169,7 +150,6 @@ export const networkProblems = {
     },
   },
   port_without_rule: {
-    severity: 'warning',
     text: 'The policy refuses all clients of a published port.',
     remedy:
       'To let everybody in, run `skein policy allow NETWORK --from outside --to {name} --port {port}`.',
@@ -177,7 +157,6 @@ export const networkProblems = {
     title: 'policy of NETWORK',
   },
   port_refuses_ipv6: {
-    severity: 'warning',
     text: 'A host has IPv6, but a published port refuses IPv6 clients.',
     remedy:
       'To serve them, create the network with IPv6. If the port is meant for IPv4 only, publish it on 0.0.0.0.',
@@ -185,7 +164,6 @@ export const networkProblems = {
       'The published port {ports} of {name} refuses IPv6 clients, since the network has no IPv6 subnet',
   },
   port_bypasses_policy: {
-    severity: 'warning',
     text: "Docker's `-p` or `ports:` opens a container to everybody, although the policy is `deny`.",
     remedy:
       'Map the port only on 127.0.0.1, or publish it with the label skein.publish, for which the rules hold. If it is meant for everybody, say so with `skein policy allow NETWORK --from outside --to {name} --port {port}`.',
@@ -194,7 +172,6 @@ export const networkProblems = {
     title: 'policy of NETWORK',
   },
   policy_bypassed: {
-    severity: 'warning',
     text: 'Containers have a link that the policy does not see, or could not be checked for one.',
     remedy: 'Confine the network, or disconnect them from the other one.',
     message: '{warning}',
@@ -202,14 +179,12 @@ export const networkProblems = {
     followsOnHost: ['host_down', 'host_off', 'host_stopped'],
   },
   second_address: {
-    severity: 'warning',
     text: 'Containers with `-p` have their default route on the bridge of Docker.',
     remedy: 'Confine the network.',
     message:
       "Containers with -p ({names}) have their default route and their mapped ports at an address of Docker's bridge. Software that advertises its address, or listens only on its name, fails there. Run `skein network update NETWORK {flags}`",
   },
   label_ignored: {
-    severity: 'warning',
     text: 'A label `skein.*` of a container has no effect.',
     remedy: 'Correct the label.',
     message: {
@@ -218,13 +193,11 @@ export const networkProblems = {
     },
   },
   name_unusable: {
-    severity: 'warning',
     text: 'A name or an alias of a container cannot be resolved by other containers.',
     remedy: 'Rename it, or give it another alias.',
     facts: '{place} has a name that does not resolve: {name}',
   },
   option_ignored: {
-    severity: 'warning',
     text: 'An option of a container or of a service has no effect.',
     remedy: 'The message says what to use instead.',
     message: {
@@ -233,34 +206,29 @@ export const networkProblems = {
     },
   },
   option_left_on: {
-    severity: 'warning',
     text: 'A Compose file no longer sets an option, but its network still has it.',
     remedy: 'Put it back, or turn it off.',
     message: '{warning}',
   },
   definitions_differ: {
-    severity: 'warning',
     text: 'One name leads to containers of different applications.',
     remedy: 'Rename a project or a service.',
     message: '{warning}',
     patienceMs: rebootMs,
   },
   hostname_twice: {
-    severity: 'warning',
     text: 'A hostname runs on two hosts.',
     remedy: 'Remove the old container, or the hostname.',
     message: '{warning}',
     patienceMs: rebootMs,
   },
   container_returned: {
-    severity: 'warning',
     text: 'A container runs again beside the one that has replaced it.',
     remedy: 'Remove the old one.',
     message:
       'Container {container} runs again on {host}. While that host was down, another {name} was started on {other}, so the name leads to both. If that one has replaced it, remove the old one{removal}. If both are meant to run, recreate the old one to end this warning',
   },
   service_alone: {
-    severity: 'warning',
     text: 'A service has one container, but keeps the address that it got for several. Only `doctor` shows this, since it harms only some clustered systems.',
     remedy: 'Decide whether it keeps the address.',
     message: `Service NAME has one container, but its name still resolves to the service address that it got when it had several. If it is a member of a cluster, run \`${updateService} --no-address\`. To keep the address, run \`${updateService} --address\``,
@@ -268,7 +236,6 @@ export const networkProblems = {
     patienceMs: Infinity,
   },
   egress_host_unusable: {
-    severity: 'warning',
     text: 'A route names an egress host that has been removed, or that lacks a feature.',
     remedy:
       'Add the route again without that host. If it only lacks a feature, you can also upgrade it.',
@@ -287,7 +254,6 @@ export const networkProblems = {
     },
   },
   egress_host_unreachable: {
-    severity: 'warning',
     text: 'A host does not reach an egress host, and uses another one.',
     remedy: 'Start that host, or repair the path to it.',
     facts: 'Host {host} does not reach the egress host {lost}, and uses {chosen} for {prefix}',
@@ -295,33 +261,28 @@ export const networkProblems = {
     patienceMs: rebootMs,
   },
   egress_bypassed: {
-    severity: 'warning',
     text: 'Containers leave without the egress hosts: through another network, or by the other address family.',
     remedy: 'Add the same route there, or disconnect them from that network.',
     message: '{warning}',
   },
   route_without_gateway: {
-    severity: 'warning',
     text: 'A route leads to a container that does not run.',
     remedy: 'Start that container, or remove the route.',
     facts: 'The route to {prefix} has no effect, since {via} is not attached',
     settleMs: usualPatienceMs,
   },
   record_without_target: {
-    severity: 'warning',
     text: 'A DNS record leads to a name that the network does not have.',
     remedy: 'Start that container, or change the record.',
     facts: 'The record {record} leads to {target}, but no container has that name',
     settleMs: usualPatienceMs,
   },
   addresses_low: {
-    severity: 'warning',
     text: 'A network has less than a fifth of its addresses left.',
     remedy: 'Remove containers or lost hosts, or run `skein network add-subnet NETWORK CIDR`.',
     facts: 'has {available} of {size} {family} addresses left: {holders}',
   },
   mtu_lowered: {
-    severity: 'warning',
     text: 'One host or path limits the MTU of a whole network.',
     remedy: 'Raise the MTU there, or take the host out of the network.',
     message: {
@@ -331,7 +292,6 @@ export const networkProblems = {
     },
   },
   encryption_unfinished: {
-    severity: 'warning',
     text: 'A change of encryption waits for a host that is down.',
     remedy: 'Start the host, or remove it.',
     message: 'is not {goal} yet: the stage {stage} waits for {names}{ways}',
@@ -343,14 +303,12 @@ export const networkProblems = {
     facts: 'The devices {names} cannot connect, since they enter through {host}, which is down',
   },
   device_host_moved: {
-    severity: 'warning',
     text: 'The host through which a device enters has a new address, and the device has not connected since.',
     remedy: 'Correct the line `Endpoint` in its file.',
     facts: 'has not connected since {host} moved to {address}, where it enters at port {port}',
     title: 'device NAME of NETWORK',
   },
   device_expires: {
-    severity: 'warning',
     text: 'A device expires within a week, or has expired.',
     remedy:
       'To renew it, run `skein device add NETWORK NAME --public-key {key} --ttl 90d`. To end it, run `skein device remove NETWORK NAME`.',

@@ -12,7 +12,6 @@ export const managerAdvice = {
 export const programCost = 'wireguard-go, which takes a whole core for a few hundred Mbit/s';
 
 const replaceSecrets = {
-  severity: 'warning',
   remedy: 'Replace all secrets.',
   steps: [{ run: 'skein cluster rotate-secrets --all' }],
   title: 'secrets',
@@ -38,14 +37,12 @@ export const upkeepProblems = {
     title: 'registry',
   },
   record_malformed: {
-    severity: 'warning',
     text: 'The registry ignores a key of the store, because its value is invalid.',
     remedy: 'Put the earlier value back, or delete the key.',
     facts: 'ignores the key {key}, whose value is invalid',
     title: 'registry',
   },
   restore_unconfirmed: {
-    severity: 'warning',
     text: 'A restore or a recovery may have opened something again.',
     remedy: 'Close again what must be closed, and then confirm the restore.',
     message: {
@@ -74,7 +71,6 @@ export const upkeepProblems = {
     title: 'certificate authority',
   },
   too_few_managers: {
-    severity: 'warning',
     text: 'The cluster cannot lose a manager.',
     remedy: 'Promote hosts until there are three managers.',
     message: { one: managerAdvice.one, two: managerAdvice.two },
@@ -83,7 +79,6 @@ export const upkeepProblems = {
     patienceMs: maintenanceMs,
   },
   manager_changing: {
-    severity: 'warning',
     text: 'A promotion or a demotion is not finished.',
     remedy: 'The message says what it waits for.',
     message: 'is being {change}{waiting}',
@@ -91,21 +86,18 @@ export const upkeepProblems = {
     patienceMs: rebootMs,
   },
   upkeep_failed: {
-    severity: 'warning',
     text: 'A manager could not bring its files and units up to date.',
     remedy: 'The message has the reason. The manager keeps trying.',
     message: 'its upkeep has failed: {fault}',
     title: 'manager HOST',
   },
   backup_overdue: {
-    severity: 'warning',
     text: 'No backup has succeeded for too long.',
     remedy: 'On a manager, see `journalctl -u skein-upkeep`.',
     facts: 'none has succeeded for {days} days',
     title: 'backups',
   },
   recovery_key_missing: {
-    severity: 'warning',
     text: 'No backup can bring the cluster back after the loss of all managers.',
     remedy: 'Run `skein cluster recovery-key --new`.',
     facts:
@@ -113,13 +105,11 @@ export const upkeepProblems = {
     title: 'backups',
   },
   host_unregistered: {
-    severity: 'warning',
     text: 'A machine has joined, but its agent has never registered.',
     remedy: 'If it is not yours, run `skein host remove HOST`.',
     facts: 'joined at {time} with token {joinToken}, but has never registered',
   },
   versions_differ: {
-    severity: 'warning',
     text: 'Some hosts run an older release.',
     remedy: 'Upgrade them, the managers first.',
     message: '{names} still {verb} {version}: upgrade to {newest}, the managers first',
@@ -127,7 +117,6 @@ export const upkeepProblems = {
     patienceMs: maintenanceMs,
   },
   layout_mixed: {
-    severity: 'warning',
     text: 'The managers have different layouts.',
     remedy: 'Choose one with `skein cluster layout LAYOUT`.',
     facts: 'is combined on {combined} and separate on {separate}',
@@ -135,7 +124,6 @@ export const upkeepProblems = {
     patienceMs: rebootMs,
   },
   layout_outgrown: {
-    severity: 'warning',
     text: 'The cluster is too large for the combined layout.',
     remedy: 'Run `skein cluster layout separate`.',
     facts:
@@ -143,7 +131,6 @@ export const upkeepProblems = {
     title: 'layout',
   },
   nats_outdated: {
-    severity: 'warning',
     text: 'Anyone who reaches the NATS server can crash it.',
     remedy: 'Upgrade every NATS server.',
     message:
@@ -151,14 +138,12 @@ export const upkeepProblems = {
     title: 'nats-server',
   },
   wireguard_slow: {
-    severity: 'warning',
     text: 'Hosts encrypt with wireguard-go, which takes much processor time.',
     remedy: 'Use a kernel with the module wireguard (Linux 5.6 or newer).',
     facts: `runs on {names} as ${programCost}`,
     title: 'WireGuard',
   },
   wireguard_missing: {
-    severity: 'warning',
     text: 'Hosts cannot join encrypted networks.',
     remedy:
       'Upgrade the agent, and install the kernel module wireguard or the package wireguard-go.',
