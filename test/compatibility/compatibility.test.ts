@@ -1,12 +1,13 @@
-// A program that was written for the first release runs unchanged. It uses the command line, REST, NATS and settings of that release, and
-// no code of Skein. `released.txt` lists what the release offered, except for subjects that only services use. COMPATIBILITY_BUILD selects
-// another build to test. The lines about roles are from 0.3.0.
+// A program that was written for the last release runs unchanged. It uses the command line, REST,
+// NATS and settings of that release, and no code of Skein. `released.txt` lists what the release
+// offered. SKEIN_RECORD=0.7.0 builds that release, writes the file, and runs the tests on it.
 
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { earlierRelease, type Release } from '@skein/application';
 import { eventually } from '@skein/waiting';
 import { commandLines, interfaceOf, viewerLines } from './interface';
+import { isForUsers, readReleased, recordReleased } from './released';
 import { RunningBuild, type Json } from './running-build';
 import { lackingNamespaces } from '../kernel/support/run-scenario';
 import { skipFileIf } from '../support/where-possible';
@@ -17,7 +18,11 @@ const root = join(import.meta.dirname, '..', '..');
 let build: RunningBuild;
 
 beforeAll(async () => {
-  build = await RunningBuild.start(process.env['COMPATIBILITY_BUILD'] ?? root);
+  const release = process.env['SKEIN_RECORD'] as Release | undefined;
+  const { signal } = new AbortController();
+  const folder = release ? await earlierRelease('build', release, { home: root, signal }) : root;
+  build = await RunningBuild.start(folder);
+  if (release) await recordReleased(build, folder);
 });
 afterAll(() => build?.stop());
 
@@ -135,15 +140,9 @@ describe('a program that uses plain JSON over NATS', () => {
   });
 });
 
-describe('the interface of the first release', () => {
-  const released = readFileSync(join(import.meta.dirname, 'released.txt'), 'utf8')
-    .split('\n')
-    .flatMap((line) => {
-      const [head = '', names = ''] = line.split(': ');
-      return names === '' ? [] : names.split(' ').map((name) => `${head} ${name}`);
-    });
-
+describe('the interface of the last release', () => {
   it('still exists for each role, and no request has new required fields', async () => {
+    const released = readReleased();
     const settings = released.flatMap((line) => /^setting [\w-]+ (\w+)$/.exec(line)?.[1] ?? []);
     const subjects = released.flatMap((line) => /^role viewer nats (.+)/.exec(line)?.[1] ?? []);
     const present = await interfaceOf(build, settings);
@@ -154,18 +153,16 @@ describe('the interface of the first release', () => {
       // The help names one alias of a command; others work as well.
       const [, ...words] = line.split(' ');
       const command = words.filter((word) => !word.startsWith('--'));
-      const isAlias =
-        line.startsWith('cli ') && (await commandLines(build, command)).includes(line);
-      if (!isAlias) gone.push(line);
+      if (line.startsWith('cli ') && !present.has(line))
+        for (const found of await commandLines(build, command)) present.add(found);
+      if (!present.has(line)) gone.push(line);
     }
     expect(gone).toEqual([]);
     const known = new Set(released);
-    const knownRequest = (line: string) => known.has(line.replace(/ >.*/, ''));
+    const knownRequest = (line: string) => known.has(line.replace(/ >.*/, '')) && isForUsers(line);
     const needed = [...present].filter((line) => line.includes(' >!') && knownRequest(line));
     // A field that is required only within an optional one breaks no program.
     const isNew = (line: string) => !known.has(line) && !/[.[]/.test(line.split(' >! ')[1] ?? '');
-    // Required only by a new kind of message: a large share that is sent in parts.
-    const ofNewKinds = /^nats skein\.v1\.host-agent\.\*\.program >! parts?$/;
-    expect(needed.filter((line) => isNew(line) && !ofNewKinds.test(line))).toEqual([]);
+    expect(needed.filter(isNew)).toEqual([]);
   }, 600_000);
 });

@@ -57,9 +57,6 @@ export class Installation {
 function install(build: string, folder: string): void {
   cpSync(join(build, 'dist'), join(folder, 'dist'), { recursive: true });
   symlinkSync(join(build, 'node_modules'), join(folder, 'node_modules'));
-  // Release 0.1.0 reads its migrations from this folder.
-  const migrations = join(build, 'prisma');
-  if (existsSync(migrations)) symlinkSync(migrations, join(folder, 'prisma'));
 }
 
 /** Sets `argv[1]` too, since a service starts only if its file is the program of the process. */
@@ -67,8 +64,9 @@ function launcher(program: string, settings: ProgramSettings): string {
   return [
     `for (const [name, value] of Object.entries(${JSON.stringify(settings)}))`,
     '  process.env[name] = value.replace(/\\{(\\w+)\\}/g, (_, other) => process.env[other] ?? "");',
+    // A test can have a script run before the program.
+    'if (process.env.PRELOAD) require(process.env.PRELOAD);',
     `process.argv[1] = ${JSON.stringify(program)};`,
-    // Valid in both kinds of module that releases have.
     `import(${JSON.stringify(pathToFileURL(program).href)});`,
   ].join('\n');
 }

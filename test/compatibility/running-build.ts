@@ -23,6 +23,8 @@ export interface Answer {
 export interface BuildOptions {
   /** Folder with the data of a local cluster; without it, the cluster is new. */
   readonly data?: string;
+  /** A backup that is restored into that data before the start. */
+  readonly backup?: string | undefined;
   /** The processes of a new cluster, if they are not those that `skein up` chooses. */
   readonly layout?: LocalLayout;
   readonly hosts?: number;
@@ -50,7 +52,7 @@ export class RunningBuild {
 
   static async start(
     build: string,
-    { data, layout, settings = {}, hosts = 3 }: BuildOptions = {},
+    { data, backup, layout, settings = {}, hosts = 3 }: BuildOptions = {},
   ): Promise<RunningBuild> {
     const folder = mkdtempSync(join(tmpdir(), 'skein-build-'));
     const skein = [process.execPath, join(folder, 'dist', 'cli.js')];
@@ -63,6 +65,10 @@ export class RunningBuild {
       writeFileSync(join(dataDirIn(folder), 'layout.json'), JSON.stringify(layout));
     }
     try {
+      if (backup !== undefined) {
+        const restored = await run(folder, 'cluster', 'restore', backup, '--yes');
+        if (restored.code !== 0) throw new Error(`the restore has failed: ${restored.stderr}`);
+      }
       const { code, stderr } = await run(
         folder,
         ...['up', '--hosts', String(hosts), '--port', '0', '--nats-port', '0'],
@@ -97,9 +103,9 @@ export class RunningBuild {
   }
 
   async help(...command: string[]): Promise<string> {
-    // From release 0.6.0 on, `skein --help` leaves out most commands. Earlier ones lack `help all`.
-    const all = command.length === 0 ? (await this.short('help', 'all')).stdout : '';
-    return all || (await this.short(...command, '--help')).stdout;
+    // `skein --help` leaves out most commands.
+    const args = command.length === 0 ? ['help', 'all'] : [...command, '--help'];
+    return (await this.short(...args)).stdout;
   }
 
   /** Runs a command without standard input in a process that is used for many commands. The command must end by itself. */
