@@ -40,6 +40,9 @@ const reads = [
   '/v1/hosts/h2/networks',
   '/v1/hosts/h4',
   '/v1/tokens',
+  '/v1/access',
+  '/v1/mutes',
+  '/v1/networks/shop/endpoints/my_db',
   '/v1/leases/app?keys=true',
   '/v1/cluster/settings',
   // Held, formerly held, and of a deleted network.

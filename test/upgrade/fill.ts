@@ -1,7 +1,6 @@
 // Uses a cluster of four hosts so that its data contains a record of every kind. It runs on the
 // release that is recorded.
 
-import { setTimeout as delay } from 'node:timers/promises';
 import type { ControlClient } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import type { Json, RunningBuild } from '../compatibility/running-build';
@@ -9,8 +8,9 @@ import type { SimulatedEngine } from './simulated-engine';
 
 /** Enough revisions for a snapshot of the log and a compaction of the history. */
 const writes = 900;
-const hostIds = ['h1', 'h2', 'h3'];
+export const hostIds = ['h1', 'h2', 'h3'];
 const monthMs = 30 * 86_400_000;
+const farFuture = Date.UTC(2100, 0);
 
 /** Secrets of the tokens by name. */
 export type Tokens = Readonly<Record<string, string>>;
@@ -28,6 +28,7 @@ export async function fill(
   await attachAll(build, post);
   await engine.startContainer({ name: 'web', pool: '10.61.0.0/24', gateway: '10.61.0.1' });
   await useFeatures(build, post);
+  await useEgressAndProblems(build, post);
   await reportAsHost(build);
   await tryConnections(build, control, post);
   await control.call('kill', { process: 'agent-h4' });
@@ -37,7 +38,7 @@ export async function fill(
   await post('/v1/leases', { lease: 'app', ttlMs: monthMs });
   const put = { type: 'put', key: 'app/instance/1', value: 'here', lease: 'app' };
   await post('/v1/kv/txn', { success: [put] });
-  await untilUsesAreNoted(build);
+  for (const kind of ['refused-ports', 'problem/', 'last-uses/']) await untilStored(build, kind);
   // Written after the last snapshot, so that the log contains a snapshot and later entries.
   await write(build, 40);
   return tokens;
@@ -141,6 +142,23 @@ async function useFeatures(build: RunningBuild, post: Post): Promise<void> {
   await patch('/v1/cluster/backup-schedule', { keep: 14 });
 }
 
+/** Adds egress routes, names that DNS does not allow, a refused port, a mute and credentials. */
+async function useEgressAndProblems(build: RunningBuild, post: Post): Promise<void> {
+  const egressRoutes = {
+    '0.0.0.0/0': { hosts: ['h1', 'h2'] },
+    '192.168.9.0/24': { hosts: ['h2'], from: ['service=app'], source: '192.168.9.2' },
+  };
+  done(await build.rest('PATCH', '/v1/networks/secret', { outbound: true, egressRoutes }));
+  await post('/v1/networks/shop/endpoints:batch', {
+    endpoints: [
+      { host: 'h1', name: 'my_db', aliases: ['Main_DB'], service: 'data_base' },
+      { host: 'h2', name: 'staging', labels: { 'skein.publish': '8080:80' } },
+    ],
+  });
+  await post('/v1/mutes', { add: [{ code: 'port_refuses_ipv6', subject: 'shop/app' }] });
+  await post('/v1/access/nats-credentials', { name: 'alice', expiresAt: farFuture });
+}
+
 /** Sends the requests that an agent sends for Compose, and after a time without managers. */
 async function reportAsHost(build: RunningBuild): Promise<void> {
   const host = 'h2';
@@ -182,10 +200,9 @@ async function tryConnections(
   await eventually(async () => done(await build.rest('DELETE', '/v1/networks/tried')));
 }
 
-/** The registry notes which hosts use their spares only every ten minutes. */
-async function untilUsesAreNoted(build: RunningBuild): Promise<void> {
-  const notes = async () => done(await build.rest('GET', '/v1/kv?prefix=/skein/last-uses/')).kvs;
-  while ((await notes()).length === 0) await delay(5_000);
+async function untilStored(build: RunningBuild, kind: string): Promise<void> {
+  const stored = async () => done(await build.rest('GET', `/v1/kv?prefix=/skein/${kind}`)).kvs;
+  await eventually(async () => (await stored()).length > 0, 60_000);
 }
 
 /** A tombstone remains, which refuses this boot of the host. */

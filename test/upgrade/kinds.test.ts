@@ -19,9 +19,7 @@ const kindsOfProduct = new Set(
 );
 
 /** The kinds that a release has brought. They need data as soon as that release is in the list. */
-const newKinds: Readonly<Record<string, readonly string[]>> = {
-  '0.7.0': ['authors', 'last-request', 'mutes', 'nats-credential', 'problem', 'refused-ports'],
-};
+const newKinds: Readonly<Record<string, readonly string[]>> = {};
 
 /** The local cluster that is recorded cannot have these. */
 const neverRecorded = [

@@ -31,6 +31,7 @@ export interface Recorded {
 
 const dataFolder = join(import.meta.dirname, 'data');
 export const fileOf = (release: string): string => `${release}.tar.br`;
+export const backupIn = (folder: string): string => join(folder, 'cluster.skein-backup');
 
 /** Files that each start creates again or does not need. */
 const temporary = /^(logs|keys|nats\.conf|run\.json|supervisor\.json)$|-shm$/;
@@ -54,7 +55,8 @@ export async function record(release: Release): Promise<void> {
   const { signal } = new AbortController();
   const build = await earlierRelease('build', release, { home, signal });
   const folder = mkdtempSync(join(tmpdir(), 'skein-record-'));
-  const settings = { consensus: smallLimits, 'host-agent': agentSettings(folder) };
+  const registry = { PRELOAD: join(import.meta.dirname, 'short-timers.cjs') };
+  const settings = { consensus: smallLimits, registry, 'host-agent': agentSettings(folder) };
   const running = await RunningBuild.start(build, { settings, hosts: 4 });
   try {
     const control = await ControlClient.connect(join(running.dataDir, 'control.sock'));
@@ -66,8 +68,10 @@ export async function record(release: Release): Promise<void> {
       tokens,
       interface: await engine.join(),
     };
-    await running.skein('down');
     const data = join(folder, 'data');
+    mkdirSync(data);
+    await running.told('cluster', 'backup', backupIn(data));
+    await running.skein('down');
     cpSync(running.dataDir, join(data, 'cluster'), {
       recursive: true,
       filter: (path) => !temporary.test(basename(path)) && !lstatSync(path).isSocket(),

@@ -1,27 +1,18 @@
-// The releases that users may run. Every trial of an upgrade takes its earlier release from here.
+// Every trial of an upgrade takes its earlier releases from here.
 
 import { join } from 'node:path';
 import { execute, succeeded } from './execute';
 import type { RunOptions } from './systems';
 
-/** The commit of each release, the oldest first. Three builds have called themselves 0.1.0. */
+/** The commits of the last release, and of the one before it, whose hosts must be refused. */
 export const releases = {
-  'the first 0.1.0': '5fc0d77f',
-  'an early 0.1.0': '33750fda',
-  '0.1.0': '5db8bd91',
-  '0.2.0': 'e3d91f2f',
-  '0.3.0': 'ad98e7bc',
-  '0.4.0': '2a4a7073',
-  '0.5.0': '01cdf29d',
   '0.6.0': '7377d458',
+  '0.7.0': '7c332dab',
 } as const;
 export type Release = keyof typeof releases;
 
-const inOrder = Object.keys(releases) as Release[];
-export const lastRelease = inOrder.at(-1) as Release;
-
-export const isOlder = (release: Release, other: Release): boolean =>
-  inOrder.indexOf(release) < inOrder.indexOf(other);
+export const lastRelease = Object.keys(releases).at(-1) as Release;
+export const refusedRelease = Object.keys(releases).at(-2) as Release;
 
 const buildTimeoutMs = 1_800_000;
 

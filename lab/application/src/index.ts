@@ -8,7 +8,13 @@ export type { Machines } from './changes/side';
 export { outcomeText } from './clusters/outcomes';
 export { clusterNames } from './clusters/rows';
 export { programsForClusters, runClusters, type ClustersReport } from './clusters/run';
-export { earlierRelease, isOlder, lastRelease, releases, type Release } from './earlier-releases';
+export {
+  earlierRelease,
+  lastRelease,
+  refusedRelease,
+  releases,
+  type Release,
+} from './earlier-releases';
 export { freshNames, runFresh, type FreshReport } from './fresh-machines';
 export { addSmallHost, busyboxArchive, joinCommandIn, versionsOf } from './host-setup';
 export { addressOf, Hosts, internetAddress, type HostId } from './hosts';
