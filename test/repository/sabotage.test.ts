@@ -11,6 +11,7 @@ interface Entry {
   readonly find: string;
   readonly replace: string;
   readonly caughtBy: string | readonly string[];
+  readonly named?: string;
 }
 
 const repository = new URL('../..', import.meta.url).pathname;
@@ -26,12 +27,14 @@ const entries = lists.flatMap((list) =>
 describe('every sabotage', () => {
   it.each(entries.map((entry) => [entry.id, entry] as const))(
     '%s finds its text exactly once, and its tests',
-    (_, { file, find, replace, caughtBy }) => {
+    (_, { file, find, replace, caughtBy, named }) => {
       const found = readFileSync(join(repository, file), 'utf8').split(find).length - 1;
       expect({ file, found }).toEqual({ file, found: 1 });
       expect(replace).not.toBe(find);
       const missing = [caughtBy].flat().filter((path) => !existsSync(join(repository, path)));
       expect(missing).toEqual([]);
+      if (named !== undefined)
+        expect(readFileSync(join(repository, String(caughtBy)), 'utf8')).toContain(named);
     },
   );
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { breakText, failedTest, isInvalidCode, onlyHangs } from './sabotage';
+import { breakText, failedTest, groupsOf, isInvalidCode, onlyHangs } from './sabotage';
 
 describe('sabotage', () => {
   it('changes a text only if it occurs exactly once', () => {
@@ -11,6 +11,18 @@ describe('sabotage', () => {
 
   it('inserts the replacement literally', () => {
     expect(breakText('x', { find: 'x', replace: '$&$1' })).toBe('$&$1');
+  });
+
+  it('groups the entries by their tests, with the slow groups first', () => {
+    const change = { file: 'a.ts', find: 'a', replace: 'b', rule: '', list: 'all' };
+    const groups = groupsOf([
+      { ...change, id: 'single', caughtBy: 'libs/a.test.ts' },
+      { ...change, id: 'first', caughtBy: 'libs/b.test.ts' },
+      { ...change, id: 'system', caughtBy: 'test/c.test.ts' },
+      { ...change, id: 'second', caughtBy: ['libs/b.test.ts'] },
+    ]);
+    const ids = groups.map(({ entries }) => entries.map(({ id }) => id));
+    expect(ids).toEqual([['system'], ['first', 'second'], ['single']]);
   });
 
   const timedOut = '  ● waits\n\n    thrown: "Exceeded timeout of 20000 ms for a test.\n';

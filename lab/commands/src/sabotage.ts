@@ -1,17 +1,16 @@
-// skein sabotage: breaks one safety rule at a time in a copy of the working tree, and requires that the listed tests fail. If none fails,
-// no test protects the rule.
+// skein sabotage: breaks one safety rule at a time in a copy of the working tree, and requires that
+// the listed tests fail. If none fails, no test protects the rule.
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { readdir } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
+import { basename, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { SkeinError } from '@skein/errors';
-import { readJson, readOwnFile, stderr } from '@skein/machine';
+import { readJson, stderr } from '@skein/machine';
 import * as z from 'zod';
 import type { Output } from '@skein/cli-output';
+import { digestOf, isSystemTest, TreeCopy, type Ended, type Tests } from './sabotage-copy';
+import { SabotageProgress } from './sabotage-progress';
 import { mark, runProof, type ProofOptions, type ProofRun } from './verify-run';
 
 const sabotageSchema = z.strictObject({
@@ -24,18 +23,24 @@ const sabotageSchema = z.strictObject({
   rule: z.string(),
   /** Test files or folders in which a test must fail. */
   caughtBy: z.union([z.string(), z.array(z.string()).min(1)]),
+  /** Of a long trial, only the tests with this text in their name run. */
+  named: z.string().optional(),
 });
 export type Sabotage = z.output<typeof sabotageSchema> & {
   /** Name of its list. */
   readonly list: string;
 };
 
-interface Outcome {
-  readonly id: string;
-  readonly rule: string;
-  readonly outcome: 'caught' | 'hung' | 'missed' | 'stale';
+interface Verdict {
+  /** `untried`: the tests fail even without the sabotage. */
+  readonly outcome: 'caught' | 'hung' | 'missed' | 'stale' | 'untried';
   /** The failed test, or why there is none. */
   readonly by: string;
+}
+
+interface Outcome extends Verdict {
+  readonly id: string;
+  readonly rule: string;
 }
 
 interface Report {
@@ -45,50 +50,133 @@ interface Report {
   readonly escaped: number;
 }
 
-/** Where programs run, and the signal that interrupts them. */
-interface Tree {
-  readonly folder: string;
-  readonly signal: AbortSignal;
+/** The sabotages that the same tests must catch. */
+interface Group {
+  readonly tests: Tests;
+  readonly entries: Sabotage[];
 }
 
-/** `code` is null if the program was ended at its time limit. */
-interface Ended {
-  readonly code: number | null;
-  readonly output: string;
-}
+type OnVerdict = (entry: Sabotage, verdict: Verdict) => void;
 
-/** For each file or folder of tests. A sabotage may make them hang. */
-const testLimitMs = 300_000;
+/** `skein test` also runs no more system tests at a time. */
+const maxCopies = 2;
+/** A test file with this comment must have the machine to itself. */
+const aloneMark = '// Runs alone:';
 
 export async function sabotage(
   options: Omit<ProofOptions, 'seconds'> & { readonly only?: readonly string[] | undefined },
 ): Promise<void> {
   const chosen = choose(await readSabotages(join(options.home, 'lab', 'sabotage')), options.only);
-  const inCopy = (proof: ProofRun): Promise<Report> => sabotageCopy(chosen, proof);
-  await runProof('sabotages', { ...options, seconds: 0 }, inCopy, reportText);
+  const tryChosen = (proof: ProofRun): Promise<Report> => tryAll(chosen, proof);
+  await runProof('sabotages', { ...options, seconds: 0 }, tryChosen, reportText);
 }
 
-async function sabotageCopy(chosen: readonly Sabotage[], proof: ProofRun): Promise<Report> {
-  const copy = { folder: await mkdtemp(join(tmpdir(), 'skein-sabotage-')), signal: proof.signal };
+async function tryAll(chosen: readonly Sabotage[], proof: ProofRun): Promise<Report> {
+  const digest = await digestOf({ folder: proof.home, signal: proof.signal });
+  const progress = new SabotageProgress(proof.home, digest);
+  const verdicts = new Map<Sabotage, Verdict>();
+  for (const entry of chosen) {
+    const by = progress.caughtBy(entry);
+    if (by !== undefined) verdicts.set(entry, { outcome: 'caught', by });
+  }
+  if (verdicts.size > 0) proof.step(`continue: an earlier run has caught ${verdicts.size}`);
+  const startedMs = performance.now();
+  const groups = groupsOf(chosen.filter((entry) => !verdicts.has(entry)));
+  await tryGroups(groups, proof, (entry, verdict) => {
+    const { outcome, by } = verdict;
+    verdicts.set(entry, verdict);
+    if (outcome === 'caught') progress.noteCaught(entry, by);
+    const seconds = Math.round((performance.now() - startedMs) / 1_000);
+    const place = `${verdicts.size}/${chosen.length} ${seconds} s`;
+    proof.detail(`${mark(outcome === 'caught')} ${place} ${entry.id} ${outcome}: ${by}`);
+    proof.at(verdicts.size, chosen.length, entry.rule);
+  });
+  const outcomes = chosen.flatMap((entry): Outcome[] => {
+    const verdict = verdicts.get(entry);
+    return verdict === undefined ? [] : [{ id: entry.id, rule: entry.rule, ...verdict }];
+  });
+  const caught = outcomes.filter(({ outcome }) => outcome === 'caught').length;
+  const escaped = chosen.length - caught;
+  if (escaped === 0) progress.forget(chosen);
+  return { passed: escaped === 0, outcomes, caught, escaped };
+}
+
+/** The slow groups come first, so that all copies finish at about the same time. */
+export function groupsOf(entries: readonly Sabotage[]): Group[] {
+  const groups = new Map<string, Group>();
+  for (const entry of entries) {
+    const tests = { paths: [entry.caughtBy].flat(), named: entry.named };
+    const group = groups.get(JSON.stringify(tests)) ?? { tests, entries: [] };
+    group.entries.push(entry);
+    groups.set(JSON.stringify(tests), group);
+  }
+  const cost = ({ tests, entries: { length } }: Group): number =>
+    tests.paths.some(isSystemTest) ? 100 * length : length;
+  return [...groups.values()].toSorted((a, b) => cost(b) - cost(a));
+}
+
+async function tryGroups(
+  groups: readonly Group[],
+  proof: ProofRun,
+  onVerdict: OnVerdict,
+): Promise<void> {
+  // An error in one copy ends the tests in the other.
+  const failure = new AbortController();
+  const home = { folder: proof.home, signal: AbortSignal.any([proof.signal, failure.signal]) };
+  const copies: TreeCopy[] = [];
+  const work = async (copy: TreeCopy, queue: Group[]): Promise<void> => {
+    for (let group = queue.shift(); group !== undefined; group = queue.shift())
+      await tryGroup(copy, group, onVerdict);
+  };
   try {
     proof.step('copy the working tree');
-    await copyTree(proof.home, copy);
-    proof.step('test the copy as it is');
-    await demandHealthy(copy, chosen);
-    const outcomes: Outcome[] = [];
-    for (const each of chosen) {
-      proof.at(outcomes.length, chosen.length, each.rule);
-      const result = await testWith(copy, each);
-      outcomes.push(result);
-      proof.detail(
-        `${mark(result.outcome === 'caught')} ${each.id} ${result.outcome}: ${result.by}`,
-      );
-    }
-    const escaped = outcomes.filter(({ outcome }) => outcome !== 'caught').length;
-    return { passed: escaped === 0, outcomes, caught: outcomes.length - escaped, escaped };
+    const count = Math.min(maxCopies, availableParallelism(), groups.length);
+    while (copies.length < count) copies.push(await TreeCopy.create(home));
+    const [first] = copies;
+    if (first === undefined) return;
+    const runsAlone = ({ tests }: Group): boolean =>
+      tests.paths.some((path) => path.endsWith('.ts') && first.read(path).includes(aloneMark));
+    const queue = groups.filter((group) => !runsAlone(group));
+    const alone = groups.filter(runsAlone);
+    proof.step('run each test as it is, and then with each of its sabotages');
+    await Promise.all(copies.map((copy) => work(copy, queue).catch((why) => failure.abort(why))));
+    failure.signal.throwIfAborted();
+    await work(first, alone);
   } finally {
-    await rm(copy.folder, { recursive: true, force: true });
+    for (const copy of copies) await copy.remove();
   }
+}
+
+async function tryGroup(
+  copy: TreeCopy,
+  { tests, entries }: Group,
+  onVerdict: OnVerdict,
+): Promise<void> {
+  // A test that fails anyway would prove nothing.
+  const { code, output } = await copy.test(tests);
+  // The copy is deleted with its logs, so only this output can show why the test has failed.
+  if (code !== 0) stderr.line(output);
+  const by = `the tests fail without any sabotage: ${failedTest(output)}`;
+  for (const entry of entries)
+    onVerdict(entry, code === 0 ? await tryEntry(copy, entry, tests) : { outcome: 'untried', by });
+}
+
+async function tryEntry(copy: TreeCopy, entry: Sabotage, tests: Tests): Promise<Verdict> {
+  const { file } = entry;
+  const original = copy.read(file);
+  const broken = breakText(original, entry);
+  if (broken === undefined)
+    return { outcome: 'stale', by: `the text does not occur exactly once in ${file}` };
+  await copy.write(file, broken);
+  const { code, output } = await copy.test(tests).finally(() => copy.write(file, original));
+  if (code === 0) {
+    const skipped = /^Tests: .*?(\d+ skipped)/m.exec(output)?.[1] ?? 'none skipped';
+    return { outcome: 'missed', by: `no test failed (${skipped})` };
+  }
+  if (isInvalidCode(output))
+    return { outcome: 'stale', by: `the changed ${file} is not valid code` };
+  if (onlyHangs({ code, output })) return { outcome: 'hung', by: 'the tests only ran out of time' };
+  return { outcome: 'caught', by: failedTest(output) };
 }
 
 function reportText(out: Output, { outcomes, caught, escaped }: Report): string {
@@ -122,97 +210,11 @@ function choose(all: readonly Sabotage[], only: readonly string[] | undefined): 
   return all.filter(({ id, list }) => only?.some((name) => id === name || list === name) ?? true);
 }
 
-/** Copies all files that Git tracks or would add. Dependencies and downloaded programs are shared. */
-async function copyTree(home: string, { folder: copy, signal }: Tree): Promise<void> {
-  const list = await run('git', ['ls-files', '-z', '-c', '-o', '--exclude-standard'], {
-    folder: home,
-    signal,
-  });
-  const files = list.output.split('\0').filter((name) => name !== '');
-  if (list.code !== 0 || files.length === 0) {
-    throw new SkeinError('unavailable', `Git can't list the working tree: ${list.output}`);
-  }
-  for (const file of new Set(files)) {
-    await mkdir(dirname(join(copy, file)), { recursive: true });
-    // Git also lists files that are deleted but not committed.
-    await cp(join(home, file), join(copy, file), { verbatimSymlinks: true }).catch(() => undefined);
-  }
-  await mkdir(join(copy, '.skein'));
-  for (const shared of ['node_modules', '.skein/tools']) {
-    if (existsSync(join(home, shared))) await symlink(join(home, shared), join(copy, shared));
-  }
-}
-
-/** Checks that the tests pass without sabotage, since a failing test would prove nothing. */
-async function demandHealthy(copy: Tree, chosen: readonly Sabotage[]): Promise<void> {
-  const paths = [...new Set(chosen.flatMap(pathsOf))];
-  if (paths.length === 0) return;
-  const { code, output } = await test(copy, paths);
-  if (code === 0) return;
-  // The copy is deleted with its logs, so only this output can show why the test has failed.
-  stderr.line(output);
-  throw new SkeinError('internal', `The tests fail without any sabotage: ${failedTest(output)}`);
-}
-
-async function testWith(copy: Tree, each: Sabotage): Promise<Outcome> {
-  const { id, rule } = each;
-  const target = join(copy.folder, each.file);
-  const original = existsSync(target) ? readOwnFile(target) : '';
-  const broken = breakText(original, each);
-  if (broken === undefined) {
-    return {
-      id,
-      rule,
-      outcome: 'stale',
-      by: `the text does not occur exactly once in ${each.file}`,
-    };
-  }
-  await writeFile(target, broken);
-  try {
-    const { code, output } = await test(copy, pathsOf(each));
-    if (code === 0) {
-      const skipped = /^Tests: .*?(\d+ skipped)/m.exec(output)?.[1] ?? 'none skipped';
-      return { id, rule, outcome: 'missed', by: `no test failed (${skipped})` };
-    }
-    if (/^No tests found/m.test(output)) {
-      return { id, rule, outcome: 'missed', by: 'Jest found none of the tests' };
-    }
-    if (isInvalidCode(output))
-      return { id, rule, outcome: 'stale', by: `the changed ${each.file} is not valid code` };
-    if (onlyHangs({ code, output }))
-      return { id, rule, outcome: 'hung', by: 'the tests only ran out of time' };
-    return { id, rule, outcome: 'caught', by: failedTest(output) };
-  } finally {
-    await writeFile(target, original);
-  }
-}
-
 /** Replaces the text. Undefined if it does not occur exactly once. */
 export function breakText(text: string, { find, replace }: Pick<Sabotage, 'find' | 'replace'>) {
   const parts = text.split(find);
   return parts.length === 2 ? parts.join(replace) : undefined;
 }
-
-function pathsOf({ caughtBy }: Sabotage): string[] {
-  return typeof caughtBy === 'string' ? [caughtBy] : caughtBy;
-}
-
-async function test(copy: Tree, paths: readonly string[]): Promise<Ended> {
-  if (paths.some(isSystemTest)) {
-    const built = await run(process.execPath, ['tools/build.mjs'], copy);
-    if (built.code !== 0)
-      throw new SkeinError('internal', `Failed to build the copy: ${built.output}`);
-  }
-  // Not through tools/jest.mjs, since Jest would outlive that process when it is killed at the limit.
-  const jest = ['--experimental-vm-modules', '--no-warnings', 'node_modules/jest/bin/jest.js'];
-  const options = ['--selectProjects', 'fast', 'system', '--silent', '--bail', '--forceExit'];
-  // A broken rule can make one fast test hang, and a later one fail.
-  if (!paths.some(isSystemTest)) options.push(`--testTimeout=${testLimitMs / 5}`);
-  return run(process.execPath, [...jest, ...paths, ...options], copy, paths.length * testLimitMs);
-}
-
-/** System tests run the built programs. */
-const isSystemTest = (path: string): boolean => path.startsWith('test/');
 
 /** A syntax error or an unknown name fails every test that reaches it, so it does not show that a test protects the rule. */
 export function isInvalidCode(output: string): boolean {
@@ -231,36 +233,4 @@ export function failedTest(output: string): string {
   const title = /^\s*● (?!Console)(.+)$/m.exec(plain)?.[1];
   if (title !== undefined) return title.trim();
   return /^FAIL .*$/m.exec(plain)?.[0] ?? 'the test run failed';
-}
-
-async function run(
-  program: string,
-  args: readonly string[],
-  { folder, signal }: Tree,
-  limitMs = testLimitMs,
-): Promise<Ended> {
-  signal.throwIfAborted();
-  // A group of its own, so that the servers of a test end with it.
-  const child = spawn(program, args, {
-    cwd: folder,
-    env: { ...process.env, SKEIN_STOP_AT_FAILURE: '1' },
-    stdio: ['ignore', 'pipe', 'pipe'],
-    detached: true,
-  });
-  let output = '';
-  const collect = (part: Buffer): void => void (output += part.toString());
-  child.stdout.on('data', collect);
-  child.stderr.on('data', collect);
-  const end = (by: NodeJS.Signals): void => {
-    if (child.exitCode === null && child.signalCode === null) process.kill(-Number(child.pid), by);
-  };
-  const interrupt = (): void => end('SIGINT');
-  const limit = setTimeout(end, limitMs, 'SIGKILL');
-  signal.addEventListener('abort', interrupt);
-  const [code] = await once(child, 'close').finally(() => {
-    clearTimeout(limit);
-    signal.removeEventListener('abort', interrupt);
-  });
-  signal.throwIfAborted();
-  return { code, output };
 }
