@@ -20,19 +20,11 @@ package() {
     cp -a "$home/.skein/tools/$name" .skein/tools
     cp ".skein/tools/$name/LICENSES.txt" ".skein/tools/$name/LICENSE"
   done
-  if [ ! -e tools/debian-package.mjs ]; then
-    # The history decides the version.
-    git init --quiet
-    git fetch --quiet "$home" "$(git -C "$home" rev-parse "$commit")"
-    git reset --quiet FETCH_HEAD
-    ./skein release out --only deb --arch "$(dpkg --print-architecture)" --quick
-    return
-  fi
-  # Before `skein release`, the package has Node as /usr/lib/skein/node, which finds its libraries in a folder `lib` beside it.
-  mv .skein/tools/node-26/lib lib
-  npm pkg set 'files[]=lib'
-  build
-  node tools/debian-package.mjs --quick out
+  # The history decides the version.
+  git init --quiet
+  git fetch --quiet "$home" "$(git -C "$home" rev-parse "$commit")"
+  git reset --quiet FETCH_HEAD
+  ./skein release out --only deb --arch "$(dpkg --print-architecture)" --quick
 }
 
 if [ ! -e "$cache" ]; then

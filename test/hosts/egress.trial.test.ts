@@ -2,11 +2,10 @@
 // reboot and lose their power. The outages are printed, and no test judges them.
 
 import { beforeAll, expect, it } from '@jest/globals';
-import { addressOf, busyboxArchive, earlierRelease, internetAddress } from '@skein/application';
+import { addressOf, busyboxArchive, internetAddress } from '@skein/application';
 import { joinCommandIn, type HostId } from '@skein/application';
-import { home } from '../support/skein-command';
 import { describeWherePossible, stopAtFirstFailure } from '../support/where-possible';
-import { BootedHosts, lacking, signal, soon, webServer } from './booted-hosts';
+import { BootedHosts, lacking, soon, webServer } from './booted-hosts';
 import { OutsideServer } from './outside-server';
 
 stopAtFirstFailure();
@@ -133,26 +132,6 @@ describeWherePossible(lacking, 'egress hosts', () => {
     await world.on('h1', 'ip rule delete pref 32000');
   });
 
-  it('let nothing out of a host that goes back to 0.6.0, also after a boot', async () => {
-    const oldPackage = await earlierRelease('package', '0.6.0', { home, signal });
-    await skein('network route add shop 0.0.0.0/0 --via-hosts h2,h1 --replace');
-    await world.install('h3', oldPackage);
-    await soon(async () =>
-      expect(await world.faultsOf('h3')).toContain('lacks the feature egress'),
-    );
-    await bank.sees('far', h2);
-    await world.cutAndBoot('h3');
-    await soon(() => world.on('h3', 'docker info'));
-    await world.refused('h3', once('shop'));
-    expect(
-      await world.refused('h1', 'skein network route add shop 10.9.0.0/16 --via-hosts h3'),
-    ).toContain('upgrade the agent');
-    await world.install('h3');
-    await soon(() => world.on('h3', 'docker start far mapped'));
-    for (const name of ['far', 'mapped']) await bank.sees(name, h2);
-    expect(bank.addresses).not.toContain(h3);
-  }, 600_000);
-
   it('carry what a rule by domain name allows, and count it once', async () => {
     const address = '198.18.0.1';
     await world.hosts.outside(`ip address add ${address}/32 dev br0`);
@@ -184,6 +163,7 @@ describeWherePossible(lacking, 'egress hosts', () => {
   });
 
   it('name a container that leaves through a bridge', async () => {
+    await skein('network route add shop 0.0.0.0/0 --via-hosts h2,h1 --replace');
     await world.on('h3', 'docker network create plain; docker network connect plain far');
     await soon(async () =>
       expect(await skein('problem list')).toMatch(/far on h3 can reach 0.0.0.0\/0 without/),

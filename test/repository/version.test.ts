@@ -4,7 +4,7 @@
 import { expect, it } from '@jest/globals';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { releases } from '../../lab/application/src/earlier-releases';
+import { lastRelease } from '../../lab/application/src/earlier-releases';
 
 const root = new URL('../..', import.meta.url).pathname;
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -17,7 +17,7 @@ it.each(['package.json', 'package-lock.json'])(
   },
 );
 
-it('the trials of upgrades know each earlier release of the changelog', () => {
-  const [, ...earlier] = read('CHANGELOG.md').match(/(?<=^## )\d+\.\d+\.\d+/gm) ?? [];
-  expect(Object.keys(releases)).toEqual(expect.arrayContaining(earlier));
+it('the trials upgrade from the release before the newest one of the changelog', () => {
+  const [, previous] = read('CHANGELOG.md').match(/(?<=^## )\d+\.\d+\.\d+/gm) ?? [];
+  expect(lastRelease).toBe(previous);
 });

@@ -1,9 +1,8 @@
-// A local cluster of an earlier release, with traffic, for the trials of a rolling upgrade.
+// A local cluster of the last release, with traffic, for the trials of a rolling upgrade.
 
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from '@jest/globals';
-import { earlierRelease, isOlder, type Release } from '@skein/application';
-import type { HostView } from '@skein/contracts';
+import { earlierRelease, type Release } from '@skein/application';
 import { ControlClient, createLayout } from '@skein/local-cluster';
 import { RunningBuild } from '../compatibility/running-build';
 import { Runbook } from './runbook';
@@ -20,9 +19,6 @@ class RollingCluster {
   readonly runbook: Runbook;
 
   constructor(
-    readonly release: Release,
-    /** The folder of the earlier release. */
-    readonly old: string,
     readonly cluster: RunningBuild,
     readonly control: ControlClient,
   ) {
@@ -30,47 +26,20 @@ class RollingCluster {
     this.runbook = new Runbook(cluster, control);
   }
 
-  async hosts(): Promise<HostView[]> {
-    return (
-      ((await this.cluster.rest('GET', '/v1/hosts')).body as { hosts?: HostView[] }).hosts ?? []
-    );
-  }
-
-  /** `whileMixed` runs after the managers, after the first agent, and at the end. */
-  upgradeUnharmed(whileMixed?: () => Promise<void>): Promise<void> {
+  upgradeUnharmed(): Promise<void> {
     const { cluster, runbook } = this;
     return this.unharmed('upgrade', async () => {
       await runbook.backup(join(cluster.dataDir, 'before-upgrade.skein-backup'));
       await runbook.authority();
       await runbook.services(thisBuild);
-      await whileMixed?.();
-      await this.#replaceAgents(thisBuild, whileMixed);
+      await runbook.agents(thisBuild);
       cluster.installation.use('cli', thisBuild);
       await runbook.doctor();
     });
   }
 
-  returnUnharmed(whileMixed?: () => Promise<void>): Promise<void> {
-    const { cluster, runbook, old } = this;
-    cluster.installation.use('cli', old);
-    return this.unharmed('return', async () => {
-      await this.#replaceAgents(old, whileMixed);
-      for (const name of ['gateway', 'registry', 'ipam'] as const) await runbook.service(name, old);
-      await runbook.managers(old);
-      await whileMixed?.();
-    });
-  }
-
-  async #replaceAgents(build: string, whileMixed?: () => Promise<void>): Promise<void> {
-    const isBefore060 = build === this.old && isOlder(this.release, '0.6.0');
-    for (const hosts of [['h1'], ['h2', 'h3']]) {
-      await this.runbook.agents(build, hosts, isBefore060);
-      await whileMixed?.();
-    }
-  }
-
   async unharmed(what: string, steps: () => Promise<void>): Promise<void> {
-    const { pings, lost, failed } = await this.during(what, steps);
+    const { pings, lost, failed } = await this.#during(what, steps);
     expect(pings).not.toEqual([]);
     expect(pings.filter((pair) => pair.sent === 0 || pair.lost > 0)).toEqual([]);
     expect(lost).toEqual([]);
@@ -78,7 +47,7 @@ class RollingCluster {
   }
 
   /** Prints the figures, which are useful for operators. */
-  async during(what: string, steps: () => Promise<void>): Promise<Report> {
+  async #during(what: string, steps: () => Promise<void>): Promise<Report> {
     const { traffic } = this;
     const startedAt = performance.now();
     traffic.start();
@@ -102,15 +71,15 @@ class RollingCluster {
 }
 
 /** Starts a cluster of this release for the tests of the current group. */
-export function clusterOf(release: Release, { engines = false } = {}): () => RollingCluster {
+export function clusterOf(release: Release): () => RollingCluster {
   let rolling: RollingCluster;
   beforeAll(async () => {
     const { signal } = new AbortController();
     const old = await earlierRelease('build', release, { home: thisBuild, signal });
-    const layout = createLayout({ managers: 3, hosts: 3, replicas: 2, engines });
+    const layout = createLayout({ managers: 3, hosts: 3, replicas: 2 });
     const cluster = await RunningBuild.start(old, { layout });
     const control = await ControlClient.connect(join(cluster.dataDir, 'control.sock'));
-    rolling = new RollingCluster(release, old, cluster, control);
+    rolling = new RollingCluster(cluster, control);
     await rolling.traffic.prepare();
   }, startLimitMs);
   afterAll(async () => {

@@ -1,16 +1,9 @@
 // The steps of docs/runbooks/upgrade.md on a local cluster.
 
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostView } from '@skein/contracts';
-import {
-  agentNetnsPrefix,
-  type ControlClient,
-  identityDir,
-  type LocalLayout,
-  writeNatsFiles,
-} from '@skein/local-cluster';
-import { resolverSocket } from '@skein/names';
+import { type ControlClient, type LocalLayout, writeNatsFiles } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import type { RunningBuild } from '../compatibility/running-build';
 import { hostIds } from './traffic';
@@ -75,21 +68,9 @@ export class Runbook {
     for (const name of ['ipam', 'registry', 'gateway'] as const) await this.service(name, build);
   }
 
-  async agents(
-    build: string,
-    hosts: readonly string[] = hostIds,
-    isBefore060 = false,
-  ): Promise<void> {
+  async agents(build: string, hosts: readonly string[] = hostIds): Promise<void> {
     this.cluster.installation.use('host-agent', build);
-    const hasResolver = existsSync(join(build, 'dist', 'resolver.js'));
-    for (const host of hosts) {
-      if (isBefore060)
-        writeFileSync(join(identityDir(this.cluster.dataDir, host), 'going-back'), '');
-      await this.control.call('stop', { process: `agent-${host}` });
-      const socket = resolverSocket(undefined, agentNetnsPrefix(host));
-      if (!hasResolver) await this.control.call('run', { world: true, argv: ['rm', '-f', socket] });
-      await this.control.call('start', { process: `agent-${host}` });
-    }
+    for (const host of hosts) await this.restart(`agent-${host}`);
   }
 
   async restart(process: string): Promise<void> {

@@ -1,5 +1,5 @@
 // Simulates the use of a cluster during an upgrade: containers on different hosts ping each other, and clients attach, detach and write
-// keys through REST. Clients repeat requests like those of the first release.
+// keys through REST. Clients repeat requests like the command line.
 
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ControlClient } from '@skein/local-cluster';
@@ -8,7 +8,6 @@ import type { Json, RunningBuild } from '../compatibility/running-build';
 export const hostIds = ['h1', 'h2', 'h3'];
 const network = 'steady';
 const busy = 'busy';
-/** Values of the first release's client. */
 const attempts = 4;
 const pauseMs = 300;
 const pingIntervalS = 0.1;

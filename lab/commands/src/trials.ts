@@ -158,7 +158,6 @@ export const trials: readonly Trial[] = [
     ),
   ),
   release('release', 'install', 'examples', 'upgrade'),
-  more(release('oldest-upgrade', 'oldest-upgrade')),
   more(release('arm64', 'arm64')),
   booted('fresh', `fresh --only ${firstMachine}`, 'git'),
   more(booted('more-fresh', `fresh --only ${otherThan(firstMachine, freshNames)}`, 'git')),

@@ -27,7 +27,6 @@ process.on('message', async ({ args, env }) => {
   process.env = env;
   process.exitCode = undefined;
   count += 1;
-  // Release 0.1.0 is an ES module, which has finished when it is imported. Later ones are CommonJS.
   delete require.cache[require.resolve(program)];
   const { finished } = await import(`${href}?${count}`);
   await finished;

@@ -1,24 +1,34 @@
-// apt takes a cluster from the last release to this one and back, one host after the other, as
-// docs/runbooks/upgrade.md describes it. Clients use every feature meanwhile.
+// apt takes a cluster from the last release to this one, one host after the other, and the backup
+// takes it back, as docs/runbooks/upgrade.md describes it. Clients use every feature meanwhile.
 // Runs alone: it counts lost packets.
 
 import { beforeAll, expect, it } from '@jest/globals';
-import { addSmallHost, earlierRelease, lastRelease, type HostId } from '@skein/application';
+import {
+  addressOf,
+  addSmallHost,
+  earlierRelease,
+  lastRelease,
+  type HostId,
+} from '@skein/application';
 import { home } from '../../support/skein-command';
-import { describeWherePossible } from '../../support/where-possible';
+import { describeWherePossible, lackingProgram } from '../../support/where-possible';
 import { lackingWireguard } from '../../support/wireguard';
 import { BootedHosts, lacking, prepareMs, signal, soon } from '../booted-hosts';
-import { allHosts, EveryFeature } from './every-feature';
+import { countClearFrames } from './clear-frames';
+import { allHosts, edgeHosts, edgePort, EveryFeature, mutedCode } from './every-feature';
 import { probeDuring, type Failure } from './probes';
 
 const trialMs = 900_000;
+const backup = '/root/before-upgrade.skein-backup';
 const askWeb = `docker run --rm --network shop --label role=client busybox sh -c 'echo hello | nc web 80'`;
 const forwardToWeb = `skein forward shop web 18080:80 >/dev/null 2>&1 & trap "kill $!" EXIT
   timeout 90 sh -c 'until ss -Htln | grep -q :18080; do sleep 0.1; done'
   echo hello | busybox nc 127.0.0.1 18080`;
 
+type Steps = readonly (readonly [name: string, run: () => Promise<unknown>])[];
+
 describeWherePossible(
-  lacking ?? (await lackingWireguard()),
+  lacking ?? lackingProgram('tcpdump') ?? (await lackingWireguard()),
   `a cluster of ${lastRelease} with every feature in use`,
   () => {
     const world = new BootedHosts();
@@ -31,6 +41,8 @@ describeWherePossible(
       features = new EveryFeature(world.hosts);
       await features.setUp();
       await world.on('h1', 'skein export >/root/skein.yaml');
+      await soon(() => world.on('h1', 'skein doctor'));
+      await world.on('h1', `skein cluster backup ${backup}`);
     }, prepareMs);
 
     /** Waits as the runbook says. A new container must then work on the host. */
@@ -39,28 +51,41 @@ describeWherePossible(
       await soon(async () => expect(await world.on(host, askWeb)).toBe('hello'));
     }
 
-    /** Installs the package on each host, and prints the figures. Returns what has failed. */
-    async function failuresOf(hosts: readonly HostId[], file?: string): Promise<Failure[]> {
-      const steps: { name: string; fromMs: number }[] = [{ name: 'before', fromMs: 0 }];
+    /** Runs the steps under traffic, and prints the figures. Returns what has failed. */
+    async function failuresOf(title: string, steps: Steps): Promise<Failure[]> {
+      const begun: { name: string; fromMs: number }[] = [{ name: 'before', fromMs: 0 }];
+      const stopCapture = await countClearFrames(world.hosts, ['secret', 'shop']);
       const { sent, failures } = await probeDuring(world.hosts, features.clients, async () => {
-        for (const host of hosts) {
-          steps.push({ name: host, fromMs: Date.now() });
-          await world.install(host, file);
-          await untilBack(host);
+        for (const [name, step] of steps) {
+          begun.push({ name, fromMs: Date.now() });
+          await step();
         }
-        await soon(() => world.on('h1', 'skein cluster test'));
       });
+      const clearFrames = await stopCapture();
       const counts: Record<string, number> = {};
       for (const { client, target, kind, reason, atMs } of failures) {
-        const step = steps.findLast(({ fromMs }) => fromMs <= atMs)?.name;
+        const step = begun.findLast(({ fromMs }) => fromMs <= atMs)?.name;
         const line = `${step}: ${kind} from ${client} to ${target}, ${reason}`;
         counts[line] = (counts[line] ?? 0) + 1;
       }
-      const figures = JSON.stringify({ sent, failed: counts }, null, 2);
-      process.stderr.write(`${file === undefined ? 'upgrade' : 'way back'}: ${figures}\n`);
+      const figures = JSON.stringify({ sent, clearFrames, failed: counts }, null, 2);
+      process.stderr.write(`${title}: ${figures}\n`);
+      // The frames of the clear network show that the capture would see those of the other one.
+      expect(clearFrames['shop']).toBeGreaterThan(0);
+      expect(clearFrames['secret']).toBe(0);
       // A fenced network pauses if an agent takes longer to restart than its lease lasts.
       return failures.filter(({ client, kind }) => client !== 'tenant' || kind !== 'udp');
     }
+
+    /** By default, installs the package of this clone. */
+    function installing(hosts: readonly HostId[], file?: string): Steps {
+      return hosts.map((host) => [
+        host,
+        () => world.install(host, file).then(() => untilBack(host)),
+      ]);
+    }
+
+    const testing: Steps = [['test', () => soon(() => world.on('h1', 'skein cluster test'))]];
 
     async function auditFindings(): Promise<string[]> {
       const { stdout } = await world.hosts.try('h1', 'skein address audit --json');
@@ -72,38 +97,59 @@ describeWherePossible(
       expect(await world.on('h1', forwardToWeb)).toBe('hello');
       expect(await world.on('h1', 'skein discovery list')).toMatch(/web-h2[^]*web-h4/);
       await soon(() => world.on('h1', 'skein doctor'));
+      await soon(async () => {
+        const muted = { code: mutedCode, isMuted: true };
+        expect(await features.problems()).toContainEqual(expect.objectContaining(muted));
+      });
+      for (const host of edgeHosts) {
+        const ask = (port: number): Promise<string> =>
+          world.hosts.outside(`busybox wget -qO- ${addressOf(host)}:${edgePort}/ports/${port}`);
+        await soon(() => ask(8000));
+        await expect(ask(8999)).rejects.toThrow('503');
+      }
+      expect(await auditFindings()).toEqual([]);
     }
 
     it(
-      'is upgraded without a failed request or a lost packet, and keeps its ports',
+      'is upgraded without a failed request, a lost packet or a clear frame, and keeps its ports',
       async () => {
         const before = await world.portsOf(allHosts);
-        expect((await failuresOf(allHosts)).slice(0, 20)).toEqual([]);
+        const failures = await failuresOf('upgrade', [...installing(allHosts), ...testing]);
+        expect(failures.slice(0, 20)).toEqual([]);
         expect(await world.portsOf(allHosts)).toEqual(before);
       },
       trialMs,
     );
 
-    it('is the same cluster after the upgrade', async () => {
-      await expectSameCluster();
-      expect(await auditFindings()).toEqual([]);
-    });
+    it('is the same cluster after the upgrade', expectSameCluster);
 
     it(
-      'goes back without a failed request or a broken connection',
+      'goes back by its backup, and opens nothing meanwhile',
       async () => {
-        // As the changelog says, 0.6.0 can lose a few packets while it takes over.
-        const failures = await failuresOf(allHosts.toReversed(), oldPackage);
-        expect(failures.filter(({ kind }) => kind !== 'udp').slice(0, 20)).toEqual([]);
+        await world.on('h1', 'skein network create later');
+        const failures = await failuresOf('way back', [
+          ...installing(allHosts.toReversed(), oldPackage),
+          ['restore', () => world.on('h1', `skein cluster restore ${backup} --yes`)],
+          ...testing,
+        ]);
+        // The way back may interrupt traffic.
+        expect(failures.filter(({ kind }) => kind === 'forbidden')).toEqual([]);
+        expect(await world.on('h1', 'skein network list')).not.toContain('later');
       },
       trialMs,
     );
 
-    it('is the same cluster after going back', async () => {
-      await expectSameCluster();
-      // 0.6.0 reports the gateway of docker_gwbridge, and the next hops that 0.7.0 has left.
-      const known = /forwarding entry for (172\.18\.0\.1 |\S+ \(0a:53:)/;
-      expect((await auditFindings()).filter((message) => !known.test(message))).toEqual([]);
-    });
+    it(
+      'is the same cluster after the restore, and serves every client',
+      async () => {
+        for (const host of allHosts) {
+          expect(await world.on(host, 'skein --version')).toContain(lastRelease);
+          await untilBack(host);
+        }
+        await expectSameCluster();
+        expect((await failuresOf('restored', testing)).slice(0, 20)).toEqual([]);
+      },
+      trialMs,
+    );
   },
 );

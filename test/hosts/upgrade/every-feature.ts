@@ -6,15 +6,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { addressOf, busyboxArchive, internetAddress, joinCommandIn } from '@skein/application';
 import type { HostId, Hosts } from '@skein/application';
+import type { Problem } from '@skein/contracts';
 import { Laptop } from '../../support/laptop';
 import { soon } from '../booted-hosts';
-import { serveIn, type Client, type Place } from './probes';
+import { internet, processOf, serveIn, startPlace, type Client, type Place } from './probes';
 
 export const managers = ['h1', 'h2', 'h3'] as const;
 export const allHosts = [...managers, 'h4'] as const;
 
 /** Two sites in the internet. A rule allows only the first. */
 const sites = { 'api.test': '198.18.0.1', 'other.test': '198.18.0.2' };
+/** A site that accepts only the addresses of the egress hosts. */
+const bank = '198.18.0.3';
+const egressHosts = ['h2', 'h3'] as const;
+export const edgeHosts = ['h2', 'h4'] as const;
+export const edgePort = 8481;
+export const mutedCode = 'label_ignored';
 const ipv6Of = (host: HostId): string => `2001:db8::${host.slice(1)}`;
 const ipv6Router = '2001:db8::fe';
 const floatingAddress = '10.83.0.100';
@@ -32,12 +39,15 @@ const configuration = `
   skein record add shop '*.shop.example' web
   skein record add shop payments api.test
   skein network create secret --ipv4 --ipv6 --encrypted --services vip --multicast
+  skein network route add secret ${bank} --via-hosts h3 --from reader
   skein network create routed --subnet 10.83.0.0/24 --policy audit --mtu 1400 --allows-address-labels
   skein network create fenced --on-host-loss fence --internal
   # Frames of this network pass no br_netfilter.
   skein network create plain --services dns --no-fast-path --no-confined
   # Without outbound traffic, the clients of a published port are masqueraded.
   skein network create closed --services vip --no-outbound
+  skein network create billing
+  skein network route add billing 0.0.0.0/0 --via-hosts ${egressHosts.join()}
   skein host update h4 --label zone=a
   skein token create ci --role operator`;
 
@@ -56,16 +66,34 @@ export class EveryFeature {
     await this.hosts.on('h1', configuration);
     await this.#startServers();
     await this.#startClients();
+    await this.#muteProblem();
+  }
+
+  /** The cluster's problems, with the muted ones. */
+  async problems(): Promise<Problem[]> {
+    return JSON.parse(await this.hosts.on('h1', 'skein problem list --json')).problems;
+  }
+
+  async #muteProblem(): Promise<void> {
+    await startPlace(this.hosts, 'h3', 'mistyped', '--network plain --label skein.pubish=80');
+    const subject = await soon(async () => {
+      return (await this.problems()).find(({ code }) => code === mutedCode)?.subject ?? false;
+    });
+    await this.hosts.on('h1', `skein problem mute ${mutedCode} '${subject}'`);
   }
 
   async #startInternet(): Promise<void> {
     const { hosts } = this;
     // The laptop's namespace and sockets must not get into this machine's /run.
     await hosts.outside(`mount -t tmpfs tmpfs /run; ip address add ${ipv6Router}/64 dev br0 nodad`);
-    for (const address of Object.values(sites))
-      await hosts.outside(`ip address add ${address} dev br0`);
+    const addresses = [...Object.values(sites), bank];
+    for (const address of addresses) await hosts.outside(`ip address add ${address} dev br0`);
+    await hosts.outside(
+      `nft 'table ip bank { chain input { type filter hook input priority 0;
+         ip daddr ${bank} ip saddr != { ${egressHosts.map(addressOf).join()} } reject; }; }'`,
+    );
     hosts.serveNames(internetAddress, ...Object.entries(sites).map((site) => site.join('=')));
-    await serveIn(hosts, internet, Object.values(sites));
+    await serveIn(hosts, internet, addresses);
   }
 
   async #formCluster(): Promise<void> {
@@ -84,12 +112,23 @@ export class EveryFeature {
       );
       await hosts.on(host, `${joinCommandIn(token)} --address ${addressOf(host)}`);
     }
+    for (const host of edgeHosts)
+      await hosts.on(
+        host,
+        `echo SKEIN_EDGE_CHECK_PORT=${edgePort} >>/etc/skein/agent.env
+         systemctl restart skein-agent`,
+      );
   }
 
   async #startServers(): Promise<void> {
     const { hosts } = this;
-    const serve = async (...args: Parameters<EveryFeature['run']>): Promise<Place> => {
-      const place = await this.run(...args);
+    const serve = async (
+      host: HostId,
+      name: string,
+      options: string,
+      runtime?: string,
+    ): Promise<Place> => {
+      const place = await startPlace(hosts, host, name, options, runtime);
       await serveIn(hosts, place);
       return place;
     };
@@ -106,7 +145,7 @@ export class EveryFeature {
         host,
         'docker network create -d skein --ipam-driver skein -o mtu=1300 project',
       );
-    await serve('h3', 'database', '--network project');
+    await serve('h3', 'my_db', '--network project');
     await serve('h4', 'leased', '--network fenced');
     const router = await serve('h2', 'router', '--network routed');
     const holder = await serve('h3', 'holder', '--network routed');
@@ -122,23 +161,27 @@ export class EveryFeature {
   }
 
   async #startClients(): Promise<void> {
+    const { hosts } = this;
     const add = (place: Place, targets: string[]): unknown => this.clients.push({ place, targets });
     const client = '--network shop --label role=client';
     const inShop = ['web:80', '[web]:80', 'pod:80', 'mapped:80', 'cart.shop.example:80'];
     const inInternet = ['api.test:80', 'payments:80'];
     const forbidden = ['!web:81', '!other.test:80'];
     const all = [...inShop, ...inInternet, ...forbidden];
-    add(await this.run('h1', 'client', client), all);
-    add(await this.run('h3', 'client-with-port', `${client} -p 8081:80`), all);
-    add(await this.run('h4', 'pod-client', client, 'podman'), all);
-    add(await this.run('h4', 'reader', '--network secret'), [
+    add(await startPlace(hosts, 'h1', 'client', client), all);
+    add(await startPlace(hosts, 'h3', 'client-with-port', `${client} -p 8081:80`), all);
+    add(await startPlace(hosts, 'h4', 'pod-client', client, 'podman'), all);
+    add(await startPlace(hosts, 'h4', 'reader', '--network secret'), [
       'vault:80',
       '[vault]:80',
       'other.test:80',
+      `${bank}:80`,
     ]);
-    add(await this.run('h1', 'job', '--network project'), ['database:80']);
-    add(await this.run('h1', 'tenant', '--network fenced'), ['leased:80']);
-    add(await this.run('h4', 'roamer', '--network routed'), [
+    for (const host of ['h1', 'h4'] as const)
+      add(await startPlace(hosts, host, `payer-${host}`, '--network billing'), [`${bank}:80`]);
+    add(await startPlace(hosts, 'h1', 'job', '--network project'), ['my_db:80']);
+    add(await startPlace(hosts, 'h1', 'tenant', '--network fenced'), ['leased:80']);
+    add(await startPlace(hosts, 'h4', 'roamer', '--network routed'), [
       `${behindRouter}:80`,
       `${floatingAddress}:80`,
     ]);
@@ -153,31 +196,14 @@ export class EveryFeature {
     add(internet, [...published, `${addressOf('h3')}:8080`]);
   }
 
-  /** Starts a container that only holds its network namespace. */
-  async run(host: HostId, name: string, options: string, runtime = 'docker'): Promise<Place> {
-    const start = `${runtime} run -d --name ${name} --stop-signal KILL ${options.replace(/\s+/g, ' ')}`;
-    const printed = await this.hosts.on(
-      host,
-      `${start} busybox sleep infinity >/dev/null
-       ${runtime} inspect -f '{{.NetworkSettings.SandboxKey}}' ${name} | xargs realpath
-       ${runtime} exec ${name} awk '/^nameserver/ { print $2; exit }' /etc/resolv.conf`,
-    );
-    const [path = '', nameServer = ''] = printed.split('\n');
-    return { name, netns: `${await this.#processOf(host)}/root${path}`, nameServer };
-  }
-
   /** Programs of a host ask the network's gateway for names. */
   async #hostPlace(host: HostId): Promise<Place> {
     const { subnets } = JSON.parse(await this.hosts.on(host, 'skein network show shop --json'));
     return {
       name: host,
-      netns: `${await this.#processOf(host)}/ns/net`,
+      netns: `${await processOf(this.hosts, host)}/ns/net`,
       nameServer: subnets[0].gateway,
     };
-  }
-
-  async #processOf(host: HostId): Promise<string> {
-    return `/proc/${await this.hosts.outside('cat "$world/$1/pid"', host)}`;
   }
 
   async #addLaptop(): Promise<Place> {
@@ -198,5 +224,3 @@ export class EveryFeature {
     }
   }
 }
-
-const internet: Place = { name: 'outside', netns: '/proc/1/ns/net', nameServer: internetAddress };

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Hosts } from '@skein/application';
+import { internetAddress, type HostId, type Hosts } from '@skein/application';
 
 /** A network namespace, with the name server that its programs use. */
 export interface Place {
@@ -11,6 +11,12 @@ export interface Place {
   readonly netns: string;
   readonly nameServer: string;
 }
+
+export const internet: Place = {
+  name: 'outside',
+  netns: '/proc/1/ns/net',
+  nameServer: internetAddress,
+};
 
 export interface Client {
   readonly place: Place;
@@ -49,6 +55,30 @@ async function start(hosts: Hosts, place: Place, args: string[]): Promise<() => 
     child.stdin.end();
     return nextLine();
   };
+}
+
+/** Returns the folder in /proc of the host's first process. */
+export async function processOf(hosts: Hosts, host: HostId): Promise<string> {
+  return `/proc/${await hosts.outside('cat "$world/$1/pid"', host)}`;
+}
+
+/** Starts a container that only holds its network namespace. */
+export async function startPlace(
+  hosts: Hosts,
+  host: HostId,
+  name: string,
+  options: string,
+  runtime = 'docker',
+): Promise<Place> {
+  const start = `${runtime} run -d --name ${name} --stop-signal KILL ${options.replace(/\s+/g, ' ')}`;
+  const printed = await hosts.on(
+    host,
+    `${start} busybox sleep infinity >/dev/null
+       ${runtime} inspect -f '{{.NetworkSettings.SandboxKey}}' ${name} | xargs realpath
+       ${runtime} exec ${name} awk '/^nameserver/ { print $2; exit }' /etc/resolv.conf`,
+  );
+  const [path = '', nameServer = ''] = printed.split('\n');
+  return { name, netns: `${await processOf(hosts, host)}/root${path}`, nameServer };
 }
 
 /** The server ends with the hosts. */

@@ -9,9 +9,9 @@ import { arm64Part } from './arm64-part';
 import { examplesPart } from './examples-part';
 import { installPart } from './install-part';
 import { makeRepository } from './repository';
-import { upgradeParts } from './upgrade-part';
+import { upgradePart } from './upgrade-part';
 
-const parts = [installPart, examplesPart, ...upgradeParts, arm64Part];
+const parts = [installPart, examplesPart, upgradePart, arm64Part];
 export const releasePartNames = parts.map(({ name }) => name);
 
 export const programsForRelease = (only?: readonly string[]): string[] => [

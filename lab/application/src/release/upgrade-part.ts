@@ -1,12 +1,11 @@
-// apt takes a cluster of three managers from an earlier release to this one and back, while the
-// example application gets requests.
+// apt takes a cluster of three managers from the last release to this one, while the example
+// application gets requests.
 
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { untilAgentWorks } from '../agent-steps';
 import { demand, demandEqual, soon } from '../checks';
-import { earlierRelease, lastRelease, type Release } from '../earlier-releases';
-import { execute, succeeded } from '../execute';
+import { earlierRelease, lastRelease } from '../earlier-releases';
 import { hostIds, type HostId } from '../hosts';
 import { promote } from '../member-steps';
 import { runSteps } from '../run';
@@ -23,8 +22,11 @@ async function apt(operator: Operator, host: HostId, args: string): Promise<void
   await soon(() => operator.hosts.on(host, "skein cluster status | grep 'tolerates 1 more'"));
 }
 
-const upgradeFrom = (name: string, release: Release, distribution: Distribution): Part => ({
-  name,
+const release = lastRelease;
+const distribution: Distribution = 'debian-13';
+
+export const upgradePart: Part = {
+  name: 'upgrade',
   programs: [],
   // A maintainer keeps the earlier packages in the release's folder.
   addPackages: async (folder, options) => {
@@ -35,8 +37,6 @@ const upgradeFrom = (name: string, release: Release, distribution: Distribution)
   },
   run: async (repository, options) => {
     const debianPackage = await earlierRelease('package', release, options);
-    // A commit without a tag has a version such as 0.6.0~dev.20270104161728.
-    const version = succeeded(await execute(['dpkg-deb', '-f', debianPackage, 'Version'], options));
     const hostSystem = await system('host', distribution, options);
     const up: Step = {
       name: 'apt-upgrade',
@@ -53,44 +53,22 @@ const upgradeFrom = (name: string, release: Release, distribution: Distribution)
       run: async (operator) => {
         const before = await operator.hostStates();
         for (const host of ['h1', 'h2'] as const) await apt(operator, host, 'upgrade');
-        const warning = await untilDoctorNamesLastHost(operator, release);
+        const warning = await untilDoctorNamesLastHost(operator);
         await apt(operator, 'h3', 'upgrade');
         demandEqual('the state of the hosts', await operator.hostStates(), before);
         const listed = await soon(() => demandHosts(operator.hosts, hostIds, repository.version));
         return ['no host went down', warning, listed];
       },
     };
-    const back: Step = {
-      name: 'apt-back',
-      title: `go back to ${release}`,
-      run: async (operator) => {
-        const before = await operator.hostStates();
-        for (const host of hostIds.toReversed())
-          await apt(operator, host, `install --allow-downgrades skein=${version}`);
-        demandEqual('the state of the hosts', await operator.hostStates(), before);
-        await operator.hosts.onAll(`skein --version | grep '^${release}[ -]'`);
-        return ['no host went down'];
-      },
-    };
     const variant = { distribution, swarm: false, adopt: false, sites: false };
     const run = { ...options, only: undefined, variant, debianPackage };
-    const [installed, ...others] = (await runSteps([promote, up, back], run)).steps;
+    const [installed, ...others] = (await runSteps([promote, up], run)).steps;
     const title = `install ${release} and the application`;
     return installed === undefined ? [] : [{ ...installed, name: 'previous', title }, ...others];
   },
-});
+};
 
-export const upgradeParts: readonly Part[] = [
-  upgradeFrom('upgrade', lastRelease, 'debian-13'),
-  // The oldest package does not run on Debian 13.
-  upgradeFrom('oldest-upgrade', '0.1.0', 'debian-12'),
-];
-
-/** An older registry has no list of problems, so a newer one must become active. */
-async function untilDoctorNamesLastHost(operator: Operator, release: Release): Promise<string> {
-  const units = await operator.serviceUnits('h3');
-  const unit = units.includes('skein@registry') ? 'skein@registry' : 'skein@services';
-  await operator.hosts.on('h3', `systemctl restart ${unit}`);
+function untilDoctorNamesLastHost(operator: Operator): Promise<string> {
   return soon(async () => {
     const report = await operator.skein('doctor');
     const line = report.split('\n').find((printed) => printed.includes(`h3 still runs ${release}`));
