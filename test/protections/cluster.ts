@@ -11,6 +11,7 @@ import {
   releaseKeptContract,
   reportEndpointsContract,
   reportServicesContract,
+  tunnelStatusContract,
   SkeinError,
   stateRoot,
   type KeyValue,
@@ -205,6 +206,7 @@ export class Cluster {
         return { isReleased: true };
       }
       if (contract === agentStatusContract) return { bootId };
+      if (contract === tunnelStatusContract) return { keys: [], encrypted: [] };
       if (contract === reportServicesContract) return { services: [] };
       if (contract !== reportEndpointsContract) throw new SkeinError('unavailable', 'No receiver');
       const own = kept.toShare().endpoints.filter(({ host }) => host === instance);

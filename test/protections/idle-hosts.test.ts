@@ -75,14 +75,12 @@ const ofFeatures: Readonly<Record<string, Demand['change']>> = {
   ipv6: 'an IPv6 subnet',
   multicast: { multicast: true },
   services: { services: 'vip' },
-  'auto-services': { services: 'auto' },
   outbound: { outbound: true },
   'host-access': { hostAccess: true },
   routing: { allowsAddressLabels: true },
   egress: { outbound: true, egressRoutes: { '0.0.0.0/0': { hosts: ['h1'] } } },
   policy: { policy: 'deny' },
   flows: { flows: true },
-  'small-mtu': { mtu: 1_200 },
 };
 const demands: [string, Demand][] = [
   ...Object.entries(ofFeatures).map(([lacks, change]): [string, Demand] => [

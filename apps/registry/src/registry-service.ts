@@ -126,7 +126,6 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
       ids,
       view,
       managers,
-      consensus,
       ...activation,
       send: networkCommands(messenger, time),
       program: fenced(agentPrograms(messenger, time), fence),

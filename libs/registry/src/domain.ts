@@ -91,7 +91,6 @@ export interface DomainParts {
     HeartbeatPaceOptions['managers'] &
     HostRegistryOptions['managers'];
   readonly admit?: Admit | undefined;
-  readonly consensus?: DeclaredNetworksOptions['consensus'];
   readonly demandDeclares?: DeclaredNetworksOptions['demandDeclares'];
   /** Whether this process is certainly the active registry now. Default: always. */
   readonly isActive?: (() => boolean) | undefined;
@@ -201,7 +200,6 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     view,
     store,
     messenger,
-    consensus: parts.consensus,
     fence,
     time,
     logger,

@@ -38,13 +38,16 @@ import { FreshView } from '../src/state/fresh-view';
 import { StoreFollower } from '../src/state/store-follower';
 import { networkRecord, settled } from './records';
 
-/** What the agent of a current release reports. */
+/** What a host reports whose kernel lacks nothing. */
 export const features = [
-  ...['services', 'auto-services', 'routing', 'ports', 'policy', 'outbound', 'host-access'],
+  ...['services', 'routing', 'ports', 'policy', 'outbound', 'host-access'],
   'egress',
   ...['encryption', 'fencing', 'ipv6', 'multicast', 'flows', 'domains'],
-  ...['devices', 'records'],
+  ...['devices'],
 ];
+
+/** What a host has unless a test gives its features. */
+const basicFeatures = ['fencing', 'ipv6', 'multicast'];
 
 let idCount = 0;
 /** Returns an id that looks random, and is the same in each run. */
@@ -217,6 +220,7 @@ export class World {
       underlayMtu: 1_500,
       bootId: 'boot-1',
       labels: {},
+      features: basicFeatures,
       protocolVersion: hostProtocolVersion,
       replaces: this.view.state.host(id)?.bootId,
       ...fields,
@@ -239,6 +243,7 @@ export class World {
       digest: kept.digest,
       repairs: {},
       problems,
+      features: this.view.state.host(id)?.features,
       protocolVersion: hostProtocolVersion,
       opinions: [
         ...dead.map((host) => ({ host, state: 'dead' as const, incarnation: 1 })),

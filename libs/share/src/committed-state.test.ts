@@ -153,12 +153,6 @@ describe('overlay MTU', () => {
     ],
     ['nobody takes part', record(), [], 1450],
     ['a small underlay', record(), [of('h1', { underlayMtu: 1300 })], 1250],
-    [
-      'a small underlay, with an older agent',
-      record(),
-      [of('h1', { underlayMtu: 1300 }), of('h2', { features: [] })],
-      1280,
-    ],
     ['both ends of a narrow path', record(), [narrowToH3, of('h3', {})], 1250],
     ['one end of a narrow path', record(), [narrowToH3, of('h2', {})], 1450],
     ['encrypted', encrypted, [of('h1', { underlayMtu: 1450 })], 1340],

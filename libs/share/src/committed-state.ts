@@ -14,7 +14,7 @@ import { HostShares } from './host-shares';
 import { HostState } from './host-state';
 import { sharedHost } from './items';
 import { NetworkHosts } from './network-hosts';
-import { NetworkState, ownHashes } from './network-state';
+import { NetworkState, hashForOwnHost } from './network-state';
 import { PeerShares } from './tunnel/peer-shares';
 import { ServiceShares } from './services/service-shares';
 import type { ServiceState } from './services/service-state';
@@ -309,7 +309,7 @@ export class CommittedState<
   #putHost(id: string, record: Host | undefined, touched?: TouchedByHost): void {
     const host = this.#hostState(id);
     const before = host.record && sharedHost(host.record);
-    const { hash, isEarly, getsKept, getsRecords } = host;
+    const { hash } = host;
     host.record = record;
     if (canonicalJson(before) !== canonicalJson(record && sharedHost(record))) {
       touched?.touch(id, 'hosts', id);
@@ -323,8 +323,6 @@ export class CommittedState<
     for (const networkId of [...host.networks, ...host.entries.keys(), ...host.egressNetworks])
       this.#refreshNetwork(networkId, touched);
     for (const networkId of this.#egress.networksNaming(id)) this.#left.networks.add(networkId);
-    if (host.isEarly !== isEarly || host.getsKept !== getsKept || host.getsRecords !== getsRecords)
-      for (const each of host.networks) this.#networkState(each).touchAll(id, each, touched);
     this.#services.hostChanged(id);
     this.peers.hostChanged(id, touched);
     this.#sites.hostChanged(id, record, touched);
@@ -410,9 +408,7 @@ export class CommittedState<
 
   #countOwn(operation: typeof addHash, endpoint: Endpoint): void {
     const host = this.#hostState(endpoint.host);
-    const { hash, laterHash } = ownHashes(endpoint);
-    host.sandboxesHash = operation(host.sandboxesHash, hash);
-    host.laterHash = operation(host.laterHash, laterHash);
+    host.ownHash = operation(host.ownHash, hashForOwnHost(endpoint));
   }
 
   #replaceEndpoint(before: Endpoint, after: Endpoint, touched?: TouchedByHost): void {

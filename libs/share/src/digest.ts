@@ -1,9 +1,8 @@
 // Digest of a share: the sum of its items' 64-bit hashes. The order of items doesn't matter, and changing an item
 // costs only its own hash. It detects differences between registry and agent, but not deliberate changes.
 //
-// Agents of the first releases drop the fields and items that they don't know. So those have hashes of their own, which are zero
-// without them, and such an agent gets a share without them. All later agents keep and hash the fields that they don't know, so
-// the digest must cover every new field. A new optional field counts without a change here.
+// The formula is part of the protocol between hosts and the registry. Agents keep and hash the
+// fields that they don't know, so a new optional field counts without a change here.
 
 import type { SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './item-schemas';
 import type { SharedRecord, SharedRule } from './item-schemas';
@@ -83,39 +82,28 @@ export function hashPeer(peer: TunnelPeer): Hash {
   return hashText(`peer${canonicalJson(peer)}`);
 }
 
-/** The fields that the first releases know or ignore. Never add one. */
-const earlyFields = {
+/** An item's hash is the sum of one for these fields, and one for all others. Never add one. */
+const baseFields = {
   network: new Set('id name vni mtu internal subnets onHostLoss multicast'.split(' ')),
   endpoint: new Set(
     'id networkId host name aliases service addresses mac sandbox engine given unready'.split(' '),
   ),
 };
 
-/** The item for an agent of the first releases. */
-export function early<Item extends object>(kind: keyof typeof earlyFields, item: Item): Item {
-  if (laterFieldsOf(kind, item) === undefined) return item;
-  const fields = Object.entries(item).filter(([name]) => earlyFields[kind].has(name));
-  return Object.fromEntries(fields) as Item;
-}
-
-function laterFieldsOf(kind: keyof typeof earlyFields, item: object): object | undefined {
-  let later: Record<string, unknown> | undefined;
+function hashOtherFields(kind: keyof typeof baseFields, item: { id: string }): Hash {
+  let others: Record<string, unknown> | undefined;
   for (const name in item) {
-    if (earlyFields[kind].has(name)) continue;
+    if (baseFields[kind].has(name)) continue;
     const value = (item as Record<string, unknown>)[name];
-    if (value !== undefined) (later ??= {})[name] = value;
+    if (value !== undefined) (others ??= {})[name] = value;
   }
-  return later;
-}
-
-export function hashLaterFields(kind: keyof typeof earlyFields, item: { id: string }): Hash {
-  const later = laterFieldsOf(kind, item);
-  return later === undefined ? zeroHash : hashText(`${kind} ${item.id}${canonicalJson(later)}`);
+  return others === undefined ? zeroHash : hashText(`${kind} ${item.id}${canonicalJson(others)}`);
 }
 
 export function hashNetwork(network: SharedNetwork): Hash {
-  const hash = hashText(`network${canonicalJson(early('network', network))}`);
-  return addHash(hash, hashLaterFields('network', network));
+  const base = Object.entries(network).filter(([name]) => baseFields.network.has(name));
+  const hash = hashText(`network${canonicalJson(Object.fromEntries(base))}`);
+  return addHash(hash, hashOtherFields('network', network));
 }
 
 /** Its ports differ between hosts, so they have a hash of their own. */
@@ -129,7 +117,7 @@ export function hashPorts(serviceId: string, ports: readonly SharedPort[]): Hash
 
 export function hashEndpoint(endpoint: SharedEndpoint): Hash {
   if (endpoint.selectors === undefined)
-    return addHash(hashEarlyFields(endpoint), hashLaterFields('endpoint', endpoint));
+    return addHash(hashBaseFields(endpoint), hashOtherFields('endpoint', endpoint));
   const { selectors, ...others } = endpoint;
   return addHash(hashEndpoint(others), hashSelectors(endpoint.id, selectors));
 }
@@ -147,7 +135,7 @@ export function hashRecord({ id, targets }: SharedRecord): Hash {
   return hashText(`record ${id} ${targets.join()}`);
 }
 
-export function hashEarlyFields(endpoint: SharedEndpoint): Hash {
+function hashBaseFields(endpoint: SharedEndpoint): Hash {
   const pieces = endpointPieces(endpoint);
   return pieces === null ? hashText(`endpoint${endpointJson(endpoint)}`) : hashPieces(pieces);
 }

@@ -1,6 +1,7 @@
 // The options of a network that hosts put into effect. Requests, the stored record, the cluster's defaults and the share all take them from
 // this one list. An option is off if it is absent, false, empty, 0, or the first value of its enum.
-// Make a new one optional, since older records lack it, and give it a row in `featureNeeds`, since older agents drop it.
+// Make a new one optional, since stored records lack it. If it needs something of the kernel, give
+// it a row in `featureNeeds`.
 
 import * as z from 'zod';
 import { variableNamesSchema } from './discovery/listing';
@@ -26,20 +27,17 @@ export const hostOptionsSchema = z.object({
   encrypted: z.boolean().default(false),
   /** What happens to a connection that no rule allows. `audit`: it is accepted and counted. */
   policy: z.enum(['allow', 'audit', 'deny']).optional(),
-  /**
-   * Containers with `-p` use their address and route in Skein, so the policy applies to them too.
-   * It has no row in `featureNeeds`, since a policy turns it on and must work on older agents too.
-   */
+  /** Containers with `-p` use their address and route in Skein, so the policy applies to them. */
   confined: z.boolean().optional(),
   /** Hosts count the connections that are allowed. */
   flows: z.boolean().optional(),
-  /** Its hosts list its containers for proxies. It has no row in `featureNeeds`: the containers of older agents are left out. */
+  /** Its hosts list its containers for proxies. */
   discovery: z.boolean().optional(),
   /** The environment variables that those lists show, separated by commas. */
   discoveryEnv: variableNamesSchema.optional(),
   /** Hosts cache how they forward each flow. It only adds speed, so `featureNeeds` lacks it. */
   fastPath: z.boolean().optional(),
-  /** How many addresses each host gets in advance for new containers. Older agents get none. */
+  /** How many addresses each host gets in advance for new containers. */
   spares: z.int().min(0).max(maxSpares).optional(),
 });
 
@@ -82,7 +80,7 @@ export function sharedOptionsOf(network: HostOptions): HostOptions {
   return Object.fromEntries(given.map((name) => [name, network[name]]));
 }
 
-/** A record with these options in place of its own. It has those that are on, and those that every release stores. */
+/** A record with these options in place of its own. It has those that are on, and those with a default. */
 export function withOptions<Whole extends object>(
   record: Whole,
   options: HostOptions,

@@ -1,6 +1,6 @@
 // Reads one host's part of the committed state (P5): its whole share, the items that have changed, and its digest.
 
-import { addHash, early, hashNetwork, hashToHex } from './digest';
+import { addHash, hashNetwork, hashToHex } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
 import { splitServiceId } from './facts';
 import { HostState } from './host-state';
@@ -70,7 +70,6 @@ export class HostShares {
     const delta = emptyDelta();
     const own = this.#states.hosts.get(hostId) ?? new HostState(hostId);
     for (const kind of shareKinds) {
-      if (kind === 'records' && !own.getsRecords) continue;
       for (const id of touched[kind]) addChange(delta, kind, id, this.#itemFor[kind](own, id));
     }
     return delta;
@@ -78,13 +77,10 @@ export class HostShares {
 
   digestOf(hostId: string): string {
     const own = this.#states.hosts.get(hostId) ?? new HostState(hostId);
-    const hashes = [own.hash, own.metHash, own.sandboxesHash, this.#states.peers.hashOf(hostId)];
-    if (!own.isEarly) hashes.push(own.laterHash);
+    const hashes = [own.hash, own.metHash, own.ownHash, this.#states.peers.hashOf(hostId)];
     for (const networkId of own.networks) {
-      const { hash, laterHash, keptHash, policy, records } = this.#states.network(networkId);
-      if (own.getsKept) hashes.push(keptHash);
-      if (own.getsRecords) hashes.push(records.hash);
-      hashes.push(...(own.isEarly ? [hash] : [hash, laterHash, policy.hash]));
+      const { hash, policy, records } = this.#states.network(networkId);
+      hashes.push(hash, policy.hash, records.hash);
     }
     for (const [networkId, { hash }] of own.entries) {
       const item = own.networks.has(networkId) ? undefined : this.#networkFor(own, networkId);
@@ -104,12 +100,11 @@ export class HostShares {
   }
 
   #endpointFor(host: AnyHost, id: string): SharedEndpoint | undefined {
-    const kept = host.getsKept ? this.#states.kept.get(id) : undefined;
+    const kept = this.#states.kept.get(id);
     if (kept && host.networks.has(kept.networkId)) return keptEndpoint(kept);
     const record = this.#states.endpoints.get(id);
     if (record === undefined || !host.networks.has(record.networkId)) return undefined;
     const item = sharedEndpoint(record, host.id);
-    if (host.isEarly) return early('endpoint', item);
     const selectors = this.#states.network(record.networkId).policy.selectorsOf(id);
     return selectors ? { ...item, selectors } : item;
   }
@@ -117,7 +112,7 @@ export class HostShares {
   #ruleFor(host: AnyHost, id: string): SharedRule | undefined {
     const [networkId] = splitServiceId(id);
     const isEntry = !host.networks.has(networkId);
-    if (host.isEarly || (isEntry && !host.entries.has(networkId))) return undefined;
+    if (isEntry && !host.entries.has(networkId)) return undefined;
     return this.#states.networks.get(networkId)?.policy.rule(id, isEntry);
   }
 
@@ -130,7 +125,7 @@ export class HostShares {
   #networkFor(host: AnyHost, id: string): SharedNetwork | undefined {
     const item = this.#states.networks.get(id)?.shared;
     if (item === undefined) return undefined;
-    if (host.networks.has(id)) return host.isEarly ? early('network', item) : item;
+    if (host.networks.has(id)) return item;
     const entry = host.entries.has(id) ? entryNetwork(item, host.id) : undefined;
     if (!host.egressNetworks.has(id)) return entry;
     const clients = this.#states.network(id).hosts.withAddresses;
@@ -141,6 +136,6 @@ export class HostShares {
     const [networkId, name] = splitServiceId(id);
     const service = this.#states.networks.get(networkId)?.services.get(name);
     const isNeeded = host.networks.has(networkId) || service?.accepted.has(host.id) === true;
-    return isNeeded && !host.isEarly ? service?.sharedWith(host.id) : undefined;
+    return isNeeded ? service?.sharedWith(host.id) : undefined;
   }
 }

@@ -20,10 +20,8 @@ export class HostState<Host extends HostFact> {
   hash: Hash = zeroHash;
   /** Sum of the hashes of the hosts in `met`. */
   metHash: Hash = zeroHash;
-  /** Sum of the hashes of this host's sandboxes. */
-  sandboxesHash: Hash = zeroHash;
-  /** Sum of the hashes of what only this host gets and the first releases lack, such as its ports. */
-  laterHash: Hash = zeroHash;
+  /** Sum of the hashes of what only this host gets, such as its sandboxes and ports. */
+  ownHash: Hash = zeroHash;
 
   constructor(readonly id: string) {}
 
@@ -34,21 +32,6 @@ export class HostState<Host extends HostFact> {
   set record(record: Host | undefined) {
     this.#record = record;
     this.hash = record === undefined ? zeroHash : hashHost(sharedHost(record));
-  }
-
-  /** Its agent may be of a release that reports no features. It gets only the fields and items that those releases know. */
-  get isEarly(): boolean {
-    return this.#record?.features === undefined;
-  }
-
-  /** Its agent knows kept endpoints. Older ones would take them for running containers. */
-  get getsKept(): boolean {
-    return this.#record?.features?.includes('resume') === true;
-  }
-
-  /** Older agents would drop the records, and then have another digest. */
-  get getsRecords(): boolean {
-    return this.#record?.features?.includes('records') === true;
   }
 
   /** Adds a reason to have the other host in its share. */

@@ -72,8 +72,6 @@ export const shareNetworkSchema = z.object({
   drainedHosts: z.array(idSchema).optional(),
   /** Only with `discovery`: the name under which an engine has declared it. */
   engineName: z.string().optional(),
-  /** Only with `discovery`: its hosts whose agents are too old to report listings. */
-  hostsWithoutDiscovery: z.array(idSchema).optional(),
 });
 export type SharedNetwork = z.output<typeof shareNetworkSchema>;
 

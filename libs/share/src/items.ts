@@ -1,7 +1,6 @@
 // Converts committed records to the items of a share. Only the endpoint's own host gets its sandbox and engine (P5).
 
 import { withoutPrefix } from '@skein/ip';
-import { dockerNetworkLabel } from './discovery/listing';
 import { floatingAddressesOf } from './overlay/allowed-addresses';
 import type { EndpointFact, HostFact, NetworkFact, UnreadyFact } from './facts';
 import type {
@@ -35,19 +34,6 @@ export function sharedNetwork(network: NetworkFact, hosts: readonly HostFact[]):
     ...autoServiceFields(network),
     ...sharedEncryption(network),
     ...(network.isFencePending && { onHostLoss: 'fence' as const }),
-  };
-}
-
-/** The further fields of a network with `discovery`. `hosts` are those with endpoints in it. */
-export function discoveryFields(
-  { labels }: NetworkFact,
-  hosts: readonly HostFact[],
-): Pick<SharedNetwork, 'engineName' | 'hostsWithoutDiscovery'> {
-  const engineName = labels?.[dockerNetworkLabel];
-  const older = hosts.filter(({ features }) => features?.includes('discovery') !== true);
-  return {
-    ...(engineName !== undefined && { engineName }),
-    ...(older.length > 0 && { hostsWithoutDiscovery: older.map(({ id }) => id).sort() }),
   };
 }
 

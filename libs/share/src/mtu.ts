@@ -80,17 +80,11 @@ export function carriedMtu(network: Encryption, hosts: readonly HostPaths[]): nu
   );
 }
 
-/** An older agent cannot program a network whose MTU is too small for its IPv6 probes. */
-export function takesSmallMtu({ features }: Pick<HostFact, 'features'>): boolean {
-  return features?.includes('small-mtu') === true;
-}
-
 /** The MTU of the network's interfaces, and that of its paths if they carry less. */
 export function networkSizes(network: NetworkFact, hosts: readonly HostFact[]): Sizes {
   const pathMtu = carriedMtu(network, hosts);
-  const mayBeSmall = (): boolean =>
-    !network.subnets.some(({ cidr }) => cidr.includes(':')) && hosts.every(takesSmallMtu);
-  const mtu = network.mtu ?? (pathMtu >= leastIpv6Mtu || mayBeSmall() ? pathMtu : leastIpv6Mtu);
+  const hasIpv6 = network.subnets.some(({ cidr }) => cidr.includes(':'));
+  const mtu = network.mtu ?? (hasIpv6 ? Math.max(pathMtu, leastIpv6Mtu) : pathMtu);
   return pathMtu < mtu && hosts.length > 0 ? { mtu, pathMtu } : { mtu };
 }
 

@@ -3,14 +3,12 @@
 
 import { parseAddress, withoutPrefix } from '@skein/ip';
 import { deviceHostsOf } from './devices/device';
+import { dockerNetworkLabel } from './discovery/listing';
 import { floatingAddressesOf } from './overlay/allowed-addresses';
 import {
   addHash,
   canonicalJson,
-  early,
-  hashEarlyFields,
   hashEndpoint,
-  hashLaterFields,
   hashNetwork,
   subtractHash,
   zeroHash,
@@ -20,13 +18,7 @@ import type { EndpointFact, HostFact, NetworkFact } from './facts';
 import type { SharedNetwork } from './item-schemas';
 import type { PortsFact, ServiceFact } from './facts';
 import type { SharedRoute } from './item-schemas';
-import {
-  discoveryFields,
-  keptEndpoint,
-  sharedEndpoint,
-  sharedNetwork,
-  usedAddressesOf,
-} from './items';
+import { keptEndpoint, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
 import { NetworkHosts, reasonOfAttached, reasonOfKept, withTraffic } from './network-hosts';
 import { PolicyState } from './policy/policy-state';
 import { RecordState } from './records/record-state';
@@ -62,12 +54,8 @@ export class NetworkState<
   readonly #floating = new Map<string, number>();
   /** The network as it appears in shares. Absent while it has no record. */
   shared: SharedNetwork | undefined;
-  /** Sum of the hashes of the network and its endpoints, without sandboxes, as the first releases calculate them. */
+  /** Sum of the hashes of the network, its endpoints and its services, as every host gets them. */
   hash: Hash = zeroHash;
-  /** Sum of the hashes of their other fields, and of the services without ports. */
-  laterHash: Hash = zeroHash;
-  /** Sum of the hashes of the kept endpoints. */
-  keptHash: Hash = zeroHash;
 
   /** Returns true if this is the host's first endpoint on the network. */
   add(endpoint: Endpoint): boolean {
@@ -94,7 +82,7 @@ export class NetworkState<
   addKept(endpoint: Endpoint): boolean {
     this.kept.set(endpoint.id, endpoint);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, 1);
-    this.keptHash = addHash(this.keptHash, hashEndpoint(keptEndpoint(endpoint)));
+    this.hash = addHash(this.hash, hashEndpoint(keptEndpoint(endpoint)));
     return this.hosts.change(endpoint.host, reasonOfKept(endpoint), 1);
   }
 
@@ -102,7 +90,7 @@ export class NetworkState<
   removeKept(endpoint: Endpoint): boolean {
     this.kept.delete(endpoint.id);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, -1);
-    this.keptHash = subtractHash(this.keptHash, hashEndpoint(keptEndpoint(endpoint)));
+    this.hash = subtractHash(this.hash, hashEndpoint(keptEndpoint(endpoint)));
     return this.hosts.change(endpoint.host, reasonOfKept(endpoint), -1);
   }
 
@@ -116,7 +104,7 @@ export class NetworkState<
 
   /** Updates the shared item. Returns true if it has changed. */
   refresh(hostOf: (hostId: string) => HostFact | undefined): boolean {
-    const { withAddresses, withPorts, withEgress } = this.hosts;
+    const { withPorts, withEgress } = this.hosts;
     const hosts = this.hosts.ids(withTraffic).flatMap((hostId) => hostOf(hostId) ?? []);
     const before = this.shared;
     this.shared = this.record && sharedNetwork(this.record, hosts);
@@ -126,10 +114,8 @@ export class NetworkState<
     if (this.shared && this.devices.size > 0)
       this.shared.deviceHosts = deviceHostsOf(this.devices.values());
     if (this.shared && this.#floating.size > 0) this.shared.hasFloatingAddresses = true;
-    if (this.shared && this.record?.discovery === true) {
-      const withEndpoints = hosts.filter(({ id }) => withAddresses.has(id));
-      Object.assign(this.shared, discoveryFields(this.record, withEndpoints));
-    }
+    const engineName = this.record?.discovery && this.record.labels?.[dockerNetworkLabel];
+    if (this.shared && typeof engineName === 'string') this.shared.engineName = engineName;
     if (this.shared && this.record?.egressRoutes !== undefined)
       this.shared.egressRoutes = withEgressHosts(this.record.egressRoutes, withEgress);
     const routes = this.#routes();
@@ -139,14 +125,8 @@ export class NetworkState<
     );
     if (this.shared && routers.length > 0) this.shared.routers = Object.fromEntries(routers);
     if (canonicalJson(before) === canonicalJson(this.shared)) return false;
-    for (const [item, operation] of [
-      [before, subtractHash],
-      [this.shared, addHash],
-    ] as const) {
-      if (item === undefined) continue;
-      this.hash = operation(this.hash, hashNetwork(early('network', item)));
-      this.laterHash = operation(this.laterHash, hashLaterFields('network', item));
-    }
+    if (before !== undefined) this.hash = subtractHash(this.hash, hashNetwork(before));
+    if (this.shared !== undefined) this.hash = addHash(this.hash, hashNetwork(this.shared));
     return true;
   }
 
@@ -190,9 +170,7 @@ export class NetworkState<
   }
 
   #count(operation: typeof addHash, endpoint: Endpoint): void {
-    const item = sharedEndpoint(endpoint, elsewhere);
-    this.hash = operation(this.hash, hashEarlyFields(item));
-    this.laterHash = operation(this.laterHash, hashLaterFields('endpoint', item));
+    this.hash = operation(this.hash, hashEndpoint(sharedEndpoint(endpoint, elsewhere)));
   }
 }
 
@@ -207,13 +185,8 @@ function add(counts: Map<string, number>, hostId: string, by: 1 | -1): void {
 }
 
 /** What the endpoint's own host adds to its digest, since it also knows the sandbox. */
-export function ownHashes(endpoint: EndpointFact): { hash: Hash; laterHash: Hash } {
+export function hashForOwnHost(endpoint: EndpointFact): Hash {
   const own = sharedEndpoint(endpoint, endpoint.host);
   const foreign = sharedEndpoint(endpoint, elsewhere);
-  return {
-    hash: hasInterface(endpoint)
-      ? subtractHash(hashEarlyFields(own), hashEarlyFields(foreign))
-      : zeroHash,
-    laterHash: subtractHash(hashLaterFields('endpoint', own), hashLaterFields('endpoint', foreign)),
-  };
+  return subtractHash(hashEndpoint(own), hashEndpoint(foreign));
 }

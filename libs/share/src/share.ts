@@ -24,7 +24,7 @@ function whole<Schema extends z.ZodObject>(schema: Schema): Schema {
   return schema.loose() as unknown as Schema;
 }
 
-/** The kinds that the first release lacks are optional, and are left out while they are empty. */
+/** The optional kinds are left out while they are empty. */
 export const shareSchema = z.object({
   hosts: z.array(shareHostSchema),
   /** The host's peers in the tunnel, and the host itself. */

@@ -24,7 +24,6 @@ const explanations: Readonly<Record<LeftOutReason, string>> = {
   check_failing: "the check of its service fails; see 'skein service show'",
   host_lost: 'its host does not answer',
   host_drained: 'its host is drained, and another host has a replica',
-  older_agent: "its host's agent is too old to report all labels; upgrade it",
   not_reported:
     "its labels are not known; only Docker, and Podman with its API's socket, tell them",
   too_large: `its labels, exposed ports and named variables exceed ${maxListingBytes / 1_024} KiB`,

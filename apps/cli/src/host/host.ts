@@ -125,9 +125,8 @@ export async function update(
   );
 }
 
-function featuresText({ features, areFeaturesAssumed }: HostView): string | undefined {
-  const text = features?.length === 0 ? 'none' : features?.join(', ');
-  return areFeaturesAssumed === true ? `${text} (assumed: its agent reports none)` : text;
+function featuresText({ features }: HostView): string | undefined {
+  return features?.length === 0 ? 'none' : features?.join(', ');
 }
 
 /** Undefined if no frames were dropped. */

@@ -3,10 +3,8 @@
 import { Controller } from '@nestjs/common';
 import {
   addDeviceContract,
-  demandOfManagers,
   deviceSpecSchema,
   listDevicesContract,
-  needOf,
   referenceSchema,
   removeDeviceContract,
 } from '@skein/contracts';
@@ -94,7 +92,6 @@ export class DevicesController {
     { ask, newId }: RouteContext,
   ) {
     const { waitMs, timeoutMs } = waitOf(query);
-    await demandOfManagers([needOf('devices')], ask);
     const request = { ...params, ...body, endpointId: newId(), waitMs };
     return ask(addDeviceContract, request, { timeoutMs }).catch(
       renameField(/^(requests|endpoints)\.0\./, ''),

@@ -1,12 +1,7 @@
 // Routes for the options that new networks get.
 
 import { Controller } from '@nestjs/common';
-import {
-  demandOfManagers,
-  needsOf,
-  networkDefaultsContract,
-  networkDefaultsSchema,
-} from '@skein/contracts';
+import { networkDefaultsContract, networkDefaultsSchema } from '@skein/contracts';
 import type { Body, RouteContext } from '../routes/route';
 import { Route, Tag } from '../routes/route.decorator';
 
@@ -43,7 +38,6 @@ export class NetworkDefaultsController {
     { body, precondition }: Body<typeof networkDefaultsSchema>,
     context: RouteContext,
   ) {
-    await demandOfManagers(needsOf(body), context.ask);
     return context.ask(networkDefaultsContract, { change: body, ...precondition });
   }
 }

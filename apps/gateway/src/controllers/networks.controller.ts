@@ -8,12 +8,10 @@ import {
   creationOf,
   fromStoredNetwork,
   deleteNetworkContract,
-  demandOfManagers,
   getNetworkContract,
   idSchema,
   keys,
   listNetworksContract,
-  needsOf,
   networkChangeSchema,
   networkSpecSchema,
   networkViewSchema,
@@ -149,7 +147,6 @@ export class NetworksController {
       ),
   })
   async createNetwork({ body }: Body<typeof networkSpecSchema>, { ask }: RouteContext) {
-    await demandOfManagers(needsOf(body), ask);
     const { network, revision } = await ask(createNetworkContract, creationOf(body));
     return viewOf(ask, network, revision);
   }
@@ -200,7 +197,6 @@ export class NetworksController {
     input: InNetwork & Query<typeof updateQuery> & Body<typeof networkChangeSchema>,
     { ask }: RouteContext,
   ) {
-    await demandOfManagers(needsOf(input.body), ask);
     const { waitMs, timeoutMs } = waitOf(input.query);
     const { params, query, body: change, precondition } = input;
     const request = { ...params, change, waitMs, allowAbsent: query.allowAbsent, ...precondition };

@@ -1,12 +1,7 @@
 // Routes for published ports: ports of the hosts that lead to a service.
 
 import { Controller } from '@nestjs/common';
-import {
-  demandOfManagers,
-  needOf,
-  publishPortsContract,
-  unpublishPortsContract,
-} from '@skein/contracts';
+import { publishPortsContract, unpublishPortsContract } from '@skein/contracts';
 import * as z from 'zod';
 import type { Body, Params, Query, RouteContext } from '../routes/route';
 import { Route, Tag } from '../routes/route.decorator';
@@ -63,7 +58,6 @@ export class PortsController {
     { params, query, body }: OfService & Query<typeof waitQuery> & Body<typeof portsBody>,
     { ask }: RouteContext,
   ) {
-    await demandOfManagers([needOf('ports')], ask);
     const { waitMs, timeoutMs } = waitOf(query);
     return ask(publishPortsContract, { ...params, ...body, waitMs }, { timeoutMs });
   }

@@ -1,12 +1,7 @@
 // Routes for the DNS records of a network.
 
 import { Controller } from '@nestjs/common';
-import {
-  changeRecordsContract,
-  demandOfManagers,
-  listRecordsContract,
-  recordChangesSchema,
-} from '@skein/contracts';
+import { changeRecordsContract, listRecordsContract, recordChangesSchema } from '@skein/contracts';
 import type { Body, Query, RouteContext } from '../routes/route';
 import { Route, Tag } from '../routes/route.decorator';
 import { networkParams, pageQuery, waitOf, waitQuery } from '../routes/shapes';
@@ -60,7 +55,6 @@ export class RecordsController {
     { ask }: RouteContext,
   ) {
     const { waitMs, timeoutMs } = waitOf(query);
-    await demandOfManagers([{ feature: 'records', option: 'DNS records' }], ask);
     return ask(changeRecordsContract, { ...params, ...body, waitMs }, { timeoutMs });
   }
 }

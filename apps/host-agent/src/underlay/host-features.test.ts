@@ -68,7 +68,7 @@ async function tryRefusing(refused: RegExp, message = 'No such file or directory
 
 describe('the trials of a kernel', () => {
   const needed = featureNeeds.map(({ feature }) => feature);
-  const everything = needed.filter((name) => name !== 'auto-services').sort();
+  const everything = needed.toSorted();
 
   it.each([
     [/gsoMaxBytes/, [], ''],

@@ -5,6 +5,7 @@
 
 import { maxReasonLength, type Feature, type NeededFeature } from '@skein/contracts';
 import { bigTcpBytes, type KernelLimits } from '@skein/dataplane';
+import { featuresForPreviousRelease } from '@skein/share';
 import type { KernelAbilities } from './kernel-abilities';
 
 /** A device that the underlay's packets pass. */
@@ -65,8 +66,6 @@ function reasonsOf(facts: HostFacts): Record<NeededFeature, string | undefined> 
   const noWireguard = 'install the kernel module wireguard, or the package wireguard-go';
   const noIpv6 = 'the kernel has no IPv6: boot it without ipv6.disable=1';
   return {
-    // A network with this option needs `services` too.
-    'auto-services': undefined,
     devices: refusals.devices ?? (wireguard === undefined ? noWireguard : undefined),
     domains: refusals.policy,
     egress: refusals.egress,
@@ -98,25 +97,19 @@ export function missingFeatures(facts: HostFacts): Record<string, string> {
   );
 }
 
-/** In alphabetical order. A feature that needs nothing from the kernel is listed from the release on that implements it. */
+/** In alphabetical order. */
 export function hostFeatures(facts: HostFacts): Feature[] {
   const hasFastPath = facts.fastPath !== undefined && facts.fastPath.refusal === undefined;
-  const others: Record<Exclude<Feature, NeededFeature>, boolean> = {
+  const others: Partial<Record<Feature, boolean>> = {
     'big-tcp': limitOf(facts, 'gsoMaxBytes') !== null,
     'big-tcp-capable': limitOf(facts, 'tsoMaxBytes') !== null,
-    discovery: true,
     'fast-path': hasFastPath,
     'fast-path-card': hasFastPath && facts.fastPath.cardRefusal === undefined,
-    records: true,
-    rest: true,
-    resume: true,
-    'small-mtu': true,
-    spares: true,
     'wireguard-module': facts.wireguard === 'module',
   };
   const offered = [
     ...Object.entries(others).filter(([, isOffered]) => isOffered),
     ...Object.entries(reasonsOf(facts)).filter(([, reason]) => reason === undefined),
   ];
-  return offered.map(([feature]) => feature as Feature).sort();
+  return [...offered.map(([feature]) => feature as Feature), ...featuresForPreviousRelease].sort();
 }

@@ -18,7 +18,7 @@ const context = (): RequestContext => ({
   subject: 's',
   deadline: Deadline.after(20_000),
 });
-const host = (id: string, features?: string[]): Promise<unknown> =>
+const host = (id: string, features: string[]): Promise<unknown> =>
   store.put({ key: keys.host(id), value: JSON.stringify({ id, name: id, features }) });
 const attach = (id: string): Promise<unknown> =>
   store.put({
@@ -39,8 +39,8 @@ beforeEach(async () => {
   const flags = { attachable: true, internal: false, multicast: false, encrypted: false };
   const spec = { name: 'web', ...flags, onHostLoss: 'keep' as const, labels: {} };
   networkId = (await catalog.create(spec, context())).network.id;
-  await Promise.all([host('new', ['ipv6']), host('old'), host('without', [])]);
-  await Promise.all([attach('new'), attach('old')]);
+  await Promise.all([host('new', ['ipv6']), host('without', [])]);
+  await attach('new');
 });
 
 it('succeeds if those hosts have no endpoints in the network', async () => {

@@ -18,10 +18,8 @@ import {
   hostReasons,
   hostReasonTexts,
   lackedForPorts,
-  leastIpv6Mtu,
   leavingRemedy,
   mtuIn,
-  takesSmallMtu,
   usesTunnel,
   withAddresses,
   withTraffic,
@@ -144,16 +142,6 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
         const most = Math.min(...hosts.map((host) => mtuIn(after, host)));
         const message = `An MTU of ${mtu} is too large for the underlay of ${hostNames(hosts)}: network ${name} can have ${most} at most`;
         return refusal('invalid_request', message, 'mtu', hosts);
-      },
-    });
-  }
-  if (mtu !== undefined && mtu !== before.mtu && mtu < leastIpv6Mtu) {
-    demands.push({
-      failsOn: (host) => !takesSmallMtu(host),
-      reasonsOf: () => withTraffic,
-      refusal: (hosts) => {
-        const message = `An MTU below ${leastIpv6Mtu} needs a newer agent on ${hostNames(hosts)}: upgrade it first`;
-        return refusal('feature_missing', message, 'mtu', hosts);
       },
     });
   }

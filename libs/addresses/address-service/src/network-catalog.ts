@@ -326,7 +326,7 @@ export class NetworkCatalog {
       .flatMap(({ name: host, routes = [] }) =>
         routes.flatMap((text) => {
           const parsed = parseCidr(text);
-          // Earlier agents report the routes of a VPN too.
+          // Old records have the routes of a VPN too.
           return parsed.ok && !isCatchAll(parsed.value) ? [{ cidr: parsed.value, host }] : [];
         }),
       );

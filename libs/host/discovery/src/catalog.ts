@@ -110,10 +110,9 @@ export class Catalog {
       if (network === undefined) return [];
       const addresses = endpoint.addresses.map(withoutPrefix);
       const place = { host, network: network.name, addresses };
-      const isOlder = hasOlderAgent(network, host);
-      if (isOlder || listingsOf(endpoint).length === 0) {
-        const missing = listings === 'too-large' ? 'too_large' : endpoint.unready;
-        const reason = isOlder ? 'older_agent' : (missing ?? 'not_reported');
+      if (listingsOf(endpoint).length === 0) {
+        const reason =
+          listings === 'too-large' ? 'too_large' : (endpoint.unready ?? 'not_reported');
         return [{ name: given?.name ?? name, ...place, ports: [], reason }];
       }
       return listingsOf(endpoint).map((listing) => {
@@ -147,7 +146,7 @@ export class Catalog {
       const endpoint = this.#endpoints.get(endpointId);
       const network = this.#networks.get(endpoint?.networkId ?? '');
       const listing = listingsOf(endpoint).find((each) => each.id === id);
-      if (!endpoint || !network || !listing || hasOlderAgent(network, endpoint.host)) return [];
+      if (!endpoint || !network || !listing) return [];
       return [{ network, endpoint, listing }];
     });
     // Copies of a machine have the same containers. The labels of one must never get the address of another.
@@ -181,9 +180,4 @@ function replicaKey(container: Container): string {
 
 function listingsOf(endpoint: ShareEndpoint | undefined): readonly Listing[] {
   return Array.isArray(endpoint?.listings) ? endpoint.listings : [];
-}
-
-/** After a downgrade its endpoints may still have listings, but nobody keeps them up to date. */
-function hasOlderAgent({ hostsWithoutDiscovery: older }: ShareNetwork, host: string): boolean {
-  return older?.includes(host) === true;
 }

@@ -116,11 +116,10 @@ describe('the list', () => {
     ['check_failing', endpoint('b', { failsCheck: true })],
     ['too_large', endpoint('b', { listings: 'too-large' })],
     ['not_reported', endpoint('b', { listings: undefined })],
-    ['older_agent', endpoint('b', { host: 'old' })],
     ['one_off', endpoint('b', {}, { labels: { 'com.docker.compose.oneoff': 'True' } })],
     ['duplicate_id', endpoint('b', { host: 'h3' }, { id: idOf('a') })],
   ])('leaves a container out as %s', async (reason, other) => {
-    await take([endpoint('a'), other], [{ ...web, hostsWithoutDiscovery: ['old'] }]);
+    await take([endpoint('a'), other], [web]);
     expect(listed()).toEqual(['/a']);
     expect(catalog.rows().map((row) => row.reason)).toEqual([undefined, reason]);
   });

@@ -122,8 +122,6 @@ export const addDeviceContract = defineContract({
     device: deviceViewSchema,
     settings: deviceSettingsSchema,
     isNew: z.boolean(),
-    /** The network's hosts of older releases, on which a rule with `device=` allows nothing. */
-    olderHosts: z.array(z.string()).optional(),
     ...programmed,
   }),
   idempotent: true,

@@ -6,7 +6,6 @@ export type LeftOutReason =
   | UnreadyFact
   | 'host_lost'
   | 'host_drained'
-  | 'older_agent'
   | 'not_reported'
   | 'too_large'
   | 'one_off'

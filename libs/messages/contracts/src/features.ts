@@ -1,5 +1,5 @@
-// What hosts can do, and which options of a network need it. An agent drops fields of its share that it does not know, so it would confirm
-// an option that it does not enforce. Therefore a network takes endpoints only on hosts that report the features of its options.
+// What the kernels of hosts can do, and which options of a network need it. A network takes
+// endpoints only on hosts that report the features of its options.
 
 import { SkeinError } from '@skein/errors';
 import {
@@ -7,6 +7,7 @@ import {
   hasPolicy,
   hasServiceAddresses,
   usesTunnel,
+  type featuresForPreviousRelease,
   type HostOptions,
 } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
@@ -32,7 +33,7 @@ export const featureNeeds = [
     feature: 'encryption',
     option: '--encrypted',
     isNeededBy: (network) => usesTunnel(network),
-    remedy: 'upgrade the agent; it needs the kernel module wireguard, or the package wireguard-go',
+    remedy: 'the host needs the kernel module wireguard, or the package wireguard-go',
   },
   {
     feature: 'fencing',
@@ -50,103 +51,86 @@ export const featureNeeds = [
     feature: 'multicast',
     option: '--multicast',
     isNeededBy: ({ multicast }) => multicast,
-    remedy: 'upgrade the agent',
+    remedy: 'the kernel needs VXLAN, and nftables for bridges',
   },
   {
     feature: 'services',
     option: '--services vip or auto',
     isNeededBy: hasServiceAddresses,
-    remedy: 'upgrade the agent; the kernel needs the module br_netfilter, and NAT in nftables',
-  },
-  {
-    feature: 'auto-services',
-    option: '--services auto',
-    isNeededBy: ({ services }) => services === 'auto',
-    remedy: 'upgrade the agent',
+    remedy: 'the kernel needs the module br_netfilter, and NAT in nftables',
   },
   {
     feature: 'outbound',
     option: '--outbound',
     isNeededBy: ({ outbound }) => outbound === true,
-    remedy: 'upgrade the agent; the kernel needs NAT in nftables',
+    remedy: 'the kernel needs NAT in nftables',
   },
   {
     feature: 'host-access',
     option: '--host-access',
     isNeededBy: ({ hostAccess }) => hostAccess === true,
-    remedy:
-      'upgrade the agent; the kernel needs policy routing, and nftables with NAT and for bridges',
+    remedy: 'the kernel needs policy routing, and nftables with NAT and for bridges',
   },
   {
     feature: 'ports',
     option: 'published ports',
     // Services need it, not their network.
     isNeededBy: () => false,
-    remedy: 'upgrade the agent; the kernel needs NAT in nftables',
+    remedy: 'the kernel needs NAT in nftables',
   },
   {
     feature: 'routing',
     option: 'further addresses and routes',
     isNeededBy: ({ allowsAddressLabels, routes }) => allowsAddressLabels === true || !!routes,
-    remedy: 'upgrade the agent',
+    remedy: 'the kernel needs VXLAN, and nftables for bridges',
   },
   {
     feature: 'egress',
     option: 'routes with --via-hosts',
     isNeededBy: hasEgress,
-    remedy: 'upgrade the agent, since an older one would let that traffic out through its own host',
+    remedy: 'the kernel needs policy routing, and NAT in nftables',
   },
   {
     feature: 'policy',
     option: '--policy audit or deny',
     isNeededBy: hasPolicy,
-    remedy: 'upgrade the agent; the kernel needs the module br_netfilter, and connection tracking',
+    remedy: 'the kernel needs the module br_netfilter, and connection tracking',
   },
   {
     feature: 'domains',
     option: 'rules by domain name',
     // Rules need it, not their network.
     isNeededBy: () => false,
-    remedy:
-      'upgrade the agent first, since an older one refuses the connections that such a rule allows',
+    remedy: 'the kernel needs the module br_netfilter, and connection tracking',
   },
   {
     feature: 'devices',
     option: 'devices',
     // Only the host through which they enter needs it.
     isNeededBy: () => false,
-    remedy: 'upgrade the agent; it needs the kernel module wireguard, or the package wireguard-go',
+    remedy: 'the host needs the kernel module wireguard, or the package wireguard-go',
   },
   {
     feature: 'flows',
     option: '--flows',
     isNeededBy: ({ flows }) => flows === true,
-    remedy: 'upgrade the agent; the kernel needs the module br_netfilter, and connection tracking',
+    remedy: 'the kernel needs the module br_netfilter, and connection tracking',
   },
 ] as const satisfies readonly FeatureNeed[];
 
 export type NeededFeature = (typeof featureNeeds)[number]['feature'];
 
 /**
- * The features that this release knows. No option needs BIG TCP or the module of WireGuard: they only make a host faster. A host without
- * `discovery` can use such a network, but its containers are not listed. One with `rest` can pause its heartbeats. One with
- * `resume` starts its containers again without a manager, and one with `spares` new ones too.
- * One with `small-mtu` can program an MTU below 1280, and measures the MTU of each path.
- * One with `fast-path` caches flows, and with `fast-path-card` those skip the VXLAN device.
- * One with `records` resolves the DNS records of its networks.
+ * No option needs the others, which only make a host faster. A host with `fast-path` caches flows,
+ * and with `fast-path-card` those skip the VXLAN device.
  */
 export type Feature =
   | NeededFeature
+  | (typeof featuresForPreviousRelease)[number]
   | 'big-tcp'
   | 'big-tcp-capable'
-  | 'discovery'
   | 'fast-path'
   | 'fast-path-card'
-  | 'records'
-  | 'rest'
-  | 'resume'
-  | 'small-mtu'
-  | 'spares'
   | 'wireguard-module';
 
 /** After this time, the fast path has the flow of a packet on any kernel. */
@@ -159,29 +143,9 @@ export function needOf(feature: NeededFeature): FeatureNeed {
   return featureNeeds.find((need) => need.feature === feature) as FeatureNeed;
 }
 
-/** Agents of the releases that report no features implement these. Never add to this list. */
-const assumedFeatures: readonly Feature[] = ['fencing', 'ipv6', 'multicast'];
-
 /** May contain names of later releases. */
 export function featuresOf({ features }: Pick<HostRecord, 'features'>): readonly string[] {
-  return features ?? assumedFeatures;
-}
-
-/** The options of a new network, or of a change. */
-type GivenOptions = Partial<Record<Exclude<keyof NetworkOptions, 'subnets'>, unknown>>;
-
-export type ManagersNeed = Pick<FeatureNeed, 'feature' | 'option'>;
-
-/** What the managers need for the options that are given and turned on. */
-export function needsOf(options: GivenOptions): ManagersNeed[] {
-  const network = { ...options, subnets: [] } as NetworkOptions;
-  return [
-    ...featureNeeds.filter(({ isNeededBy }) => isNeededBy(network)),
-    // An older registry would empty the lists of all proxies.
-    ...(network.discovery === true ? [{ feature: 'discovery', option: '--discovery' }] : []),
-    ...(network.fastPath === true ? [{ feature: 'fast-path', option: '--fast-path' }] : []),
-    ...(network.spares ? [{ feature: 'spares', option: '--spares' }] : []),
-  ];
+  return features ?? [];
 }
 
 /** The rows of `featureNeeds` whose feature the host does not have. */

@@ -36,8 +36,6 @@ const shownRecordSchema = hostRecordSchema.omit({ soleContainers: true, movedDev
 
 export const hostViewSchema = shownRecordSchema.extend({
   revision: revisionSchema,
-  /** Its agent has reported no features, so `features` has those of the releases that report none. */
-  areFeaturesAssumed: z.literal(true).optional(),
   /** The store revision that its agent last reported as programmed. */
   programmed: revisionSchema,
   networks: z.int(),

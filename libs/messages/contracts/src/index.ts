@@ -23,7 +23,6 @@ export * from './replica';
 export * from './state-keys';
 export * from './state';
 export * from './features';
-export * from './manager-features';
 export * from './configuration';
 export * from './flows';
 export * from './ways-out';

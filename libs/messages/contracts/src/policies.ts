@@ -85,8 +85,6 @@ export const changePolicyContract = defineContract({
     added: z.array(ruleTextSchema),
     removed: z.array(ruleTextSchema),
     ruleCount: z.int(),
-    /** The hosts of older releases, which would refuse what the added domain rules allow. */
-    olderHosts: z.array(z.string()).optional(),
     /** In a dry run: the flows that have passed lately, and that `deny` would refuse with these rules. */
     refused: flowListSchema.optional(),
     /** Hosts that have not confirmed the rules. Those that are down count too, since their containers may still run. */

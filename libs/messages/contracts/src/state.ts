@@ -146,9 +146,9 @@ export const hostRecordSchema = z.object({
   trustedLabels: labelsSchema.optional(),
   /** Prefixes that the host routes, except its default route. */
   routes: z.array(cidrSchema).max(256).optional(),
-  /** What its release and its kernel can do. Absent: not reported; see `featuresOf`. */
+  /** What its kernel can do. Absent: its agent is too old to tell. */
   features: featuresSchema.optional(),
-  /** Why it lacks each feature. Absent: it lacks none, or its agent does not tell. */
+  /** Why it lacks each feature. Absent: it lacks none. */
   missingFeatures: z
     .record(featureSchema, z.string().max(maxReasonLength))
     .refine((reasons) => Object.keys(reasons).length <= maxFeatures, 'too many features')

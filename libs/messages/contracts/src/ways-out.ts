@@ -84,7 +84,7 @@ export const waysOutContract = defineContract({
     ways: z.array(wayOutSchema),
     /** The hosts that are down, did not answer, or could not look into all their containers. */
     silent: z.array(z.string()),
-    /** The hosts whose release neither confines containers nor knows rules by domain name. */
+    /** Always empty. It stays because the documented reply has it. */
     olderHosts: z.array(z.string()),
   }),
   idempotent: true,

@@ -56,7 +56,6 @@ it('deletes its networks and closes the sandboxes before it is done', async () =
 });
 
 it.each([
-  ['is of an older release', /^h2 \w+-test$/, 'skipped', 'upgrade it'],
   ['is dead', /^h2 /, 'failed', 'does not answer'],
   ['dies during the test', /^h2 probe-test$/, 'failed', 'does not answer'],
 ])('reports an agent that %s, and tests the others', async (_, requests, result, words) => {

@@ -1,7 +1,6 @@
 // The agents during one test of the cluster: opens their sandboxes, sends them probes, and remembers which have dropped out.
 
 import {
-  agentStatusContract,
   openTestContract,
   probeTestContract,
   SkeinError,
@@ -12,8 +11,6 @@ import {
 import type { Messenger } from '@skein/messaging';
 import type { Member, TestHost } from './test-plan';
 import type { Outcome } from './verdicts';
-
-const statusTimeoutMs = 2_000;
 
 export class TestAgents {
   /** By the id of the host. */
@@ -36,10 +33,7 @@ export class TestAgents {
           await this.messenger.request(openTestContract, request, { instance }),
         );
       } catch (thrown) {
-        if (await this.#isOlder(instance, thrown)) {
-          const detail = 'the agent is of a release without this test: upgrade it';
-          this.lost.set(instance, { result: 'skipped', detail });
-        } else this.#lose(instance, thrown);
+        this.#lose(instance, thrown);
       }
     });
     await Promise.all(opening);
@@ -62,17 +56,6 @@ export class TestAgents {
       }
     });
     return (await Promise.all(asking)).flat();
-  }
-
-  async #runs(instance: string): Promise<boolean> {
-    const options = { instance, timeoutMs: statusTimeoutMs };
-    const status = this.messenger.request(agentStatusContract, {}, options);
-    return (await status.catch(() => undefined)) !== undefined;
-  }
-
-  /** Nothing serves the subject of the test, but the agent answers on another. */
-  async #isOlder(instance: string, thrown: unknown): Promise<boolean> {
-    return SkeinError.from(thrown).code === 'unavailable' && this.#runs(instance);
   }
 
   #lose(host: string, thrown: unknown): void {

@@ -22,7 +22,6 @@ import type { Detachments } from '../endpoints/detachments';
 import type { Feeds } from '../feeds/feeds';
 import type { SendCommand } from '../network-commands';
 import type { IdGenerator } from '../ports';
-import { olderHostsIn } from '../records/older-hosts';
 import { withDownHosts } from '../state/down-hosts';
 import type { HostEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -71,12 +70,10 @@ export class DeviceCatalog {
     const [device] = (await views.viewsOf([entry])) as [DeviceView];
     const hasFollowed = (this.options.feeds.feed(entry.host)?.acked ?? 0) >= entry.revision;
     if (isNew && hasFollowed && device.state === 'failed') await this.#undo(entry, context);
-    const olderHosts = olderHostsIn(state, network.id).map(({ name }) => name);
     return {
       device,
       settings: settingsOf(state, network, entry),
       isNew,
-      ...(olderHosts.length > 0 && { olderHosts: olderHosts.sort() }),
       revision: entry.revision,
       ...programmed,
     };
@@ -129,15 +126,9 @@ export class DeviceCatalog {
       : await this.#attach(network, request, context);
     await view.demandReached(revision, context.deadline);
     const entry = view.state.endpoint(id);
-    if (entry?.device !== undefined) return { entry: entry as DeviceEntry, isNew };
     if (entry === undefined)
       throw new SkeinError('endpoint_gone', `Device ${request.name} has been removed meanwhile`);
-    // An ipam of an older release has dropped the field.
-    await this.#detach(entry, context);
-    throw new SkeinError(
-      'version_unsupported',
-      'Devices need a newer release: upgrade all managers',
-    );
+    return { entry: entry as DeviceEntry, isNew };
   }
 
   async #attach(network: NetworkEntry, request: Add, context: RequestContext) {

@@ -1,7 +1,7 @@
 // Releases the addresses of detached endpoints when their host has unplugged them. Invariant (P1): an address is not given to another
 // endpoint while a container may still use it.
 
-import { featuresOf, maxBatch, SkeinError, type DetachmentRecord } from '@skein/contracts';
+import { maxBatch, SkeinError, type DetachmentRecord } from '@skein/contracts';
 import type { Logger, RequestContext } from '@skein/messaging';
 import { Rounds, type Time } from '@skein/basics';
 import type { SendCommand } from '../network-commands';
@@ -90,10 +90,9 @@ export class AddressRelease {
     }
   }
 
-  /** The keeping ends when the host is removed, or goes back to an agent that does not know it. */
+  /** The keeping ends when the host is removed. */
   #isKept({ kept, host: hostId = '' }: DetachmentRecord): boolean {
-    const host = kept && this.#options.view.state.host(hostId);
-    return host !== undefined && featuresOf(host).includes('resume');
+    return kept !== undefined && this.#options.view.state.host(hostId) !== undefined;
   }
 
   #isRecent({ endpointId, host }: DetachmentEntry): boolean {

@@ -75,11 +75,13 @@ describe('a detached endpoint’s address', () => {
     expect(await held()).toEqual([]);
   });
 
-  it('is released when its host has rebooted or was removed', async () => {
-    await world.attach('web', 'h1', { name: 'a' });
+  it('is released when its host was removed, or has rebooted in a fenced network', async () => {
+    await world.attach('jobs', 'h1', { name: 'a' });
     await world.attach('web', 'h2', { name: 'b' });
-    for (const id of ['h1', 'h2']) await goDown(id);
-    for (const name of ['a', 'b']) await detach('web', name);
+    world.agent('h1').isSilent = true;
+    await detach('jobs', 'a');
+    await goDown('h2');
+    await detach('web', 'b');
     expect(await release()).toBe(0);
     await world.domain.removal.remove('h2', context());
     expect(await release()).toBe(1);

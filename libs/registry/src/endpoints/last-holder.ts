@@ -4,7 +4,7 @@ import type { AddressRecord } from '@skein/contracts';
 import type { Feeds } from '../feeds/feeds';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry } from '../state/entries';
-import { resumesIn } from '../hosts/kept-endpoints';
+import { isResumable } from '../hosts/kept-endpoints';
 
 export interface LastHolderOptions {
   readonly view: FreshView;
@@ -32,7 +32,7 @@ export class LastHolder {
     const host = hostId === undefined ? undefined : view.state.host(hostId);
     if (host === undefined) return true;
     const hasRebooted = bootId !== undefined && bootId !== host.bootId;
-    if (hasRebooted && !resumesIn(host, view.state.network(networkId))) return true;
+    if (hasRebooted && !isResumable(view.state.network(networkId))) return true;
     const isFenced = view.state.network(networkId)?.onHostLoss === 'fence';
     if (host.state === 'down') return isFenced && silentInMs(host) === 0;
     const feed = feeds.feed(host.id);

@@ -17,7 +17,7 @@ import { allowedByLabel, stampOf } from '@skein/share';
 import { isRunning, judgeReport } from '@skein/uses';
 import { outdated, withAttempts } from '../attempts';
 import { demandEnrolled } from '../hosts/enrolments';
-import { keptRecord, resumesIn } from '../hosts/kept-endpoints';
+import { keptRecord, isResumable } from '../hosts/kept-endpoints';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -101,14 +101,14 @@ export class ReportedUses {
     // Invariant (P14): a late report of an earlier boot, or one of a copied disk, changes nothing.
     if (host.bootId !== report.bootId || (host.state !== 'up' && isRunning(report)))
       throw new SkeinError('host_not_up', `This boot of host ${host.name} is not up`);
-    const isClaim = report.isClaim === true && isRunning(report) && resumesIn(host, network);
+    const isClaim = report.isClaim === true && isRunning(report) && isResumable(network);
     const verdict = judgeReport({ stamp: report.use, isClaim }, stored && stampOf(stored));
     if (verdict === 'ignore') return [];
     if (verdict === 'refuse') {
       const message = `Host ${host.name} does not hold ${report.addresses.join(', ')}`;
       throw new SkeinError('endpoint_not_found', message, { field: 'addresses' });
     }
-    if (stored && (state === 'released' || (state === 'stopped' && !resumesIn(host, network)))) {
+    if (stored && (state === 'released' || (state === 'stopped' && !isResumable(network)))) {
       const detach = { host: host.id, network: network.id, endpointId: stored.id };
       await ownEndpoints.detach({ ...detach, waitMs: freeWithinMs }, context, [unchanged(host)]);
       return [];
@@ -137,7 +137,7 @@ export class ReportedUses {
       .flatMap((id) => view.state.endpointsOf(network.id).get(id) ?? [])
       .filter((endpoint) => endpoint.host === host.id)
       .map(keptRecord);
-    if (keep.length === 0 || !resumesIn(host, network)) return;
+    if (keep.length === 0 || !isResumable(network)) return;
     const wanted = { endpointIds: keep.map(({ id }) => id), keep, isSilent: false };
     const command = { kind: 'detach', ...wanted, cause: this.#cause(context) } as const;
     const { revision } = await send(network.id, command, context);

@@ -70,7 +70,7 @@ export class OtherLinks {
         if (domain === undefined && areOk(assumed)) return assumed;
         const detail = found
           ? `The resolver of host ${endpoint.host} has no answer about ${text}: run \`skein doctor\` there`
-          : `Host ${endpoint.host} has not told the routes of ${nameOf(endpoint)}. If it runs an older release, it refuses what domain rules allow, and lets containers with -p out`;
+          : `Host ${endpoint.host} has not told the routes of ${nameOf(endpoint)}: run \`skein doctor\` there`;
         return [unknownStep('route', detail, { host: endpoint.host }), ...inDoubt(assumed)];
       }
       // A client tries the addresses of a name until one works.

@@ -63,15 +63,12 @@ const recorded = JSON.parse(
   readFileSync(new URL('../../test/wire-format.json', import.meta.url), 'utf8'),
 ) as Record<string, ReturnType<typeof sentTo>>;
 
-it.each([
-  ['h1', 'the current release'],
-  ['h3', 'the first releases'],
-])('sends %s, an agent of %s, what it has always got', (hostId) => {
-  expect(JSON.stringify(sentTo(hostId))).toBe(JSON.stringify(recorded[hostId]));
+it('sends an agent what the previous release has sent it', () => {
+  expect(JSON.stringify(sentTo('h1'))).toBe(JSON.stringify(recorded['h1']));
 });
 
-it.each(['h1', 'h3'])('lets the agent of %s read all of it, and get the same digest', (hostId) => {
-  const { share, digest, delta, digestAfter } = recorded[hostId]!;
+it('lets an agent read all of that, and get the same digest', () => {
+  const { share, digest, delta, digestAfter } = recorded['h1']!;
   expect(shareSchema.parse(share)).toEqual(share);
   expect(shareDeltaSchema.parse(delta)).toEqual(delta);
   expect(digestOf(share)).toBe(digest);

@@ -128,6 +128,6 @@ function refusal({ name }: NetworkEntry, { target, port }: Request): SkeinError 
 
 function explained(error: SkeinError, { host }: EndpointEntry): SkeinError {
   if (!['unavailable', 'deadline_exceeded'].includes(error.code)) return error;
-  const message = `The agent of host ${host} does not answer, or is too old to forward connections`;
+  const message = `The agent of host ${host} does not answer`;
   return new SkeinError('unavailable', message, { cause: error });
 }

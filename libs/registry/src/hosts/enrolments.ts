@@ -1,7 +1,6 @@
 // The networks that each host may know before it has endpoints on them (P5).
 
 import {
-  featuresOf,
   isChosen,
   partOfList,
   SkeinError,
@@ -40,7 +39,7 @@ export class Enrolments {
     cursor?: string,
   ): Promise<ReplyOf<typeof enrolmentContract>> {
     const host = await this.#options.view.findHost(hostId, deadline);
-    const all = this.#networksOf(host).map((network) => enrolledNetwork(network, host));
+    const all = this.#networksOf(host).map((network) => enrolledNetwork(network));
     const { items: networks, ...more } = partOfList(all, ({ id }) => id, { cursor });
     return { networks, mark: this.#markOf(host), ...more };
   }
@@ -53,7 +52,7 @@ export class Enrolments {
     const host = await this.#options.view.findHost(hostId, deadline);
     const network = await this.#options.view.findNetwork(reference, deadline);
     demandEnrolled(network, host);
-    return { networks: [enrolledNetwork(network, host)], mark: this.#markOf(host) };
+    return { networks: [enrolledNetwork(network)], mark: this.#markOf(host) };
   }
 
   /** Whether the host has an outdated list of networks. False for a host that does not send its mark. */
@@ -95,11 +94,7 @@ export function demandEnrolled(network: NetworkRecord, host: HostRecord): void {
   throw new SkeinError('host_not_enrolled', message, { field: 'network', facts });
 }
 
-function enrolledNetwork(network: NetworkRecord, host: HostRecord): EnrolledNetwork {
+function enrolledNetwork(network: NetworkRecord): EnrolledNetwork {
   const { id, name, subnets, internal, labels } = network;
-  const options = sharedOptionsOf(network);
-  // An older agent would refuse the whole list because of this value.
-  if (options.services === 'auto' && !featuresOf(host).includes('auto-services'))
-    options.services = 'vip';
-  return { id, name, subnets, internal, labels, ...options };
+  return { id, name, subnets, internal, labels, ...sharedOptionsOf(network) };
 }

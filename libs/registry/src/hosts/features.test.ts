@@ -37,7 +37,6 @@ describe('the features of a host', () => {
   it('are those that it reports, also unknown ones', async () => {
     await world.host('h1', { features: ['ipv6', 'of-a-later-release'] });
     expect(shown('h1').features).toEqual(['ipv6', 'of-a-later-release']);
-    expect(shown('h1').areFeaturesAssumed).toBeUndefined();
     expect(mustRegister(['ipv6', 'of-a-later-release'])).toBe(false);
   });
 
@@ -92,11 +91,10 @@ describe.each<[string, Partial<NetworkRecord>]>([
     expect((await world.attach('plain', 'h1')).endpoints).toHaveLength(1);
   });
 
-  it('takes endpoints on a host that has it, and on one that reports no features', async () => {
+  it('takes endpoints on a host that has it', async () => {
     await world.host('h1', { features: [feature] });
-    await world.host('h2');
-    for (const id of ['h1', 'h2']) await world.attach('web', id);
-    expect(world.view.state.endpointsOf('n1').size).toBe(2);
+    await world.attach('web', 'h1');
+    expect(world.view.state.endpointsOf('n1').size).toBe(1);
   });
 
   it('is a fault of a host that loses it while it has endpoints', async () => {

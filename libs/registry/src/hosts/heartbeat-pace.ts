@@ -6,7 +6,6 @@ import { every, type Time } from '@skein/basics';
 import { sendHeartbeatContract, type ReplyOf, type heartbeatContract } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import type { Feeds } from '../feeds/feeds';
-import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { Enrolments } from './enrolments';
 import { shortestRestMs } from './liveness-rule';
@@ -29,8 +28,6 @@ const callAgainMs = 1_000;
 /** So that their answers leave the registry time for other work. */
 const callsPerCheck = 400;
 
-const canBeQuiet = ({ features }: HostEntry): boolean => features?.includes('rest') === true;
-
 export class HeartbeatPace {
   /** The last heartbeat of each quiet host. */
   readonly #quiet = new Map<string, Heartbeat>();
@@ -42,11 +39,11 @@ export class HeartbeatPace {
 
   constructor(private readonly options: HeartbeatPaceOptions) {}
 
-  /** Hosts may be quiet with the permission of an earlier registry. */
+  /** Hosts may be quiet with the permission of the registry that was active before. */
   start(): void {
     const { view, time } = this.options;
     for (const host of view.state.hosts()) {
-      if (host.state === 'up' && canBeQuiet(host)) this.#calls.set(host.id, 0);
+      if (host.state === 'up') this.#calls.set(host.id, 0);
     }
     this.#cancel = every(time, checkEveryMs, () => this.check());
   }
@@ -97,13 +94,10 @@ export class HeartbeatPace {
 
   #mayBeQuiet(hostId: string): boolean {
     const { view, feeds } = this.options;
-    const host = view.state.host(hostId);
     const needsLease = [...view.state.networksOf(hostId)].some(
       (id) => view.state.network(id)?.onHostLoss === 'fence',
     );
-    return (
-      host !== undefined && canBeQuiet(host) && !needsLease && feeds.feed(hostId)?.agrees === true
-    );
+    return !needsLease && feeds.feed(hostId)?.agrees === true;
   }
 
   check(): void {
@@ -132,9 +126,7 @@ export class HeartbeatPace {
   #followState(): void {
     const { state } = this.options.view;
     const up = state.hosts().filter((host) => host.state === 'up');
-    // While a host has an older release, an older registry may take over. It would take a long quiet time for a failure.
-    const sharedMs = up.every(canBeQuiet) ? (up.length * 1_000) / heartbeatsPerSecond : 0;
-    this.#restMs = Math.max(shortestRestMs, sharedMs);
+    this.#restMs = Math.max(shortestRestMs, (up.length * 1_000) / heartbeatsPerSecond);
     for (const [host, heartbeat] of this.#quiet) {
       const hasNews = Object.keys(this.#newsFor(heartbeat)).length > 0;
       if (hasNews || state.host(host)?.state !== 'up') this.endQuiet(host);

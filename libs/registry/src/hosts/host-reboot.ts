@@ -4,7 +4,7 @@
 
 import type { RequestContext } from '@skein/messaging';
 import { isOfRuntime } from '@skein/share';
-import { resumesIn } from './kept-endpoints';
+import { isResumable } from './kept-endpoints';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { Registration } from './host-record';
@@ -19,7 +19,7 @@ export interface HostRebootOptions {
 /** Does nothing for a known boot. Stops if the host's record changes meanwhile, and leaves the rest to the next attempt. */
 export async function releaseFormerBoot(
   { view, release, takeDown }: HostRebootOptions,
-  { id, bootId, features }: Pick<Registration, 'id' | 'bootId' | 'features'>,
+  { id, bootId }: Pick<Registration, 'id' | 'bootId'>,
   context: RequestContext,
 ): Promise<void> {
   const known = view.state.host(id);
@@ -28,7 +28,7 @@ export async function releaseFormerBoot(
   if (known.state === 'up' && !(await takeDown(id, 'rebooted'))) return;
   const host = view.state.host(id);
   const isKept = (endpoint: EndpointEntry): boolean =>
-    isOfRuntime(endpoint) && resumesIn({ features }, view.state.network(endpoint.networkId));
+    isOfRuntime(endpoint) && isResumable(view.state.network(endpoint.networkId));
   if (host?.state === 'down')
     await release.release(host, ({ device }) => device === undefined, context, isKept);
 }

@@ -10,7 +10,7 @@ import {
   type RemovedHostRecord,
   type registerHostContract,
 } from '@skein/contracts';
-import { canonicalJson, takesSmallMtu } from '@skein/share';
+import { canonicalJson } from '@skein/share';
 import type { HostEntry } from '../state/entries';
 
 export type Registration = ParsedRequestOf<typeof registerHostContract>;
@@ -32,8 +32,7 @@ export function registered(
   const former = (before?.formerBoots ?? []).filter((each) => each !== bootId);
   if (before !== undefined && !isSameBoot) former.push(before.bootId);
   const kept = known === undefined ? {} : carriedOver(known, registration);
-  // An older agent would never report that a path has recovered.
-  const pathMtus = measured ?? (takesSmallMtu(registration) ? known?.pathMtus : undefined) ?? [];
+  const pathMtus = measured ?? known?.pathMtus ?? [];
   return {
     ...kept,
     ...registration,
@@ -45,7 +44,6 @@ export function registered(
   };
 }
 
-/** Neither features nor version: an agent that reports none may be an older one than before. */
 function carriedOver(
   known: HostEntry,
   { publicAddress }: Partial<Registration>,

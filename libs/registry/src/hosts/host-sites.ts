@@ -36,11 +36,10 @@ export class HostSites {
   ): Promise<HostEntry> {
     return this.#options.registry.change(host, context, ({ isRelay: _, ...kept }) => {
       if (!isRelay) return kept;
-      // Only agents up to 0.6.0 need header writes for that, and report their lack.
-      const feature = featuresOf(kept).includes('encryption') ? 'header-writes' : 'encryption';
+      const feature = 'encryption';
+      if (featuresOf(kept).includes(feature)) return { ...kept, isRelay };
       const reason = kept.missingFeatures?.[feature];
-      if (feature === 'header-writes' && reason === undefined) return { ...kept, isRelay };
-      const message = `Host ${kept.name} lacks the feature ${feature}, which a relay needs: ${reason ?? 'upgrade the agent, and install WireGuard'}`;
+      const message = `Host ${kept.name} lacks the feature ${feature}, which a relay needs: ${reason ?? 'install WireGuard'}`;
       const facts = { feature, hosts: [kept.id] };
       throw new SkeinError('feature_missing', message, { field: 'host', facts });
     });

@@ -9,7 +9,6 @@ let world: World;
 /** The address of the stopped container, without its prefix length. */
 let kept: string;
 
-const resumes = { features: ['resume'] };
 const own = () => world.domain.ownEndpoints;
 const attach = async (host: string, endpointId: string, more: object = {}): Promise<string> => {
   const request = { host, network: 'web', endpointId, engine: 'docker', waitMs: 300 } as const;
@@ -39,8 +38,8 @@ function releaseWhenAsked(): void {
 beforeEach(async () => {
   world = await World.open();
   await world.network('n1', 'web');
-  await world.host('h1', resumes);
-  await world.host('h2', resumes);
+  await world.host('h1');
+  await world.host('h2');
   await attach('h2', 'other');
   kept = await attach('h1', 'first');
   await world.stop('first');
@@ -52,14 +51,11 @@ describe('the address of a stopped container', () => {
     expect([listed(false), listed(true)]).toEqual([['other'], ['first']]);
   });
 
-  it('is in the shares of agents that know such addresses, without a name', async () => {
-    await world.host('h3', { features: [] });
-    await attach('h3', 'old');
+  it('is in the shares, without a name', async () => {
     const itemOn = (host: string) =>
       world.view.state.shareOf(host).endpoints.find(({ id }) => id === 'first');
     expect(itemOn('h2')).toMatchObject({ host: 'h1', isKept: true, aliases: [] });
-    expect(itemOn('h3')).toBeUndefined();
-    for (const host of ['h1', 'h2', 'h3'])
+    for (const host of ['h1', 'h2'])
       expect(world.agent(host).kept.digest).toBe(world.view.state.digestOf(host));
   });
 
@@ -96,13 +92,13 @@ describe('the address of a stopped container', () => {
 
 it('keeps the addresses of a host that registers after a reboot, which may have started its containers', async () => {
   await resume('second', 'first');
-  await world.host('h1', { ...resumes, bootId: 'boot-2' });
+  await world.host('h1', { bootId: 'boot-2' });
   expect([listed(false), keptIds()]).toEqual([['other'], ['second']]);
   expect(await resume('third', 'second')).toBe(kept);
 });
 
 it('keeps the address of a Podman container at a reboot, although a restore has left its record without the container', async () => {
   await attach('h2', 'cni-restored', { engine: undefined, sandbox: { netns: '/run/netns/pod' } });
-  await world.host('h2', { ...resumes, bootId: 'boot-2' });
+  await world.host('h2', { bootId: 'boot-2' });
   expect(keptIds()).toContain('cni-restored');
 });

@@ -2,11 +2,9 @@
 // free. When a request needs it, its host is asked to release it, since only the host knows whether the container has started again.
 
 import {
-  featuresOf,
   releaseKeptContract,
   SkeinError,
   type EndpointRecord,
-  type HostRecord,
   type NetworkCommand,
   type NetworkRecord,
 } from '@skein/contracts';
@@ -23,14 +21,9 @@ const releaseTimeoutMs = 4_000;
 /** For how many revisions a command waits until released addresses are free. */
 const maxWaits = 100;
 
-/** Whether this host may start containers of this network again without a manager. */
-export function resumesIn(
-  host: Pick<HostRecord, 'features'> | undefined,
-  network: NetworkRecord | undefined,
-): boolean {
-  if (host === undefined || network === undefined) return false;
-  const isFenced = network.onHostLoss === 'fence' || network.isFencePending === true;
-  return !isFenced && featuresOf(host).includes('resume');
+/** Whether hosts may start containers of this network again without a manager. */
+export function isResumable(network: NetworkRecord | undefined): boolean {
+  return network !== undefined && network.onHostLoss !== 'fence' && !network.isFencePending;
 }
 
 /** What stays of an endpoint while it is kept: enough for `endpoint list --stopped`, and to find its services. */

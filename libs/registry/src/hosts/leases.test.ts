@@ -53,6 +53,7 @@ describe('a lease', () => {
         programmed,
         digest,
         repairs: {},
+        features: world.view.state.host('h1')?.features,
         protocolVersion,
         opinions: [],
       });
@@ -87,7 +88,8 @@ describe('the description of a host', () => {
     world.heartbeat('h3', [], 'boot-1', ['h1', 'h2']);
     expect(shown('h1').opinions).toEqual({ alive: 1, suspect: [], dead: ['h2'] });
     expect(shown('h2').opinions).toEqual({ alive: 1, suspect: [], dead: [] });
-    world.now += 5_000;
+    // They may be quiet for the first five seconds.
+    world.now += 10_000;
     expect(shown('h1').opinions).toBeUndefined();
   });
 });

@@ -21,7 +21,7 @@ export async function checkNewHost(
 ): Promise<ReplyOf<typeof checkJoinContract>> {
   await registry.demandWelcome({ id: host, name: host, vtep, bootId }, context);
   const up = view.state.hosts().filter(({ id, state }) => state === 'up' && id !== host);
-  const older = up.filter((each) => !featuresOf(each).includes('encryption'));
+  const lacking = up.filter((other) => !featuresOf(other).includes('encryption'));
   const routed = routes.map((route) => ({ route, prefix: cidr(route) }));
   const clashes = view.state.networks().flatMap(({ name: network, subnets }) =>
     subnets.flatMap((subnet) => {
@@ -35,8 +35,8 @@ export async function checkNewHost(
     peers: up
       .slice(0, maxPeers)
       .map(({ id, gossip, publicAddress }) => ({ host: id, gossip, publicAddress })),
-    ...(older.length > 0 && {
-      hostsWithoutTunnel: older.slice(0, maxPeers).map(({ name }) => name),
+    ...(lacking.length > 0 && {
+      hostsWithoutTunnel: lacking.slice(0, maxPeers).map(({ name }) => name),
     }),
     overlaps: clashes.slice(0, maxOverlaps),
   };

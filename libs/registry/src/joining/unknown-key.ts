@@ -35,7 +35,7 @@ export async function unknownKeyRefusal(
   const message =
     `Host ${host} was removed from the cluster. To clean this machine, run 'skein leave' on it. ` +
     "To bring it back, restart it, and run 'skein join TOKEN' with a new token";
-  // Earlier agents try their join tokens only after this code.
+  // Agents try their join tokens only after this code.
   return new SkeinError('host_not_joined', message, {
     field: 'host',
     facts: { host, isRemoved: true, wasManager },

@@ -286,7 +286,7 @@ it('names the hosts that lack the announced secrets, also after other changes of
     await managers.follow({ host, known: revision, upkeep: { ...done, ...others[host] } });
   expect((await managers.list()).rollout?.behind).toEqual([
     { id: 'h2', fault: 'it has not got the new secrets' },
-    { id: 'h3', fault: expect.stringContaining('earlier release') },
+    { id: 'h3', fault: expect.stringContaining('SKEIN_GOSSIP_KEYS_FILE') },
     { id: 'h4', fault: 'restart failed' },
     { id: 'h5' },
   ]);

@@ -152,8 +152,7 @@ export class Managers {
     return this.#options.view.state.hosts().flatMap(({ id }) => {
       const upkeep = this.#upkeepOf(id);
       if (upkeep?.isDone !== true) return { id, fault: upkeep?.fault };
-      if (upkeep.generation === undefined)
-        return { id, fault: 'it runs an earlier release, or sets SKEIN_GOSSIP_KEYS_FILE' };
+      if (upkeep.generation === undefined) return { id, fault: 'it sets SKEIN_GOSSIP_KEYS_FILE' };
       return upkeep.generation < generation ? { id, fault: 'it has not got the new secrets' } : [];
     });
   }

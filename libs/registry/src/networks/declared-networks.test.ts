@@ -13,10 +13,6 @@ import { DeclaredNetworks } from './declared-networks';
 const shop = { name: 'shop-default', labels: { 'skein.docker-network': 'shop_default' } };
 let world: World;
 let networks: DeclaredNetworks;
-const members = [
-  { id: 'm1', version: '0.2.0' },
-  { id: 'm2', version: '0.1.0' },
-];
 
 beforeEach(async () => {
   world = await World.open();
@@ -32,7 +28,6 @@ beforeEach(async () => {
     time: systemTime,
     logger: silentLogger,
     messenger: { request } as never,
-    consensus: { request: async () => ({ members, kvs: [] }) } as never,
     fence: () => ({ key: 'active', target: 'version', operator: '=', value: 0 }),
     demandDeclares: async (host) => {
       if (host === 'h3') throw new SkeinError('forbidden', 'no permission');
@@ -51,12 +46,6 @@ it('a host without permission joins a network, but creates none', async () => {
   expect(names()).toEqual([]);
   const { id } = await declare('h1');
   expect(await declare('h3')).toMatchObject({ id });
-});
-
-it('creates no network with an option that a manager does not know', async () => {
-  const refused = declare('h1', { ...shop, policy: 'deny' });
-  await expect(refused).rejects.toMatchObject({ code: 'version_unsupported' });
-  expect(names()).toEqual([]);
 });
 
 it('hosts that declare a network at once share it, and it goes with the last', async () => {

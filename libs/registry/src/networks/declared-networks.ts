@@ -8,11 +8,9 @@ import {
   creationOf,
   deleteNetworkContract,
   demandAsDeclared,
-  demandOfManagers,
   dockerNetworkLabel,
   goesWithLastUser,
   keys,
-  needsOf,
   SkeinError,
   type declareNetworkContract,
   type NetworkChange,
@@ -34,8 +32,6 @@ export interface DeclaredNetworksOptions {
   readonly view: FreshView;
   readonly store: Store;
   readonly messenger: Pick<Messenger, 'request'>;
-  /** Undefined with an external etcd. */
-  readonly consensus?: Pick<Messenger, 'request'> | undefined;
   readonly fence: Fence;
   readonly time: Time;
   readonly logger: Logger;
@@ -138,12 +134,8 @@ export class DeclaredNetworks {
   }
 
   async #create(host: string, spec: NetworkSpec, context: RequestContext): Promise<void> {
-    const { view, messenger, consensus, demandDeclares } = this.#options;
+    const { view, messenger, demandDeclares } = this.#options;
     await demandDeclares?.(host, context);
-    if (consensus !== undefined)
-      await demandOfManagers(needsOf(spec), (contract, body) =>
-        consensus.request(contract, body, { context }),
-      );
     try {
       const { revision } = await messenger.request(createNetworkContract, creationOf(spec), {
         context,

@@ -55,13 +55,6 @@ describe('an update of a network', () => {
     expect((await refusalOf(update({}, [revision - 1]))).code).toBe('precondition_failed');
   });
 
-  it('refuses an MTU below 1280 until the agents of its hosts can program it', async () => {
-    expect((await refusalOf(update({ mtu: 1_279 }))).code).toBe('feature_missing');
-    await world.host('h1', { features: ['small-mtu'] });
-    await update({ mtu: 1_279 });
-    expect(onHost('h1')).toMatchObject({ mtu: 1_279 });
-  });
-
   it('lists hosts that are behind', async () => {
     world.agent('h1').isSilent = true;
     expect((await update({ mtu: 1_300 })).behind).toEqual(['h1']);

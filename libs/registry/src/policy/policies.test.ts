@@ -143,13 +143,6 @@ describe('a list of rules', () => {
 describe('a rule by domain name', () => {
   const allow = { from: 'web', to: 'domain=api.test' };
 
-  it('is refused for a container of an older host, and names the other older hosts', async () => {
-    await expect(change({ allow })).rejects.toThrow(/^Host h1 lacks the feature domains.*refuses/);
-    expect(rulesOn('h1')).toBeUndefined();
-    await world.host('h1', { features: ['policy', 'domains'] });
-    expect(await change({ allow })).toMatchObject({ olderHosts: ['h2', 'h3'], unmatched: [] });
-  });
-
   it('is refused if the kernel would take its pattern for another one', async () => {
     const rules = ['n62219', 'n71033'].map((name) => ({ from: 'db', to: `domain=${name}.test` }));
     await expect(change({ rules })).rejects.toThrow('have the same hash');

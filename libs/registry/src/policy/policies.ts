@@ -3,10 +3,7 @@
 
 import {
   demandRevision,
-  featureMissing,
-  featuresOf,
   keys,
-  needOf,
   type changePolicyContract,
   type ParsedRequestOf,
   type policyContract,
@@ -14,14 +11,7 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
-import {
-  domainOf,
-  hasPolicy,
-  matches,
-  ruleDifference,
-  ruleText,
-  unmatchedSelectors,
-} from '@skein/share';
+import { hasPolicy, ruleDifference, ruleText, unmatchedSelectors } from '@skein/share';
 import type { PolicyFact, PolicyRule } from '@skein/share';
 import { commitAuthored, type Store } from '@skein/store-client';
 import { Mutex, unchanged, type Time } from '@skein/basics';
@@ -69,8 +59,8 @@ export class PolicyService {
   ): Promise<ReplyOf<typeof changePolicyContract>> {
     const { view, enforcement, flows, restore } = this.options;
     if (view.isRestored) await restore.demandMerged(context);
-    const { network, rules, rule, added, removed, revision, olderHosts } = await this.#mutex.pass(
-      () => this.#commit(request, context),
+    const { network, rules, rule, added, removed, revision } = await this.#mutex.pass(() =>
+      this.#commit(request, context),
     );
     // Waits for the hosts even if nothing has changed: a repeated request must not answer earlier than the first one would have.
     const hosts = () => {
@@ -91,7 +81,6 @@ export class PolicyService {
       added: added.map(ruleText),
       removed: removed.map(ruleText),
       ruleCount: rules.length,
-      ...(olderHosts.length > 0 && { olderHosts }),
       ...(request.dryRun && { refused: await flows.refusedBy(network, rules, context) }),
       ...programmed,
       behind: withDownHosts(view, programmed.behind, hosts()),
@@ -106,8 +95,7 @@ export class PolicyService {
       demandRevision(before.revision, request.ifRevisions);
       const planned = planRules(network, before.rules, request);
       const difference = ruleDifference(before.rules, planned.rules);
-      const olderHosts = this.#checkHosts(network, difference.added);
-      const change = { network, ...planned, ...difference, olderHosts };
+      const change = { network, ...planned, ...difference };
       if (request.dryRun) return { ...change, revision: before.revision };
       const key = keys.policy(network.id);
       const cause = causeOf(context, time);
@@ -129,30 +117,6 @@ export class PolicyService {
       await view.refresh(keys.network(network.id), context.deadline);
       return outdated('Too many concurrent changes of the network: try again');
     });
-  }
-
-  /**
-   * Refuses new domain rules for containers on hosts of an older release. Returns the names of the
-   * other such hosts, which may get such a container later.
-   */
-  #checkHosts(network: NetworkEntry, added: readonly PolicyRule[]): string[] {
-    const { state } = this.options.view;
-    const sources = added.flatMap(({ from, to }) => (domainOf(to) === undefined ? [] : from));
-    if (sources.length === 0) return [];
-    // A host without `policy` gets no container of a network that checks its rules.
-    const older = state
-      .hosts()
-      .filter(
-        (host) => featuresOf(host).includes('policy') && !featuresOf(host).includes('domains'),
-      );
-    const endpoints = [...state.endpointsOf(network.id).values()];
-    const affected = older.filter(({ id }) =>
-      endpoints.some(
-        (endpoint) => endpoint.host === id && sources.some((from) => matches(from, endpoint)),
-      ),
-    );
-    if (affected.length > 0) throw featureMissing(network, needOf('domains'), affected, 'to');
-    return older.map(({ name }) => name).sort();
   }
 
   /** The network's rules, at least as new as those in the store when this is called. */

@@ -1,7 +1,6 @@
 // The ways by which containers get past the policy of their network. Their hosts list their links.
 
 import {
-  featuresOf,
   hostNames,
   inspectLinksContract,
   maxInspectedEndpoints,
@@ -49,13 +48,12 @@ export class WaysOut {
     const unseen = [
       ...new Set(containers.flatMap(({ id, host }) => (inspections.has(id) ? [] : host))),
     ];
-    const namesOf = (ids: string[]): string[] => ids.map((id) => this.#hostName(id)).sort();
     return {
       network: network.name,
       ways: this.waysOf(network, containers, inspections),
       ...(pastEgress.length > 0 && { pastEgress }),
-      silent: namesOf(unseen.filter((id) => !this.#isOlder(id))),
-      olderHosts: namesOf(unseen.filter((id) => this.#isOlder(id))),
+      silent: unseen.map((id) => this.#hostName(id)).sort(),
+      olderHosts: [],
     };
   }
 
@@ -153,10 +151,6 @@ export class WaysOut {
       ? `the bridge ${through}, which is not Skein's. Disconnect them from that network`
       : `the interface ${through}, which is not Skein's. Unless it is their own tunnel, which runs through Skein, disconnect them from that network`;
     return { kind: 'link', through, advice };
-  }
-
-  #isOlder(hostId: string): boolean {
-    return !featuresOf(this.options.view.state.host(hostId) ?? {}).includes('domains');
   }
 
   #hostName(id: string): string {

@@ -3,7 +3,6 @@
 
 import { Mutex, unchanged, type Time } from '@skein/basics';
 import {
-  hostNames,
   keys,
   pageOf,
   SkeinError,
@@ -22,7 +21,6 @@ import type { Feeds } from '../feeds/feeds';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { olderHostsIn } from './older-hosts';
 import { planRecords, recordWarnings, type RecordPlan } from './record-plan';
 
 export interface DnsRecordsOptions {
@@ -103,11 +101,6 @@ export class DnsRecords {
     const { state } = this.options.view;
     const isTaken = (text: string): boolean =>
       state.holderOf(id, text) !== undefined || state.servicesOf(id).has(text);
-    const older = olderHostsIn(state, id);
-    const ofOlder = `Records do not resolve on ${hostNames(older)} until you upgrade Skein there`;
-    return [
-      ...(older.length > 0 && plan.given.length > 0 ? [ofOlder] : []),
-      ...recordWarnings(name, plan, isTaken).slice(0, maxWarnings),
-    ];
+    return recordWarnings(name, plan, isTaken).slice(0, maxWarnings);
   }
 }

@@ -4,7 +4,6 @@ import {
   agentStatusContract,
   reportEndpointsContract,
   reportServicesContract,
-  SkeinError,
   tunnelStatusContract,
   type PageRequest,
   type ShareEndpoint,
@@ -21,34 +20,24 @@ export async function askHost(
   instance: string,
 ): Promise<HostReport> {
   const options = { instance, timeoutMs: askTimeoutMs };
-  const status = () => messenger.request(agentStatusContract, {}, options);
-  /** Undefined if only this request has no receiver: the agent is of an older release. */
   const allPages = async <Page extends object>(
     ask: (page: PageRequest) => Promise<Page & { cursor?: string | undefined }>,
-  ): Promise<Page[] | undefined> => {
+  ): Promise<Page[]> => {
     const pages: (Page & { cursor?: string | undefined })[] = [];
-    try {
-      do pages.push(await ask({ limit: 1_000, cursor: pages.at(-1)?.cursor }));
-      while (pages.at(-1)?.cursor !== undefined);
-      return pages;
-    } catch (thrown) {
-      if (SkeinError.from(thrown).code !== 'unavailable' || pages.length > 0) throw thrown;
-      await status();
-      return undefined;
-    }
+    do pages.push(await ask({ limit: 1_000, cursor: pages.at(-1)?.cursor }));
+    while (pages.at(-1)?.cursor !== undefined);
+    return pages;
   };
-  const { bootId } = await status();
-  const [tunnel] =
-    (await allPages(() => messenger.request(tunnelStatusContract, {}, options))) ?? [];
+  const { bootId } = await messenger.request(agentStatusContract, {}, options);
+  const tunnel = await messenger.request(tunnelStatusContract, {}, options);
   const own = await allPages((page) => messenger.request(reportEndpointsContract, page, options));
-  if (own?.every((page) => page.endpoints !== undefined) !== true) {
+  if (own.some((page) => page.endpoints === undefined))
     return { bootId, tunnel, endpoints: undefined, services: [] };
-  }
   const endpoints = own
     .flatMap((page) => page.endpoints ?? [])
-    .map((each) => withGivenNames(each) as ShareEndpoint);
+    .map((endpoint) => withGivenNames(endpoint) as ShareEndpoint);
   const balanced = await allPages((page) =>
     messenger.request(reportServicesContract, page, options),
   );
-  return { bootId, tunnel, endpoints, services: balanced?.flatMap((page) => page.services) ?? [] };
+  return { bootId, tunnel, endpoints, services: balanced.flatMap((page) => page.services) };
 }

@@ -25,12 +25,13 @@ const container = { runtime: 'cni', id: 'c' } as const;
 
 let world: World;
 let backup: KeyValue[];
-/** Hosts whose agent does not run, or is of an older release. */
+/** Hosts whose agent does not run, or has no share since the boot. */
 let absent: Set<string>;
-let older: Set<string>;
+let withoutShare: Set<string>;
 
 beforeEach(async () => {
-  [absent, older] = [new Set(), new Set()];
+  absent = new Set();
+  withoutShare = new Set();
   world = await World.open();
   await world.network('n1', 'web');
   for (const id of hosts) await world.host(id, { features: ['services', 'routing'] });
@@ -70,9 +71,9 @@ async function restore(): Promise<void> {
     agent.pushes = 0;
   }
   world.askAgent = (async (contract: unknown, body: never, { instance }: { instance: string }) => {
-    const isUnknown = contract === reportEndpointsContract && older.has(instance);
-    if (absent.has(instance) || isUnknown || contract === tunnelStatusContract)
-      throw new SkeinError('unavailable', 'no receiver');
+    if (absent.has(instance)) throw new SkeinError('unavailable', 'no receiver');
+    if (contract === tunnelStatusContract) return { keys: [], encrypted: [] };
+    if (contract === reportEndpointsContract && withoutShare.has(instance)) return {};
     if (contract === agentStatusContract) return { bootId: world.agent(instance).bootId };
     return (contract === reportServicesContract ? services : ledgers).get(instance)?.report(body);
   }) as World['askAgent'];
@@ -171,7 +172,7 @@ it('keeps the stored endpoints of a host whose agent cannot report', async () =>
   await end('h1', 'unknown');
   await run('h2', 'loses', 10);
   await run('h2', 'unknown', 11);
-  older.add('h1');
+  withoutShare.add('h1');
   await restore();
   expect(await merged()).toEqual([
     expect.stringMatching(/^ep-\w+ h2 10.1.0.11/),
@@ -250,7 +251,7 @@ describe('a floating address', () => {
       name: 'new',
       allowedAddresses: ['10.1.0.100', '10.1.0.101'],
     });
-    older.add('h1');
+    withoutShare.add('h1');
     await restore();
     expect(await merged()).toHaveLength(2);
     expect(allowedOf('new')).toEqual(['10.1.0.101']);

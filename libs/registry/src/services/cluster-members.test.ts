@@ -200,16 +200,13 @@ describe('with --services auto', () => {
     expect(await show()).toMatchObject({ addresses: [expect.any(String)], resolvesTo: 'a' });
   });
 
-  it('earlier releases get a value that they know', async () => {
-    await world.host('h3', { features: ['services'] });
+  it('hosts program it like vip, and their engines get the option as it is', async () => {
     await start('a');
     await settled();
-    const known = { services: 'vip' };
-    expect(storedNetwork(world.view.state.network('n1')!)).toMatchObject(known);
-    expect(world.agent('h1').kept.toShare().networks).toMatchObject([known]);
-    const enrolled = await world.domain.enrolments.of('h3', context().deadline);
-    expect(enrolmentContract.reply.parse(enrolled).networks).toMatchObject([known]);
-    await expect(world.attach(network, 'h3')).rejects.toMatchObject({ code: 'feature_missing' });
+    const { networks } = world.agent('h1').kept.toShare();
+    expect(networks).toMatchObject([{ services: 'vip', hasAutoServices: true }]);
+    const enrolled = await world.domain.enrolments.of('h1', context().deadline);
+    expect(enrolmentContract.reply.parse(enrolled).networks).toMatchObject([{ services: 'auto' }]);
   });
 });
 

@@ -8,7 +8,7 @@ import { poolSizeOf } from '@skein/ipam';
 import type { Logger, Messenger } from '@skein/messaging';
 import { suitsAnyContainer } from '@skein/share';
 import { parseValue, type Store } from '@skein/store-client';
-import { askToRelease, resumesIn } from '../hosts/kept-endpoints';
+import { askToRelease, isResumable } from '../hosts/kept-endpoints';
 import type { SendCommand } from '../network-commands';
 import type { Fence, IdGenerator } from '../ports';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
@@ -192,7 +192,7 @@ export class SpareStocks {
 
 function mayHaveSpares(host: HostEntry, network: NetworkEntry): boolean {
   const isAble = !isTooOld(host) && unmetNeeds(network, host).length === 0;
-  const isAllowed = resumesIn(host, network) && isChosen(network, host) && !host.isDraining;
+  const isAllowed = isResumable(network) && isChosen(network, host) && !host.isDraining;
   return host.state === 'up' && isAble && isAllowed;
 }
 

@@ -9,6 +9,7 @@ import {
   networkSpecSchema,
   restoredMark,
   SkeinError,
+  reportEndpointsContract,
   tunnelStatusContract,
   type TunnelStatus,
 } from '@skein/contracts';
@@ -33,6 +34,7 @@ beforeEach(async () => {
   statuses = {};
   world.askAgent = (async (contract: unknown, _: never, { instance }: { instance: string }) => {
     if (contract === agentStatusContract) return { bootId: 'boot-1' };
+    if (contract === reportEndpointsContract) return {};
     if (contract !== tunnelStatusContract) throw new SkeinError('unavailable', 'no receiver');
     return {
       port,

@@ -114,7 +114,6 @@ export class Queries {
     return {
       ...shown,
       features: [...featuresOf(host)],
-      ...(host.features === undefined ? { areFeaturesAssumed: true } : {}),
       ...(host.state === 'up' && silentMs >= longSilenceMs && { silentMs }),
       programmed: this.#programmed(host.id),
       networks: networks.length,
@@ -194,7 +193,7 @@ export class Queries {
       .sort();
   }
 
-  /** A host can lose a feature while it has endpoints: its agent may go back to an older release. */
+  /** A host can lose a feature while it has endpoints: it may boot another kernel. */
   #missingFeatures(host: HostEntry): AgentFault[] {
     const { state } = this.#view;
     const networks = [...state.networksOf(host.id)].flatMap((id) => state.network(id) ?? []);

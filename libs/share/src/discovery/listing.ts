@@ -1,5 +1,5 @@
 // What a network with `discovery` tells its hosts about a container, for proxies that route by labels.
-// Invariant: a listing is whole or absent. It is one field, which an older release drops as a whole.
+// Invariant: a listing is whole or absent.
 
 import * as z from 'zod';
 import { variableNames } from './variable-names';

@@ -1,3 +1,4 @@
 // What only the upgrade from 0.7.0 needs. The next release deletes this folder and its callers.
 
+export * from './reported-features';
 export * from './snapshot-marks';

@@ -9,8 +9,6 @@ const published =
 const faults = {
   '--link-local-ip':
     "has no effect: other containers do not reach that address. Leave the option out, and allow it a further address of the network with 'skein endpoint update NETWORK ENDPOINT --allow-address ADDRESS'",
-  // Only agents of earlier releases report it.
-  '--dns': 'has no effect: upgrade the agent of its host, and restart the container',
   '-p': `has no effect, since Docker has made a macvlan or ipvlan its gateway. Create that network with --internal, ${published}`,
   '-p/ipv6-sources': `shows all IPv6 clients as one private address, since docker_gwbridge has no IPv6. Map the port for IPv4 only, as in -p 0.0.0.0:25:25, ${published}. That shows the clients only in a network with outbound traffic: first run 'skein network update NETWORK --outbound'`,
   '-p/ipv6':

@@ -123,20 +123,6 @@ describe('a share', () => {
     );
   });
 
-  it('has only what the first releases know for a host that reports no features', () => {
-    const own = backend('a', 'h1', { defaultRoutes: ['ipv4'] });
-    const state = stateOf(
-      host('h1'),
-      service('n/web'),
-      ports('n/web', { ...http, hosts: { role: 'none' } }),
-      own,
-    );
-    const plain = stateOf(host('h1'), network('n'), backend('a', 'h1'));
-    expect(state.shareOf('h1')).toEqual(plain.shareOf('h1'));
-    // As release 0.1 calculates it.
-    expect(state.digestOf('h1')).toBe('9f1baa85b4087e70');
-  });
-
   it('has another digest with each later field', () => {
     const variants = [
       [],

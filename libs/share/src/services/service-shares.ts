@@ -116,7 +116,7 @@ export class ServiceShares {
     const difference = subtractHash(service.hash, hash);
     if (difference.high === 0 && difference.low === 0) return;
     const network = this.#states.network(networkId);
-    network.laterHash = addHash(network.laterHash, difference);
+    network.hash = addHash(network.hash, difference);
     touched?.touchOnAll(network.hosts.withAddresses, 'services', service.id);
     const joined = without(service.backendHosts, backendHosts);
     const left = without(backendHosts, service.backendHosts);
@@ -138,7 +138,7 @@ export class ServiceShares {
     const after = acceptedPorts(service.published?.ports ?? [], host.record, network.record);
     if (canonicalJson(before) === canonicalJson(after)) return false;
     const difference = subtractHash(hashPorts(id, after), hashPorts(id, before));
-    host.laterHash = addHash(host.laterHash, difference);
+    host.ownHash = addHash(host.ownHash, difference);
     touched?.touch(hostId, 'services', id);
     if (after.length === 0) accepted.delete(hostId);
     else accepted.set(hostId, after);

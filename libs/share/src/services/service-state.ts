@@ -152,11 +152,11 @@ export class ServiceState<
   refresh(): void {
     const described = this.isBalanced ? this.describe() : undefined;
     const { options: all = {}, isRole, isAutomatic, backends = [] } = described ?? {};
-    // An older agent would drop these two from the options, and then calculate another digest.
+    // The item has fields of its own for these two.
     const { hasAddress: _, resetsOnFailure, ...options } = all;
     const { id, networkId, name } = this;
     const addresses = this.record?.addresses ?? [];
-    // An older agent drops what a publishing host sends to its containers.
+    // A host without the feature `ports` drops what a publishing host sends to its containers.
     const usable = backends.filter(
       ({ endpoint }) =>
         addresses.length > 0 || this.around.host(endpoint.host)?.features?.includes('ports'),

@@ -74,7 +74,7 @@ export function usesTunnel(network: Encryption): boolean {
   return network.encrypted === true || network.encryptionStage !== undefined;
 }
 
-/** Whether release 0.1 would serve the network with less protection than it must have. */
+/** Whether the network is encrypted, denies connections or has egress routes. */
 export function isProtected(
   network: Encryption & { readonly policy?: string | undefined; readonly egressRoutes?: unknown },
 ): boolean {

@@ -125,7 +125,6 @@ function HostTable(props: {
             <td className="mono">{host.vtep ?? '–'}</td>
             <td className="soft">
               {host.features?.join(', ') ?? '–'}{' '}
-              {host.areFeaturesAssumed ? <span className="tag">assumed</span> : null}
             </td>
             <td className="number">{host.networks ?? '–'}</td>
             <td className="number">{host.endpoints ?? '–'}</td>
