@@ -5,14 +5,20 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/glob
 import { connect, headers, type NatsConnection } from '@nats-io/transport-node';
 import { SkeinError } from '@skein/contracts';
 import { type ProcessCluster, startNatsServer } from '@skein/harness';
-import { Deadline, Messenger, type Logger, type RequestContext } from '@skein/messaging';
+import {
+  Deadline,
+  Messenger,
+  logFailure,
+  type Logger,
+  type RequestContext,
+} from '@skein/messaging';
 import { refusingPort } from '../support/refusing-port';
 import { bulk, echo, happened, perHost, report, told, write, toAgent } from './test-conversations';
 
 const logged: { facts: Record<string, unknown>; message: string }[] = [];
 const log = (facts: object, message: string): void =>
   void logged.push({ facts: facts as Record<string, unknown>, message });
-const logger: Logger = { debug: log, info: log, warn: log, error: log };
+const logger: Logger = { debug: log, info: log, warn: log, error: log, failed: logFailure };
 
 let server: ProcessCluster;
 let raw: NatsConnection;

@@ -32,6 +32,7 @@ const logger = {
   info: silent,
   debug: silent,
   warn: silent,
+  failed: silent,
   error: silent,
 } as unknown as ServiceLogger;
 let hear: (frame: Uint8Array) => void = silent;

@@ -67,7 +67,7 @@ export class ActiveReplica {
         if (!hasServed) await this.#standBy(revision);
       } catch (thrown) {
         if (SkeinError.from(thrown).code === 'no_space') this.#startReading();
-        else logger.warn({ error: String(thrown) }, 'failed to activate this replica');
+        else logger.failed('activate this replica', { error: String(thrown) });
         await this.#pause(pollMs);
       }
     }
@@ -138,7 +138,7 @@ export class ActiveReplica {
     while (!lost && !this.#stopped) await this.#pause(undefined);
     await service.close();
     await activation.release().catch((thrown: unknown) => {
-      logger.warn({ error: String(thrown) }, 'failed to release the activation');
+      logger.failed('release the activation', { error: String(thrown) });
     });
     return true;
   }

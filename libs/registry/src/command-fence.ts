@@ -90,7 +90,7 @@ export class CommandFence {
     this.#cancel ??= time.after(expireAfterMs, () => {
       this.#cancel = undefined;
       this.expireUnanswered().catch((thrown: unknown) => {
-        logger.warn({ error: String(thrown) }, 'failed to expire commands: trying again');
+        logger.failed('expire commands', { error: String(thrown) });
         this.#expireLater(revision);
       });
     });

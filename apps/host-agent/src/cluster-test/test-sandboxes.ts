@@ -102,7 +102,7 @@ export class TestSandboxes {
       for (const file of this.#files.names())
         if (file.startsWith(start)) this.#files.remove(await loadLibc(), file);
     } catch (thrown) {
-      this.logger.warn({ fault: String(thrown) }, 'failed to delete the sandboxes of a test');
+      this.logger.failed('delete the sandboxes of a test', { fault: String(thrown) });
     }
   }
 

@@ -29,7 +29,7 @@ export async function forgetRerouted(made: readonly Change[], parts: Parts): Pro
     await connections
       ?.forgetOutbound(netns, (openings) => desired.reroutedAmong(netns, openings))
       .catch((thrown: unknown) => {
-        logger.warn({ netns, fault: String(thrown) }, 'failed to reroute connections');
+        logger.failed('reroute connections', { netns, fault: String(thrown) });
       });
   }
 }

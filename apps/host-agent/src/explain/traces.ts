@@ -104,7 +104,7 @@ export class Traces {
    */
   cleanUp(): Promise<void> {
     return (this.#cleaned ??= this.#removeLeftTables().catch((thrown: unknown) =>
-      this.options.logger.warn({ fault: String(thrown) }, 'failed to delete the tables of traces'),
+      this.options.logger.failed('delete the tables of traces', { fault: String(thrown) }),
     ));
   }
 

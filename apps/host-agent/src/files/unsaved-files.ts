@@ -29,7 +29,7 @@ export class UnsavedFiles {
       this.#failed.delete(content);
     } catch (thrown) {
       const reason = thrown instanceof Error ? thrown.message : String(thrown);
-      if (before === undefined) this.logger.error({ content, reason }, 'failed to save a file');
+      if (before === undefined) this.logger.failed('save a file', { content, reason }, 'error');
       const cancel = this.time.after(retryMs, () => this.save(content, write));
       this.#failed.set(content, { reason, cancel });
     }

@@ -181,7 +181,7 @@ export class FlowCollector {
   #readOrWarn(collecting: Collecting): Promise<void> {
     return this.#read(collecting, Infinity).catch((thrown: unknown) => {
       const facts = { network: collecting.network.name, fault: String(thrown) };
-      if (!this.#isStopped) this.#options.logger.warn(facts, 'failed to read flows');
+      if (!this.#isStopped) this.#options.logger.failed('read flows', facts);
     });
   }
 

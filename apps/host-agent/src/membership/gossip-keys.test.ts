@@ -10,7 +10,7 @@ import { GossipKeyFile, gossipKeysOf } from './gossip-keys';
 const one = Buffer.alloc(32, 1).toString('base64');
 const other = Buffer.alloc(16, 2).toString('base64');
 const nothing = (): void => undefined;
-const logger = { debug: nothing, info: nothing, warn: nothing, error: nothing };
+const logger = { debug: nothing, info: nothing, warn: nothing, error: nothing, failed: nothing };
 
 let folder: string;
 beforeEach(() => {

@@ -69,7 +69,7 @@ export class GossipKeyFile {
       onKeys(keys);
       logger.info({ keys: keys.length }, 'gossip keys changed');
     } catch (thrown) {
-      logger.warn({ path, fault: String(thrown) }, 'failed to read the gossip keys');
+      logger.failed('read the gossip keys', { path, fault: String(thrown) });
     }
   }
 }

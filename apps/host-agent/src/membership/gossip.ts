@@ -120,7 +120,7 @@ export class Gossip {
     };
     return this.#mutex.pass(move).catch((thrown: unknown) => {
       port.isLost = true;
-      logger.warn({ fault: String(thrown) }, 'failed to start gossip');
+      logger.failed('start gossip', { fault: String(thrown) });
     });
   }
 
@@ -129,7 +129,7 @@ export class Gossip {
     const { current, port, config, logger } = this.#options;
     if (!this.#isAlone || current.share.hosts.length === 0) return;
     await this.start().catch((thrown: unknown) => {
-      logger.warn({ fault: String(thrown) }, 'failed to start gossip');
+      logger.failed('start gossip', { fault: String(thrown) });
     });
     const absent = [...this.#suspects().values()];
     const from = (this.#searched += search.hosts) % Math.max(1, absent.length);

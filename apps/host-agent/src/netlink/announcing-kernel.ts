@@ -56,7 +56,7 @@ export class AnnouncingKernel extends NetlinkKernel {
       } catch (thrown) {
         failed.add(netns);
         const facts = { netns, address, fault: String(thrown) };
-        this.logger.warn(facts, 'failed to announce the MAC of an address');
+        this.logger.failed('announce the MAC of an address', facts);
       }
       if ((at + 1) % packetsPerTurn === 0) await nextTurn();
     }

@@ -340,10 +340,9 @@ export class Prober {
     } catch (thrown) {
       place.failedTries += 1;
       // The first tries may come before the network's namespace has its probe.
-      if (place.failedTries > quietTries) logger.noteFailure?.('open the probe', String(thrown));
-      if (place.failedTries === quietTries) {
-        logger.warn({ netns, fault: String(thrown) }, 'failed to open the probe');
-      }
+      if (place.failedTries < quietTries) return;
+      const level = place.failedTries === quietTries ? 'warn' : 'debug';
+      logger.failed('open the probe', { netns, fault: String(thrown) }, level);
     }
   }
 

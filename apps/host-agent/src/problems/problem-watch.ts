@@ -44,7 +44,7 @@ export class ProblemWatch {
     try {
       return (await part.problems?.()) ?? [];
     } catch (thrown) {
-      this.options.logger.warn({ fault: String(thrown) }, 'failed to look for problems');
+      this.options.logger.failed('look for problems', { fault: String(thrown) });
       return [];
     }
   }

@@ -65,7 +65,7 @@ async function serve(
   try {
     await listenAt(path, (shortPath) => once(server.listen(shortPath), 'listening'));
   } catch (thrown) {
-    logger.warn({ path, fault: String(thrown) }, 'failed to open a socket');
+    logger.failed('open a socket', { path, fault: String(thrown) });
   }
   return () => void server.close();
 }

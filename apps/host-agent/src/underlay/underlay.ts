@@ -131,7 +131,7 @@ export class Underlay {
     const { fastPath, logger } = this.#options;
     this.#cardPeers = cardPeers;
     fastPath?.use({ card: this.#fastCard, cardPeers }).catch((thrown: unknown) => {
-      logger.warn({ fault: String(thrown) }, 'failed to tell the fast path of its peers');
+      logger.failed('tell the fast path of its peers', { fault: String(thrown) });
     });
   }
 
@@ -224,7 +224,7 @@ export class Underlay {
       logger.info({ devices: names, bytes }, 'underlay tuned for BIG TCP');
     } catch (thrown) {
       this.#hasTuningFailed = true;
-      logger.warn({ devices: names, fault: String(thrown) }, 'failed to tune the underlay');
+      logger.failed('tune the underlay', { devices: names, fault: String(thrown) });
     }
     return true;
   }

@@ -50,7 +50,7 @@ export class ManagerFollower {
     await this.#follow(isNew).catch((thrown: unknown) => {
       const { retryable, message: error } = SkeinError.from(thrown);
       // The heartbeats tell when the registry is away.
-      if (!retryable) this.#options.logger.warn({ error }, 'failed to follow the managers');
+      if (!retryable) this.#options.logger.failed('follow the managers', { error });
     });
     this.#isAsking = false;
   }

@@ -57,7 +57,7 @@ export async function keepFirewall(
           logger.info({ program, changes }, 'changed the forwarding rules of iptables');
         }
       } catch (thrown) {
-        logger.warn({ program, fault: (thrown as Error).message }, 'failed to change iptables');
+        logger.failed('change iptables', { program, fault: (thrown as Error).message });
         hasChain = false;
       }
       const byAddress =

@@ -80,11 +80,14 @@ export class HostServices {
 
   /** Returns whether another check must follow. */
   async #tryKeep(): Promise<boolean> {
-    await this.#keep().catch(({ message: fault }: Error) => {
-      if (fault !== this.#lastFailure)
-        this.#options.logger.warn({ fault }, "failed to set up the host's firewall or resolver");
-      else this.#options.logger.noteFailure?.("set up the host's firewall or resolver", fault);
-      this.#lastFailure = fault;
+    await this.#keep().catch(({ message: error }: Error) => {
+      const level = error === this.#lastFailure ? 'debug' : 'warn';
+      this.#options.logger.failed(
+        "set up the host's firewall or resolver",
+        { fault: error },
+        level,
+      );
+      this.#lastFailure = error;
     });
     return this.#networks.length > 0;
   }

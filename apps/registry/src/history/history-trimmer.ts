@@ -50,7 +50,7 @@ export class HistoryTrimmer {
       while (hasRemoved && !this.#isStopped)
         hasRemoved = await store.removeOldest(keptFrom, maxBytes);
     } catch (thrown) {
-      logger.error({ error: String(thrown) }, 'failed to remove old history');
+      logger.failed('remove old history', { error: String(thrown) }, 'error');
     }
   }
 }

@@ -247,7 +247,7 @@ export class HistoryWriter {
         this.#readers.resolve(this.#written, true);
       } catch (thrown) {
         this.failure = String(thrown);
-        this.#options.logger.error({ error: this.failure }, 'failed to write the history');
+        this.#options.logger.failed('write the history', { error: this.failure }, 'error');
         await new Promise((resolve) => setTimeout(resolve, retryMs));
       }
     }

@@ -272,7 +272,7 @@ export class Agent {
     this.#connect([]);
     this.pushes.withdraw(refusal).catch((thrown: unknown) => {
       const facts = { fault: String(thrown) };
-      this.state.logger.error(facts, 'failed to remove the networks of this host');
+      this.state.logger.failed('remove the networks of this host', facts, 'error');
     });
   }
 }

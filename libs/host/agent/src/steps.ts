@@ -120,12 +120,9 @@ export class AgentSteps {
   #fail(thrown: unknown): SkeinError {
     const { mailbox, time, logger } = this.state;
     const { status } = this.workers;
+    const fault = thrown instanceof Error ? thrown.stack : String(thrown);
     const failure = `The agent has failed to program the host: ${String(thrown)}`;
-    if (failure !== status.failure)
-      logger.error(
-        { fault: thrown instanceof Error ? thrown.stack : thrown },
-        'failed to program the share',
-      );
+    if (failure !== status.failure) logger.failed('program the share', { fault }, 'error');
     status.failure = failure;
     this.#cancelRepeat?.();
     this.#cancelRepeat = time.after(repeatMs, () => mailbox.post({ kind: 'program' }));

@@ -20,7 +20,7 @@ export function makeDiscoveryFolder(folder: string, logger: Logger, mode?: numbe
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     if (mode !== undefined) chmodSync(folder, mode);
   } catch (thrown) {
-    logger.warn({ folder, fault: String(thrown) }, 'failed to create the folder for discovery');
+    logger.failed('create the folder for discovery', { folder, fault: String(thrown) });
   }
 }
 
@@ -59,7 +59,7 @@ export class DiscoveryProcess implements ListServer {
         if (this.#child !== child) return;
         this.#child = undefined;
         logger.error({ fault: String(fault) }, 'the discovery process has ended: starting another');
-        logger.noteFailure?.('run the socket for proxies', String(fault));
+        logger.failed('run the socket for proxies', { fault: String(fault) }, 'debug');
         this.#restart = setTimeout(() => void this.start(whole), this.#restartMs);
         this.#restartMs = Math.min(2 * this.#restartMs, restartMs.to);
       };

@@ -324,7 +324,7 @@ export class NameService implements ResolverQuestions {
     } catch (thrown) {
       const fault = thrown instanceof Error ? thrown.message : String(thrown);
       const { path: netns } = place;
-      if (fault !== place.fault) this.#options.warn({ netns, fault }, 'failed to open a resolver');
+      if (fault !== place.fault) this.#options.failed('open a resolver', { netns, fault });
       place.fault = fault;
     }
   }

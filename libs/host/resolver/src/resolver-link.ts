@@ -170,7 +170,7 @@ export class ResolverLink {
 
   #receive(line: string): void {
     const message = JSON.parse(line) as ResolverMessage;
-    if (message.kind === 'warning') this.#options.logger.warn(message.facts, message.message);
+    if (message.kind === 'failure') this.#options.logger.failed(message.task, message.facts);
     else if (message.kind === 'answer') this.#asking.get(message.id)?.(message.value);
     else if (message.kind === 'limited') this.limited = message.endpointIds;
     else this.#unanswered.shift()?.();
@@ -210,7 +210,7 @@ export class ResolverLink {
       stdio: ['ignore', 'ignore', 'inherit'],
     });
     child.on('error', ({ message: fault }) =>
-      logger.error({ fault }, 'failed to start the resolver process'),
+      logger.failed('start the resolver process', { fault }, 'error'),
     );
     child.unref();
     logger.info({ resolver: child.pid, socket: settings.socket }, 'started the resolver process');

@@ -141,7 +141,7 @@ async function main(): Promise<void> {
   const names = new NameService({
     settings,
     libc: await loadLibc(),
-    warn: (facts, message) => running.tell({ kind: 'warning', facts, message }),
+    failed: (task, facts) => running.tell({ kind: 'failure', task, facts }),
   });
   const running: ResolverProcess = new ResolverProcess(names);
   await running.start();

@@ -2,6 +2,7 @@
 // line must stay compatible, since an agent sends nothing to a process of another version.
 
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
+import type { Failure } from '@skein/messaging';
 import type { LocalNames, NamedService, NamesOfAddress } from '@skein/names';
 import type { FailedLookup } from './failed-lookups';
 
@@ -123,4 +124,4 @@ export type ResolverMessage =
   | { readonly kind: 'answer'; readonly id: number; readonly value: unknown }
   /** The endpoints that have suffered from the limit of learned addresses lately. */
   | { readonly kind: 'limited'; readonly endpointIds: readonly string[] }
-  | { readonly kind: 'warning'; readonly facts: object; readonly message: string };
+  | { readonly kind: 'failure'; readonly task: string; readonly facts: Failure };

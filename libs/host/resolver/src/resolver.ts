@@ -3,6 +3,7 @@
 
 import type { Socket } from 'node:dgram';
 import type { Server, Socket as Stream } from 'node:net';
+import type { Logger } from '@skein/messaging';
 import type { Libc } from '@skein/netlink';
 import { bindSocketsWith, closeSockets, type BindRequest, type BoundSockets } from './bind-sockets';
 import { withLength, type Via } from './forwarder';
@@ -11,7 +12,7 @@ export type Respond = (message: Buffer, via: Via, from: string) => Promise<Buffe
 
 export interface ResolverOptions {
   readonly libc: Libc;
-  readonly warn: (facts: object, message: string) => void;
+  readonly failed: Logger['failed'];
 }
 
 export const resolverPort = 53;
@@ -70,7 +71,7 @@ export class Resolver {
       return this.#isClosed ? null : answer;
     } catch (thrown) {
       const fault = thrown instanceof Error ? thrown.stack : String(thrown);
-      this.options.warn({ fault }, 'failed to answer a DNS query');
+      this.options.failed('answer a DNS query', { fault });
       return null;
     } finally {
       const left = (this.#busy.get(from) ?? 1) - 1;

@@ -92,7 +92,7 @@ export class SandboxResolver {
       this.#undo();
       const fault = thrown instanceof Error ? thrown.message : String(thrown);
       if (fault !== this.fault) {
-        this.#options.warn({ sandbox: key, fault }, 'failed to open the resolver of a container');
+        this.#options.failed('open the resolver of a container', { sandbox: key, fault });
       }
       this.fault = fault;
       return true;

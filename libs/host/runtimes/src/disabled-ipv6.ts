@@ -51,7 +51,7 @@ export class DisabledIpv6 implements RuntimePlugin {
         () => logger.info({ endpoint: endpointId }, 'a container has disabled IPv6'),
         (thrown: unknown) => {
           const facts = { endpoint: endpointId, fault: String(thrown) };
-          logger.warn(facts, 'failed to report that a container has disabled IPv6');
+          logger.failed('report that a container has disabled IPv6', facts);
         },
       );
     }

@@ -54,10 +54,9 @@ export class Enrolment {
   /** Like `refresh`, but does not wait, and logs errors. */
   follow(): void {
     this.refresh().catch((thrown: unknown) => {
-      this.#options.logger.warn(
-        { fault: String(thrown) },
-        'failed to fetch the networks that this host may attach to',
-      );
+      this.#options.logger.failed('fetch the networks that this host may attach to', {
+        fault: String(thrown),
+      });
     });
   }
 

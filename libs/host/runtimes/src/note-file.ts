@@ -25,7 +25,7 @@ export function noteFile(stateDir: string, name: string, logger: Logger): NoteFi
       try {
         replaceFile(path, JSON.stringify(value));
       } catch (thrown) {
-        logger.warn({ path, fault: String(thrown) }, 'failed to save a file');
+        logger.failed('save a file', { path, fault: String(thrown) });
       }
     },
   };

@@ -14,8 +14,8 @@ it.each([
   const tasks = new FailingTasks({ monotonicMs: () => seconds * 1_000 });
   const logger = tasks.withLogger(silentLogger);
   for (seconds of failedAt) {
-    logger.warn({ fault: 'EPERM' }, 'failed to read flows: trying again');
-    logger.warn({}, 'the clock has jumped');
+    logger.failed('read flows', { fault: 'EPERM' });
+    logger.warn({}, 'failed to answer one request');
   }
   seconds = askedAt;
   expect(tasks.failures()).toEqual(isListed ? [{ task: 'read flows', error: 'EPERM' }] : []);

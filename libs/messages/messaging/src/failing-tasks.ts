@@ -1,5 +1,5 @@
 // Tells which background tasks of a process keep failing, so that the list of problems has what
-// only the journal would (P15). Each such task logs "failed to …" at each attempt.
+// only the journal would (P15). Each such task calls `logger.failed` at each attempt.
 
 import type { Time } from '@skein/basics';
 import type { Logger } from './logger';
@@ -20,7 +20,6 @@ const maxGapMs = 70_000;
 /** A series is over when the task has not failed for this long, and for two of its gaps. */
 const quietMs = 10_000;
 const maxErrorLength = 300;
-const failureMessage = /^failed to (?<task>[^:]+)/;
 
 export class FailingTasks {
   readonly #series = new Map<string, Series>();
@@ -29,19 +28,16 @@ export class FailingTasks {
 
   /** Returns a logger that also notes failures here. */
   withLogger(logger: Logger): Logger {
-    const noting = (level: 'warn' | 'error') => (facts: object, message: string) => {
-      const task = failureMessage.exec(message)?.groups?.['task'];
-      const { fault, error } = facts as { fault?: string; error?: string };
-      if (task !== undefined) this.#note(task, fault ?? error ?? 'see the journal');
-      logger[level](facts, message);
-    };
     return {
       debug: (facts, message) => logger.debug(facts, message),
       info: (facts, message) => logger.info(facts, message),
-      warn: noting('warn'),
-      error: noting('error'),
+      warn: (facts, message) => logger.warn(facts, message),
+      error: (facts, message) => logger.error(facts, message),
       isLevelEnabled: (level) => logger.isLevelEnabled?.(level) === true,
-      noteFailure: (task, error) => this.#note(task, error),
+      failed: (task, facts, level) => {
+        this.#note(task, facts.fault ?? facts.error ?? 'see the journal');
+        logger.failed(task, facts, level);
+      },
     };
   }
 

@@ -15,7 +15,7 @@ export {
 } from './credentials';
 export { Deadline } from './deadline';
 export { FailingTasks } from './failing-tasks';
-export { silentLogger, type Logger } from './logger';
+export { logFailure, silentLogger, type Failure, type Logger } from './logger';
 export { Messenger } from './messenger';
 export type { ConversationObserver } from './observer';
 export { answerEach, RequestBatcher, type BatchedRequest } from './request-batcher';

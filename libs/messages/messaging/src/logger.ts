@@ -8,11 +8,21 @@ export interface Logger {
   /** For facts that take time to prepare. */
   isLevelEnabled?(level: 'debug'): boolean;
   /**
-   * A warning that begins with "failed to" becomes a problem if it keeps coming. A task that logs a
-   * repeated failure only once calls this at each attempt, with the words after "failed to".
+   * Logs "failed to TASK". A background task calls this at each failed attempt, and becomes a
+   * problem if it keeps failing. The level `debug` keeps a repeated error out of the journal.
    */
-  noteFailure?(task: string, error: string): void;
+  failed(task: string, facts: Failure, level?: 'debug' | 'warn' | 'error'): void;
 }
+
+/** The list of problems shows `fault` or `error`. */
+export type Failure = Readonly<
+  Record<string, unknown> & { fault?: string | undefined; error?: string | undefined }
+>;
+
+/** The method `failed` of a logger that only logs. */
+export const logFailure: Logger['failed'] = function (this: Logger, task, facts, level = 'warn') {
+  this[level](facts, `failed to ${task}`);
+};
 
 const nothing = (): void => undefined;
 
@@ -21,4 +31,5 @@ export const silentLogger: Logger = {
   info: nothing,
   warn: nothing,
   error: nothing,
+  failed: logFailure,
 };

@@ -224,7 +224,7 @@ export class ServedSubject<C extends Contract> implements Serving {
       message.respond(data, headers === undefined ? undefined : { headers });
     } catch (thrown) {
       const error = thrown instanceof Error ? thrown.message : String(thrown);
-      this.#options.logger.error({ subject: message.subject, error }, 'failed to send the reply');
+      this.#options.logger.failed('send the reply', { subject: message.subject, error }, 'error');
     }
   }
 }

@@ -141,7 +141,7 @@ export class ClusterTests {
         this.#networksOf(test).map((network) =>
           step(network).catch((thrown: unknown) => {
             const facts = { network: network.name, error: String(thrown) };
-            logger.warn(facts, 'failed to delete the network of a test: trying again');
+            logger.failed('delete the network of a test', facts);
           }),
         ),
       );

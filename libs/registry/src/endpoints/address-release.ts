@@ -85,7 +85,7 @@ export class AddressRelease {
       // Its addresses have gone with it.
       if (SkeinError.from(thrown).code === 'network_not_found') return 0;
       const facts = { network: networkId, endpoints: ids, error: String(thrown) };
-      logger.warn(facts, 'failed to release addresses: trying again');
+      logger.failed('release addresses', facts);
       return 0;
     }
   }

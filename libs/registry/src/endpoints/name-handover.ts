@@ -50,7 +50,7 @@ export class NameHandover {
         .catch((thrown: unknown) => {
           if (SkeinError.from(thrown).code === 'endpoint_not_found') return;
           const facts = { endpoint: endpointId, error: String(thrown) };
-          logger.warn(facts, 'failed to give an endpoint a name that is free: trying again');
+          logger.failed('give an endpoint a name that is free', facts);
         });
     }
   }

@@ -329,7 +329,7 @@ export class HostFeed {
     const isSilent = code === 'unavailable' || code === 'deadline_exceeded';
     this.#failure = { code, message: isSilent ? textOf('host_not_following', {}) : message };
     if (retryable) logger.debug(facts, 'the agent did not answer');
-    else logger.warn(facts, 'failed to send the state to the agent');
+    else logger.failed('send the state to the agent', facts);
     this.#restorePending();
     this.#retryLater();
   }

@@ -52,7 +52,7 @@ export class FenceReclaim {
     try {
       for (const host of silent) if (await this.#reclaim(host)) taken.push(host.id);
     } catch (thrown) {
-      logger.warn({ error: String(thrown) }, 'failed to detach the endpoints of a lost host');
+      logger.failed('detach the endpoints of a lost host', { error: String(thrown) });
     } finally {
       this.#isChecking = false;
     }

@@ -52,7 +52,7 @@ export class LivenessLoop {
     try {
       return await this.#check();
     } catch (thrown) {
-      this.#options.logger.warn({ error: String(thrown) }, 'failed to mark hosts as down');
+      this.#options.logger.failed('mark hosts as down', { error: String(thrown) });
       this.#holdDown();
       return [];
     } finally {

@@ -68,8 +68,7 @@ export class UnregisteredHosts {
       if (time.wallMs() < joinedAt + registerWithinMs) continue;
       await this.remove(host, undefined, revision).then(
         () => logger.warn({ host }, 'removed a host that has joined, but has never registered'),
-        (thrown: unknown) =>
-          logger.warn({ host, error: String(thrown) }, 'failed to remove a host'),
+        (thrown: unknown) => logger.failed('remove a host', { host, error: String(thrown) }),
       );
     }
   }

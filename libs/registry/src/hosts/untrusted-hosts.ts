@@ -76,7 +76,7 @@ export class UntrustedHosts {
         await this.#revoke(network, host).catch((thrown: unknown) => {
           hasFailed = true;
           const facts = { network: network.name, host: host.id, error: String(thrown) };
-          logger.warn(facts, 'failed to take addresses from an untrusted host: trying again');
+          logger.failed('take addresses from an untrusted host', facts);
         });
       }
     }

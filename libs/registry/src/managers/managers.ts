@@ -231,7 +231,7 @@ export class Managers {
     await this.#mutex
       .pass(() => this.#stepAll())
       .catch((thrown: unknown) => {
-        this.#options.logger.warn({ error: String(thrown) }, 'failed to check the managers');
+        this.#options.logger.failed('check the managers', { error: String(thrown) });
       });
   }
 

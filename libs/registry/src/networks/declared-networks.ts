@@ -128,7 +128,7 @@ export class DeclaredNetworks {
         for (const network of await this.#unused()) await this.#delete(network);
       } catch (thrown) {
         this.#settledRevision = undefined;
-        logger.warn({ error: String(thrown) }, 'failed to delete an unused network: trying again');
+        logger.failed('delete an unused network', { error: String(thrown) });
       }
     });
   }

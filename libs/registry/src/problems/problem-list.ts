@@ -141,7 +141,7 @@ export class ProblemList {
     } catch (thrown) {
       // The transaction may have been committed.
       this.#stored = undefined;
-      logger.warn({ error: String(thrown) }, 'failed to publish the starts and ends of problems');
+      logger.failed('publish the starts and ends of problems', { error: String(thrown) });
     }
   }
 }

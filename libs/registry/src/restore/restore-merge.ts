@@ -112,7 +112,7 @@ export class RestoreMerge {
     logger.warn({}, 'the store was restored: asking all hosts for their endpoints');
     while (view.isRestored && this.#unsubscribe !== undefined) {
       await this.#tryMerge().catch((thrown: unknown) => {
-        logger.warn({ error: String(thrown) }, 'failed to add the endpoints of the hosts');
+        logger.failed('add the endpoints of the hosts', { error: String(thrown) });
       });
       if (view.isRestored) await elapsed(time, retryMs);
     }

@@ -130,7 +130,7 @@ export class PortLabels {
         (id) => [...view.state.allKept()].some(({ container }) => container?.id === id),
       );
     } catch (thrown) {
-      logger.warn({ error: String(thrown) }, 'failed to update published ports: trying again');
+      logger.failed('update published ports', { error: String(thrown) });
     }
   }
 

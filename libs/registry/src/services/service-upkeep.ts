@@ -111,7 +111,7 @@ export class ServiceUpkeep {
         if (SkeinError.from(thrown).code === 'network_not_found') continue;
         this.#settledRevision = undefined;
         const facts = { network: networkId, error: String(thrown) };
-        logger.warn(facts, 'failed to update the addresses of services: trying again');
+        logger.failed('update the addresses of services', facts);
       }
     }
   }

@@ -70,7 +70,7 @@ export class SpareStocks {
   /** Ends the stocks of hosts that have long had no container in their network. Never rejects. */
   async findUnused(): Promise<void> {
     await this.#lastUses.look().catch((thrown: unknown) => {
-      this.options.logger.warn({ error: String(thrown) }, 'failed to note the use of spares');
+      this.options.logger.failed('note the use of spares', { error: String(thrown) });
     });
     this.wake();
   }

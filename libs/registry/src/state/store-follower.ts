@@ -78,7 +78,7 @@ export class StoreFollower {
     this.#watch?.close();
     this.#watch = this.#store.watch(request);
     this.#watch.opened.catch((thrown: unknown) => {
-      this.#logger.warn({ error: String(thrown) }, 'failed to open the watch');
+      this.#logger.failed('open the watch', { error: String(thrown) });
     });
   }
 
@@ -100,7 +100,7 @@ export class StoreFollower {
       try {
         return await read();
       } catch (thrown) {
-        this.#logger.warn({ error: String(thrown) }, 'failed to read the state from the store');
+        this.#logger.failed('read the state from the store', { error: String(thrown) });
         await this.#pause();
       }
     }

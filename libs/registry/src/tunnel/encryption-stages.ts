@@ -39,10 +39,7 @@ export class EncryptionStages {
   constructor(options: EncryptionStagesOptions) {
     this.#options = options;
     const retry = (thrown: unknown): boolean => {
-      options.logger.warn(
-        { error: String(thrown) },
-        'failed to change the encryption of networks: trying again',
-      );
+      options.logger.failed('change the encryption of networks', { error: String(thrown) });
       return true;
     };
     this.#rounds = new Rounds(() => this.advanceAll().catch(retry), options);

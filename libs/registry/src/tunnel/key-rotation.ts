@@ -54,10 +54,7 @@ export class KeyRotation {
   constructor(options: KeyRotationOptions) {
     this.#options = options;
     const retry = (thrown: unknown): boolean => {
-      options.logger.warn(
-        { error: String(thrown) },
-        'failed to end rotations of keys: trying again',
-      );
+      options.logger.failed('end rotations of keys', { error: String(thrown) });
       return true;
     };
     this.#rounds = new Rounds(() => this.#endConfirmed().catch(retry), options);
@@ -113,7 +110,7 @@ export class KeyRotation {
         return tunnel.keys.every(({ since }) => time.wallMs() - since >= maxKeyAgeMs);
       });
       keys.markDue(old.slice(0, maxBegunTogether).map(({ id }) => id)).catch((thrown: unknown) => {
-        logger.warn({ error: String(thrown) }, 'failed to begin rotations of keys');
+        logger.failed('begin rotations of keys', { error: String(thrown) });
       });
     });
   }

@@ -4,16 +4,17 @@
 import { fstatSync } from 'node:fs';
 import type { LoggerService } from '@nestjs/common';
 import { forTerminal } from '@skein/machine';
+import { logFailure } from '@skein/messaging';
 import { pino, type Logger } from 'pino';
 
-export type ServiceLogger = Logger;
+export type ServiceLogger = Logger & { readonly failed: typeof logFailure };
 
 /** Writes synchronously, so that the last line before a crash is not lost. A closed output is ignored. */
 export function createLogger(service: string, level: string): ServiceLogger {
   const destination = pino.destination({ fd: 1, sync: true });
   destination.on('error', () => undefined);
   const isForJournal = writesToJournal();
-  return pino(
+  const logger = pino(
     {
       level,
       base: { service, pid: process.pid },
@@ -24,6 +25,7 @@ export function createLogger(service: string, level: string): ServiceLogger {
     },
     destination,
   );
+  return Object.assign(logger, { failed: logFailure });
 }
 
 /** systemd names the stream that it has connected. A child process may have the variable and another output. */

@@ -481,7 +481,7 @@ export class HostEndpoints {
       return true;
     } catch (thrown) {
       const facts = { endpoint: endpointId, fault: String(thrown) };
-      this.options.logger.warn(facts, 'failed to release an endpoint: it is released later');
+      this.options.logger.failed('release an endpoint', facts);
       return false;
     }
   }

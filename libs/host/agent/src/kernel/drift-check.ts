@@ -76,8 +76,8 @@ export class DriftCheck {
   /** Ends the check, and schedules the next one. After `kernelRead`, call it after the repairs. */
   end(thrown?: unknown): void {
     const { committed, time, logger } = this.options;
-    const fault = thrown instanceof Error ? thrown.stack : thrown;
-    if (fault !== undefined) logger.error({ fault }, 'failed to check for drift');
+    const fault = thrown instanceof Error ? thrown.stack : String(thrown);
+    if (thrown !== undefined) logger.failed('check for drift', { fault }, 'error');
     const look = { startMs: this.#startMs, endMs: time.monotonicMs(), share: committed.share };
     const pauseMs = this.#budget.spend(look);
     this.#schedule(this.#isDriftLikely ? 0 : pauseMs);

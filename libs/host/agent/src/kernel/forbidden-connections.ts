@@ -37,7 +37,7 @@ export class ForbiddenConnections {
     const sweep = (this.#last.get(netns) ?? Promise.resolve())
       .then(() => this.#sweep(connections, netns))
       .catch((thrown: unknown) => {
-        logger.warn({ netns, fault: String(thrown) }, 'failed to reset connections');
+        logger.failed('reset connections', { netns, fault: String(thrown) });
       })
       .finally(() => this.#last.get(netns) === sweep && this.#last.delete(netns));
     this.#last.set(netns, sweep);

@@ -42,7 +42,7 @@ export class LeaseGuard {
   refresh(): Promise<void> {
     const writing = this.#writing.then(() => this.#renewAll());
     this.#writing = writing.catch((thrown: unknown) =>
-      this.#options.logger.warn({ fault: String(thrown) }, 'failed to renew the guard'),
+      this.#options.logger.failed('renew the guard', { fault: String(thrown) }),
     );
     return writing;
   }
@@ -76,6 +76,6 @@ export class LeaseGuard {
       return;
     }
     this.#written.delete(netns);
-    logger.warn({ netns, fault: fault.message }, 'failed to renew the guard');
+    logger.failed('renew the guard', { netns, fault: fault.message });
   }
 }

@@ -414,7 +414,7 @@ export class Reconciler {
     await this.#closeUnfiltered();
     for (const part of parts) part.applied?.(changes, this.#desired);
     trackOlderConnections(kernel.connections, this.#desired, made).catch((thrown: unknown) =>
-      logger.warn({ fault: String(thrown) }, 'failed to track open connections'),
+      logger.failed('track open connections', { fault: String(thrown) }),
     );
     this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
       this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),

@@ -98,7 +98,7 @@ export class OwnKeys {
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);
       this.#hasTimedOut = code === 'deadline_exceeded';
-      logger.warn({ code, fault: message }, 'failed to publish the keys of the tunnel');
+      logger.failed('publish the keys of the tunnel', { code, fault: message });
       if (code === 'host_conflict' && textOf(keys) === textOf(storage.keys)) {
         this.#add(storage.keys.slice(0, -1));
         this.onReplaced();

@@ -207,7 +207,7 @@ export class Tunnel {
       this.#found = await kernel.peers(tunnelNetns(netnsPrefix));
     } catch (thrown) {
       if (this.#isStopped) return;
-      logger.warn({ fault: String(thrown) }, 'failed to read the handshakes of the tunnel');
+      logger.failed('read the handshakes of the tunnel', { fault: String(thrown) });
     }
   }
 

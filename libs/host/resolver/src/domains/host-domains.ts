@@ -7,6 +7,7 @@ import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { policyTable } from '@skein/dataplane';
 import { address, cidr, contains } from '@skein/ip';
 import { systemTime } from '@skein/machine';
+import type { Logger } from '@skein/messaging';
 import type { Zone } from '@skein/names';
 import {
   connectedAmong,
@@ -38,7 +39,7 @@ export interface HostDomainsOptions {
   /** It has a folder for each network, with the name of its namespace. */
   readonly folder: string;
   readonly networks: () => Iterable<KnownNetwork>;
-  readonly warn: (facts: object, message: string) => void;
+  readonly failed: Logger['failed'];
 }
 
 /** `/run/skein-resolver.lookups` by default. */
@@ -101,7 +102,7 @@ export class HostDomains {
   }
 
   #begin(known: KnownNetwork): NetworkDomains | undefined {
-    const { networks, warn } = this.options;
+    const { networks, failed } = this.options;
     const folder = join(this.options.folder, basename(known.path));
     if (!known.isWhole || !(hasPolicy(known.network) || existsSync(folder))) return undefined;
     const files = new LookupFiles(folder);
@@ -116,7 +117,7 @@ export class HostDomains {
         [...networks()].some(({ zone }) => zone.contains(address(text))),
       time: systemTime,
       warn: (fault) =>
-        warn({ network: known.network.name, fault }, 'failed to open or save learned addresses'),
+        failed('open or save learned addresses', { network: known.network.name, fault }),
     });
     this.#files.set(known, files);
     this.#domains.set(known, domains);

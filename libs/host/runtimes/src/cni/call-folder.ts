@@ -144,7 +144,7 @@ export class CallFolder {
       await onUnread?.();
       for (const each of [call, answerPipe, alivePipe]) rmSync(each, { force: true });
     } catch (thrown) {
-      logger.warn({ call: id, fault: String(thrown) }, 'failed to answer a call of the CNI plugin');
+      logger.failed('answer a call of the CNI plugin', { call: id, fault: String(thrown) });
     }
   }
 }

@@ -104,10 +104,9 @@ export class PodmanNetworks {
 
   async #tryPass(): Promise<void> {
     const fault = await this.#pass().then(() => undefined, String);
+    const level = fault === this.#fault ? 'debug' : 'warn';
     if (fault !== undefined)
-      this.#options.logger.noteFailure?.('update the networks of Podman', fault);
-    if (fault !== undefined && fault !== this.#fault)
-      this.#options.logger.warn({ fault }, 'failed to update the networks of Podman');
+      this.#options.logger.failed('update the networks of Podman', { fault }, level);
     this.#fault = fault;
   }
 

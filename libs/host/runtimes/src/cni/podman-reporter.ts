@@ -209,10 +209,9 @@ export class PodmanReporter implements RuntimePlugin {
   #log(thrown: unknown): undefined {
     const fault = String(thrown);
     if (this.#client.destroyed) return;
-    this.#options.logger.noteFailure?.('report the containers of Podman', fault);
-    if (fault === this.#fault) return;
+    const level = fault === this.#fault ? 'debug' : 'warn';
     this.#fault = fault;
-    this.#options.logger.warn({ fault }, 'failed to report the containers of Podman');
+    this.#options.logger.failed('report the containers of Podman', { fault }, level);
   }
 }
 

@@ -86,7 +86,7 @@ export class PodmanRestarts {
       writeMarker(join(this.#folder, containerId));
     } catch (thrown) {
       const facts = { container: containerId, fault: String(thrown) };
-      logger.warn(facts, 'failed to save that a container waits for the cluster');
+      logger.failed('save that a container waits for the cluster', facts);
     }
     await (this.#retrying ??= this.#retry());
   }
@@ -102,7 +102,7 @@ export class PodmanRestarts {
       try {
         await this.#startWaiting(client);
       } catch (thrown) {
-        logger.warn({ fault: String(thrown) }, "failed to list Podman's containers");
+        logger.failed("list Podman's containers", { fault: String(thrown) });
       } finally {
         await client.destroy();
       }
@@ -139,7 +139,7 @@ export class PodmanRestarts {
         await callPodman(client, `containers/${Id}/start`, { method: 'POST', mayBeGone: true });
         starts.started(container);
       } catch (thrown) {
-        logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
+        logger.failed('start a container', { container, fault: String(thrown) });
         down.push({ name: container, state: 'failed', reason: String(thrown) });
         if ([Id, ...(Dependencies ?? [])].some((id) => this.#waiting.has(id))) continue;
         this.#errors.set(Id, String(thrown));

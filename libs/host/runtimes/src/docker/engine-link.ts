@@ -408,7 +408,7 @@ export class EngineLink {
     const isAbsent =
       thrown instanceof EngineNotRunning || /connect E(NOENT|CONNREFUSED)/.test(fault);
     const isExpected = isAbsent || fault.includes('active endpoints');
-    if (!isExpected) this.#options.logger.noteFailure?.('synchronize with Docker', fault);
+    if (!isExpected) this.#options.logger.failed('synchronize with Docker', { fault }, 'debug');
     if (this.#faults.get(about) === fault) return;
     this.#faults.set(about, fault);
     this.#options.logger.warn({ about, fault }, 'the Docker engine is not synchronized');

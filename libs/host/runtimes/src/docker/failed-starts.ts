@@ -143,7 +143,7 @@ export class FailedStarts {
       refused.started(container);
       return true;
     } catch (thrown) {
-      logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
+      logger.failed('start a container', { container, fault: String(thrown) });
       this.#failedAtMs.set(id, time.monotonicMs());
       return false;
     }

@@ -46,7 +46,7 @@ export class PluginServer {
     const { socket, logger } = this.#options;
     await listenAt(socket, (path) => this.#server.listen({ path }));
     this.#server.server.on('error', ({ message }) =>
-      logger.error({ fault: message }, 'failed to accept a connection of the Docker engine'),
+      logger.failed('accept a connection of the Docker engine', { fault: message }, 'error'),
     );
   }
 

@@ -60,7 +60,7 @@ export class ProxyKeeper {
       stdio: ['ignore', 'ignore', 'inherit'],
     });
     proxy.on('error', (fault) =>
-      logger.error({ fault: fault.message }, 'failed to start the proxy for Docker plugin calls'),
+      logger.failed('start the proxy for Docker plugin calls', { fault: fault.message }, 'error'),
     );
     proxy.unref();
     logger.info(

@@ -154,8 +154,7 @@ export class ServiceChecks implements RuntimePlugin {
     // A fault of this host says nothing about the backend.
     const fault = await run(watch).catch((thrown: unknown) => {
       const facts = { service: watch.service, fault: String(thrown) };
-      if (watch.earlyRuns === 1) logger.warn(facts, 'failed to run a health check');
-      else logger.noteFailure?.('run a health check', facts.fault);
+      logger.failed('run a health check', facts, watch.earlyRuns === 1 ? 'warn' : 'debug');
       return undefined;
     });
     this.#running -= 1;

@@ -123,7 +123,7 @@ function startAgent(...known: string[]): void {
         return () => timers.delete(action);
       },
     },
-    logger: { warn: () => undefined },
+    logger: { failed: () => undefined },
   });
   follow(...known);
   bridge.adopt(kernel);

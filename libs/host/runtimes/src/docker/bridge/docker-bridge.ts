@@ -29,7 +29,7 @@ export interface DockerBridgeOptions {
   /** Programs `guard`. Resolves with the kernel's reason if that has failed. */
   readonly program: () => Promise<string | undefined>;
   readonly time: Pick<Time, 'after' | 'monotonicMs'>;
-  readonly logger: Pick<Logger, 'warn' | 'noteFailure'>;
+  readonly logger: Pick<Logger, 'failed'>;
 }
 
 interface Container {
@@ -307,9 +307,8 @@ export class DockerBridge implements BridgeGuardSource, Part {
 
   #warn(container: Container, thrown: unknown): void {
     const facts = { sandbox: container.key, fault: String(thrown) };
-    if (facts.fault !== container.fault)
-      this.options.logger.warn(facts, "failed to route a container past Docker's bridge");
-    else this.options.logger.noteFailure?.("route a container past Docker's bridge", facts.fault);
+    const level = facts.fault === container.fault ? 'debug' : 'warn';
+    this.options.logger.failed("route a container past Docker's bridge", facts, level);
     container.fault = facts.fault;
   }
 
@@ -354,7 +353,7 @@ export class DockerBridge implements BridgeGuardSource, Part {
       .program()
       .then(() => this.options.links.forgetNeighbors(guard.device, moved))
       .catch((thrown: unknown) =>
-        this.options.logger.warn({ fault: String(thrown) }, 'failed to move mapped ports'),
+        this.options.logger.failed('move mapped ports', { fault: String(thrown) }),
       );
   }
 }
