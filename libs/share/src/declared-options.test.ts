@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { nextDeclared, removedOptionWarnings } from './declared-options';
+import { nextDeclared, optionsStillOn } from './declared-options';
 
 const network = {
   name: 'shop',
@@ -11,16 +11,14 @@ const network = {
 };
 
 it.each([
-  [{ flows: true }, {}, 'skein network update shop --no-flows'],
-  [{ mtu: 1_300 }, {}, 'skein network update shop --mtu auto'],
-  [{ policy: 'deny' as const }, {}, 'skein network update shop --policy allow'],
-  [{ internal: true }, { internal: false }, "'skein network delete shop' if it stays"],
-])('warns of %j that a file has lost, until it is back', (before, after, remedy) => {
+  [{ flows: true }, {}, '--no-flows'],
+  [{ mtu: 1_300 }, {}, '--mtu auto'],
+  [{ policy: 'deny' as const }, {}, '--policy allow'],
+  [{ internal: true }, { internal: false }, ''],
+])('warns of %j that a file has lost, until it is back', (before, after, flag) => {
   const removed = nextDeclared(nextDeclared(nextDeclared(undefined, before), after), after);
-  expect(removedOptionWarnings('h1', removed, network, {})).toEqual([
-    expect.stringContaining(remedy),
-  ]);
-  expect(removedOptionWarnings('h1', nextDeclared(removed, before), network, {})).toEqual([]);
+  expect(optionsStillOn(removed, network, {})).toEqual([{ name: Object.keys(before)[0], flag }]);
+  expect(optionsStillOn(nextDeclared(removed, before), network, {})).toEqual([]);
 });
 
 it.each([
@@ -29,5 +27,5 @@ it.each([
   ['it was off', { discovery: false }],
 ])('does not warn of a removed option if %s', (_, before) => {
   const removed = nextDeclared(nextDeclared(undefined, before), {});
-  expect(removedOptionWarnings('h1', removed, network, { outbound: true })).toEqual([]);
+  expect(optionsStillOn(removed, network, { outbound: true })).toEqual([]);
 });

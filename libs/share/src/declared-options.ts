@@ -34,21 +34,16 @@ export function nextDeclared(before: Declared | undefined, options: Options): De
   return { given: Object.fromEntries(given), removed: Object.fromEntries(removed) };
 }
 
-/** A sentence for each removed option that the network still has, and that a new network would not have. */
-export function removedOptionWarnings(
-  host: string,
+/** Returns the removed options that the network still has, with the flags that reset them. */
+export function optionsStillOn(
   { removed }: Declared,
-  network: Options & { readonly name: string },
+  network: Options,
   defaults: HostOptions,
-): string[] {
+): Record<'name' | 'flag', string>[] {
   return Object.entries(removed).flatMap(([key, value]) => {
     const name = key as Name;
     const usual = (defaults as Options)[name] ?? offValues[name];
     if (network[name] !== value || value === usual) return [];
-    const remedy =
-      name === 'internal'
-        ? `run 'down' on all hosts, and then 'skein network delete ${network.name}' if it stays`
-        : `run: skein network update ${network.name} ${updateFlagOf(name, usual)}`;
-    return `The Compose file on ${host} no longer sets ${name}, but the network still has it. Put it back, or ${remedy}`;
+    return { name, flag: name === 'internal' ? '' : updateFlagOf(name, usual) };
   });
 }

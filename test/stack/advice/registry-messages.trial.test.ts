@@ -229,7 +229,7 @@ describe('a network that Compose declares', () => {
   ])('loses the option %j that its file no longer sets', async (options, fields) => {
     await up(options);
     await up({});
-    const step = 'share/declared-options: skein network update';
+    const step = 'table/networks: skein network update';
     await user.changes('web', fields, step, await warnings());
     expect(await warnings()).toBe('');
   });
@@ -237,7 +237,7 @@ describe('a network that Compose declares', () => {
   it('is no longer internal after it is deleted', async () => {
     await up({ internal: true });
     await up({});
-    await user.follows('share/declared-options: skein network delete', await warnings());
+    await user.follows('table/networks: skein network delete', await warnings());
     await eventually(async () => expect((await up({})).network.internal).toBe(false));
     expect(await warnings()).toBe('');
   });

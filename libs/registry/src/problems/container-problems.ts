@@ -10,7 +10,6 @@ import {
   dependenciesOf,
   dockerNetworkLabel,
   faultsOfLabels,
-  hostnameWarnings,
   ignoredOptionWarnings,
   isEnding,
   localPortsLabel,
@@ -18,6 +17,7 @@ import {
   projectOf,
   runtimePortsLabel,
   runtimePortsOf,
+  sharedHostnames,
   shortIdOf,
 } from '@skein/share';
 import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
@@ -41,7 +41,7 @@ export function containerProblems(state: EntryState, network: NetworkEntry): Rai
     ...composeWarnings(endpoints).map((warning) =>
       raise('definitions_differ', subject, { warning }),
     ),
-    ...hostnameWarnings(onUpHosts).map((warning) => raise('hostname_twice', subject, { warning })),
+    ...sharedHostnames(onUpHosts).map((values) => raise('hostname_twice', subject, values)),
     ...endpoints.flatMap((endpoint) => labelProblems(state, network, endpoint)),
     ...mappedPortProblems(state, network, endpoints),
     ...returnedProblems(state, network, onUpHosts),

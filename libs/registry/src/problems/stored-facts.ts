@@ -11,12 +11,7 @@ import {
   type Mute,
 } from '@skein/contracts';
 import { ofCluster, ofNetwork, raise, type RaisedProblem } from '@skein/problems';
-import {
-  declaredOptionsSchema,
-  optionsOff,
-  removedOptionWarnings,
-  type HostOptions,
-} from '@skein/share';
+import { declaredOptionsSchema, optionsOff, optionsStillOn, type HostOptions } from '@skein/share';
 import { readAll, type Store } from '@skein/store-client';
 import type * as z from 'zod';
 import type { NetworkEntry } from '../state/entries';
@@ -75,7 +70,10 @@ export function optionsLeftOn(
   { declared, defaults }: StoredFacts,
 ): RaisedProblem[] {
   return [...declared].flatMap(([host, { [network.id]: own }]) => {
-    const details = own === undefined ? [] : removedOptionWarnings(host, own, network, defaults);
-    return details.map((warning) => raise('option_left_on', ofNetwork(network.name), { warning }));
+    const options = own === undefined ? [] : optionsStillOn(own, network, defaults);
+    return options.map((option) => {
+      const id = option.name === 'internal' ? 'option_left_on.internal' : 'option_left_on.other';
+      return raise(id, ofNetwork(network.name), { host, ...option });
+    });
   });
 }

@@ -110,10 +110,10 @@ export function unreadyRemedy(
   return 'If they become healthy only after others have reached them by this name, give them the label skein.health=ignore';
 }
 
-/** Returns a sentence for each hostname that runs on several hosts. */
-export function hostnameWarnings(
+/** Returns each hostname that runs on several hosts, with two of those. */
+export function sharedHostnames(
   endpoints: readonly (Named & Pick<EndpointFact, 'host' | 'unready'>)[],
-): string[] {
+): Record<'hostname' | 'first' | 'second', string>[] {
   const hostsByName = new Map<string, Set<string>>();
   for (const endpoint of endpoints) {
     const hostname = hostnameOf(endpoint);
@@ -122,7 +122,6 @@ export function hostnameWarnings(
   }
   return [...hostsByName].flatMap(([hostname, hosts]) => {
     const [first, second] = [...hosts].sort();
-    if (second === undefined) return [];
-    return `The hostname ${hostname} runs on both ${first} and ${second}, so its peers may reach either container. If one has replaced the other, remove the old one. If they are replicas, give them no hostname`;
+    return first === undefined || second === undefined ? [] : { hostname, first, second };
   });
 }

@@ -3,6 +3,8 @@
 import { foreignNetwork } from './hosts';
 import { rebootMs, usualPatienceMs, type ProblemKind } from './kind';
 
+const leftOn =
+  'The Compose file on {host} no longer sets {name}, but the network still has it. Put it back, or';
 const updateService = 'skein service update NETWORK NAME';
 const noEgressHost =
   'Host {host} refuses connections to {prefix}, since it reaches no egress host{having}: {hosts}';
@@ -208,7 +210,10 @@ export const networkProblems = {
   option_left_on: {
     text: 'A Compose file no longer sets an option, but its network still has it.',
     remedy: 'Put it back, or turn it off.',
-    message: '{warning}',
+    message: {
+      internal: `${leftOn} run 'down' on all hosts, and then 'skein network delete NETWORK' if it stays`,
+      other: `${leftOn} run: skein network update NETWORK {flag}`,
+    },
   },
   definitions_differ: {
     text: 'One name leads to containers of different applications.',
@@ -219,7 +224,8 @@ export const networkProblems = {
   hostname_twice: {
     text: 'A hostname runs on two hosts.',
     remedy: 'Remove the old container, or the hostname.',
-    message: '{warning}',
+    message:
+      'The hostname {hostname} runs on both {first} and {second}, so its peers may reach either container. If one has replaced the other, remove the old one. If they are replicas, give them no hostname',
     patienceMs: rebootMs,
   },
   container_returned: {
