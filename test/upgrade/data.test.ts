@@ -129,11 +129,11 @@ describe.each(recordedFiles())('the data of %s', (file) => {
 
     it("lets each host run from its files alone, as it does from the managers' data", async () => {
       const hosts = new RecordedHosts(build, join(folder, 'cluster'));
-      const withManagers = await Promise.all(hostIds.map((host) => hosts.programmedOn(host)));
+      const withManagers = await Promise.all(hostIds.map((host) => hosts.stateOf(host)));
       await hosts.restartWithoutManagers();
       for (const [at, host] of hostIds.entries()) {
         await eventually(async () => {
-          expect(await hosts.programmedOn(host)).toEqual(withManagers[at]);
+          expect(await hosts.stateOf(host)).toEqual(withManagers[at]);
         });
         await hosts.expectEncryption(host, 'secret');
         hosts.expectSameKeys(host);

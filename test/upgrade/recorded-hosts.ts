@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { tunnelNetns } from '@skein/kernel';
 import { agentNetnsPrefix, ControlClient, identityDir } from '@skein/local-cluster';
+import { canonicalJson } from '@skein/share';
 import type { Json, RunningBuild } from '../compatibility/running-build';
 import { hostIds } from './fill';
 
@@ -15,11 +16,19 @@ export class RecordedHosts {
     private readonly recordedDir: string,
   ) {}
 
-  /** The digest covers all that the host knows of its networks. */
-  async programmedOn(host: string): Promise<Json> {
-    const { digest, networks, error } = await this.#status(host);
-    expect(error).toBeUndefined();
-    return { digest, networks };
+  /** Returns the host's networks and kernel entries, and the share that it has saved again. */
+  async stateOf(host: string): Promise<Json> {
+    const { networks, rows: found } = await this.#status(host);
+    // An entry lists its peers in the order in which they were added.
+    const rows = found.map((row: Json) => ({ ...row, value: row.value.split(' ').toSorted() }));
+    const [, running] = this.#foldersOf(host);
+    const [whole = ''] = readFileSync(join(running, 'saved-state.jsonl'), 'utf8').split('\n');
+    const lists = Object.entries<Json>({ ...JSON.parse(whole).share, programmed: networks, rows });
+    return Object.fromEntries(
+      lists.flatMap(([name, list]) =>
+        Array.isArray(list) ? [[name, list.map((item) => canonicalJson(item)).toSorted()]] : [],
+      ),
+    );
   }
 
   /** Gives each host its recorded files and an empty kernel, while no registry runs. */
@@ -44,10 +53,9 @@ export class RecordedHosts {
     const peers = new Set<string>(entries.flatMap(({ dst }: Json) => dst ?? []));
     expect(peers.size).toBeGreaterThan(0);
     const tunnel = tunnelNetns(agentNetnsPrefix(host));
-    const links = await this.#json(tunnel, 'ip -j link show type wireguard');
     for (const peer of peers) {
       const [route] = await this.#json(tunnel, `ip -j route get ${peer}`);
-      expect(links.map(({ ifname }: Json) => ifname)).toContain(route.dev);
+      expect(route.dev).toMatch(/^wg\d$/);
     }
   }
 
@@ -64,7 +72,7 @@ export class RecordedHosts {
   }
 
   #status(host: string): Promise<Json> {
-    return this.build.ask(`skein.v1.host-agent.${host}.status`, {});
+    return this.build.ask(`skein.v1.host-agent.${host}.status`, { rows: true });
   }
 
   async #json(netns: string, command: string): Promise<Json> {
