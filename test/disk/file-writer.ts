@@ -159,7 +159,7 @@ const scenarios: Record<string, () => unknown> = {
     state.placeholders.add('saved');
     file.write(state);
     fill();
-    file.close(state);
+    file.close();
     state.placeholders.add('refused');
     const error = errorOf(() => file.write(state));
     free();

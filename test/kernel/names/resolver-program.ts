@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 
-export const resolverProgram = new URL('./resolver.js', import.meta.url).pathname;
+const resolverProgram = new URL('./resolver.js', import.meta.url).pathname;
 
 /** Another `release` makes another version of the program. */
 export function installResolver(release = 1): void {

@@ -2,9 +2,8 @@
 // observations; resolver.test.ts checks them.
 
 import { once } from 'node:events';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { createConnection, Socket } from 'node:net';
-import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
@@ -16,7 +15,7 @@ import { eventually } from '@skein/waiting';
 import { bindSockets, clientSocket } from '../../../libs/host/resolver/src/bind-sockets';
 import { withLength } from '../../../libs/host/resolver/src/forwarder';
 import { NameFeed } from '../../../libs/host/resolver/src/name-feed';
-import { installResolver, resolverProgram } from './resolver-program';
+import { installResolver } from './resolver-program';
 import { kernelLimits } from '../support/kernel-limits';
 import { sh } from '../support/shell';
 
@@ -313,23 +312,14 @@ rmSync(resolverSocket());
 await eventually(hasEnded(third.pid), 40_000);
 observed['ended'] = await leftovers();
 
-// The process of release 0.5.0 listens on port 53 itself, and knows no table on the host.
+// This successor listens on port 53 itself, so it gets queries only if the host's table has gone.
 agent = await startAgent();
 const replaced = await status();
 agent.stop();
 await serve(ownNetns, resolverAddress, 53, '198.51.100.5');
 sh(`touch /run/successor; mv /run/successor ${resolverSocket()}`);
 await eventually(hasEnded(replaced.pid), 40_000);
-observed['replaced by 0.5.0'] = await bridged('example.com');
-
-agent = await startAgent();
-const fourth = await status();
-agent.stop();
-const text = readFileSync(resolverProgram);
-writeFileSync(join(dirname(resolverProgram), 'host-agent.js'), text);
-rmSync(resolverProgram);
-await eventually(hasEnded(fourth.pid), 40_000);
-observed['rolled back'] = await leftovers();
+observed['replaced'] = await bridged('example.com');
 
 process.stdout.write(JSON.stringify(observed));
 process.exit(0);

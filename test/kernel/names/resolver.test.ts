@@ -72,14 +72,11 @@ describeWherePossible(await lackingNamespaces(), 'the resolver process', () => {
     (key) => expect(observed[key]).toEqual([skein, skein, ofHost, ofHost]),
   );
 
-  it('gives port 53 of its address back to the process of release 0.5.0', () => {
-    expect(observed['replaced by 0.5.0']).toBe('198.51.100.5');
+  it('gives port 53 of its address back when another process has taken its socket', () => {
+    expect(observed['replaced']).toBe('198.51.100.5');
   });
 
-  it.each([
-    ['its socket is deleted', 'ended'],
-    ['a release without it is installed', 'rolled back'],
-  ])('ends when %s, and Docker answers again', (_, key) => {
-    expect(observed[key]).toEqual(nothingLeft);
+  it('ends when its socket is deleted, and Docker answers again', () => {
+    expect(observed['ended']).toEqual(nothingLeft);
   });
 });

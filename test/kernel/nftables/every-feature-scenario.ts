@@ -1,18 +1,12 @@
-// Programs the host that uses every feature, with the libnftables that the test selects. Then lets an agent take over the rules of release
-// 0.1.0, and write its own again, under traffic. Prints the observations; nftables-releases.trial.test.ts checks them.
+// Programs the host that uses every feature, with the libnftables that the test selects. Then lets
+// an agent take over the rules of another, and write its own again, under traffic. Prints the
+// observations; nftables-releases.trial.test.ts checks them.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { isFirewall, nftScript, type Change, type KernelFault } from '@skein/kernel';
+import type { Change, KernelFault } from '@skein/kernel';
 import { NetlinkKernel } from '@skein/netlink';
-import {
-  DesiredState,
-  guardRenewal,
-  sampleSettings,
-  sampleShare,
-  sampleTunnel,
-  type OverlayShare,
-} from '@skein/dataplane';
+import { sampleSettings, sampleShare, sampleTunnel, type OverlayShare } from '@skein/dataplane';
 import { tryKernel } from '../../../apps/host-agent/src/underlay/kernel-abilities';
 import { memberFilter } from '../../../libs/host/dataplane/src/overlay/member-filter';
 import { makeKey, privateKeys } from '../../support/wireguard';
@@ -63,28 +57,11 @@ const share: OverlayShare = {
   })),
 };
 
-/** Release 0.1.0 had the same rules, without `sk-` in their names. Only an nftables before 1.0.7 takes them. */
-function writeFormerRules(host: ReconciledHost): void {
-  const desired = new DesiredState(sampleSettings);
-  desired.setShare(share);
-  desired.policies.setRules(share.rules);
-  desired.policies.settle();
-  const lease = { leftMs: 600_000, endWallMs: Date.now() + 600_000 };
-  const renewal = host.reconciler.guarded.flatMap((guard) => guardRenewal({ ...guard, ...lease }));
-  for (const [netns, changes] of desired.kernel.takeChanges()) {
-    const enter = netns === 'host' ? '' : `nsenter --net=/run/netns/${netns}`;
-    const isOwn = ({ object }: Change): boolean => isFirewall(object) && object.netns === netns;
-    const lines = [changes, renewal].flatMap((each) => nftScript(each.filter(isOwn)));
-    const script = lines.join('\n').replaceAll(/\bsk-/g, '');
-    sh(`${enter} "$0" flush ruleset; ${enter} "$0" "$1"`, process.env['OLD_NFT'] ?? '', script);
-  }
-}
-
 async function takeover() {
   const former = startAgent();
   await former.program(share);
+  await former.openGuards();
   await former.kernel.close();
-  writeFormerRules(former);
   sh(`ip -n h2 link add vx type vxlan id 101 local 192.0.2.2 remote 192.0.2.1 dstport 4789
     ip -n h2 link set vx address 02:42:0a:01:00:06 up; ip -n h2 addr add 10.1.0.6/24 dev vx
     ip -n h2 neigh add 10.1.0.5 lladdr 02:42:0a:01:00:05 dev vx`);

@@ -5,7 +5,7 @@ import { describeWherePossible, skipFileIf } from '../../support/where-possible'
 import { lackingWireguard } from '../../support/wireguard';
 import type { Observations as OfEveryFeature } from './every-feature-scenario';
 import { runScenario, lackingNamespaces } from '../support/run-scenario';
-import { newerNftables, oldNft, toolReleases } from '../support/tool-releases';
+import { newerNftables, toolReleases } from '../support/tool-releases';
 
 skipFileIf(await lackingNamespaces());
 
@@ -34,11 +34,10 @@ for (const { title, environment, lacking } of [oldest, own, ...(await newerNftab
       let observed: OfEveryFeature;
 
       beforeAll(async () => {
-        const settings = { ...environment, OLD_NFT: oldNft };
         observed = await runScenario<OfEveryFeature>(
           'nftables/every-feature-scenario',
           [],
-          settings,
+          environment,
         );
       });
 
@@ -56,13 +55,12 @@ for (const { title, environment, lacking } of [oldest, own, ...(await newerNftab
         expect(observed.again).toMatchObject({ changes: [], faults: [] });
       });
 
-      it('takes over the rules of release 0.1.0 without losing a packet', () => {
+      it('takes over the rules of an earlier agent without losing a packet', () => {
         const { before, after, answered, ...rest } = observed.takeover;
         expect(rest).toMatchObject({ faults: [], again: { changes: [], faults: [] }, lost: [] });
         expect(answered).toBeGreaterThan(3);
-        expect(before).toContain('vxlan');
-        expect(after).not.toContain('vxlan');
-        expect(after).toHaveLength(before.length);
+        expect(before).toContain('sk-vxlan');
+        expect(after.toSorted()).toEqual(before.toSorted());
       });
 
       it('writes the list of networks again without losing a packet', () => {

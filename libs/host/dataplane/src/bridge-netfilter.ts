@@ -10,15 +10,15 @@ import type { Change, KernelObject } from '@skein/kernel';
 import { priorities } from './marks';
 import { serviceMac } from './names';
 import { mainDevice } from './overlay/paths';
-import type { Feature, NetworkPart, OverlaySettings } from './share';
+import type { Feature, NetworkPart } from './share';
 import { tableWith } from './tables';
-import { hasEntries, isWatched } from './uplink-plan';
+import { isWatched } from './uplink-plan';
 
 const purpose = 'detour';
 
-export const bridgeNetfilter: Feature = (part, settings) => {
+export const bridgeNetfilter: Feature = (part) => {
   if (part.type !== 'network') return [];
-  const isOn = isNeeded(part, settings);
+  const isOn = isNeeded(part);
   const switches = { iptables: isOn, ip6tables: isOn, arptables: false };
   return [
     ...Object.entries(switches).map(([tables, isCalled]): KernelObject => ({
@@ -38,13 +38,8 @@ export function beginsTracking({ object, found }: Change): boolean {
   return isSwitch && object.value === '1' && found !== undefined;
 }
 
-function isNeeded(part: NetworkPart, { lacksHeaderWrites }: OverlaySettings): boolean {
-  const { network, hasServiceAddresses = false } = part;
-  // Such a host has no other way to see the entering connections of release 0.6.0 (return-path.ts).
-  const isForOlderHosts = lacksHeaderWrites === true && hasEntries(network);
-  return (
-    isWatched(network) || (network.services === 'vip' && (hasServiceAddresses || isForOlderHosts))
-  );
+function isNeeded({ network, hasServiceAddresses = false }: NetworkPart): boolean {
+  return isWatched(network) || (network.services === 'vip' && hasServiceAddresses);
 }
 
 /** Clients remember the MAC of a deleted service, and the balancer must still refuse them. */

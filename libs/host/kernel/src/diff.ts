@@ -18,7 +18,7 @@ const steps: readonly Step[] = [
   'remove link',
   'remove fastPath',
   'put link',
-  // These take over from firewall rules of earlier releases, so they come before those go.
+  // Before the rules and the firewall change, which may then send packets along these.
   'put early neighbor',
   'put early fdb',
   'put early route',

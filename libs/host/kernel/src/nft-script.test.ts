@@ -9,7 +9,6 @@ const removal = (object: FirewallObject): Change => ({ action: 'remove', object,
 it('keeps all that a packet in the former rules may read until the second transaction', () => {
   const transactions = nftTransactions([
     removal({ kind: 'chain', ...place, name: 'vni101', rules: [] }),
-    removal({ kind: 'chain', ...place, name: 'vxlan', handle: 9, rules: [] }),
     removal({ kind: 'set', ...place, name: 'gone', type: 'ipv4_addr' }),
     removal({ kind: 'element', ...place, set: 'gone', key: '192.0.2.1' }),
     removal({ kind: 'element', ...place, set: 'kept', key: '192.0.2.2' }),
@@ -22,7 +21,6 @@ it('keeps all that a packet in the former rules may read until the second transa
     ],
     [
       'delete element inet t gone { 192.0.2.1 }',
-      'delete chain inet t handle 9',
       'delete chain inet t vni101',
       'delete set inet t gone',
     ],

@@ -14,7 +14,6 @@ const writing = [
 ] as const;
 const deleting = [
   'emptied sets',
-  'keyword chain',
   'deleted chains',
   'deleted sets',
   'deleted counters',
@@ -110,15 +109,7 @@ function commandsOf(change: Change): Commands {
   }
 }
 
-/**
- * Release 0.1.0 gave a chain this name, which is a keyword from nftables 1.0.7 on, so it can't be emptied by name. It is deleted when no packet
- * reaches it any more, and before the chains that it leads to.
- */
-const keywordChain = 'vxlan';
-
-function chainCommands({ table, name, handle, hook, rules }: Chain, change: Change): Commands {
-  if (name === keywordChain && change.action === 'remove')
-    return { 'keyword chain': [`delete chain ${table} handle ${handle}`] };
+function chainCommands({ table, name, hook, rules }: Chain, change: Change): Commands {
   const chain = `chain ${table} ${checked(name)}`;
   // The kernel may have deleted the chain with its device.
   const emptied = [`add ${chain}`, `flush ${chain}`];

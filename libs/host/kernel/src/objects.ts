@@ -59,7 +59,7 @@ export interface LanDevice {
   readonly isBridge: boolean;
 }
 
-/** The group of the links in a network's namespace. `deploy/skein-cleanup` and earlier releases delete them by it. */
+/** The group of the links in a network's namespace. `deploy/skein-cleanup` deletes them by it. */
 export const linkGroup = 83;
 
 /** The start of the names of Skein's links in the host's namespace that lead to networks. */
@@ -224,10 +224,7 @@ export interface Address extends Base {
 /** Marks Skein's routing rules, and its routes that `isMarked`. Those of other programs are not read. */
 export const routeProtocol = 83;
 
-/**
- * Tables above 255 have another mark. Releases up to 0.6.0 can't delete their routes and rules, and
- * would keep trying if they took them for their own.
- */
+/** Tables above 255 have another mark. An agent finds what an earlier one has left by these. */
 export const protocolOf = (routeTable = 0): number => routeProtocol + Number(routeTable > 255);
 export const mainTable = 254;
 
@@ -385,8 +382,6 @@ export interface Table extends InTable {
 export interface Chain extends InTable {
   readonly kind: 'chain';
   readonly name: string;
-  /** Only in found state: the kernel's number for it. */
-  readonly handle?: number;
   /** Absent: only other chains lead to it. */
   readonly hook?: Hook;
   /**

@@ -102,7 +102,7 @@ function addRoute({ prefix }: Family, { link, gateway }: NextHop, metric: number
   };
 }
 
-export function removeRoute({ index, metric, route }: FoundRoute): Request {
+function removeRoute({ index, metric, route }: FoundRoute): Request {
   const parts = [...routeParts(index, route, 0, RT_SCOPE.NOWHERE), u32(RTA.PRIORITY, metric)];
   return { type: RTM.DELROUTE, parts, tolerates: [constants.errno.ESRCH] };
 }

@@ -16,7 +16,6 @@ import {
 } from './bridged-routes';
 import { ChangeSocket } from './change-socket';
 import { familyOf, type Request } from './codec';
-import { removeFormerRoutes, removeFormerTables } from './former-routing';
 import { ownNamespace, type Libc } from './libc';
 import { setLink, type FoundLink } from './link-messages';
 import type { NetlinkSocket } from './netlink-socket';
@@ -132,13 +131,6 @@ export class BridgedSandbox {
   readPorts(): number[] {
     const links = inHost(this.#libc, (host) => linksOfSandbox(host, this.#namespace));
     return links.flatMap(({ port }) => (port?.bridge === this.#bridge ? port.index : []));
-  }
-
-  /** For a container that an earlier release has routed. The routes are gone when this returns. */
-  removeFormerRouting(): Promise<void> {
-    removeFormerRoutes(this.#namespace, this.#routes(), (link) => this.#setDown(link));
-    const bridged = this.#hopsAmong(this.#addresses()).map(({ address }) => address);
-    return removeFormerTables(this.#namespace, bridged);
   }
 
   /**

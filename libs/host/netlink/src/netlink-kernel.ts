@@ -30,7 +30,7 @@ export type Call =
   | { readonly verb: 'end'; readonly scope: ConnectionScope }
   | { readonly verb: 'track'; readonly scope: ConnectionScope; readonly subnets: readonly string[] }
   | { readonly verb: 'useFastPath'; readonly settings: FastPathSettings }
-  | { readonly verb: 'fastCounts' | 'removeFastPath' }
+  | { readonly verb: 'fastCounts' }
   | { readonly verb: 'close' };
 
 export interface WorkerSettings extends KernelSettings {
@@ -104,10 +104,6 @@ export class NetlinkKernel implements Kernel, FlowReader {
   async useFastPath(settings: FastPathSettings): Promise<void> {
     await this.#call({ verb: 'useFastPath', settings });
     this.#settings = { ...this.#settings, fastPath: settings };
-  }
-
-  removeFastPath(): Promise<void> {
-    return this.#call({ verb: 'removeFastPath' });
   }
 
   fastCounts(): Promise<FastCount[]> {

@@ -120,9 +120,6 @@ async function answer(id: number, call: Call): Promise<unknown> {
       return track(machine, call.scope, call.subnets).then(() => null);
     case 'useFastPath':
       return machine.fastPath.use(call.settings).then(() => null);
-    case 'removeFastPath':
-      machine.fastPath.removeAll();
-      return null;
     case 'fastCounts':
       return machine.fastPath.counts();
     case 'close':

@@ -17,7 +17,7 @@ import { familyAndName, nfgenmsgBytes, nftRequest } from './nftables-messages';
 const NFT_MSG = { GETCHAIN: 4, GETSET: 10, GETSETELEM: 13, GETOBJ: 19 };
 /** The same for chains, sets, lists of elements and counters. */
 const NFTA_TABLE = 1;
-const NFTA_CHAIN = { HANDLE: 2, NAME: 3, HOOK: 4, POLICY: 5, TYPE: 7 };
+const NFTA_CHAIN = { NAME: 3, HOOK: 4, POLICY: 5, TYPE: 7 };
 const NFTA_HOOK = { HOOKNUM: 1, PRIORITY: 2, DEV: 3, DEVS: 4 };
 const NFTA_SET = { NAME: 2, FLAGS: 3, KEY_TYPE: 4, DATA_TYPE: 6, OBJ_TYPE: 15 };
 const NFT_SET = { ANONYMOUS: 1, INTERVAL: 4, TIMEOUT: 0x10 };
@@ -90,8 +90,7 @@ export function readChains(socket: NetlinkSocket, place: InTable): Promise<Chain
   return listOf(socket, NFT_MSG.GETCHAIN, place.table, (found): Chain => {
     const name = found.text(NFTA_CHAIN.NAME) ?? '';
     const hook = hookOf(found, place.table);
-    const handle = Number(found.bytes(NFTA_CHAIN.HANDLE)?.readBigUInt64BE());
-    return { kind: 'chain', ...place, name, handle, rules: [], ...(hook && { hook }) };
+    return { kind: 'chain', ...place, name, rules: [], ...(hook && { hook }) };
   });
 }
 

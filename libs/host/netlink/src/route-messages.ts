@@ -28,7 +28,7 @@ export const RTM = {
 };
 export const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6, PREFSRC: 7, METRICS: 8, TABLE: 15 };
 const RTAX = { LOCK: 1, MTU: 2 };
-export const FRA = { IIFNAME: 3, PRIORITY: 6, FWMARK: 10, TABLE: 15, FWMASK: 16, PROTOCOL: 21 };
+const FRA = { IIFNAME: 3, PRIORITY: 6, FWMARK: 10, TABLE: 15, FWMASK: 16, PROTOCOL: 21 };
 export const RT_SCOPE = { UNIVERSE: 0, LINK: 253, NOWHERE: 255 };
 export const RT_TABLE_MAIN = mainTable;
 const RTN_UNICAST = 1;
@@ -40,7 +40,7 @@ const RTNH_F_ONLINK = 4;
 export const FR_ACT_TO_TBL = 1;
 const allBits = 0xffff_ffff;
 /** Also the size of `fib_rule_hdr`. */
-export const rtmsgBytes = 12;
+const rtmsgBytes = 12;
 /** That of the kernel's own IPv6 route for the subnet of an address, so that only one of the two exists. */
 const ipv6Metric = 256;
 const { EEXIST, ENODEV, ENOENT, ESRCH } = constants.errno;

@@ -1,5 +1,5 @@
-// Moves open connections when their packets get another zone, as after an upgrade from a release without zones. Otherwise the next packet
-// would begin a second entry with a new source port, and the server would reset the connection.
+// Moves open connections when their packets get another zone. Otherwise the next packet would begin
+// a second entry with a new source port, and the server would reset the connection.
 
 import { pickUpSetting, type Change } from '@skein/kernel';
 import { getMarkedConnections, requestsToMove } from './connection-messages';

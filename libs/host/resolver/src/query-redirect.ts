@@ -35,7 +35,6 @@ const NFT_NAT_DNAT = 1;
 const NFT_CT_ZONE = 17;
 const beforeDocker = -110;
 const zone = 0x534b;
-/** After the rules of a process of release 0.6.0, which go on working until it ends. */
 const zoning = { name: 'output', type: 'filter', hook: 'output', priority: -290 } as const;
 /** On the host, queries change after the firewall, and answers before connection tracking. */
 const filters = {

@@ -2,13 +2,12 @@
 // names resolve while the agent is away (P4). The agent sends it the names over its socket, `/run/skein-resolver.sock`.
 //
 // To end it, stop the agent and delete that socket, or send SIGTERM. Within a second it removes its rules from containers, which then
-// get their answers from Docker, and its address from the host. Without an agent it also ends when it has nothing left to serve, when
-// a newer process has taken over, and when a release without this program has been installed.
+// get their answers from Docker, and its address from the host. Without an agent it also ends when it has nothing left to serve, or when
+// a newer process has taken over.
 
 import { once } from 'node:events';
-import { existsSync, rmSync, statSync } from 'node:fs';
+import { rmSync, statSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { moveFile } from '@skein/machine';
 import type { ResolverStatus } from '@skein/names';
@@ -26,10 +25,8 @@ const checkEveryMs = 1_000;
 const connectLimitMs = 10_000;
 /** Time to answer forwarded queries after another process has taken over. */
 const drainMs = 5_000;
-/** Longer than an upgrade takes to replace the files. */
-const rollbackMs = 3_000;
 
-const [, program = '', argument = ''] = process.argv;
+const [, , argument = ''] = process.argv;
 const settings = JSON.parse(argument) as ResolverSettings;
 
 class ResolverProcess {
@@ -37,7 +34,6 @@ class ResolverProcess {
   #inode = 0;
   #wasUsed = false;
   #wasLimited = false;
-  #installedAt = performance.now();
   #isEnding = false;
 
   constructor(private readonly names: NameService) {}
@@ -104,12 +100,10 @@ class ResolverProcess {
     this.names.check();
     if (inode === this.#inode) this.names.openHost();
     this.#tellLimited();
-    if (!isRolledBack()) this.#installedAt = performance.now();
     if (this.#clients.size > 0) return;
     const isAwaited = !this.#wasUsed && performance.now() < connectLimitMs;
     if (inode !== this.#inode) this.#retire();
     else if (this.names.isIdle && !isAwaited) this.#end();
-    else if (performance.now() - this.#installedAt > rollbackMs) this.#end();
   }
 
   #retire(): void {
@@ -130,11 +124,6 @@ class ResolverProcess {
 
 function inodeOfSocket(): number | undefined {
   return statSync(settings.socket, { throwIfNoEntry: false })?.ino;
-}
-
-/** The agent of such a release needs the ports for its own resolvers. */
-function isRolledBack(): boolean {
-  return !existsSync(program) && existsSync(join(dirname(program), 'host-agent.js'));
 }
 
 async function main(): Promise<void> {

@@ -85,23 +85,18 @@ export function bridgeGuardObjects(
   ];
 }
 
-/**
- * Returns the guard that an earlier agent has left in the host's namespace. That of release 0.4.0
- * has the indexes of ports instead, in sets with shorter names.
- */
+/** Returns the guard that an earlier agent has left in the host's namespace. */
 export function bridgeGuardIn(found: readonly KernelObject[]): BridgeGuard {
   const portsIn = (set: string): string[] =>
-    found.flatMap((object) =>
-      object.kind === 'element' && object.set.startsWith(set) ? object.key : [],
-    );
-  const earlier = portsIn('sk-earlier');
+    found.flatMap((object) => (object.kind === 'element' && object.set === set ? object.key : []));
+  const earlier = portsIn('sk-earlier-ports');
   const rules = found.flatMap((object) =>
     object.kind === 'chain' && object.table.endsWith('confined') ? object.rules : [],
   );
   const device = /^iifname != "(.+)" accept$/m.exec(rules.join('\n'))?.[1];
   return {
     device,
-    closed: portsIn('sk-closed'),
+    closed: portsIn('sk-closed-ports'),
     earlier: earlier.length > 0 ? earlier : undefined,
   };
 }

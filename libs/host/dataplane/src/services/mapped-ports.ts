@@ -19,7 +19,7 @@ import type { InNetwork } from '../share';
 import { tableWith } from '../tables';
 import { defaultPrefix, familyOfAddress, nftNames } from '../uplink-plan';
 
-/** It is named like the veth of an endpoint, so that the agents of earlier releases remove it. */
+/** It is named like the veth of an endpoint, so that the agent takes it for its own. */
 export const mappedPortsLink = 'v000000000000';
 const purpose = 'mapped ports';
 const table = 'inet skein-mapped';

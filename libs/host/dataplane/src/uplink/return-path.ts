@@ -13,16 +13,8 @@ import { formatAddress, withPrefix } from '@skein/ip';
 import { mainTable, markText, pickUpSetting, type Family, type KernelObject } from '@skein/kernel';
 import { egressHostsOf } from '@skein/share';
 import { canonicalAddress } from '../address-text';
-import { gatewayMac } from '../names';
 import { rowTo, vxlanMatch } from '../overlay/paths';
-import type {
-  Feature,
-  InNetwork,
-  NetworkPart,
-  OverlayEndpoint,
-  OverlaySettings,
-  RemoteHost,
-} from '../share';
+import type { Feature, InNetwork, NetworkPart, OverlayEndpoint, RemoteHost } from '../share';
 import { hasEntryAt, zoneOf } from './entry-zones';
 import {
   defaultPrefix,
@@ -43,7 +35,6 @@ const [frames, packets] = ['bridge skein-return', 'inet skein-return'];
 
 /** It has a route for each address of an endpoint on another host. */
 const remoteTable = 84;
-/** After those of release 0.6.0, which finds the rules for replies when a host goes back to it. */
 const rulePriorities = { entering: 84, others: 85, replies: 86 };
 
 type ToHost = InNetwork & { readonly host: RemoteHost };
@@ -52,7 +43,7 @@ export const returnPath: Feature = (part, settings) => {
   if (part.type === 'host' || !hasEntries(part.network)) return [];
   switch (part.type) {
     case 'network':
-      return [...routingRules(part), ...frameRules(part, settings), ...packetRules(part)];
+      return [...routingRules(part), ...frameRules(part), ...packetRules(part)];
     case 'member':
       return [...ofMember(part), ...(isRoutedTo(part, settings.self) ? replies(part) : [])];
     case 'local':
@@ -126,22 +117,10 @@ function replies(part: ToHost): KernelObject[] {
 
 const isOutside = (mark: string): string => `${mark} & ${markText(marks.outside)} != 0`;
 
-function frameRules(
-  part: NetworkPart,
-  { vtep, lacksHeaderWrites }: OverlaySettings,
-): KernelObject[] {
-  const { netns, network } = part;
+function frameRules(part: NetworkPart): KernelObject[] {
+  const { netns } = part;
   const place = { netns, purpose, table: frames, protects: 'nothing' } as const;
-  const fromOtherHosts = `iifname ${vxlanMatch(part)}`;
-  // Releases up to 0.6.0 send to the endpoint's MAC. Without this rule, the namespace sees such a
-  // frame only if it passes `br_netfilter`.
-  const ofOlderHosts =
-    `${fromOtherHosts} ${isOutside('meta mark')} ether daddr != ${routerMac(vtep)} ` +
-    `ether daddr set ${gatewayMac(network.id)} meta pkttype set host`;
-  const rules = [
-    `${fromOtherHosts} meta mark set ether saddr map @sk-marks`,
-    ...(lacksHeaderWrites ? [] : [ofOlderHosts]),
-  ];
+  const rules = [`iifname ${vxlanMatch(part)} meta mark set ether saddr map @sk-marks`];
   return [
     { kind: 'set', ...place, name: 'sk-marks', type: 'ether_addr : mark' },
     ...tableWith(place, { prerouting: ['filter', 'prerouting', priorities.bridge, rules] }),

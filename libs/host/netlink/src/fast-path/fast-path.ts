@@ -114,19 +114,6 @@ export class FastPath {
     this.#followCard();
   }
 
-  /** For an agent that stops for good. */
-  removeAll(): void {
-    for (const [netns, { devices }] of this.#networks) {
-      const namespace = this.open(netns);
-      if (namespace === undefined) continue;
-      try {
-        for (const device of devices.keys()) this.#remove(namespace, { netns, device });
-      } finally {
-        namespace.close();
-      }
-    }
-  }
-
   close(): void {
     this.#program?.close();
     this.#program = undefined;

@@ -365,8 +365,8 @@ export class NetworkDomains {
   }
 
   /**
-   * Keeps the addresses that another process has opened and not saved, as that of release 0.4.0
-   * does. The pattern stands for the unknown name.
+   * Keeps the addresses that another process has opened and not saved before it ended. The pattern
+   * stands for the unknown name.
    */
   #adopt(found: readonly LearnedAddress[]): void {
     if (found.length > 0) this.#takeOver();

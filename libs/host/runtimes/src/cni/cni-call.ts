@@ -76,7 +76,7 @@ const configSchema = z.looseObject({
         .object({
           ips: z.array(z.string()).nullish(),
           mac: z.string().optional(),
-          // Labels in another form are meant for other plugins, and earlier releases ignore them.
+          // Labels in another form are meant for other plugins.
           labels: z.array(z.object({ key: z.string(), value: z.string().default('') })).catch([]),
         })
         .nullish(),

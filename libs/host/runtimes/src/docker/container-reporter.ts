@@ -261,7 +261,6 @@ export class ContainerReporter {
       dns: HostConfig.dns ?? [],
       hasOtherNetworks: others.length > 0,
       otherSubnets: others.flatMap(subnetsOf),
-      udpPorts: [],
     };
     for (const { EndpointID: engineId, NetworkID, network, Links, GwPriority = 0 } of Networks) {
       const hold = this.#holdOf(engineId);

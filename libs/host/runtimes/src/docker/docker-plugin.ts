@@ -194,7 +194,7 @@ export class DockerPlugin implements RuntimePlugin {
     this.#options.onStop?.();
     await Promise.all([this.#cluster?.engine?.stop(), this.#failedStarts?.stop()]);
     await this.#server.stop();
-    this.#file.close(this.#plugin.pluginState);
+    this.#file.close();
   }
 
   #linkTo(

@@ -26,7 +26,7 @@ beforeEach(() => {
   path = join(folder, 'docker-door.json');
 });
 afterEach(() => {
-  for (const file of opened.splice(0)) file.close(new PluginState());
+  for (const file of opened.splice(0)) file.close();
   rmSync(folder, { recursive: true });
 });
 
@@ -68,29 +68,6 @@ describe('the plugin’s state file', () => {
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
-  it('is rewritten when the agent stops, because earlier releases cannot read appended changes', () => {
-    const file = open();
-    const pluginState = new PluginState();
-    file.write(pluginState);
-    pluginState.put(hold('a'));
-    file.write(pluginState);
-    expect(() => JSON.parse(readFileSync(path, 'utf8')) as object).toThrow();
-    file.close(pluginState);
-    expect(JSON.parse(readFileSync(path, 'utf8'))).toMatchObject({ holds: [{ id: 'a' }] });
-  });
-
-  it('keeps its content if it cannot be rewritten when it is closed', () => {
-    const file = open();
-    const pluginState = new PluginState();
-    file.write(pluginState);
-    pluginState.put(hold('a'));
-    file.write(pluginState);
-    mkdirSync(`${path}.new`);
-    file.close(pluginState);
-    rmSync(`${path}.new`, { recursive: true });
-    expect(readBack()).toEqual([hold('a')]);
-  });
-
   it('can be continued after an incomplete last line', () => {
     const file = open();
     const pluginState = new PluginState();
@@ -126,7 +103,7 @@ describe('the plugin’s state file', () => {
     const pluginState = new PluginState();
     file.write(pluginState);
     pluginState.put(hold('a'));
-    file.close(pluginState);
+    file.close();
     mkdirSync(`${path}.new`);
     expect(() => file.write(pluginState)).toThrow('EISDIR');
     rmSync(`${path}.new`, { recursive: true });

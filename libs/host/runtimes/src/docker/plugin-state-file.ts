@@ -12,7 +12,6 @@ const compactAfterBytes = 256 * 1_024;
 export class PluginStateFile {
   readonly #file: Journal;
   readonly #journal = new PluginStateJournal();
-  #hasChanges = false;
 
   constructor(stateDir: string) {
     this.#file = new Journal(join(stateDir, 'docker-door.json'), { compactAfterBytes });
@@ -39,23 +38,12 @@ export class PluginStateFile {
   write(pluginState: PluginState): void {
     const text = this.#journal.changes(pluginState);
     const mustSync = this.#journal.hasChangedNetworks;
-    if (this.#file.append(text, { mustSync })) this.#hasChanges ||= text !== '';
-    else this.#writeWhole(pluginState);
-  }
-
-  /** Writes the whole state, because agents of earlier releases cannot read appended changes. */
-  close(pluginState: PluginState): void {
-    try {
-      if (this.#hasChanges) this.#writeWhole(pluginState);
-    } catch {
-      // The file already contains the same state, so a full disk must not keep the agent from stopping.
-    }
-    this.#file.close();
-  }
-
-  #writeWhole(pluginState: PluginState): void {
-    this.#hasChanges = false;
+    if (this.#file.append(text, { mustSync })) return;
     ensureFolder(dirname(this.#file.path));
     this.#file.replace(this.#journal.whole(pluginState));
+  }
+
+  close(): void {
+    this.#file.close();
   }
 }

@@ -15,7 +15,7 @@ import { sandboxMount } from '@skein/resolver';
 
 export type WatchedSandbox = Pick<
   BridgedSandbox,
-  'takeChanges' | 'readPorts' | 'route' | 'routeStarting' | 'removeFormerRouting' | 'close'
+  'takeChanges' | 'readPorts' | 'route' | 'routeStarting' | 'close'
 >;
 
 export interface SandboxOnBridge {

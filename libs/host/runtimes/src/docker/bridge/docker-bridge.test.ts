@@ -64,7 +64,6 @@ function watch(key: string, sandbox: Sandbox): WatchedSandbox {
       return exit ? [mappedAt(sandbox.port)] : [];
     },
     routeStarting: () => [],
-    removeFormerRouting: async () => undefined,
     close: () => (sandbox.onMessages = undefined),
   };
 }
@@ -160,11 +159,8 @@ beforeEach(() => {
   startAgent('web');
 });
 
-it.each([
-  ['an earlier agent', nameOf(8)],
-  ['release 0.4.0', '8'],
-])('keeps a port closed that %s has closed, although its container is not known', (_, port) => {
-  kernel = { closed: [port] };
+it('keeps a port closed that an earlier agent has closed, although its container is not known', () => {
+  kernel = { closed: [nameOf(8)] };
   startAgent();
   expect([isOpen(8), isOpen(stranger)]).toEqual([false, true]);
 });
@@ -276,11 +272,6 @@ it('maps the ports of a starting container as soon as the thread has routed it',
 it('has all mapped ports again before its first change of the kernel', () => {
   startAgent('web');
   expect(bridge.guard.mapped).toEqual([mappedAt(8)]);
-});
-
-it('gives the interfaces back for an earlier release, and keeps them closed', async () => {
-  await bridge.giveBack();
-  expect([kernel.mapped, sandboxes.get('web')?.gateway, isOpen(8)]).toEqual([[], undefined, false]);
 });
 
 it('fails a start if the kernel refuses the guard', async () => {

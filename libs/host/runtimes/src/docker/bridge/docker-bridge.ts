@@ -38,8 +38,6 @@ interface Container {
   watch?: WatchedSandbox | undefined;
   ports: readonly number[];
   mapped: readonly MappedAddress[];
-  /** It was running when this agent started, so an earlier release may have routed it. */
-  isAdopted?: boolean;
   /** Set while its ports are not known: the ports that are certainly not its own. */
   otherPorts?: readonly number[] | undefined;
   /** The kernel has announced something in its sandbox. */
@@ -74,8 +72,6 @@ export class DockerBridge implements BridgeGuardSource, Part {
   #connected: readonly number[] | undefined;
   #cancel: (() => void) | undefined;
   #isRunning = false;
-  #isGivingBack = false;
-  #programmed = Promise.resolve();
 
   constructor(private readonly options: DockerBridgeOptions) {
     options.starts.onRouted = ({ key, mapped }) => {
@@ -102,9 +98,9 @@ export class DockerBridge implements BridgeGuardSource, Part {
 
   adopt({ device = dockerBridge, closed, earlier }: BridgeGuard): void {
     if (this.#device === dockerBridge) this.#device = device;
-    const indexesOf = (keys: readonly string[]): number[] =>
-      (keys.length === 0 ? [] : this.#readPorts())
-        .filter(({ name, index }) => keys.includes(name) || keys.includes(String(index)))
+    const indexesOf = (names: readonly string[]): number[] =>
+      (names.length === 0 ? [] : this.#readPorts())
+        .filter(({ name }) => names.includes(name))
         .map(({ index }) => index);
     for (const port of indexesOf(closed)) this.#closed.add(port);
     this.#connected ??= earlier && indexesOf(earlier);
@@ -113,17 +109,8 @@ export class DockerBridge implements BridgeGuardSource, Part {
     this.#readNetworks();
     this.#decide();
     // An earlier agent may have left routes that are no longer wanted.
-    for (const container of this.#containers.values())
-      container.isVisitDue = container.isAdopted = true;
+    for (const container of this.#containers.values()) container.isVisitDue = true;
     this.#look();
-  }
-
-  /** Gives all containers Docker's interface back, as earlier releases need it. The guard stays. */
-  giveBack(): Promise<void> {
-    this.#isGivingBack = true;
-    this.#decide();
-    this.#look();
-    return this.#programmed;
   }
 
   /** Leaves the kernel as it is (P4). */
@@ -173,7 +160,7 @@ export class DockerBridge implements BridgeGuardSource, Part {
     const gone = new Map(this.#containers);
     for (const sandbox of this.#sandboxes) {
       const { key } = sandbox;
-      const wanted = { ...confinementOf(sandbox, share), ...(this.#isGivingBack && { exits: [] }) };
+      const wanted = confinementOf(sandbox, share);
       const container = this.#containers.get(key);
       gone.delete(key);
       if (container === undefined) {
@@ -271,19 +258,12 @@ export class DockerBridge implements BridgeGuardSource, Part {
         if (state === 'closed') this.#closed.add(port);
         else this.#closed.delete(port);
       }
-      if (!isStarting(container.wanted)) this.#route(container, exits);
+      if (!isStarting(container.wanted)) container.mapped = container.watch?.route(exits) ?? [];
       container.isVisitDue = false;
       if (state === 'free') unwatch(container);
     });
     const endMs = time.monotonicMs();
     container.pausedUntilMs = isStarted ? endMs + pausesPerVisit * (endMs - startMs) : 0;
-  }
-
-  #route(container: Container, exits: Confinement['exits']): void {
-    const { watch, isAdopted } = container;
-    if (isAdopted) watch?.removeFormerRouting().catch((thrown) => this.#warn(container, thrown));
-    container.isAdopted = false;
-    container.mapped = watch?.route(exits) ?? [];
   }
 
   #wake(container: Container): void {
@@ -349,7 +329,7 @@ export class DockerBridge implements BridgeGuardSource, Part {
     if (JSON.stringify(guard) === JSON.stringify(this.guard)) return;
     const moved = movedAddresses(this.guard.mapped ?? [], mapped);
     this.guard = guard;
-    this.#programmed = this.options
+    void this.options
       .program()
       .then(() => this.options.links.forgetNeighbors(guard.device, moved))
       .catch((thrown: unknown) =>

@@ -74,8 +74,6 @@ export const holdSchema = z.object({
       dns: z.array(z.string()),
       hasOtherNetworks: z.boolean(),
       otherSubnets: z.array(z.string()).optional(),
-      /** Always empty. Release 0.4.0 can't read the file without it. */
-      udpPorts: z.array(z.unknown()),
     })
     .optional(),
   /** Set during the attach: the endpoint that this one replaces. */
