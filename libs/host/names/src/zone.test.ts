@@ -195,7 +195,7 @@ describe('a service with addresses', () => {
   it('has no name and no reverse name after it is removed', () => {
     expect(found('102.0.1.10.in-addr.arpa', 'PTR')).toEqual(['no_one.web']);
     virtual.removeService('no_one');
-    expect([found('no-one', 'A'), found('102.0.1.10.in-addr.arpa', 'PTR')]).toEqual([
+    expect([found('no_one', 'A'), found('102.0.1.10.in-addr.arpa', 'PTR')]).toEqual([
       'absent',
       'nameUnknown',
     ]);
