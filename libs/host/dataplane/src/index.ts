@@ -19,12 +19,7 @@ export {
 } from './uplink/egress-plan';
 export { entriesOf } from './services/entry-plan';
 export { targetsIn } from './services/balancer';
-export {
-  guardedNetworks,
-  guardRenewal,
-  isFormerGuard,
-  type GuardedNetwork,
-} from './overlay/fencing';
+export { guardedNetworks, guardRenewal, type GuardedNetwork } from './overlay/fencing';
 export { fastPathPurpose, mayUseCard } from './fast-path';
 export { receivedIn, strangersIn } from './overlay/member-filter';
 export { policyPurpose, policyTable } from './policy/policy';

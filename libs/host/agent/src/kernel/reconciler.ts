@@ -20,7 +20,6 @@ import {
   bridgeGuardPurpose,
   DesiredState,
   guardedNetworks,
-  isFormerGuard,
   ownershipOf,
   policyPurpose,
   spoofedIn,
@@ -327,9 +326,7 @@ export class Reconciler {
   async #takeOver(): Promise<Look> {
     const look = await this.#readAll(this.#namespaces());
     this.#options.dockerBridge?.adopt(bridgeGuardIn(look.get(hostNetns) ?? []));
-    if (![...look.values()].some((found) => found.some(isFormerGuard))) return look;
-    await this.guard.reopen();
-    return this.#readAll(this.#namespaces());
+    return look;
   }
 
   #observe(look: Look): void {

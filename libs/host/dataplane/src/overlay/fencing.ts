@@ -1,7 +1,7 @@
 // The guard of a fenced network: frames pass only for ports in a set, from which the kernel removes them after a timeout, and never after
 // a time of day. It starts closed, and the agent renews it while the host's lease is valid.
 
-import type { Chain, Change, KernelObject, NamedSet } from '@skein/kernel';
+import type { Chain, Change, NamedSet } from '@skein/kernel';
 import { tunnelVxlanName, vethName, vxlanName } from '../names';
 import { vxlanMatch } from './paths';
 import type { Feature, HostedNetwork, NetworkPart } from '../share';
@@ -70,10 +70,6 @@ export function guardRenewal(guard: GuardRenewal): Change[] {
   ];
 }
 
-/** Whether it is the set of a guard that release 0.1.0 wrote. A renewal replaces that guard without closing it. */
-export const isFormerGuard = (found: KernelObject): boolean =>
-  found.kind === 'set' && found.table === own.table && found.name === 'heard';
-
 function setIn(netns: string): NamedSet {
   const flags = { hasTimeouts: true, keepsElements: true } as const;
   return { kind: 'set', netns, ...own, name: 'sk-heard', type: 'ifname', ...flags };
@@ -86,7 +82,6 @@ function chainsIn(guard: Guard): Chain[] {
     forward: ['iifname != @sk-heard drop', 'oifname != @sk-heard drop'],
     // What the namespace routes does not pass the bridge's forward hook.
     output: [`${toOtherHosts(guard)} oifname != @sk-heard drop`],
-    // Only where it is needed: after a return to an earlier release, nothing would renew it.
     ...(isLinkedToHost && { input: ['iifname != @sk-heard drop'] }),
   };
   return Object.entries(chains).map(([name, rules]) => {
