@@ -10,7 +10,6 @@ import {
   actorReleaseContract,
   actorReloadContract,
   allocateContract,
-  allocateWithContract,
   commandContract,
   commandEachContract,
   releaseContract,
@@ -38,14 +37,6 @@ export class IpamAddressesController {
     return this.router.allocate(request, context);
   }
 
-  @Serve(allocateWithContract)
-  async allocateWith(
-    request: ParsedRequestOf<typeof allocateWithContract>,
-    context: RequestContext,
-  ) {
-    return { ...(await this.router.allocate(request, context)), isRiderWritten: false };
-  }
-
   @Serve(releaseContract)
   release(request: ParsedRequestOf<typeof releaseContract>, context: RequestContext) {
     return this.router.release(request, context);
@@ -56,15 +47,14 @@ export class IpamAddressesController {
     return this.router.answerLocally(actorOf(context), request.command, context);
   }
 
-  /** From replicas of release 0.1, like `actorRelease`. */
   @Serve(actorAllocateContract, { role: 'actor' })
   actorAllocate(request: ParsedRequestOf<typeof actorAllocateContract>, context: RequestContext) {
-    return this.router.allocate(request, context, actorOf(context));
+    return this.router.allocate(request, context);
   }
 
   @Serve(actorReleaseContract, { role: 'actor' })
   actorRelease(request: ParsedRequestOf<typeof actorReleaseContract>, context: RequestContext) {
-    return this.router.release(request, context, actorOf(context));
+    return this.router.release(request, context);
   }
 
   @Serve(actorBeliefContract, { role: 'actor' })

@@ -26,10 +26,8 @@ export type SendCommand = (
 export function networkCommands(messenger: Pick<Messenger, 'request'>, time: Time): SendCommand {
   const batcher = new RequestBatcher(messenger, commandEachContract, time);
   return async (network, command, context) => {
-    // An ipam before release 0.4.0 refuses a whole message if one of its commands is a use.
-    const lane = ['use', 'grantSpares'].includes(command.kind) ? `${network} uses` : network;
     try {
-      return await batcher.request(lane, {
+      return await batcher.request(network, {
         body: { network, command },
         requestId: context?.requestId ?? command.cause.request,
         timeoutMs: Math.min(commandContract.timeoutMs, context?.deadline.remainingMs() ?? Infinity),

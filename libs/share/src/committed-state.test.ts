@@ -54,7 +54,7 @@ describe('share of a host', () => {
     });
   });
 
-  it('has names that are not DNS labels in two forms: with dashes for older agents, and unchanged', () => {
+  it('has names that are not DNS labels in two forms: with dashes, and unchanged', () => {
     const named = new CommittedState();
     const { record, ...change } = endpoint('a', 'web', 'h1') as Extract<
       StateChange,
@@ -66,7 +66,7 @@ describe('share of a host', () => {
     const share = named.shareOf('h1');
     const dashed = { name: 'my-db-1', aliases: ['db'], service: 'pay-api' };
     expect(share.endpoints).toMatchObject([{ ...dashed, given }]);
-    // The digest of an older agent covers only the fields that it knows.
+    // The digest covers only the form with dashes.
     const known = share.endpoints.map(({ given: _, ...rest }) => rest);
     expect(named.digestOf('h1')).toBe(digestOf({ ...share, endpoints: known }));
   });

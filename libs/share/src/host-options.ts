@@ -99,13 +99,3 @@ export function hasPolicy({ policy }: { readonly policy?: string | undefined }):
 export function hasServiceAddresses({ services }: Pick<HostOptions, 'services'>): boolean {
   return services === 'vip' || services === 'auto';
 }
-
-/**
- * Returns the fields that stand for `services: 'auto'` in the store and in shares. Earlier releases
- * would refuse a network with that value, and to a kernel it is the same as `vip`.
- */
-export function autoServiceFields({
-  services,
-}: Pick<HostOptions, 'services'>): { services: 'vip'; hasAutoServices: true } | undefined {
-  return services === 'auto' ? { services: 'vip', hasAutoServices: true } : undefined;
-}

@@ -32,7 +32,7 @@ export * from './stamp';
 export * from './policy/domains';
 export * from './policy/flows';
 export type { ServiceState } from './services/service-state';
-export { labelOf, withGivenNames, withLabels } from './overlay/given-names';
+export { givenNames, withGivenNames } from './overlay/given-names';
 export {
   hostOptionsSchema,
   optionsOff,
@@ -40,7 +40,6 @@ export {
   sharedOptionsOf,
   sharedOptionsShape,
   withOptions,
-  autoServiceFields,
   hasPolicy,
   hasServiceAddresses,
   type HostOptions,

@@ -95,8 +95,7 @@ export const shareEndpointSchema = z.object({
   allowedAddresses: z.array(cidrSchema).optional(),
   /**
    * The original names, if one of them is not a DNS label. The fields above then contain them with
-   * dashes, for older agents, which support only DNS labels. Older agents ignore this field, so it
-   * is not in the digest.
+   * dashes. Not in the digest. Read the names with `givenNames`.
    */
   given: z
     .object({

@@ -11,7 +11,7 @@ import type {
   SharedNetwork,
 } from './item-schemas';
 import { withLabels } from './overlay/given-names';
-import { autoServiceFields, sharedOptionsOf } from './host-options';
+import { sharedOptionsOf } from './host-options';
 import { isOneOff } from './services/compose-labels';
 import { networkSizes } from './mtu';
 import { sharedEncryption } from './tunnel/tunnel';
@@ -31,7 +31,11 @@ export function sharedNetwork(network: NetworkFact, hosts: readonly HostFact[]):
     internal,
     subnets,
     ...sharedOptionsOf({ ...network, encrypted: false }),
-    ...autoServiceFields(network),
+    // To a kernel, `auto` is the same as `vip`.
+    ...(network.services === 'auto' && {
+      services: 'vip' as const,
+      hasAutoServices: true as const,
+    }),
     ...sharedEncryption(network),
     ...(network.isFencePending && { onHostLoss: 'fence' as const }),
   };
@@ -141,10 +145,7 @@ export function sharedNamesOf({ shared }: Pick<EndpointFact, 'shared'>): string[
   return shared.name === undefined ? shared.aliases : [shared.name, ...shared.aliases];
 }
 
-/**
- * A new registry sends nothing to an agent that has the right digest, and the digest cannot cover a new field. So aliases and service move
- * out of the fields that it covers.
- */
+/** The digest does not cover `unready`. So aliases and service leave the fields that it covers. */
 function markUnready(item: SharedEndpoint, unready: UnreadyFact): void {
   const { name, aliases, service } = item;
   item.given ??= { name, aliases, ...(service === undefined ? {} : { service }) };

@@ -5,7 +5,6 @@ import {
   addressRecordSchema,
   addSubnetContract,
   createNetworkContract,
-  creationOf,
   fromStoredNetwork,
   deleteNetworkContract,
   getNetworkContract,
@@ -147,7 +146,7 @@ export class NetworksController {
       ),
   })
   async createNetwork({ body }: Body<typeof networkSpecSchema>, { ask }: RouteContext) {
-    const { network, revision } = await ask(createNetworkContract, creationOf(body));
+    const { network, revision } = await ask(createNetworkContract, body);
     return viewOf(ask, network, revision);
   }
 

@@ -32,7 +32,7 @@ export function withRecord(
   { key, request, lease }: RequestKey,
 ): Operation {
   const record = (succeeded: boolean): Operation => {
-    // Release 0.1 returns this answer as it is. Later ones read the revision and the results from the history.
+    // A repeated request reads the revision and the results from the history.
     const answer = { status: 200, headers: {}, body: { succeeded, revision: 0, results: [] } };
     const value: AnsweredRecord = { state: 'answered', request, answer, isCommitted: true };
     return { type: 'put', key: keys.idempotency(key), value: JSON.stringify(value), lease };

@@ -2,7 +2,7 @@
 // gone, since a container can come and go between two readings.
 
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
-import { floatingAddressesOf, type FlowPeer } from '@skein/share';
+import { givenNames, floatingAddressesOf, type FlowPeer } from '@skein/share';
 import { addressKindsIn, canonicalAddress } from '@skein/dataplane';
 
 export interface Holder {
@@ -110,7 +110,7 @@ export class FlowPeers {
   }
 
   #hold(text: string, endpoint: ShareEndpoint): void {
-    const { name, service = endpoint.oneOffOf } = endpoint.given ?? endpoint;
+    const { name, service = endpoint.oneOffOf } = givenNames(endpoint);
     const isLocal = endpoint.host === this.#hostId;
     const held = this.#held.get(text);
     const known = held?.endpointId === endpoint.id ? held.peer : undefined;

@@ -248,7 +248,7 @@ export class Prober {
     return mayUseCard(network) && !this.#isTunneled(path, network);
   }
 
-  /** Prefers the networks with the largest MTU, since an older agent answers no larger probes. */
+  /** Prefers the networks with the largest MTU, whose probes also measure the path. */
   #routesTo(host: string): ProbeRoute[] {
     const routes = new Map<boolean, ProbeRoute & { readonly mtu: number }>();
     for (const { socket, network, paths } of this.#places.values()) {

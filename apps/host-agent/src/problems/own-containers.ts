@@ -1,6 +1,7 @@
 // The containers of this host, as problems name them. Pure.
 
 import type { ReportedProblem, Share, ShareEndpoint } from '@skein/contracts';
+import { givenNames } from '@skein/share';
 
 export interface OwnContainer {
   readonly endpoint: ShareEndpoint;
@@ -19,7 +20,7 @@ export function ownContainers({ networks, endpoints }: Share, hostId: string): O
   return endpoints.flatMap((endpoint) => {
     const { sandbox, networkId, unready } = endpoint;
     if (sandbox === undefined || unready === 'stopping' || unready === 'stopped') return [];
-    const { name, service = name } = endpoint.given ?? endpoint;
+    const { name, service = name } = givenNames(endpoint);
     const { name: network = networkId, internal: isInternal = false } = byId.get(networkId) ?? {};
     const subject = { network, name: service };
     return { endpoint, netns: sandbox.netns, place: `${name} on ${hostId}`, isInternal, subject };

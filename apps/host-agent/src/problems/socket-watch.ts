@@ -6,7 +6,7 @@ import type { Share } from '@skein/contracts';
 import { address as ipAddress, cidr, contains, withoutPrefix } from '@skein/ip';
 import { tcpStateOf, type TcpState } from '@skein/netlink';
 import { report, type Report, type ReportId } from '@skein/problems';
-import { append } from '@skein/share';
+import { givenNames, append } from '@skein/share';
 import type { OwnContainer } from './own-containers';
 
 interface Seen {
@@ -146,7 +146,7 @@ function waitProblem(
   const holder = endpoints.find(({ addresses }) => addresses.map(withoutPrefix).includes(address));
   if (holder?.isKept)
     return report('address_unused.stopped', { place, server }, subject, isCertain);
-  if (holder) return unanswered(`, which is ${(holder.given ?? holder).name} on ${holder.host}`);
+  if (holder) return unanswered(`, which is ${givenNames(holder).name} on ${holder.host}`);
   const service = services.find(({ addresses }) => addresses.includes(address));
   if (service) return unanswered(`, which is the service ${service.name}`);
   for (const { name: network, subnets } of networks) {

@@ -13,7 +13,6 @@ import {
   detachOwnContract,
   reportRunsContract,
   reportUseContract,
-  gatheredAttachesContract,
   updateEndpointContract,
   updateNetworkContract,
   policyContract,
@@ -28,7 +27,6 @@ import { answerEach, type RequestContext } from '@skein/messaging';
 import { referToActive } from '@skein/registry';
 import { Serve } from '@skein/service-boot';
 import { ActivationGuard, CurrentDomain } from '../current-domain';
-import { attachGathered } from '../gathered-attaches';
 
 /** These requests wait for hosts, so many more of them are pending at once. */
 const waitingForHosts = { role: 'active', maxPending: 4_096 } as const;
@@ -48,11 +46,6 @@ export class RegistryEndpointsController {
   @Serve(createEndpointsEachContract, { role: 'active' })
   createEach(message: unknown, context: RequestContext) {
     return referToActive(answerEach(this.create.bind(this)))(message, context);
-  }
-
-  @Serve(gatheredAttachesContract, { role: 'active' })
-  gathered(request: ParsedRequestOf<typeof gatheredAttachesContract>, context: RequestContext) {
-    return attachGathered(this.create.bind(this))(request, context);
   }
 
   @Serve(deleteEndpointContract, waitingForHosts)

@@ -1,5 +1,5 @@
-// Applies the migrations of prisma/migrations, since an installation has no Prisma CLI. They are recorded with their checksums in Prisma's
-// table, as every release does. Migrations of a later release are ignored, so the database still opens after a downgrade.
+// Applies the migrations of prisma/migrations, since an installation has no Prisma CLI. They are
+// recorded with their checksums in Prisma's table.
 
 import { createHash, randomUUID } from 'node:crypto';
 import type { Connection } from '@skein/machine';

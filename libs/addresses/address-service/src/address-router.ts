@@ -3,10 +3,8 @@
 // may be sent twice.
 
 import {
-  actorAllocateContract,
   actorCommandContract,
   actorReloadContract,
-  actorReleaseContract,
   SkeinError,
   type actorBeliefContract,
   type AllocationRequest,
@@ -23,13 +21,7 @@ import {
   type Outcome,
   type Refusal,
 } from '@skein/ipam';
-import {
-  causeOf,
-  type Logger,
-  type Messenger,
-  type RequestContext,
-  type RequestOptions,
-} from '@skein/messaging';
+import { causeOf, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import { elapsed, type Time } from '@skein/basics';
 import { NetworkActor, type NetworkAnswer, type NetworkMessage } from './network-actor';
@@ -50,12 +42,6 @@ export interface AddressRouterOptions {
 }
 
 type Reply = ReplyOf<typeof actorCommandContract>;
-/**
- * Sends a command to the replica where the actor is active. A request of release 0.1 is forwarded in its original form, since a replica of
- * that release has no commands. Commands are never converted to such requests, because they would lose their conditions, which prevent
- * writes of replaced replicas.
- */
-type Send = (network: string, options: RequestOptions) => Promise<Reply>;
 
 /** Time between two attempts to find the actor while the replica that holds it does not answer. */
 const pollMs = 100;
@@ -104,13 +90,11 @@ export class AddressRouter {
   async command(
     { network: reference, command }: { network: string; command: NetworkCommand },
     context: RequestContext,
-    send: Send = (network, options) =>
-      this.options.messenger.request(actorCommandContract, { network, command }, options),
   ): Promise<Reply> {
     const cached = this.active.has(reference) ? reference : this.ids.get(reference);
     if (cached !== undefined) {
       try {
-        return await this.route(cached, command, context, send);
+        return await this.route(cached, command, context);
       } catch (thrown) {
         if (codeOf(thrown) !== 'network_not_found') throw thrown;
         this.ids.delete(reference);
@@ -119,37 +103,26 @@ export class AddressRouter {
     const networkId = await this.options.networkIdOf(reference, context);
     if (this.ids.size >= maxCachedNames) this.ids.clear();
     this.ids.set(reference, networkId);
-    return this.route(networkId, command, context, send);
+    return this.route(networkId, command, context);
   }
 
-  /** `activeHere` is the network's id if another replica has forwarded the request to its actor. */
   async allocate(
     { network, requests }: { network: string; requests: AllocationRequest[] },
     context: RequestContext,
-    activeHere?: string,
   ) {
     const cause = causeOf(context, this.options.time);
     const command = { kind: 'allocate', requests, cause } as const;
-    const send: Send = (id, options) =>
-      this.options.messenger.request(actorAllocateContract, { network: id, requests }, options);
-    const { allocations = [], revision } = await (activeHere === undefined
-      ? this.command({ network, command }, context, send)
-      : this.answerLocally(activeHere, command, context));
+    const { allocations = [], revision } = await this.command({ network, command }, context);
     return { allocations, revision };
   }
 
   async release(
     { network, endpointIds }: { network: string; endpointIds: string[] },
     context: RequestContext,
-    activeHere?: string,
   ) {
     const cause = causeOf(context, this.options.time);
     const command = { kind: 'release', endpointIds, cause } as const;
-    const send: Send = (id, options) =>
-      this.options.messenger.request(actorReleaseContract, { network: id, endpointIds }, options);
-    const { released = 0, revision } = await (activeHere === undefined
-      ? this.command({ network, command }, context, send)
-      : this.answerLocally(activeHere, command, context));
+    const { released = 0, revision } = await this.command({ network, command }, context);
     return { released, revision };
   }
 
@@ -188,18 +161,17 @@ export class AddressRouter {
     networkId: string,
     command: NetworkCommand,
     context: RequestContext,
-    send: Send,
   ): Promise<Reply> {
     for (;;) {
       const local = this.system.find<NetworkMessage>(networkActorKind, networkId);
       if (local === undefined) {
-        const reply = await this.forward(networkId, context, send);
+        const reply = await this.forward(networkId, command, context);
         if (reply !== null) return reply;
       }
       const answer = await this.askLocal(networkId, command, context);
       if (answer !== null && 'outcome' in answer) return wireReply(answer);
       if (answer !== null) {
-        const reply = await this.forward(networkId, context, send);
+        const reply = await this.forward(networkId, command, context);
         if (reply !== null) return reply;
       }
       await this.waitBeforeRetry(networkId, command, answer, context);
@@ -209,12 +181,16 @@ export class AddressRouter {
   /** Null if the actor is not active at another replica, or that replica does not answer. */
   private async forward(
     instance: string,
+    command: NetworkCommand,
     context: RequestContext,
-    send: Send,
   ): Promise<Reply | null> {
     const options = { instance, context, timeoutMs: forwardTimeoutMs };
     try {
-      return await send(instance, options);
+      return await this.options.messenger.request(
+        actorCommandContract,
+        { network: instance, command },
+        options,
+      );
     } catch (thrown) {
       const code = codeOf(thrown);
       if (notActiveThere.has(code)) return null;

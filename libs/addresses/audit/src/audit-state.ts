@@ -6,13 +6,12 @@ import {
   detachmentRecordSchema,
   endpointNameRecordSchema,
   hostRecordSchema,
-  fromStoredNetwork,
   keys,
   macRecordSchema,
   networkOfSchema,
-  networkRecordSchema,
   parseRecordKey,
   storedEndpointSchema,
+  storedNetworkSchema,
   storedServiceSchema,
   subnetTableSchema,
   type AddressRecord,
@@ -84,9 +83,7 @@ export function auditStateOf(kvs: readonly KeyValue[], revision: number): AuditS
     const place = parseRecordKey(kv.key);
     switch (place.kind) {
       case 'network':
-        network(place.networkId).record = rowOf(kv, {
-          parse: (value) => networkRecordSchema.parse(fromStoredNetwork(value)),
-        });
+        network(place.networkId).record = rowOf(kv, storedNetworkSchema);
         return;
       case 'host':
         return void hosts.set(place.hostId, rowOf(kv, hostRecordSchema));

@@ -294,12 +294,13 @@ it('addresses held for an endpoint that was never attached are recorded', () => 
   expect(store.all(keys.detachments('web'))).toHaveLength(1);
 });
 
-describe('together with services of release 0.1', () => {
-  it('a name that is not a DNS label is stored as one and read in its original form', () => {
-    run(attach(requestFor('a', 'my_db.1', { aliases: ['__', 'db'], service: 'pay_api' })));
+describe('records in old forms', () => {
+  it('a name that is not a DNS label is stored as it is, and also read from its two forms', () => {
     const given = { name: 'my_db.1', aliases: ['__', 'db'], service: 'pay_api' };
+    run(attach(requestFor('a', given.name, given)));
+    expect(endpoint('a')).toMatchObject(given);
     const labels = { name: 'my-db-1', aliases: ['db'], service: 'pay-api' };
-    expect(endpoint('a')).toMatchObject({ ...labels, given });
+    store.put(keys.endpoint('web', 'a'), { ...(endpoint('a') as object), ...labels, given });
     expect(view().endpoints.get('a')).toMatchObject({
       names: ['my_db.1', '__', 'db'],
       services: ['pay_api'],

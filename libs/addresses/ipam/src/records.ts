@@ -1,7 +1,7 @@
 // Types of address management: stored records, commands and errors. They repeat types of the contracts, because a pure core has no
 // dependency on the schema library. The driver provides the keys.
 
-import { withGivenNames, withLabels, type EndpointFact, type ServiceFact } from '@skein/share';
+import { withGivenNames, type EndpointFact, type ServiceFact } from '@skein/share';
 import type { Compare, KeyValue, Operation, Refusal as StoreRefusal } from '@skein/store';
 
 export type { Compare, KeyValue, Operation };
@@ -240,11 +240,6 @@ export interface Versioned<Record> {
 
 export function put(key: string, record: unknown): Operation {
   return { type: 'put', key, value: JSON.stringify(record) };
-}
-
-/** For endpoints and services. Other records contain no names that could be invalid DNS labels. */
-export function putNamed(key: string, record: object): Operation {
-  return put(key, 'name' in record ? withLabels(record as { readonly name: string }) : record);
 }
 
 export function namedRecordOf<Record>({ value }: KeyValue): Record {

@@ -2,7 +2,7 @@
 // Each key is written at most once in a turn. A command that conflicts with this waits for the next turn.
 
 import { unchanged } from '@skein/basics';
-import { isProtected, withLabels } from '@skein/share';
+import { isProtected } from '@skein/share';
 import { allAbsent } from './absence';
 import {
   allocateAll,
@@ -17,13 +17,11 @@ import { type Change, type NetworkView } from './network-view';
 import {
   accept,
   put,
-  putNamed,
   refuse,
   transactionLimit,
   type Author,
   type Command,
   type Compare,
-  type EndpointDraft,
   type Keyspace,
   type Operation,
   type Outcome,
@@ -171,8 +169,8 @@ export class Turn {
   }
 
   /**
-   * Records a detachment for endpoints that have addresses but were never attached, so that the addresses are released. A registry of
-   * release 0.1 writes endpoints without the actor, so the commit compares that the endpoint does not exist.
+   * Records a detachment for endpoints that have addresses but were never attached, so that the
+   * addresses are released.
    */
   recordUnattached(endpointIds: readonly string[]): void {
     const { view, context } = this;
@@ -220,7 +218,7 @@ export class Turn {
       if (change.kind === 'address' && revision === 0) free.push(key);
       else if (change.kind !== 'name' || revision === 0) compare.push(unchanged(key, revision));
       const record = this.recordAfter(change);
-      success.push(record === null ? { type: 'delete', key } : putNamed(key, record));
+      success.push(record === null ? { type: 'delete', key } : put(key, record));
     }
     compare.push(...allAbsent(free));
     success.push(...this.remembered);
@@ -298,8 +296,8 @@ export class Turn {
   }
 
   /**
-   * Invariant (P9): no host joins a protected network through a registry that would send it the network as clear or open. A registry of
-   * release 0.1 keeps the last record that it could read. Later ones make the record a condition, if need be at their second attempt.
+   * Invariant (P9): no host joins a protected network through a registry whose view still has it as
+   * clear or open. At its second attempt, the registry makes the network's record a condition.
    */
   private refuseUnaware({ conditions }: TurnDependencies): Outcome<never> | null {
     const { network } = this.view;
@@ -335,8 +333,7 @@ export class Turn {
       .changes()
       .find(({ kind, id }) => kind === 'endpoint' && id === wish?.record.id);
     if (endpoint?.kind !== 'endpoint') return;
-    const stored = withLabels(endpoint.record as EndpointDraft);
-    const record = { state: 'attached', request, endpoint: stored };
+    const record = { state: 'attached', request, endpoint: endpoint.record };
     const written = put(this.context.keys.idempotency(key), record);
     this.remembered.push({ ...written, lease } as Operation);
   }

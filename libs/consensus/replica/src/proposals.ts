@@ -221,7 +221,7 @@ function refusalFor(code: Extract<ProposalOutcome, { accepted: false }>['code'])
     case 'not_leader':
       return { code, message: 'Replica is not the leader' };
     case 'transferring':
-      // Not `unavailable`: gateways of release 0.1 would not repeat the request.
+      // Clients then repeat the request at the new leader.
       return { code: 'not_leader', message: 'Leadership is being transferred' };
     case 'overloaded':
       return { code, message: 'Too many uncommitted log entries' };

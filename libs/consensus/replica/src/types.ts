@@ -113,7 +113,7 @@ export interface MemberStanding {
   readonly snapshotIndex: number;
   /** Hashes of the state at recent entries, oldest first. */
   readonly hashPoints: readonly StateHashPoint[];
-  /** The longest rest that the member accepts. Absent before 0.7.0. */
+  /** The longest rest that the member accepts. */
   readonly restMs?: number;
 }
 

@@ -8,7 +8,14 @@ import type {
   ShareNetwork,
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
-import { composeLabel, isOneOff, namedVariables, projectOf, type Listing } from '@skein/share';
+import {
+  givenNames,
+  composeLabel,
+  isOneOff,
+  namedVariables,
+  projectOf,
+  type Listing,
+} from '@skein/share';
 
 /** Absent fields stay as they are. */
 export interface CatalogUpdate {
@@ -105,7 +112,7 @@ export class Catalog {
   /** Every endpoint, whether or not proxies get its container. */
   rows(): DiscoveredContainer[] {
     return [...this.#endpoints.values()].flatMap((endpoint): DiscoveredContainer[] => {
-      const { host, given, name, listings } = endpoint;
+      const { host, listings } = endpoint;
       const network = this.#networks.get(endpoint.networkId);
       if (network === undefined) return [];
       const addresses = endpoint.addresses.map(withoutPrefix);
@@ -113,7 +120,7 @@ export class Catalog {
       if (listingsOf(endpoint).length === 0) {
         const reason =
           listings === 'too-large' ? 'too_large' : (endpoint.unready ?? 'not_reported');
-        return [{ name: given?.name ?? name, ...place, ports: [], reason }];
+        return [{ name: givenNames(endpoint).name, ...place, ports: [], reason }];
       }
       return listingsOf(endpoint).map((listing) => {
         const container = this.#containers.get(listing.id);

@@ -16,7 +16,7 @@ import {
   type Address,
   formatAddress,
 } from '@skein/ip';
-import { isEnding, soleOwnerOf } from '@skein/share';
+import { givenNames, isEnding, soleOwnerOf } from '@skein/share';
 
 /** The fields of a network that matter for names. */
 export interface NamedNetwork {
@@ -214,7 +214,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   /** Each name with the index that it belongs to. */
   *#entriesOf(endpoint: Endpoint): Generator<[Map<string, Endpoint[]>, string]> {
-    const { name, aliases, service } = endpoint.given ?? endpoint;
+    const { name, aliases, service } = givenNames(endpoint);
     if (endpoint.isHostDown) {
       for (const each of new Set([name, ...aliases, service ?? name]))
         yield [this.#ofDownHosts, each];
@@ -354,12 +354,12 @@ function serving<Endpoint extends NamedEndpoint>(
 }
 
 function hasName(endpoint: NamedEndpoint, wanted: string): boolean {
-  const { name, aliases, service } = endpoint.given ?? endpoint;
+  const { name, aliases, service } = givenNames(endpoint);
   return name === wanted || service === wanted || aliases.includes(wanted);
 }
 
 function ownNameOf(endpoint: NamedEndpoint): string {
-  return (endpoint.given ?? endpoint).name;
+  return givenNames(endpoint).name;
 }
 
 function addressesOf(endpoint: NamedEndpoint): Address[] {

@@ -4,6 +4,7 @@
 import type { ShareEndpoint } from '@skein/contracts';
 import { address, addressBytes, withoutPrefix } from '@skein/ip';
 import { readMessage, replyTo } from '@skein/names';
+import { givenNames } from '@skein/share';
 import type { Upstream } from './responder';
 
 /** The oldest are forgotten. */
@@ -15,10 +16,10 @@ export class FormerNames {
 
   /** Takes two values of one endpoint. */
   note(before: ShareEndpoint, after: ShareEndpoint): void {
-    const { name } = before.given ?? before;
+    const { name } = givenNames(before);
     // Without a sandbox, it has had only the name that the registry gave it.
     if (before.engine === undefined || before.sandbox === undefined) return;
-    if (name === (after.given ?? after).name) return;
+    if (name === givenNames(after).name) return;
     const plain = before.addresses.map((text) => address(withoutPrefix(text)));
     this.#names.delete(name);
     this.#names.set(

@@ -5,6 +5,7 @@
 import { unnamed, type HostEndpoints } from '@skein/agent';
 import type { Time } from '@skein/basics';
 import type { ShareEndpoint } from '@skein/contracts';
+import { givenNames } from '@skein/share';
 import * as z from 'zod';
 import type { NoteFile } from './note-file';
 
@@ -25,7 +26,7 @@ const lookAfterMs = 1_000;
 
 /** A name that another endpoint holds is among the aliases. */
 export function namesOf(endpoint: ShareEndpoint): string[] {
-  const { name, aliases } = endpoint.given ?? endpoint;
+  const { name, aliases } = givenNames(endpoint);
   return [name, ...aliases];
 }
 

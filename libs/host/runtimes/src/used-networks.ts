@@ -4,7 +4,6 @@
 
 import { mayPass, type HostEndpoints, type TimeLimit } from '@skein/agent';
 import {
-  creationOf,
   declareNetworkContract,
   demandAsDeclared,
   dockerNetworkLabel,
@@ -101,7 +100,7 @@ export class UsedNetworks {
 
   async #declareAtRegistry(declaration: Declaration, limit: TimeLimit): Promise<WantedNetwork> {
     const { hostId: host, engine, endpoints, enrolment } = this.#options;
-    const body = { host, ...(engine && { engine }), network: creationOf(declaration) };
+    const body = { host, ...(engine && { engine }), network: declaration };
     this.#reported = undefined;
     const { network } = await endpoints.cluster.ask(
       ({ messenger }, timeoutMs) => messenger.request(declareNetworkContract, body, { timeoutMs }),

@@ -1,5 +1,5 @@
 // The rules for events that the exhaustive search does not have: fenced networks, files that could
-// not be saved, refusals in time, and older registries.
+// not be saved, and refusals in time.
 
 import { expect, it } from '@jest/globals';
 import type { Stamp } from '@skein/share';

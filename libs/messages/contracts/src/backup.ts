@@ -13,7 +13,7 @@ export const backupContentType = 'application/vnd.skein.backup';
 /** The cluster and log entry of this state. */
 export const backupHeaderSchema = z.object({
   clusterId: idSchema,
-  /** The name that `skein init` has given the cluster. Added by the gateway. Older releases ignore it. */
+  /** The name that `skein init` has given the cluster. Added by the gateway. */
   clusterName: z.string().optional(),
   /** The replica that wrote the backup. */
   replicaId: idSchema,
@@ -48,7 +48,7 @@ export const backupTrailerSchema = z.object({
   size: z.int(),
   /** In hexadecimal. */
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
-  /** Added by the gateway. Older releases ignore it. */
+  /** Added by the gateway. */
   sealedKeys: sealedKeysSchema.optional(),
 });
 export type BackupTrailer = z.output<typeof backupTrailerSchema>;

@@ -28,9 +28,9 @@ const networkSettingsSchema = z.object({
   rules: policyRecordSchema.shape.rules,
   rulesRevision: revisionSchema,
   services: z.array(serviceSettingsSchema),
-  /** The lists are too long for this answer. Older registries do not tell. */
-  deviceCount: z.int().optional(),
-  recordCount: z.int().optional(),
+  /** The lists are too long for this answer. */
+  deviceCount: z.int(),
+  recordCount: z.int(),
   /** Compose has created the network, and no operator has changed it or added to it. */
   isOnlyOfCompose: z.boolean(),
   /** Stopped containers count too. */

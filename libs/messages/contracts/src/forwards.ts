@@ -31,7 +31,7 @@ export const forwardBytesSchema = z.custom<Uint8Array>(
   (value) => value instanceof Uint8Array && value.length <= forwardLimits.requestBytes,
   `expected at most ${forwardLimits.requestBytes} bytes`,
 );
-/** `takesBytes`: the agent serves the contracts with bytes. Earlier releases only have base64. */
+/** `takesBytes`: the agent serves the contracts with bytes. */
 const connected = { address: addressSchema, takesBytes: z.literal(true).optional() };
 /** `token` is the id of the token that has opened it. No other one can use it. */
 const ofConnection = { forward: idSchema, token: z.string().max(128) };
@@ -119,7 +119,7 @@ export const writeForwardBytesContract = defineContract({
 
 /**
  * Splits the bytes of a write into its chunks, which are at least one. Each has its own number, so
- * a client can repeat the write in base64 through a gateway of an earlier release.
+ * a client can repeat the write in base64.
  */
 export function forwardChunksOf(bytes: Uint8Array): Uint8Array[] {
   const { chunkBytes } = forwardLimits;

@@ -191,10 +191,7 @@ export const agentStatusContract = defineContract({
     /** Local health of its gossip, as in SWIM's Lifeguard: 0 is healthy. */
     localHealth: z.int().optional(),
     rows: z.array(rowSchema).optional(),
-    /**
-     * What could not be programmed in the requested networks or on the whole host. Absent: the agent is of an older
-     * release.
-     */
+    /** What could not be programmed in the requested networks or on the whole host. */
     faults: z.array(agentFaultSchema).optional(),
     /** With rows: the latest results of probing the paths to other hosts. */
     ways: z.array(triedWaySchema).optional(),

@@ -2,7 +2,7 @@
 // same answer.
 
 import * as z from 'zod';
-import { storedEndpointSchema } from './state';
+import { storedEndpointSchema } from './stored-records';
 
 /** SHA-256 in hexadecimal. */
 const digestSchema = z.string().regex(/^[0-9a-f]{64}$/, 'expected 64 hexadecimal digits');
@@ -21,7 +21,7 @@ export const idempotencyRecordSchema = z.discriminatedUnion('state', [
     request: z.string(),
     owner: z.string(),
     at: z.int(),
-    /** Id of the request that made the claim. Absent in release 0.1, whose requests can't be resumed. */
+    /** Id of the request that made the claim. Absent in a `refusedRecord`. */
     requestId: z.string().optional(),
     /** Revision of the claim. Written when a repetition resumes the request. */
     resumedFrom: z.int().optional(),
@@ -46,7 +46,7 @@ export type IdempotencyRecord = z.output<typeof idempotencyRecordSchema>;
 
 /**
  * An attach was refused. An earlier attach with the same key that is still pending can't succeed any more. Any request
- * may follow. Release 0.1 reads this record as the claim of another request.
+ * may follow.
  */
 export const refusedRecord = {
   state: 'claimed',

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { sharedOptionsShape, type Held } from '@skein/share';
+import { previousCreationShape } from '@skein/share';
 import { defineContract } from './contract';
 import {
   addressSchema,
@@ -53,17 +54,10 @@ export const createNetworkContract = defineContract({
   service,
   verb: 'create-network',
   description: 'Creates a network: chooses id, VNI and, if none are given, a subnet.',
-  request: networkSpecSchema.extend({
-    /** Set with `encrypted`, which earlier releases accept without effect. They refuse this field. */
-    needsEncryption: z.literal(true).optional(),
-  }),
+  request: networkSpecSchema.extend(previousCreationShape),
   reply: networkReplySchema,
   idempotent: false,
 });
-/** The request that creates this network. */
-export function creationOf<Spec extends Pick<NetworkSpec, 'encrypted'>>(spec: Spec) {
-  return spec.encrypted === true ? { ...spec, needsEncryption: true as const } : spec;
-}
 export const deleteNetworkContract = defineContract({
   service,
   verb: 'delete-network',
@@ -186,7 +180,6 @@ export const usageContract = defineContract({
         used: z.int(),
         resting: z.int(),
         reserved: z.int(),
-        /** Absent in earlier releases. */
         pool: z
           .object({
             /** Like `total`, but only of the subnet's range. */

@@ -16,17 +16,14 @@ export interface LocalStatus {
   readonly awaitsRestore?: true;
   /** No manager answers, and the host runs from its saved state. Milliseconds since the epoch. */
   readonly withoutManagerSince?: number | undefined;
-  /**
-   * The holders of this host's addresses, by the name of the network. Absent in earlier releases.
-   */
+  /** The holders of this host's addresses, by the name of the network. */
   readonly addresses?: Readonly<Record<string, Held>>;
   readonly faults: readonly HostFault[];
-  /** Absent in earlier releases. */
   readonly problems?: readonly ReportedProblem[];
   /** The worst path to each host, with the name of its network. */
   readonly paths: readonly Reachability[];
-  /** The hosts of `paths` that do not answer gossip either. Absent in earlier releases. */
+  /** The hosts of `paths` that do not answer gossip either. */
   readonly silentHosts?: readonly string[];
-  /** The other hosts of its networks that the cluster counts as down. No path to them is tested. Absent in earlier releases. */
+  /** The other hosts of its networks that the cluster counts as down. No path to them is tested. */
   readonly downHosts?: readonly string[];
 }

@@ -20,7 +20,7 @@ export const managerEntrySchema = managerAddressSchema.extend({
   state: z.enum(['joining', 'active', 'leaving', 'left']),
   /** The host's key at its promotion. Only this key gets the managers' secrets. */
   publicKey: z.string().optional(),
-  /** Absent: the manager keeps the one that it has. A registry of an earlier release drops this field. */
+  /** Absent: the manager keeps the one that it has. */
   layout: layoutSchema.optional(),
 });
 export type ManagerEntry = z.output<typeof managerEntrySchema>;
@@ -47,7 +47,7 @@ export type RemovedManager = z.output<typeof removedManagerSchema>;
 export const managersRecordSchema = z.object({
   managers: z.array(managerEntrySchema),
   rollout: rolloutSchema.optional(),
-  /** Until all secrets are replaced. A registry of an earlier release drops this field. */
+  /** Until all secrets are replaced. */
   removed: z.array(removedManagerSchema).optional(),
 });
 /** With the revision of the record. 0: the cluster has none. */

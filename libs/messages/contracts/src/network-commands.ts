@@ -1,6 +1,7 @@
 // Commands to the actor of a network, and the requests that `ipam` passes on to it.
 
 import * as z from 'zod';
+import { forwardedByPreviousRelease } from '@skein/share';
 import { maxSpares } from '@skein/share';
 import { defineContract } from './contract';
 import { eachOf } from './each-contract';
@@ -186,7 +187,7 @@ export const commandContract = defineContract({
 export const commandEachContract = eachOf(commandContract);
 
 /**
- * The same requests, sent to the network's actor. The instance is the network's id. Without an active actor nobody
+ * The same request, sent to the network's actor. The instance is the network's id. Without an active actor nobody
  * answers.
  */
 const actorService = 'ipam-actor';
@@ -196,18 +197,8 @@ export const actorCommandContract = defineContract({
   description: 'Like `command` of `ipam`. Answered by the replica that runs the actor.',
   perInstance: true,
 });
-export const actorAllocateContract = defineContract({
-  ...allocateContract,
-  service: actorService,
-  description: 'Like `allocate` of `ipam`. Answered by the replica that runs the actor.',
-  perInstance: true,
-});
-export const actorReleaseContract = defineContract({
-  ...releaseContract,
-  service: actorService,
-  description: 'Like `release` of `ipam`. Answered by the replica that runs the actor.',
-  perInstance: true,
-});
+export const actorAllocateContract = defineContract(forwardedByPreviousRelease(allocateContract));
+export const actorReleaseContract = defineContract(forwardedByPreviousRelease(releaseContract));
 
 export const actorBeliefContract = defineContract({
   service: actorService,

@@ -119,7 +119,7 @@ export const suggestPolicyContract = defineContract({
     rules: z.array(ruleTextSchema),
     /** The names of the new ones. */
     added: z.array(z.string()),
-    /** The flows that `deny` would refuse in spite of these rules. Older registries don't tell. */
+    /** The flows that `deny` would refuse in spite of these rules. */
     leftOut: z.array(leftOutFlowSchema).optional(),
     /**
      * Groups of names that differ only in a number, and to which the rules allow different things.

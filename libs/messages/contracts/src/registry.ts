@@ -124,7 +124,6 @@ export const createEndpointsContract = defineContract({
   onTimeout: 'unknown_outcome',
   timeoutMs: 15_000,
 });
-/** `create-endpoints-each` is what gateways of release 0.1 send. */
 export const createEndpointsEachContract = eachOf(createEndpointsContract, 'attach-each');
 export const deleteEndpointContract = defineContract({
   service,

@@ -1,7 +1,7 @@
 // The schemas of the JSON values that Skein keeps in the store, under the keys of state-keys.ts. All services derive their state from
 // these records.
 
-import { withGivenNames, maxNarrowPaths } from '@skein/share';
+import { maxNarrowPaths } from '@skein/share';
 import { engineSchema, sandboxSchema, subnetRecordSchema, unreadySchema } from '@skein/share';
 import * as z from 'zod';
 import {
@@ -249,13 +249,13 @@ export const endpointRecordSchema = z.object({
   sandbox: sandboxSchema.optional(),
   /** This engine moves the interface into the sandbox. The sandbox is reported afterwards. */
   engine: engineSchema.optional(),
-  /** It is a WireGuard peer of its host. Earlier releases drop this, and then give it no cable. */
+  /** It is a WireGuard peer of its host. */
   device: deviceSchema.optional(),
-  /** Absent: it was attached by an API request, or by an agent of release 0.1.0. */
+  /** Absent in old records, and if it was attached by an API request. */
   container: containerSchema.optional(),
   /** Only in a network with `discovery`. */
   listings: listingsSchema.optional(),
-  /** The version of the last use that its host has reported. Earlier releases drop it. */
+  /** The version of the last use that its host has reported. */
   use: stampSchema.optional(),
   /** Only while it is kept. Absent: its container is expected to start again. */
   keptAs: keptAsSchema.optional(),
@@ -263,11 +263,6 @@ export const endpointRecordSchema = z.object({
   created: causeSchema,
 });
 export type EndpointRecord = z.output<typeof endpointRecordSchema>;
-/** Names that are not DNS labels are stored in two forms. */
-const storedNames = (value: unknown): unknown =>
-  typeof value === 'object' && value !== null ? withGivenNames(value) : value;
-/** Reads the record as it is stored. */
-export const storedEndpointSchema = z.preprocess(storedNames, endpointRecordSchema);
 
 export const serviceRecordSchema = z.object({
   networkId: idSchema,
@@ -285,7 +280,6 @@ export const serviceRecordSchema = z.object({
   created: causeSchema,
 });
 export type ServiceRecord = z.output<typeof serviceRecordSchema>;
-export const storedServiceSchema = z.preprocess(storedNames, serviceRecordSchema);
 
 export const portsRecordSchema = z.object({
   networkId: idSchema,
@@ -328,7 +322,7 @@ export const addressRecordSchema = z.object({
   reservedAs: z.string().optional(),
   /** For a floating address: the ids of the endpoints that can send from it. */
   floating: z.array(idSchema).optional(),
-  /** The service that holds it, or held it before it was released. Its kind is `reserved`, which earlier releases know and keep. */
+  /** The service that holds it, or held it before it was released. Its kind is `reserved`. */
   service: endpointNameSchema.optional(),
   host: idSchema.optional(),
   bootId: z.string().optional(),
@@ -355,8 +349,8 @@ export const detachmentRecordSchema = z.object({
   bootId: z.string().optional(),
   state: z.enum(['detached', 'reserved']),
   /**
-   * The endpoint of a stopped container, whose host may use the addresses again without asking (P12). Earlier releases drop this field,
-   * and then release the addresses as those of any detached endpoint.
+   * The endpoint of a stopped container, whose host may use the addresses again without asking
+   * (P12).
    */
   kept: endpointRecordSchema.optional(),
   cause: causeSchema,

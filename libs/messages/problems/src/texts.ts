@@ -23,14 +23,9 @@ export function leavingText(
 export function wayOutTexts(found: ReplyOf<typeof waysOutContract> | SkeinError): string[] {
   if (found instanceof SkeinError)
     return [`The containers were not checked for ways past the rules: ${found.message}`];
-  const { ways, silent, olderHosts } = found;
-  const older = `An older release runs on ${listed(olderHosts)}. There, containers with -p get past the rules, and domain rules allow nothing: upgrade Skein`;
+  const { ways, silent } = found;
   const unchecked = `Some containers on ${listed(silent)} were not checked for ways past the rules`;
-  return [
-    ...ways.map(({ detail }) => detail),
-    ...(olderHosts.length > 0 ? [older] : []),
-    ...(silent.length > 0 ? [unchecked] : []),
-  ];
+  return [...ways.map(({ detail }) => detail), ...(silent.length > 0 ? [unchecked] : [])];
 }
 
 /** As the command line prints times. */

@@ -5,7 +5,6 @@ import {
   createNetworkContract,
   fastPathRemedy,
   featuresOf,
-  creationOf,
   maxBatch,
   SkeinError,
   testPorts,
@@ -158,7 +157,7 @@ export class TestRun {
     const { view, messenger } = this.parts;
     const context = testContext(this.id);
     const more = fastPathOptions(view.state.networks(), this.hosts);
-    const spec = creationOf(networkSpecOf(this.id, kind, more));
+    const spec = networkSpecOf(this.id, kind, more);
     const options = { context, retryUnavailable: true };
     const { network } = await messenger.request(createNetworkContract, spec, options);
     return view.findNetwork(network.id, context.deadline);

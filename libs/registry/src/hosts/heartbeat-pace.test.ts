@@ -73,16 +73,11 @@ it('does not count the old silence of a host that is just coming up', async () =
   expect(down).toEqual([]);
 });
 
-it('gives no quiet time to an older agent, or to a host with a fenced network', async () => {
-  await world.host('h2');
+it('gives no quiet time to a host with a fenced network', async () => {
   await world.network('n1', 'fenced', { onHostLoss: 'fence' });
   await world.attach('fenced', 'h3');
   await settled();
-  expect([beat('h1'), beat('h2', [], { features: undefined }), beat('h3')]).toEqual([
-    5_000,
-    undefined,
-    undefined,
-  ]);
+  expect([beat('h1'), beat('h3')]).toEqual([5_000, undefined]);
 });
 
 it('calls a quiet host that others doubt, and keeps it up if it answers', async () => {

@@ -82,13 +82,10 @@ export class HostRelease {
       const { detached = [], revision } = await send(networkId, command, context);
       return (await view.reached(revision, catchUpMs)) ? detached.length : null;
     } catch (thrown) {
-      const { code, field } = SkeinError.from(thrown);
+      const { code } = SkeinError.from(thrown);
       // The network was deleted, and its endpoints with it.
       if (code === 'network_not_found') return 0;
       if (code === 'precondition_failed') return null;
-      // An ipam before release 0.3.0 cannot keep addresses.
-      if (code === 'invalid_request' && field === 'command.keep' && kept.length > 0)
-        return this.#detach(host, networkId, endpoints, [], context);
       throw thrown;
     }
   }

@@ -5,7 +5,6 @@
 import { every, Mutex, type Time } from '@skein/basics';
 import {
   createNetworkContract,
-  creationOf,
   deleteNetworkContract,
   demandAsDeclared,
   dockerNetworkLabel,
@@ -137,7 +136,7 @@ export class DeclaredNetworks {
     const { view, messenger, demandDeclares } = this.#options;
     await demandDeclares?.(host, context);
     try {
-      const { revision } = await messenger.request(createNetworkContract, creationOf(spec), {
+      const { revision } = await messenger.request(createNetworkContract, spec, {
         context,
       });
       await view.demandReached(revision, context.deadline);

@@ -94,7 +94,7 @@ export class FlowQuery {
       const message = `Network ${network.name} collects no flows: ${remedy}`;
       throw new SkeinError('invalid_request', message, { field: 'network' });
     }
-    // An earlier registry may have met hosts that have left the network since.
+    // The registry that was active before may have met hosts that have left the network since.
     const everyHost = view.state.hosts().map(({ id }) => id);
     const { flows, called, coverage } = await this.#gather(network, context, everyHost);
     const wanted = flows.filter(({ verdict }) => asked.denied === true || verdict !== 'denied');

@@ -141,8 +141,6 @@ describe('a list of rules', () => {
 });
 
 describe('a rule by domain name', () => {
-  const allow = { from: 'web', to: 'domain=api.test' };
-
   it('is refused if the kernel would take its pattern for another one', async () => {
     const rules = ['n62219', 'n71033'].map((name) => ({ from: 'db', to: `domain=${name}.test` }));
     await expect(change({ rules })).rejects.toThrow('have the same hash');

@@ -3,6 +3,7 @@
 import { addressesOfEachService } from '@skein/address-service';
 import { maxListedBackends, type Backend, type ServiceView } from '@skein/contracts';
 import {
+  givenNames,
   allNamesOf,
   composeWarnings,
   faultsOfLabels,
@@ -60,7 +61,7 @@ function ownerIdOf(
     .filter(({ reason }) => reason !== 'host_down')
     .map(({ endpoint }) => sharedEndpoint(endpoint, endpoint.host));
   const [first] = bearers;
-  if (bearers.length === 1 && first && (first.given ?? first).name === name) return first.id;
+  if (bearers.length === 1 && first && givenNames(first).name === name) return first.id;
   const isUnbalanced = network.services === 'auto' && record?.addresses === undefined;
   return soleOwnerOf(name, bearers, isUnbalanced)?.id;
 }

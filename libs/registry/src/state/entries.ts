@@ -3,11 +3,10 @@
 import {
   detachmentRecordSchema,
   dnsRecordSchema,
-  fromStoredNetwork,
   hostRecordSchema,
-  networkRecordSchema,
   policyRecordSchema,
   portsRecordSchema,
+  storedNetworkSchema,
   storedServiceSchema,
   type PortsRecord,
   type ServiceRecord,
@@ -64,7 +63,7 @@ const idsOf = (records: Iterable<{ id: string }>): string[] => Array.from(record
 
 const readers: { readonly [Kind in StoredKind]: Reader<Kind> } = {
   network: {
-    read: withRevision(z.preprocess(fromStoredNetwork, networkRecordSchema)),
+    read: withRevision(storedNetworkSchema),
     idsIn: (state) => idsOf(state.networks()),
   },
   host: { read: withRevision(hostRecordSchema), idsIn: (state) => idsOf(state.hosts()) },

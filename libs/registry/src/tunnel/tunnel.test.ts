@@ -5,7 +5,6 @@ import { elapsed } from '@skein/basics';
 import {
   agentStatusContract,
   keys,
-  networkRecordSchema,
   networkSpecSchema,
   restoredMark,
   SkeinError,
@@ -227,13 +226,13 @@ describe('the stages', () => {
 });
 
 describe('an earlier release or state', () => {
-  it('cannot read the record of an encrypted network', async () => {
+  it('reads an encrypted network as such only if it is stored as `wireguard` (P9)', async () => {
     const spec = networkSpecSchema.parse({ name: 'db', encrypted: true });
     const { network: made } = await world.ipam.catalog.create(spec, context());
     await update(true);
     for (const id of [made.id, 'n1']) {
       const stored = JSON.parse((await world.store.get(keys.network(id)))?.value ?? '');
-      expect(networkRecordSchema.shape.encrypted.safeParse(stored.encrypted).success).toBe(false);
+      expect(stored.encrypted).toBe('wireguard');
       expect(world.view.state.network(id)?.encrypted).toBe(true);
     }
   });

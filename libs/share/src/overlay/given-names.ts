@@ -1,11 +1,17 @@
-// Names that are no DNS labels, as in `my_db`, for programs of release 0.1, which refuse a record with such a name: it is stored and sent
-// in both forms, with dashes where they look for it, and unchanged as `given`. Invariant (P1): after a return to that release, the
-// endpoint is still there for it, and its addresses are not free.
+// An endpoint in a share has names that are no DNS labels, such as `my_db`, in two forms: with
+// dashes in the fields that the digest covers, and unchanged as `given`. Old stores have that too.
 
 interface Names {
   readonly name: string;
   readonly aliases?: readonly string[] | undefined;
   readonly service?: string | undefined;
+}
+
+/** Returns the names that the endpoint's user has chosen. */
+export function givenNames<Endpoint extends { readonly given?: object | undefined }>(
+  endpoint: Endpoint,
+): Endpoint | NonNullable<Endpoint['given']> {
+  return endpoint.given ?? endpoint;
 }
 
 /** A record as it was before `withLabels`. */
@@ -35,7 +41,7 @@ export function withLabels<Record extends Names>(record: Record): Record {
 const label = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
 
 /** `proj_web.1` becomes `proj-web-1`. Undefined if nothing is left. */
-export function labelOf(text: string): string | undefined {
+function labelOf(text: string): string | undefined {
   const dashed = text
     .replace(/[^a-z0-9-]+/g, '-')
     .replace(/^-+/, '')

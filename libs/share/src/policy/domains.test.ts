@@ -52,7 +52,7 @@ it('takes a domain only as the target of endpoints', () => {
     expect(() => parseRule({ from, to: 'domain=a.com' })).toThrow('must select endpoints');
 });
 
-it('stores a domain as a name that older releases can read and no endpoint can have', () => {
+it('stores a domain as a name that no endpoint can have', () => {
   const rules = parseRules([{ from: 'any', to: 'domain=*.a.com', ports: [443] }]);
   expect(rules).toMatchObject([{ name: 'any-to-any.a.com-443', to: { name: 'domain:*.a.com' } }]);
   expect(unmatchedSelectors(rules, [])).toEqual([]);

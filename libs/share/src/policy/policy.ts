@@ -57,7 +57,7 @@ export const policyRuleSchema = z.object({
 export type PolicyRule = z.output<typeof policyRuleSchema>;
 
 /**
- * The clients of `skein forward`. It has the form of a name that no endpoint can have, so kernels and older releases take it for a selector
+ * The clients of `skein forward`. It has the form of a name that no endpoint can have, so kernels take it for a selector
  * that matches nothing.
  */
 export const forwardSelector = { name: 'via:forward' } as const;
@@ -69,7 +69,7 @@ export function isForward(selector: Selector): boolean {
 
 const domainPrefix = 'domain:';
 
-/** Like `forwardSelector`, it matches nothing in older releases, whose hosts so fail closed. */
+/** Like `forwardSelector`, it has the form of a name that no endpoint can have. */
 export function domainSelector(pattern: string): Selector {
   return { name: `${domainPrefix}${pattern}` };
 }
@@ -87,7 +87,7 @@ export function domainsOf(rules: Iterable<Pick<PolicyRule, 'to'>>): string[] {
 
 const devicePrefix = 'device:';
 
-/** `name` may be `*`. No container has such a name, and in older releases no device has either. */
+/** `name` may be `*`. No container has such a name. */
 export function deviceSelector(name: string): GroupSelector {
   return { name: `${devicePrefix}${name}` };
 }

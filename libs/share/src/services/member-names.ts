@@ -1,5 +1,6 @@
 // Tells the names that identify one container from those that a user has chosen for its role.
 
+import { givenNames } from '../overlay/given-names';
 import type { EndpointFact } from '../facts';
 import { isOneOff } from './compose-labels';
 import { hostnameLabel, optionsOfLabels } from './service-labels';
@@ -76,7 +77,7 @@ export function soleOwnerOf<Endpoint extends Bearer>(
 /** A hostname wins over a service, but not over the name or alias of another container. */
 function claims(bearer: Bearer, name: string): boolean {
   if (bearer.hostname === name) return true;
-  return (bearer.given ?? bearer).service !== name && bearer.oneOffOf === undefined;
+  return givenNames(bearer).service !== name && bearer.oneOffOf === undefined;
 }
 
 /** A container that is stopping gives way to its replacement. */

@@ -3,7 +3,7 @@
 
 import { noNetwork, type ShareEndpoint, type ShareService } from '@skein/contracts';
 import { fault, type Fault } from '@skein/problems';
-import { portsOverlap, type SharedPort } from '@skein/share';
+import { givenNames, portsOverlap, type SharedPort } from '@skein/share';
 
 /** Only the endpoints of this host have these fields. Without a default route, a mapping is not programmed. */
 export function mappedPortsOf(endpoint: ShareEndpoint | undefined): readonly SharedPort[] {
@@ -22,11 +22,7 @@ export function withoutMappedPorts(
       mappedPortsOf(each).some((port) => portsOverlap(own, port)),
     );
     if (holder === undefined) return true;
-    first ??= fault(
-      'port_in_use.container',
-      { ...own, name: (holder.given ?? holder).name },
-      about,
-    );
+    first ??= fault('port_in_use.container', { ...own, name: givenNames(holder).name }, about);
     return false;
   });
   return first === undefined ? { service } : { service: { ...service, ports }, fault: first };

@@ -10,7 +10,7 @@ import {
   type RequestOf,
   type ShareEndpoint,
 } from '@skein/contracts';
-import { canonicalJson } from '@skein/share';
+import { givenNames, canonicalJson } from '@skein/share';
 
 export type Description = RequestOf<typeof describeOwnContract>;
 export type TakenName = ReplyOf<typeof describeOwnContract>['taken'][number];
@@ -51,7 +51,7 @@ export function isCommitted(
 ): boolean {
   if (listings !== undefined && canonicalJson(listings) !== canonicalJson(endpoint.listings))
     return false;
-  const committed = endpoint.given ?? endpoint;
+  const committed = givenNames(endpoint);
   const names = [committed.name, ...committed.aliases];
   const hasNames = [name ?? committed.name, ...aliases].every((each) => names.includes(each));
   const hasService = service === undefined || service === (committed.service ?? endpoint.oneOffOf);

@@ -12,6 +12,7 @@ import {
 import type { Messenger } from '@skein/messaging';
 import { fault, type Fault } from '@skein/problems';
 import { isRunning, keptAs } from '@skein/uses';
+import { givenNames } from '@skein/share';
 import type { Poster } from '../mailbox';
 import { keyOf } from '../share/current-share';
 import type { ManagerLink } from './manager-link';
@@ -166,7 +167,7 @@ export class UseReports {
     const ids = [...own.aheadKeys].flatMap((key) => {
       const stored = own.stored(key);
       if (key === keyOf(use) || stored?.networkId !== use.networkId || stored.isKept) return [];
-      const { name, aliases } = stored.given ?? stored;
+      const { name, aliases } = givenNames(stored);
       const hasName = [name, ...aliases].some((each) => names.includes(each));
       return (hasName || stored.mac === use.mac) && !own.running(stored.id) ? stored.id : [];
     });

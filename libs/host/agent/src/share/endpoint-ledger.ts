@@ -12,7 +12,7 @@ import {
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
 import { fault, type Fault } from '@skein/problems';
-import { hashText, hashToHex, isOfRuntime } from '@skein/share';
+import { givenNames, hashText, hashToHex, isOfRuntime } from '@skein/share';
 import * as z from 'zod';
 import type { EndpointChange } from './share-intake';
 
@@ -166,9 +166,9 @@ export class EndpointLedger {
 }
 
 function faultOf({ endpoint, network }: LedgerEntry): Fault {
-  const { id: endpointId, name, given, addresses } = endpoint;
+  const { id: endpointId, addresses } = endpoint;
   const values = {
-    name: given?.name ?? name,
+    name: givenNames(endpoint).name,
     network,
     addresses: addresses.map(withoutPrefix).join(', '),
   };

@@ -4,6 +4,7 @@
 import type { ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
 import {
+  givenNames,
   backendStates,
   backendsToReset,
   hasNoAddressWish,
@@ -121,7 +122,7 @@ export function withNewerRoutes(
     const gateway = gateways.get(prefix);
     if (gateway !== undefined && !replaced.map(withoutPrefix).includes(gateway)) continue;
     const addresses = newerUses.flatMap(({ endpoint }) => {
-      const { name, aliases = [] } = endpoint?.given ?? endpoint ?? {};
+      const { name, aliases = [] } = (endpoint && givenNames(endpoint)) ?? {};
       return [name, ...aliases].includes(router) ? (endpoint?.addresses ?? []) : [];
     });
     gateways.set(

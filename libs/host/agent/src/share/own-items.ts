@@ -2,6 +2,7 @@
 
 import type { Share, ShareEndpoint, ShareService } from '@skein/contracts';
 import {
+  givenNames,
   addressWishOf,
   allowedByLabel,
   egressGroupsOf,
@@ -56,7 +57,7 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
   const { host } = stored;
   const network = share.networks.find((each) => each.id === networkId);
   const base = stored.id === id && !stored.isKept ? stored : undefined;
-  const names = base?.given ?? base;
+  const names = base && givenNames(base);
   const { readiness = base?.unready ?? 'ready', listings = base?.listings } = said;
   const name = said.name ?? names?.name ?? unnamed(id);
   const allowed = (network ? allowedByLabel(network, said.labels) : []).filter(
@@ -112,9 +113,9 @@ function isOfProject(
 function isBackend(endpoint: ShareEndpoint, service: ShareService, all: ShareIntake): boolean {
   const { backends } = service;
   const name = service.onlyOf?.service ?? service.name;
-  const own = endpoint.given ?? endpoint;
+  const own = givenNames(endpoint);
   if (own.service === name || own.aliases.includes(name)) return true;
   const hasService = (other: ShareEndpoint | undefined): boolean =>
-    (other?.given ?? other)?.service === name;
+    (other && givenNames(other))?.service === name;
   return own.name === name && !backends.some((each) => hasService(all.endpoint(each.endpointId)));
 }
