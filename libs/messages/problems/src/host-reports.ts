@@ -49,6 +49,7 @@ const problemsOfHost: ProblemsByError = {
   unavailable: 'host_not_following',
   deadline_exceeded: 'host_not_following',
   unknown_outcome: 'host_not_following',
+  version_unsupported: 'host_too_old',
 };
 const problemsOfEndpoint: ProblemsByError = {
   ...problemsOfHost,

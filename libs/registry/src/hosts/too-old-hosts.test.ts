@@ -83,6 +83,16 @@ it('stays up while it keeps asking, and the other hosts keep its endpoints', asy
   expect(endpoints.map(({ host }) => host).sort()).toEqual(['h1', 'h2']);
 });
 
+it.each(['up', 'down'])(
+  'is in the list of problems with the step while it is %s',
+  async (state) => {
+    await store({ state });
+    expect(await world.problems('host_too_old')).toMatchObject([
+      { severity: 'broken', detail: expect.stringContaining('upgrade it to 0.7.0 first') },
+    ]);
+  },
+);
+
 it('gets its share after its upgrade', async () => {
   await world.attach('web', 'h1');
   await world.host('h2', { features, protocolVersion: 6 });

@@ -118,7 +118,7 @@ export async function bypassProblems(
   );
   if (policy !== 'deny') return pastEgress;
   if (found instanceof SkeinError) return wayOutTexts(found).map(problemOf);
-  // A host that was not checked, or has an older release, is most often in its maintenance.
+  // A host that was not checked is most often in its maintenance.
   const unchecked = wayOutTexts({ ...found, ways: [] }).map(problemOf);
   const hosts = found.silent.flatMap((host) => view.host(host)?.id ?? []);
   return [

@@ -3,6 +3,8 @@
 import {
   featureMissing,
   featuresOf,
+  hostTooOld,
+  isTooOld,
   maxListedFaults,
   pageOf,
   unmetNeeds,
@@ -206,7 +208,13 @@ export class Queries {
   }
 
   #faultsOf(hostId: string): readonly AgentFault[] {
-    return this.#options.feeds.feed(hostId)?.faults ?? [];
+    const feed = this.#options.feeds.feed(hostId);
+    if (feed !== undefined) return feed.faults;
+    // A host that is down has no feed. If it is too old, it cannot come back before its upgrade.
+    const host = this.#view.state.host(hostId);
+    if (host === undefined || !isTooOld(host)) return [];
+    const { code, message } = hostTooOld(hostId);
+    return [{ code, message }];
   }
 
   #named({ endpointId, vni, code, message, containers }: AgentFault): HostFault {

@@ -144,12 +144,18 @@ export const hostProblems = {
     follows: ofPath.follows,
     followsOnHost: [...ofPath.followsOnHost, 'mtu_too_high', 'overlay_port_closed'],
   },
+  host_too_old: {
+    severity: 'broken',
+    text: 'A host runs a release that the managers do not support, so it gets no changes.',
+    remedy: 'Upgrade it to the release that the message names, and then to that of the managers.',
+    message: '{error}',
+  },
   host_cut_off: {
     text: 'A host runs, but does not reach the managers, so it gets no changes.',
     remedy: 'Check that machine.',
     message: 'runs, but does not reach the managers, so it gets no changes',
     steps: [{ run: 'skein doctor', on: 'HOST' }],
-    followsOnHost: [...hostAway, 'nats_port_closed', 'agent_cut_off'],
+    followsOnHost: [...hostAway, 'nats_port_closed', 'agent_cut_off', 'host_too_old'],
   },
   host_not_following: {
     severity: 'broken',
@@ -164,7 +170,7 @@ export const hostProblems = {
     remedy: 'Check that machine.',
     message: 'is behind: it has not programmed the latest changes',
     follows: ofPath.follows,
-    followsOnHost: [...ofPath.followsOnHost, 'host_cut_off', 'host_not_following'],
+    followsOnHost: [...ofPath.followsOnHost, 'host_cut_off', 'host_not_following', 'host_too_old'],
     settleMs: usualPatienceMs,
   },
   host_drained: {

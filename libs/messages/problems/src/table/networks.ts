@@ -293,7 +293,7 @@ export const networkProblems = {
     remedy: 'Raise the MTU there, or take the host out of the network.',
     message: {
       least:
-        'has an MTU of {used}, the least for IPv6 and for older agents, but {underlay} supports only {least}: TCP adapts, and other large packets are fragmented or lost{ways}',
+        'has an MTU of {used}, the least for IPv6, but {underlay} supports only {least}: TCP adapts, and other large packets are fragmented or lost{ways}',
       lowered: 'has an MTU of {least} because of {underlay}; {others} support {most}{ways}',
     },
   },
