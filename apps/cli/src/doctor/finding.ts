@@ -28,14 +28,9 @@ export function failed<Id extends ReportId>(
 ): Finding {
   const [host] = circumstances.hosts ?? [];
   const subject = host === undefined ? ofCluster : ofHost({ id: host });
-  const {
-    severity: state,
-    detail,
-    code: problem,
-    hosts,
-    remedy,
-  } = raise(id, subject, values, circumstances);
-  return { check, state, detail, problem, hosts, remedy: remedy?.length ? remedy : undefined };
+  const raised = raise(id, subject, values, circumstances);
+  const { severity: state, detail, code: problem, hosts, remedy = [] } = raised;
+  return { check, state, detail, problem, hosts, ...(remedy.length > 0 && { remedy }) };
 }
 
 export function findingOf(problem: Problem): Finding {
