@@ -1,9 +1,10 @@
 // The report of `skein doctor`, which names the causes first. Pure.
 
+import { listed } from '@skein/basics';
 import { colors } from '@skein/cli-output';
 import type { RemedyStep } from '@skein/contracts';
 import { printableLine } from '@skein/machine';
-import { groupByCause, listed } from '@skein/problems';
+import { groupByCause } from '@skein/problems';
 import type { Finding } from './finding';
 
 export interface Cause extends Finding {

@@ -1,7 +1,7 @@
 // What `skein doctor --all` adds: facts and tips about a cluster that works. They are no findings.
 
+import { listed } from '@skein/basics';
 import type { HostView, NetworkView } from '@skein/contracts';
-import { listed } from '@skein/problems';
 import type { Api } from '../client/api';
 import { outputOf } from '../machine/programs';
 import { lackTexts } from '../output/texts';

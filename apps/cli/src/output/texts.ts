@@ -4,7 +4,7 @@ import { colors, time, type Output } from '@skein/cli-output';
 import type { Cause, HostView } from '@skein/contracts';
 import { authorText } from '@skein/gateway-client';
 
-export { listed } from '@skein/problems';
+export { listed } from '@skein/basics';
 
 export function warn(out: Output, text: string): void {
   out.note(`${colors.yellow('warning:')} ${text}`);

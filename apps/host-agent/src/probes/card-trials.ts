@@ -4,6 +4,7 @@
 // A trial has two probes. The first takes the ordinary path, and teaches it to the cache. When its
 // answer has come, the second takes the card in both directions, and the cache notes that in it.
 
+import { listed } from '@skein/basics';
 import type { Time } from '@skein/basics';
 import { cachedAfterMs } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
@@ -71,7 +72,6 @@ const maxPassesNeeded = 16;
 const passesToForget = 64;
 /** A path that stays unclear is then tried only with the other probes. */
 const maxQuickRetries = 5;
-const namedHosts = 5;
 
 export class CardTrials {
   /** By the host's tunnel address. */
@@ -85,9 +85,7 @@ export class CardTrials {
   get faults(): Fault[] {
     const vteps = [...this.#peers].flatMap(([vtep, { isBroken }]) => (isBroken ? vtep : []));
     if (vteps.length === 0) return [];
-    const names = vteps.sort().slice(0, namedHosts).join(', ');
-    const more = vteps.length > namedHosts ? ` and ${vteps.length - namedHosts} more` : '';
-    return [fault('fast_path_left', { peers: `${names}${more}` })];
+    return [fault('fast_path_left', { peers: listed(vteps.sort()) })];
   }
 
   /** Forgets all other hosts. */

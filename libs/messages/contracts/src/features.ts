@@ -1,6 +1,7 @@
 // What the kernels of hosts can do, and which options of a network need it. A network takes
 // endpoints only on hosts that report the features of its options.
 
+import { listed } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import {
   hasEgress,
@@ -163,9 +164,8 @@ const maxHostsInMessage = 10;
 
 /** For messages. */
 export function hostNames(hosts: readonly Pick<Host, 'name'>[]): string {
-  const names = hosts.slice(0, maxHostsInMessage).map(({ name }) => name);
-  const more = hosts.length > names.length ? ` and ${hosts.length - names.length} more` : '';
-  return `${names.join(', ')}${more}`;
+  const names = hosts.map(({ name }) => name);
+  return listed(names, maxHostsInMessage);
 }
 
 /** The error for hosts that all lack the feature of `need`. */

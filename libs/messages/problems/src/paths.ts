@@ -1,8 +1,9 @@
 // Turns the results of probes between hosts into problems.
 
+import { listed } from '@skein/basics';
 import { pathRemedy, type HostFault, type Reachability } from '@skein/contracts';
 import { defaultTunnelPort } from '@skein/share';
-import { listed, ofCluster, raise, type RaisedProblem } from './raise';
+import { ofCluster, raise, type RaisedProblem } from './raise';
 import { type ValuesOf } from './wording';
 
 export const defaultVxlanPort = 4_789;

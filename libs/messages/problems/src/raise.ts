@@ -79,9 +79,3 @@ function titleOf({ subjectKind, subject, network }: Omit<Subject, 'values'>): st
 export function keyOf({ code, subject }: Pick<Problem, 'code' | 'subject'>): string {
   return `${code}/${subject}`;
 }
-
-/** Returns a text such as "h1, h2 and 3 more". */
-export function listed(names: readonly string[], most = 5): string {
-  const more = names.length - most;
-  return `${names.slice(0, most).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-}

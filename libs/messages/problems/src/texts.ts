@@ -1,9 +1,9 @@
 // Texts that the list of problems and some commands both use.
 
+import { listed } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import type { HostView, NetworkView, ReplyOf, waysOutContract } from '@skein/contracts';
 import { hostReasonTexts, leavingRemedy, type HostReason } from '@skein/share';
-import { listed } from './raise';
 
 export const onlyText = (reason: HostReason): string => `only ${hostReasonTexts[reason]}`;
 

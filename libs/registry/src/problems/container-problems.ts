@@ -1,6 +1,7 @@
 // The problems in what containers and their Compose files ask for, and do not get. Pure.
 
-import { inNetwork, listed, ofNetwork, raise } from '@skein/problems';
+import { listed } from '@skein/basics';
+import { inNetwork, ofNetwork, raise } from '@skein/problems';
 import type { RaisedProblem, Subject } from '@skein/problems';
 import {
   allNamesOf,

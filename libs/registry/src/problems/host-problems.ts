@@ -1,13 +1,12 @@
 // The problems of hosts, from their records, their heartbeats and their probes.
 
-import { compareVersions, versionOf, type Time } from '@skein/basics';
+import { compareVersions, versionOf, type Time, listed } from '@skein/basics';
 import type { HostView, UnregisteredHost } from '@skein/contracts';
 import {
   timeText,
   brokenPath,
   closedPortProblems,
   faultProblems,
-  listed,
   ofCluster,
   ofHost,
   raise,

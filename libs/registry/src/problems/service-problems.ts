@@ -1,7 +1,8 @@
 // The problems of services: whether their names and their published ports lead anywhere.
 
+import { listed } from '@skein/basics';
 import type { ServiceView } from '@skein/contracts';
-import { inNetwork, listed, raise, type RaisedProblem } from '@skein/problems';
+import { inNetwork, raise, type RaisedProblem } from '@skein/problems';
 import { formatPort, splitServiceId, unreadyRemedy } from '@skein/share';
 import type { Domain } from '../domain';
 import { settingFaultsOf } from '../services/service-view';

@@ -1,7 +1,7 @@
 // Keeps a list of problems short, whatever the size of the cluster. Pure.
 
+import { listed } from '@skein/basics';
 import type { Problem } from '@skein/contracts';
-import { listed } from '@skein/problems';
 import { append } from '@skein/share';
 
 const maxOfCode = 10;

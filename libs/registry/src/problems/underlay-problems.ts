@@ -1,8 +1,9 @@
 // The problems of the underlay: whether it limits the MTU of a network, what runs WireGuard, and
 // which hosts keep a network from using it. Pure.
 
+import { listed } from '@skein/basics';
 import type { Feature, HostView, NetworkView } from '@skein/contracts';
-import { leavingText, listed, ofCluster, ofNetwork, raise } from '@skein/problems';
+import { leavingText, ofCluster, ofNetwork, raise } from '@skein/problems';
 import type { RaisedProblem } from '@skein/problems';
 import {
   carriedMtu,
