@@ -9,7 +9,7 @@ import { Cluster } from './cluster';
 import { cutOff, followRemedy, idleKinds, makeIdle, refusalIfAny, reportStart } from './idle-host';
 import { protections } from './protections';
 
-const features = [...featureNeeds.map(({ feature }) => feature), 'resume', 'spares', 'small-mtu'];
+const features = featureNeeds.map(({ feature }) => feature);
 const cases = idleKinds.flatMap((kind) =>
   (['a manager', 'no manager'] as const).map((manager) => [kind, manager] as const),
 );

@@ -135,7 +135,7 @@ describe('overlay MTU', () => {
   const record = (mtu?: number): NetworkFact =>
     ({ ...network('web', mtu === undefined ? {} : { mtu }).record }) as NetworkFact;
   const of = (id: string, fields: Partial<HostFact>): HostFact =>
-    host(id, { features: ['small-mtu'], ...fields }).record as HostFact;
+    host(id, fields).record as HostFact;
   const narrowToH3 = of('h1', { pathMtus: [{ host: 'h3', mtu: 1300 }] });
   const encrypted = { ...record(), encrypted: true };
   const subnet = { cidr: 'fd00::/64', gateway: 'fd00::1', reserved: {} };

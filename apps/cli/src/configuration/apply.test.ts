@@ -298,7 +298,7 @@ describe('apply', () => {
 
   it('counts on a host to give back its spares, and asks for them only in the real step', async () => {
     await applied('networks: {shop: {spares: 2}}');
-    await world.host('h1', { features: [...features, 'resume', 'spares'] });
+    await world.host('h1', { features });
     const { ownEndpoints, spares } = world.domain;
     const detach = (endpointId: string) =>
       ownEndpoints.detach({ host: 'h1', network: 'shop', endpointId, waitMs: 300 }, context());

@@ -210,7 +210,7 @@ it('gives the name or the key of an expired device to a new one, at the same hos
 });
 
 it('does not give the name of a stopped container to a device', async () => {
-  await world.host('h1', { features: [...features, 'resume'] });
+  await world.host('h1', { features });
   const place = { host: 'h1', network: 'shop', endpointId: 'stopped', waitMs: 300 };
   await world.domain.ownEndpoints.attach({ ...place, name: 'db' }, context());
   await world.stop('stopped');

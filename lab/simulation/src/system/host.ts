@@ -73,13 +73,7 @@ const reconcileMs = 2_000;
 const vxlanPort = 4_789;
 export const netnsPrefix = 'skein-';
 /** A host whose heartbeats lack the features of its registration is told to register again, and gets no lease. */
-const features = [
-  ...featureNeeds.map(({ feature }) => feature),
-  'rest',
-  'resume',
-  'small-mtu',
-  'spares',
-];
+const features = [...featureNeeds.map(({ feature }) => feature)];
 
 const noNames: Names = {
   withdraw: () => undefined,

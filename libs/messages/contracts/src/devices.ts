@@ -122,6 +122,8 @@ export const addDeviceContract = defineContract({
     device: deviceViewSchema,
     settings: deviceSettingsSchema,
     isNew: z.boolean(),
+    /** Never set. It stays because the published schema has it. */
+    olderHosts: z.array(z.string()).optional(),
     ...programmed,
   }),
   idempotent: true,

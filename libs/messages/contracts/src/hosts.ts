@@ -36,6 +36,8 @@ const shownRecordSchema = hostRecordSchema.omit({ soleContainers: true, movedDev
 
 export const hostViewSchema = shownRecordSchema.extend({
   revision: revisionSchema,
+  /** Never set. It stays because the published schema has it. */
+  areFeaturesAssumed: z.literal(true).optional(),
   /** The store revision that its agent last reported as programmed. */
   programmed: revisionSchema,
   networks: z.int(),

@@ -1,5 +1,5 @@
-// Lists that a program needs as a whole, although they may exceed a message. They travel in pages if the caller asks for that: an older
-// caller would take the first page for the whole list.
+// Lists that a program needs as a whole, although they may exceed a message. They travel in pages
+// if the caller asks for that.
 
 import { page, pageOf, pageReply, type Page } from './page';
 

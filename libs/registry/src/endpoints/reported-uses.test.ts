@@ -9,7 +9,7 @@ let world: World;
 let db: EndpointEntry;
 let web: EndpointEntry;
 
-const features = { features: ['resume', 'routing'] };
+const features = { features: ['routing'] };
 
 async function attach(host: string, id: string, more: object = {}): Promise<EndpointEntry> {
   const request = { host, network: 'web', endpointId: id, name: id, engine: 'docker' } as const;
@@ -122,7 +122,7 @@ it('holds the floating address of a label through a stop, until the release (P12
 it('lets a container share its name in a network that has no address for the service', async () => {
   const subnets = [{ cidr: '10.9.0.0/29', gateway: '10.9.0.1', reserved: {} }];
   await world.network('n2', 'full', { services: 'vip', vni: 999, subnets });
-  await world.host('h3', { features: ['resume', 'services'] });
+  await world.host('h3', { features: ['services'] });
   for (const id of ['a', 'b', 'c', 'd']) await attach('h3', id, { network: 'full' });
   const last = await attach('h3', 'e', { network: 'full' });
   await report(last, 'e', 1, { network: 'full', description: { name: 'a' } });

@@ -27,7 +27,7 @@ afterEach(() => world.close());
 async function attempt() {
   await world.network('n1', 'web', { policy: 'allow' });
   for (const host of ['h1', 'h2']) {
-    await world.host(host, { features: ['policy', 'resume'] });
+    await world.host(host, { features: ['policy'] });
     const endpoint = { network: 'web', host, endpointId: `e-${host}`, waitMs: 300 };
     const sandbox = { netns: '/run/netns/a' };
     await world.domain.ownEndpoints.attach({ ...endpoint, sandbox }, context());

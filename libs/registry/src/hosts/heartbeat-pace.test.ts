@@ -6,7 +6,7 @@ import { settled } from '../../test/records';
 import { World } from '../../test/world';
 
 const hosts = ['h1', 'h2', 'h3'];
-const features = ['rest', 'fencing'];
+const features = ['fencing'];
 let world: World;
 let called: string[];
 

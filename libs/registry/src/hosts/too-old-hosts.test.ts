@@ -60,8 +60,7 @@ it('gets no new endpoints', async () => {
 
 it('gets no spares', async () => {
   await world.network('n2', 'jobs', { vni: 101, spares: 1 });
-  await world.host('h1', { features: [...features, 'resume'] });
-  await store({ features: [...features, 'resume'], protocolVersion: 6 });
+  await store({ protocolVersion: 6 });
   for (const host of ['h1', 'h2']) {
     const own = { network: 'jobs', host, endpointId: `job-${host}`, waitMs: 0 };
     await world.domain.ownEndpoints.attach({ ...own, engine: 'docker' }, context());

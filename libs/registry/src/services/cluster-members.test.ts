@@ -13,7 +13,7 @@ import { networkRecord, settled } from '../../test/records';
 import { context, World } from '../../test/world';
 
 const network = 'web';
-const features = ['services', 'auto-services', 'ports', 'ipv6'];
+const features = ['services', 'ports', 'ipv6'];
 let world: World;
 
 beforeEach(async () => {

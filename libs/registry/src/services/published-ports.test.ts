@@ -361,7 +361,7 @@ describe('the label skein.publish', () => {
         .flatMap(({ backends }) => backends.map(({ endpointId }) => endpointId));
 
     beforeEach(async () => {
-      await world.host('h1', { features: [...features, 'resume'] });
+      await world.host('h1', { features });
       await start('prod', 1);
     });
 

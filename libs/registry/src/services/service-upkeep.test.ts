@@ -55,7 +55,7 @@ it('keeps an implied service for a day after its last backend, also with another
 });
 
 it('keeps an implied service while it has a stopped container, and for a day longer', async () => {
-  await world.host('h1', { features: ['services', 'resume'] });
+  await world.host('h1', { features: ['services'] });
   const { ownEndpoints } = world.domain;
   const place = { host: 'h1', network, endpointId: 'stopped', waitMs: 300 };
   await ownEndpoints.attach(place, context());

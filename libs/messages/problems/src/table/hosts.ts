@@ -248,7 +248,7 @@ export const hostProblems = {
     text: 'A host keeps a network encrypted although the store does not.',
     remedy: followMessage,
     message:
-      "keeps network {name} encrypted, although the registry does not: upgrade all managers, or run 'skein network update {name} --encrypted'",
+      "keeps network {name} encrypted, although the registry does not: run 'skein network update {name} --encrypted'",
   },
   report_missing: {
     severity: 'broken',
