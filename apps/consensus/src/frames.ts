@@ -1,6 +1,7 @@
 // Binary format of the messages between replicas. One frame contains all messages for a peer from one turn of the event loop: a head
 // with frame version, epoch, protocol and sender, then each message after its length. Independent of NATS.
 
+import { tryOr } from '@skein/basics';
 import { decodeRaftMessage, encodeRaftMessage, type RaftMessage } from '@skein/raft';
 import type { ReplicaNotice } from '@skein/replica';
 
@@ -154,9 +155,5 @@ function isOrigin({ origin, asks }: Extract<ReplicaNotice, { kind: 'origin' }>):
 }
 
 function textOf(bytes: Uint8Array): string | null {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return null;
-  }
+  return tryOr(() => decoder.decode(bytes), null);
 }

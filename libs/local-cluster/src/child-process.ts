@@ -4,6 +4,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { engineAnswers } from './docker-engine';
 import { readOwnFile } from '@skein/machine';
@@ -170,9 +171,6 @@ function lastWords(log: string): string {
 
 /** Services log JSON. The message of an error includes those of its causes. */
 function faultIn(line: string): string | undefined {
-  try {
-    return (JSON.parse(line) as { err?: { message?: string } } | null)?.err?.message;
-  } catch {
-    return undefined;
-  }
+  const entry = tryOr(() => JSON.parse(line) as { err?: { message?: string } }, null);
+  return entry?.err?.message;
 }

@@ -2,6 +2,7 @@
 // last line. Does not interpret the state.
 
 import { createHash } from 'node:crypto';
+import { tryOr } from '@skein/basics';
 import {
   backupFileHeaderSchema,
   backupTrailerSchema,
@@ -129,11 +130,7 @@ function trailerOf(line: string): BackupTrailer {
 }
 
 function json(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => JSON.parse(line), undefined);
 }
 
 function damaged(message: string): SkeinError {

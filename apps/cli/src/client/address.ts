@@ -14,7 +14,7 @@ import {
   settingsIn,
   stateFolder,
 } from '@skein/machine';
-import { plainValue } from '@skein/basics';
+import { plainValue, succeeds } from '@skein/basics';
 import { findContext, readContexts, type Context } from './contexts';
 
 export interface GatewayAddress {
@@ -79,11 +79,7 @@ export function managerGateway(): GatewayAddress {
 
 /** Undefined also for users other than root, who can't read it. */
 function readManagerFile(path: string): GatewayAddress | undefined {
-  try {
-    accessSync(path, constants.R_OK);
-  } catch {
-    return undefined;
-  }
+  if (!succeeds(() => accessSync(path, constants.R_OK))) return undefined;
   const {
     SKEIN_URL: url = defaultUrl,
     SKEIN_TOKEN: token,

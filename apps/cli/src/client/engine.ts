@@ -1,6 +1,7 @@
 // Requests to a container engine on this machine, over the socket of its API.
 
 import type { Readable } from 'node:stream';
+import { tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { refuseActivation, requestOverSocket } from '@skein/machine';
 
@@ -25,18 +26,10 @@ export async function askEngine(
     await refuseActivation(socketPath);
     const request = { socketPath, method, path, headers, timeout: limitMs };
     const { status, text } = await requestOverSocket(request, archive);
-    return { status, body: text === '' ? null : parsed(text) };
+    return { status, body: text === '' ? null : tryOr(() => JSON.parse(text), text) };
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new SkeinError('unavailable', `No engine answers at ${socketPath}: ${reason}`, { cause });
-  }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
   }
 }
 

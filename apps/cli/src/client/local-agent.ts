@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import type { LocalStatus } from '@skein/contracts';
 import { statusSocketName } from '@skein/machine';
 import * as z from 'zod';
@@ -48,13 +49,9 @@ export function loggedError(sinceMs: number, unit = agentUnit): LoggedError | un
   const identifier = unit.replace('@', '-').replace('.service', '');
   const which = [`--identifier=${identifier}`, `--since=@${(sinceMs / 1_000).toFixed(3)}`];
   const format = [`--lines=${logLines}`, '--output=cat', '--quiet'];
-  try {
-    return lastError(
-      execFileSync('journalctl', [...which, ...format], { stdio: 'pipe' }).toString(),
-    );
-  } catch {
-    return undefined;
-  }
+  const readLog = (): Buffer =>
+    execFileSync('journalctl', [...which, ...format], { stdio: 'pipe' });
+  return tryOr(() => lastError(readLog().toString()), undefined);
 }
 
 /** Prefers a final error. Lines that are not JSON come from an agent that can't even log, as with invalid settings. */

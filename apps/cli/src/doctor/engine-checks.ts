@@ -4,6 +4,7 @@
 import { execFile, type ExecFileException } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import { podmanSetupName, swarmDriver } from '@skein/contracts';
 import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
@@ -177,9 +178,5 @@ function checkPlugin(check: string, program: string, configuration: string): Pro
 }
 
 function refusalIn(output: string): z.output<typeof refusalSchema> | undefined {
-  try {
-    return refusalSchema.parse(JSON.parse(output));
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => refusalSchema.parse(JSON.parse(output)), undefined);
 }

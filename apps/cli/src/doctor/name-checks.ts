@@ -3,6 +3,7 @@
 
 import { createConnection } from 'node:net';
 import { createInterface } from 'node:readline';
+import { tryOr } from '@skein/basics';
 import { readText } from '@skein/machine';
 import { resolverSocket, type ResolverStatus } from '@skein/names';
 import * as z from 'zod';
@@ -26,18 +27,11 @@ const containersSchema = z.array(
 
 /** Returns the path of the resolver's socket, from the settings of the installed agent. */
 export function installedResolver(): string {
-  const text = ['/etc/skein/common.env', settingsPath].map(textIfReadable).join('\n');
+  const paths = ['/etc/skein/common.env', settingsPath];
+  const text = paths.map((path) => tryOr(() => readText(path), '')).join('\n');
   const setting = (name: string): string | undefined =>
     [...text.matchAll(new RegExp(`^${name}=['"]?([^'"\\s]+)`, 'gm'))].at(-1)?.[1];
   return resolverSocket(setting('SKEIN_NETNS_DIR'), setting('SKEIN_NETNS_PREFIX'));
-}
-
-function textIfReadable(path: string): string {
-  try {
-    return readText(path);
-  } catch {
-    return '';
-  }
 }
 
 export async function checkNames(resolver: string, docker: string): Promise<Finding[]> {

@@ -1,5 +1,6 @@
 // The part of `skein doctor` that looks at the systemd units of this machine.
 
+import { tryOr } from '@skein/basics';
 import { unitsOf, type HostDescription } from '@skein/install';
 import { readText } from '@skein/machine';
 import { agentUnit, loggedError } from '../client/local-agent';
@@ -30,11 +31,7 @@ export async function stateOfUnit(unit: string): Promise<UnitState> {
 }
 
 function isSuspended(pid: string): boolean {
-  try {
-    return /^State:\s+T/m.test(readText(`/proc/${pid}/status`));
-  } catch {
-    return false;
-  }
+  return tryOr(() => /^State:\s+T/m.test(readText(`/proc/${pid}/status`)), false);
 }
 
 export const isStopped = ({ state }: UnitState): boolean =>

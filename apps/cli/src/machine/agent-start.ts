@@ -2,6 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
+import { tryOr } from '@skein/basics';
 import type { LocalStatus } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { NotUpYet } from '@skein/install';
@@ -39,11 +40,7 @@ export function demandPorts(settings: string, agentPid: number): void {
 /** 0 if the agent does not run. */
 export function agentPid(): number {
   const asked = ['show', '--property=MainPID', '--value', agentUnit];
-  try {
-    return Number(execFileSync('systemctl', asked, { stdio: 'pipe' }).toString());
-  } catch {
-    return 0;
-  }
+  return tryOr(() => Number(execFileSync('systemctl', asked, { stdio: 'pipe' }).toString()), 0);
 }
 
 /** A host that waits for the end of a restore counts too: the other hosts may be brought back only after this command has ended. */

@@ -3,7 +3,7 @@
 
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { compareVersions } from '@skein/basics';
+import { compareVersions, tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { findProgram } from '@skein/local-cluster';
 import { homeFolder } from '@skein/machine';
@@ -16,11 +16,7 @@ const enteredByOthers = 0o001;
 
 /** Returns undefined if nats-server is not installed. A worker does not need it. */
 export function findNatsServer(): string | undefined {
-  try {
-    return natsServer();
-  } catch {
-    return undefined;
-  }
+  return tryOr(natsServer, undefined);
 }
 
 /** Whether this machine's nats-server accepts `ping_max` for routes. Undefined if it does not tell its version. */

@@ -2,6 +2,7 @@
 // free. In place of a usual one that another program has, the host takes the next of a few.
 
 import { execFileSync } from 'node:child_process';
+import { tryOr } from '@skein/basics';
 import { gossipPorts } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { defaultPorts, readAgentSettings, type HostDescription, type Ports } from '@skein/install';
@@ -111,12 +112,8 @@ export function lostManagerPorts({ address, ports }: HostDescription): string[] 
 }
 
 function isOfSkein(pid: number): boolean {
-  try {
-    return readOwnFile(`/proc/${pid}/cgroup`).includes('/skein@');
-  } catch {
-    // The process has ended.
-    return true;
-  }
+  // True also if the process has ended.
+  return tryOr(() => readOwnFile(`/proc/${pid}/cgroup`).includes('/skein@'), true);
 }
 
 function givenPort(name: Name, options: PortOptions): number | undefined {

@@ -1,6 +1,7 @@
 // The documentation that the gateway serves: operations, errors and the OpenAPI document. It needs no token.
 
 import { Controller, Get, Header } from '@nestjs/common';
+import { tryOr } from '@skein/basics';
 import { parseErrorHelp, type ErrorHelp } from '@skein/contracts';
 import { builtFile, readOwnFile } from '@skein/machine';
 import { openApiDocument } from '../routes/openapi';
@@ -29,9 +30,5 @@ export class PagesController {
 
 /** docs/reference/errors.md is beside dist/, in a checkout and in an image. Without it, the error page shows only the codes. */
 function readErrorHelp(): readonly ErrorHelp[] {
-  try {
-    return parseErrorHelp(readOwnFile(builtFile('../docs/reference/errors.md')));
-  } catch {
-    return [];
-  }
+  return tryOr(() => parseErrorHelp(readOwnFile(builtFile('../docs/reference/errors.md'))), []);
 }

@@ -3,6 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import type { KeyPair } from '@skein/agent';
 import { SkeinError } from '@skein/errors';
 import { newWireguardKey, readOwnFile, replaceFile } from '@skein/machine';
@@ -30,12 +31,8 @@ export class DeviceKey {
 
   /** Returns undefined for another key, and if the file is missing or damaged. */
   privateKeyOf(publicKey: string): string | undefined {
-    try {
-      const pair = this.#read();
-      return pair?.publicKey === publicKey ? pair.privateKey : undefined;
-    } catch {
-      return undefined;
-    }
+    const pair = tryOr(() => this.#read(), undefined);
+    return pair?.publicKey === publicKey ? pair.privateKey : undefined;
   }
 
   /** A damaged file is not replaced, since a copy of it would bring all devices back. */

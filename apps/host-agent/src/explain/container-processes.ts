@@ -1,6 +1,7 @@
 // Finds the containers of this host by their processes, whichever runtime has started them.
 
 import { readdirSync, statSync } from 'node:fs';
+import { tryOr } from '@skein/basics';
 
 /**
  * Returns the folder in /proc of one process for each network namespace, by the inode of that
@@ -20,9 +21,5 @@ export function containerProcesses(): Map<number, string> {
 
 /** Undefined if the process has ended, or if the agent may not look at it. */
 function inodeOf(path: string): number | undefined {
-  try {
-    return statSync(path).ino;
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => statSync(path).ino, undefined);
 }

@@ -4,7 +4,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KeyPair, StoredKey, TunnelStorage } from '@skein/agent';
-import type { Time } from '@skein/basics';
+import { tryOr, type Time } from '@skein/basics';
 import { tunnelKeySchema, type ShareNetwork } from '@skein/contracts';
 import { newWireguardKey, readOwnFile, replaceFile } from '@skein/machine';
 import { publicKeySchema } from '@skein/share';
@@ -75,11 +75,8 @@ export class TunnelFolder implements TunnelStorage {
   /** Undefined if the file is missing or damaged. A host without its keys makes new ones. */
   #read<Value>(kind: keyof typeof files, schema: z.ZodType<Value>): Value | undefined {
     if (this.folder === undefined) return undefined;
-    try {
-      return schema.parse(JSON.parse(readOwnFile(join(this.folder, files[kind].name))));
-    } catch {
-      return undefined;
-    }
+    const path = join(this.folder, files[kind].name);
+    return tryOr(() => schema.parse(JSON.parse(readOwnFile(path))), undefined);
   }
 
   #write(kind: keyof typeof files): void {

@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
+import { tryOr } from '@skein/basics';
 import { address, formatAddress } from '@skein/ip';
 import { readOwnFile } from '@skein/machine';
 
@@ -15,12 +16,8 @@ export function machineId(vtep: string): string {
 }
 
 function firmwareUuid(): string {
-  try {
-    return readOwnFile('/sys/class/dmi/id/product_uuid').trim();
-  } catch {
-    // Many boards have none, and only root can read it.
-    return '';
-  }
+  // Many boards have none, and only root can read it.
+  return tryOr(() => readOwnFile('/sys/class/dmi/id/product_uuid').trim(), '');
 }
 
 /** Prefers the first physical card, which stays the same if the host moves to another interface. */

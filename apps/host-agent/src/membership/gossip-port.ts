@@ -2,6 +2,7 @@
 // Swarm. It stays at the new port, because an operator may have opened it in the firewalls.
 
 import { join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import { gossipPorts, movedGossipName } from '@skein/contracts';
 import { listensAt, readOwnFile, replaceFile, type PortHolder } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
@@ -80,11 +81,8 @@ export class GossipPort {
   }
 
   #saved(): number | undefined {
-    try {
-      const saved = Number(readOwnFile(this.#path));
-      return gossipPorts.find((port) => port === saved);
-    } catch {
-      return undefined;
-    }
+    const path = this.#path;
+    const saved = tryOr(() => Number(readOwnFile(path)), undefined);
+    return gossipPorts.find((port) => port === saved);
   }
 }

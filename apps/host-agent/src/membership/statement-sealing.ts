@@ -1,6 +1,7 @@
 // Compresses the statements that hosts exchange without a manager, and encrypts them with the keys of gossip if there are any.
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { tryOr } from '@skein/basics';
 import type { Sealing } from '@skein/agent';
 import { GossipKeyring } from './swim-udp/gossip-keyring';
 
@@ -18,11 +19,8 @@ export function sealingWith(gossip: { readonly keys: readonly Uint8Array[] }): S
     open: (sealed) => {
       const [bytes, ring] = [Buffer.from(sealed, 'base64'), keyring()];
       const packed = ring === undefined ? bytes : ring.open(bytes);
-      try {
-        return packed === null ? undefined : inflateRawSync(packed, { maxOutputLength }).toString();
-      } catch {
-        return undefined;
-      }
+      if (packed === null) return undefined;
+      return tryOr(() => inflateRawSync(packed, { maxOutputLength }).toString(), undefined);
     },
   };
 }

@@ -3,6 +3,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import {
   managerListSchema,
   upkeepFiles,
@@ -66,12 +67,8 @@ export class ManagerFolder {
 
   /** A damaged file counts as missing: the registry and `skein upkeep` give both again. */
   #read<Schema extends z.ZodType>(name: string, schema: Schema): z.output<Schema> | undefined {
-    try {
-      const path = join(this.folder, name);
-      return existsSync(path) ? schema.parse(readJson(path)) : undefined;
-    } catch {
-      return undefined;
-    }
+    const path = join(this.folder, name);
+    return existsSync(path) ? tryOr(() => schema.parse(readJson(path)), undefined) : undefined;
   }
 }
 

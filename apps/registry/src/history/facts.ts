@@ -1,6 +1,7 @@
 // Converts the store's events of one revision to facts, such as "network created", for the history and for other services. Pure: each store
 // event contains the replaced value, so no other state is needed.
 
+import { tryOr } from '@skein/basics';
 import {
   accessRecordSchema,
   authorNotesSchema,
@@ -118,11 +119,7 @@ function authorsOf(events: readonly StoreEvent[]): (key: string) => Author | und
 
 /** Undefined if the key was deleted, or its value is invalid. */
 function parsed<Value>(schema: ZodType<Value>, kv: KeyValue | undefined): Value | undefined {
-  try {
-    return kv && schema.parse(JSON.parse(kv.value));
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => kv && schema.parse(JSON.parse(kv.value)), undefined);
 }
 
 type Found = FactContent | FactContent[] | null;
@@ -168,11 +165,7 @@ function read<Item>({ type, kv, previous }: StoreEvent): Change<Item> {
 }
 
 function recordOf(kv: KeyValue): unknown {
-  try {
-    return changeOf(kv, 'put')?.record ?? undefined;
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => changeOf(kv, 'put')?.record ?? undefined, undefined);
 }
 
 function networkFact({ before, after }: Change<NetworkRecord>): FactContent | null {

@@ -2,6 +2,7 @@
 // and messages that are no queries get no reply.
 
 import packet, { type Answer, type DecodedPacket, type Packet, type RecordType } from 'dns-packet';
+import { tryOr } from '@skein/basics';
 import type { ZoneRecord } from './zone';
 
 export interface Question {
@@ -154,19 +155,11 @@ function refusal(head: Pick<Question, 'id' | 'flags'>, code: Reply['code']): Rea
 }
 
 export function decode(message: Buffer): DecodedPacket | null {
-  try {
-    return packet.decode(message);
-  } catch {
-    return null;
-  }
+  return tryOr(() => packet.decode(message), null);
 }
 
 function sectionOf(questions: Question['asked']): Buffer | null {
-  try {
-    return packet.encode({ type: 'query', questions }).subarray(headerBytes);
-  } catch {
-    return null;
-  }
+  return tryOr(() => packet.encode({ type: 'query', questions }).subarray(headerBytes), null);
 }
 
 function roomFor(via: 'datagram' | 'stream', offered: number): number {

@@ -1,6 +1,7 @@
 // The library behind the `nft` command. A context has a socket in the namespace in which it was created.
 
 import { closeSync, openSync } from 'node:fs';
+import { succeeds } from '@skein/basics';
 
 type Pointer = unknown;
 
@@ -43,15 +44,6 @@ export async function loadLibnftables(): Promise<Libnftables> {
   } catch (thrown) {
     const message = `libnftables.so.1 can't be loaded: install the package nftables (${(thrown as Error).message})`;
     throw new Error(message, { cause: thrown });
-  }
-}
-
-function succeeds(work: () => unknown): boolean {
-  try {
-    work();
-    return true;
-  } catch {
-    return false;
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import { hostNetns, tunnelNetns } from '@skein/kernel';
 import { check, inNewNamespace, ownNamespace, type Libc } from './libc';
 
@@ -66,9 +67,5 @@ export class NamespaceFiles {
 
 /** False also for the empty file that stays when a namespace is unmounted. */
 export function isNamespace(path: string): boolean {
-  try {
-    return statfsSync(path).type === NSFS_MAGIC;
-  } catch {
-    return false;
-  }
+  return tryOr(() => statfsSync(path).type === NSFS_MAGIC, false);
 }

@@ -1,6 +1,7 @@
 // Network settings below /proc/sys. They are those of the namespace of the thread that opens the file.
 
 import { accessSync, constants, existsSync, writeFileSync } from 'node:fs';
+import { succeeds } from '@skein/basics';
 import { readOwnFile } from '@skein/machine';
 import type { OpenNamespace } from './open-namespace';
 
@@ -18,12 +19,8 @@ function pathOf(name: string): string | undefined {
   // The name of a device may have any other character.
   if (!/^net(\/(?!\.\.?(\/|$))[^/\s]+)+$/.test(name))
     throw new Error(`'${name}' is not a network setting`);
-  try {
-    accessSync(`/proc/sys/${name}`, constants.W_OK);
-    return `/proc/sys/${name}`;
-  } catch {
-    return undefined;
-  }
+  const path = `/proc/sys/${name}`;
+  return succeeds(() => accessSync(path, constants.W_OK)) ? path : undefined;
 }
 
 export function readSysctl(name: string): string | undefined {

@@ -2,6 +2,7 @@
 
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import { isActivationSocket, readText } from '@skein/machine';
 import { isNamespace, type Libc } from '@skein/netlink';
 import { peerProcess } from './bind-sockets';
@@ -56,9 +57,5 @@ function enginePid(libc: Libc, dockerSocket: string | undefined): number | null 
 }
 
 function textOrNothing(path: string): string {
-  try {
-    return readText(path);
-  } catch {
-    return '';
-  }
+  return tryOr(() => readText(path), '');
 }

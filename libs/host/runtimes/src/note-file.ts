@@ -2,6 +2,7 @@
 // full.
 
 import { join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import { readOwnFile, replaceFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 
@@ -14,13 +15,7 @@ export interface NoteFile {
 export function noteFile(stateDir: string, name: string, logger: Logger): NoteFile {
   const path = join(stateDir, `${name}.json`);
   return {
-    read: () => {
-      try {
-        return JSON.parse(readOwnFile(path));
-      } catch {
-        return undefined;
-      }
-    },
+    read: () => tryOr(() => JSON.parse(readOwnFile(path)), undefined),
     write: (value) => {
       try {
         replaceFile(path, JSON.stringify(value));

@@ -11,6 +11,7 @@ import {
   type KeyPair,
 } from '@nats-io/nkeys';
 import { Codec } from '@nats-io/nkeys/lib/codec.js';
+import { succeeds, tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import { NativeKeyPair } from './key-pair';
 import { userNames, type UserName } from './permissions';
@@ -68,11 +69,10 @@ export const signText = (seed: string, message: string): string =>
 
 /** False also for a malformed key or signature. */
 export function isSignedBy(publicKey: string, message: string, signature: string): boolean {
-  try {
-    return fromPublic(publicKey).verify(bytes.encode(message), Buffer.from(signature, 'base64'));
-  } catch {
-    return false;
-  }
+  return tryOr(
+    () => fromPublic(publicKey).verify(bytes.encode(message), Buffer.from(signature, 'base64')),
+    false,
+  );
 }
 
 const seedPrefixes = { operator: 'SO', account: 'SA', user: 'SU' } as const;
@@ -80,12 +80,7 @@ const seedPrefixes = { operator: 'SO', account: 'SA', user: 'SU' } as const;
 /** Whether the value is a private key of this kind, with the right checksum. */
 export function isSeed(kind: keyof typeof seedPrefixes, seed: unknown): boolean {
   if (typeof seed !== 'string' || !seed.trim().startsWith(seedPrefixes[kind])) return false;
-  try {
-    pairOf(seed);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => pairOf(seed));
 }
 
 /** Throws `invalid_request` for text whose checksum is wrong. */

@@ -1,6 +1,7 @@
 // What the role `viewer` does not get of the state. The labels and variables of containers may hold passwords and their hashes. An
 // operator gets them, since backups have them too.
 
+import { tryOr } from '@skein/basics';
 import { composeLabelPrefix } from '@skein/share';
 import type { EndpointRecord } from './state';
 import { keys } from './state-keys';
@@ -32,12 +33,8 @@ export function withHiddenValue(kv: KeyValue): KeyValue {
 }
 
 function shownEndpoint(value: string): string {
-  try {
-    return JSON.stringify(withHiddenLabels(JSON.parse(value) as Labeled));
-  } catch {
-    // Nothing tells which part of a damaged record may be shown.
-    return hidden;
-  }
+  // Nothing tells which part of a damaged record may be shown.
+  return tryOr(() => JSON.stringify(withHiddenLabels(JSON.parse(value) as Labeled)), hidden);
 }
 
 export function withHiddenValues(revisions: readonly RevisionEvents[]): RevisionEvents[] {

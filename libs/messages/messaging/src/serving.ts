@@ -1,6 +1,7 @@
 // The server side of one subject: parses and validates requests, runs the handler within limits, and sends the reply or error. Other errors
 // than SkeinErrors are logged here and returned as `internal`, so that no stack trace leaves the process.
 
+import { tryOr } from '@skein/basics';
 import {
   authorSchema,
   isSendersInbox,
@@ -248,12 +249,9 @@ function authorOf(contract: Contract, request: unknown, { headers }: Message): A
   if (isPublic === true) return undefined;
   if (headers?.has(timeoutHeader) !== true) return { kind: 'nats', name: 'nats' };
   if (!headers.has(authorHeader)) return undefined;
-  try {
-    return authorSchema.parse(JSON.parse(decodeURIComponent(headers.get(authorHeader))));
-  } catch {
-    // A later release may know more kinds of authors.
-    return undefined;
-  }
+  const text = headers.get(authorHeader);
+  // A later release may know more kinds of authors.
+  return tryOr(() => authorSchema.parse(JSON.parse(decodeURIComponent(text))), undefined);
 }
 
 /** Services always send a timeout. The NATS CLI does not. */

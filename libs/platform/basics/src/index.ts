@@ -10,6 +10,7 @@ export * from './send-window';
 export * from './store-address';
 export * from './text';
 export * from './time';
+export * from './try-or';
 export { cniConfigurationOf } from './cni-configuration';
 export * from './versions';
 export * from './waiters';

@@ -2,6 +2,7 @@
 // for any connection that it finds there, even for one that came while the engine was stopping.
 
 import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
+import { tryOr } from '@skein/basics';
 import { readOwnFile } from './files/own-file';
 import { hasSystemd, unitState, type UnitState } from './unit-state';
 
@@ -81,9 +82,5 @@ function listenerOf(pid: string, socketPath: string): Descriptor | 'none' | 'hid
 
 /** Returns an empty string if the descriptor has been closed. */
 function targetOf(link: string): string {
-  try {
-    return readlinkSync(link);
-  } catch {
-    return '';
-  }
+  return tryOr(() => readlinkSync(link), '');
 }

@@ -2,7 +2,7 @@
 // when its cause does. The store has the causes whose start was published: that makes the events,
 // and lets the next registry continue.
 
-import { Rounds, type Time } from '@skein/basics';
+import { Rounds, tryOr, type Time } from '@skein/basics';
 import {
   keys,
   problemSchema,
@@ -109,14 +109,10 @@ export class ProblemList {
 
   async #readStored(): Promise<Set<string>> {
     const { kvs } = await readAll(this.options.store, { prefix: keys.problems });
-    const stored = kvs.flatMap(({ value }) => {
-      try {
-        return problemSchema.parse(JSON.parse(value));
-      } catch {
-        // Its key is deleted, as that of a problem that has ended.
-        return [];
-      }
-    });
+    // The key of a damaged record is deleted, as that of a problem that has ended.
+    const stored = kvs.flatMap(({ value }) =>
+      tryOr(() => problemSchema.parse(JSON.parse(value)), []),
+    );
     this.#tracker.resume(stored);
     return new Set(kvs.map(({ key }) => key));
   }

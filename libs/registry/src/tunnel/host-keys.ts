@@ -1,6 +1,6 @@
 // The public keys in the records of hosts: commits those that hosts publish, and marks keys for rotation.
 
-import type { Time } from '@skein/basics';
+import { tryOr, type Time } from '@skein/basics';
 import {
   keys,
   SkeinError,
@@ -58,13 +58,9 @@ export class HostKeys {
 
   /** After a restore: the keys that the hosts have now. A host with a refused key makes a new one later. */
   async restore(reports: ReadonlyMap<string, Published>): Promise<void> {
-    await this.change([...reports.keys()], (host) => {
-      try {
-        return this.#withKeys(host, reports.get(host.id) as Published);
-      } catch {
-        return undefined;
-      }
-    });
+    await this.change([...reports.keys()], (host) =>
+      tryOr(() => this.#withKeys(host, reports.get(host.id) as Published), undefined),
+    );
   }
 
   async rotate(request: ParsedRequestOf<typeof rotateHostKeysContract>, context: RequestContext) {

@@ -1,7 +1,7 @@
 // Further source addresses of an endpoint, and the routes of a network, as people type them and as they are stored. In the stored form a
 // floating address has no prefix length, and everything else has one. So a subnet that is added later makes no address floating.
 
-import { plainValue } from '@skein/basics';
+import { plainValue, tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import {
   cidr,
@@ -81,12 +81,8 @@ export function allowedByLabel(
 ): string[] {
   const label = labels[allowAddressLabel];
   if (label === undefined || network.allowsAddressLabels !== true) return [];
-  try {
-    return allowedIn(network, [label], allowAddressLabel);
-  } catch {
-    // The registry shows the error with the endpoint.
-    return [];
-  }
+  // The registry shows the error of an invalid label with the endpoint.
+  return tryOr(() => allowedIn(network, [label], allowAddressLabel), []);
 }
 
 export function routePrefixOf(text: string): string {

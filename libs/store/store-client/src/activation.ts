@@ -3,7 +3,7 @@
 
 import { keys, SkeinError, type Compare, type KeyValue } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
-import type { Time } from '@skein/basics';
+import { tryOr, type Time } from '@skein/basics';
 import type { Store } from './store';
 
 export interface ActivationOptions {
@@ -162,9 +162,6 @@ function holderIn({ results }: Awaited<ReturnType<Store['txn']>>): KeyValue | un
 
 /** The replica in the value of an activation's key. */
 export function replicaOf(value: string | undefined): string {
-  try {
-    return String((JSON.parse(value ?? '{}') as { replica?: unknown }).replica ?? 'unknown');
-  } catch {
-    return 'unknown';
-  }
+  const record = tryOr(() => JSON.parse(value ?? '{}') as { replica?: unknown } | null, null);
+  return String(record?.replica ?? 'unknown');
 }

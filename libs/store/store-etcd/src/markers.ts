@@ -1,6 +1,7 @@
 // Every write also puts a marker key of its client. Its value tells which write it was, which branch ran, and when. So a client can find
 // out whether a write without an answer was done, and watches learn the time of each revision.
 
+import { tryOr } from '@skein/basics';
 import { stateRoot, type Operation } from '@skein/contracts';
 
 export const markerRoot = `${stateRoot}store-client/`;
@@ -19,12 +20,8 @@ export function encodeMarker({ write, succeeded, at }: Marker): string {
 
 /** Undefined if the value is not a marker: users of etcd can write any key. */
 export function decodeMarker(value: string): Marker | undefined {
-  try {
-    const marker = JSON.parse(value) as Marker | null;
-    return typeof marker?.at === 'number' ? marker : undefined;
-  } catch {
-    return undefined;
-  }
+  const marker = tryOr(() => JSON.parse(value) as Marker | null, null);
+  return typeof marker?.at === 'number' ? marker : undefined;
 }
 
 /** Whether one of the operations may change something. */

@@ -2,6 +2,7 @@
 // a key is good for 2^32 frames, which is some years of gossip.
 
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
+import { succeeds } from '@skein/basics';
 import { frameKinds } from '@skein/swim';
 
 const nonceBytes = 12;
@@ -62,10 +63,5 @@ function openWith({ cipher, bytes }: Key, sealed: Uint8Array): Uint8Array | null
   opening.setAAD(sealed.subarray(0, 1));
   opening.setAuthTag(sealed.subarray(sealed.length - tagBytes));
   const frame = opening.update(sealed.subarray(headBytes, sealed.length - tagBytes));
-  try {
-    opening.final();
-    return frame;
-  } catch {
-    return null;
-  }
+  return succeeds(() => opening.final()) ? frame : null;
 }

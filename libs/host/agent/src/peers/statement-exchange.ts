@@ -3,7 +3,7 @@
 // The datagrams take the probes' path inside the network. So only its members get them (P5), encrypted if it is (P9), also through relays.
 // Each second the hosts compare versions, which repairs any loss. A change is announced at once.
 
-import { every, Waiters, type Time } from '@skein/basics';
+import { every, tryOr, Waiters, type Time } from '@skein/basics';
 import { probeOf } from '@skein/dataplane';
 import type { Logger } from '@skein/messaging';
 import { hashText, hashToHex } from '@skein/share';
@@ -256,7 +256,8 @@ export class StatementExchange {
     if (parts.length < count)
       return parts.length % windowParts === 0 ? this.#greet(peer, 'reply') : undefined;
     peer.begun = undefined;
-    const statement = statementSchema.safeParse(parsed(sealing.open(parts.join('')))).data;
+    const opened = sealing.open(parts.join('')) ?? '';
+    const statement = tryOr(() => statementSchema.parse(JSON.parse(opened)), undefined);
     if (statement?.host !== host || statement.networkId !== networkId)
       return logger.debug({ host, networkId }, 'ignored a statement that cannot be read');
     peer.heard = { version, digest: current.committed.digest };
@@ -318,13 +319,5 @@ export class StatementExchange {
     for (const { id, entryHosts = [] } of share.networks)
       for (const host of entryHosts) add(id, host, true);
     return (this.#peers = peers);
-  }
-}
-
-function parsed(text: string | undefined): unknown {
-  try {
-    return JSON.parse(text ?? '');
-  } catch {
-    return undefined;
   }
 }

@@ -3,7 +3,7 @@
 
 import { release } from 'node:os';
 import { getSystemErrorName } from 'node:util';
-import { compareVersions } from '@skein/basics';
+import { compareVersions, succeeds } from '@skein/basics';
 import { address, addressBytes } from '@skein/ip';
 import type { FastCount } from '@skein/kernel';
 import { ipText, numberAt, struct } from '../codec';
@@ -37,15 +37,6 @@ const words = (...values: number[]): Buffer => struct(...values.map((word) => [4
 
 const ipBytes = (text: string): Buffer => Buffer.from(addressBytes(address(text)));
 
-function canLoad(koffi: { load(name: string): unknown }, name: string): boolean {
-  try {
-    koffi.load(name);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
 async function loadLibbpf() {
   const { default: koffi } = await import('koffi');
   let library: ReturnType<typeof koffi.load>;
@@ -54,7 +45,7 @@ async function loadLibbpf() {
   } catch {
     // The library would not help an old kernel, whose distribution may not even offer it.
     if (compareVersions(release(), '6.6.0') < 0) throw new Error(oldKernel);
-    if (canLoad(koffi, 'libbpf.so.0')) throw new Error(oldLibrary);
+    if (succeeds(() => koffi.load('libbpf.so.0'))) throw new Error(oldLibrary);
     throw new Error('the library libbpf.so.1 is missing. Install libbpf1, or libbpf on RHEL');
   }
   // Its errors would go to standard error.

@@ -4,6 +4,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { tryOr } from '@skein/basics';
 import { readOwnFile } from '@skein/machine';
 import { numberAt, struct } from '../codec';
 import { openSocket, type Libc } from '../libc';
@@ -96,9 +97,5 @@ function processOf(libc: Libc, name: string): number | undefined {
 
 /** Its files are closed when its last thread has ended, whether or not its parent has noticed. */
 function hasEnded(pid: number): boolean {
-  try {
-    return /^State:\tZ.*^Threads:\t1$/ms.test(readOwnFile(`/proc/${pid}/status`));
-  } catch {
-    return true;
-  }
+  return tryOr(() => /^State:\tZ.*^Threads:\t1$/ms.test(readOwnFile(`/proc/${pid}/status`)), true);
 }

@@ -1,6 +1,7 @@
 // Whether this machine can run WireGuard, and how. It starts no program and creates no device.
 
 import { accessSync, closeSync, constants, openSync } from 'node:fs';
+import { succeeds } from '@skein/basics';
 import { loadLibc } from '../libc';
 import { NETLINK, NetlinkSocket } from '../netlink-socket';
 import { moduleFamily } from './module-control';
@@ -42,13 +43,4 @@ export function lackOfProgram(): string | null {
   // eslint-disable-next-line skein/one-file-writer -- a device
   const hasTun = succeeds(() => closeSync(openSync('/dev/net/tun', 'r+')));
   return hasTun ? null : "wireguard-go can't open /dev/net/tun";
-}
-
-function succeeds(work: () => void): boolean {
-  try {
-    work();
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -6,6 +6,7 @@
 
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import { ensureFolder, Journal } from '@skein/machine';
 import type { SavedFact } from './lookup-memory';
 
@@ -82,9 +83,5 @@ function factsIn(text: string): SavedFact[] {
 }
 
 function isOtherProcess(pid: number): boolean {
-  try {
-    return pid !== process.pid && process.kill(pid, 0);
-  } catch {
-    return false;
-  }
+  return tryOr(() => pid !== process.pid && process.kill(pid, 0), false);
 }

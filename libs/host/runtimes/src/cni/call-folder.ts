@@ -19,7 +19,7 @@ import {
 import { join } from 'node:path';
 import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
-import { elapsed, every, type Time } from '@skein/basics';
+import { elapsed, every, tryOr, type Time } from '@skein/basics';
 
 const suffix = '.call';
 /** Finds calls even if the folder cannot be watched, for example because the kernel's limit of watches is reached. */
@@ -150,12 +150,8 @@ export class CallFolder {
 }
 
 function filesIn(path: string): string[] {
-  try {
-    return readdirSync(path);
-  } catch {
-    // Somebody has deleted the folder.
-    return [];
-  }
+  // Empty if somebody has deleted the folder.
+  return tryOr(() => readdirSync(path), []);
 }
 
 /** Undefined if no program reads the pipe. */

@@ -1,6 +1,7 @@
 // Client for the Docker engine's API, with schemas of the fields that Skein reads. Requests name no
 // API version, so the engine uses its newest one. The fields exist from Docker 20.10 to 29.
 
+import { tryOr } from '@skein/basics';
 import { swarmDriver } from '@skein/contracts';
 import * as z from 'zod';
 import type { PublishedPort } from '../services/published-ports';
@@ -410,9 +411,5 @@ function filters(by: Readonly<Record<string, readonly string[]>>): string {
 
 function readEvent(line: string): EngineEvent | null {
   if (line.trim() === '') return null;
-  try {
-    return eventSchema.parse(JSON.parse(line));
-  } catch {
-    return null;
-  }
+  return tryOr(() => eventSchema.parse(JSON.parse(line)), null);
 }
