@@ -2,17 +2,13 @@
 // again after losing it. Taking it is a write, which a full store refuses: until it succeeds, the replica answers reads.
 
 import { keys, SkeinError, type Compare } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
-import { Activation, replicaOf, type Store } from '@skein/store-client';
-import type { Time } from '@skein/basics';
+import { Activation, replicaOf } from '@skein/store-client';
+import type { Needs } from './needs';
 import type { FreshView } from './state/fresh-view';
 
-export interface ActiveReplicaOptions {
-  readonly store: Store;
-  readonly time: Time;
+export interface ActiveReplicaOptions extends Needs<'store' | 'time' | 'logger'> {
   readonly replicaId: string;
   readonly ttlMs: number;
-  readonly logger: Logger;
   readonly view: Pick<FreshView, 'reached' | 'revision' | 'state'>;
   /** Starts the service and returns an object that stops it. `isActive` is false as soon as another replica may be active. */
   readonly startService: (

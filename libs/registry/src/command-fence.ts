@@ -3,18 +3,15 @@
 // needs no common clock. Commands whose callers still wait are then sent again.
 
 import { leavesOpen, SkeinError, type KeyValue } from '@skein/contracts';
-import type { Logger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import { unchanged, type Time } from '@skein/basics';
+import type { Needs } from './needs';
 import { replaced, unknownOutcome, type SendCommand } from './network-commands';
-import type { Fence } from './ports';
 
-export interface CommandFenceOptions {
-  readonly send: SendCommand;
-  readonly fence: Fence;
+export interface CommandFenceOptions extends Needs<'send' | 'fence' | 'logger'> {
   readonly store: Pick<Store, 'get' | 'txn'>;
   readonly time: Pick<Time, 'after'>;
-  readonly logger: Logger;
 }
 
 /** Not at once: all commands in progress must be sent again, and an overloaded ipam would never finish any. */

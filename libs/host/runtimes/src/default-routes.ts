@@ -3,16 +3,12 @@
 
 import type { ClusterSide, ShareChanges } from '@skein/agent';
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
 import { defaultRoutesOf } from '@skein/netlink';
-import { every, type Time } from '@skein/basics';
+import { every } from '@skein/basics';
+import type { Needs } from './needs';
 import type { RuntimePlugin } from './runtime-plugin';
 
-export interface DefaultRoutesOptions {
-  readonly hostId: string;
-  readonly time: Time;
-  readonly logger: Logger;
-}
+export type DefaultRoutesOptions = Needs<'hostId' | 'time' | 'logger'>;
 
 const tickMs = 250;
 /** A runtime connects the other networks of a new container within this time. Its route is read at each tick meanwhile. */

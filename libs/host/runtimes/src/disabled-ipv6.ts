@@ -3,15 +3,11 @@
 
 import type { ClusterSide } from '@skein/agent';
 import type { AgentFault } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
-import { every, type Time } from '@skein/basics';
+import { every } from '@skein/basics';
+import type { Needs } from './needs';
 import type { RuntimePlugin } from './runtime-plugin';
 
-export interface DisabledIpv6Options {
-  readonly hostId: string;
-  readonly time: Time;
-  readonly logger: Logger;
-}
+export type DisabledIpv6Options = Needs<'hostId' | 'time' | 'logger'>;
 
 const checkMs = 1_000;
 /** Until an endpoint is reported again, if its fault stays. */

@@ -2,13 +2,12 @@
 // unknown network.
 
 import { enrolmentContract, readLongList, type EnrolledNetwork } from '@skein/contracts';
-import type { Logger, Messenger } from '@skein/messaging';
+import type { Messenger } from '@skein/messaging';
 import type { KnownNetwork } from './docker/plugin-core';
+import type { Needs } from './needs';
 
-export interface EnrolmentOptions {
-  readonly hostId: string;
+export interface EnrolmentOptions extends Needs<'hostId' | 'logger'> {
   readonly messenger: Pick<Messenger, 'request'>;
-  readonly logger: Logger;
   /** Networks that this host has endpoints on, which may not be in the list. */
   readonly joined: () => readonly KnownNetwork[];
   readonly onChange: () => void;

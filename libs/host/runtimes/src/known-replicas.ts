@@ -2,18 +2,15 @@
 // as the replicas of a Compose project do. A share has no names of stopped containers, so without
 // this memory the restart of such a replica would look like a move of the own container.
 
-import { unnamed, type HostEndpoints } from '@skein/agent';
-import type { Time } from '@skein/basics';
+import { unnamed } from '@skein/agent';
 import type { ShareEndpoint } from '@skein/contracts';
 import { givenNames } from '@skein/share';
 import * as z from 'zod';
+import type { Needs } from './needs';
 import type { NoteFile } from './note-file';
 
-export interface KnownReplicasOptions {
-  readonly hostId: string;
-  readonly endpoints: HostEndpoints;
+export interface KnownReplicasOptions extends Needs<'hostId' | 'endpoints' | 'time'> {
   readonly file: NoteFile;
-  readonly time: Time;
 }
 
 const replicasSchema = z.array(

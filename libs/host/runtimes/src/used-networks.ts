@@ -2,7 +2,7 @@
 // uses: the registry deletes those that no engine uses. Callers run one task at a time, because a
 // list from before a declaration would delete the new network.
 
-import { mayPass, type HostEndpoints, type TimeLimit } from '@skein/agent';
+import { mayPass, type TimeLimit } from '@skein/agent';
 import {
   declareNetworkContract,
   demandAsDeclared,
@@ -16,14 +16,12 @@ import { canonicalJson } from '@skein/share';
 import * as z from 'zod';
 import type { Declaration, WantedNetwork } from './docker/plugin-core';
 import type { Enrolment } from './enrolment';
+import type { Needs } from './needs';
 import type { NoteFile } from './note-file';
 
-export interface UsedNetworksOptions {
-  readonly hostId: string;
-  readonly bootId: string;
+export interface UsedNetworksOptions extends Needs<'hostId' | 'bootId' | 'endpoints'> {
   /** Absent: Docker. */
   readonly engine?: 'podman';
-  readonly endpoints: HostEndpoints;
   readonly enrolment: Enrolment;
   readonly file: NoteFile;
 }

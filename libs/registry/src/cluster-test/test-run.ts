@@ -14,7 +14,7 @@ import {
   type TestReport,
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
-import { Deadline, type Messenger, type RequestContext } from '@skein/messaging';
+import { Deadline, type RequestContext } from '@skein/messaging';
 import {
   defaultTunnelPort,
   isIndirect,
@@ -25,10 +25,10 @@ import {
 } from '@skein/share';
 import type { Attachments } from '../endpoints/attachments';
 import type { Programmed } from '../feeds/feeds';
+import type { Needs } from '../needs';
 import type { PolicyService } from '../policy/policies';
 import type { PublishedPorts } from '../services/published-ports';
 import type { NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { TestAgents } from './test-agents';
 import {
   checksOf,
@@ -44,9 +44,7 @@ import {
 } from './test-plan';
 import { hiddenByPaths, judgePaths, summarize, type Outcome, type PathEnd } from './verdicts';
 
-export interface TestParts {
-  readonly view: FreshView;
-  readonly messenger: Pick<Messenger, 'request'>;
+export interface TestParts extends Needs<'view' | 'messenger'> {
   readonly attachments: Pick<Attachments, 'create'>;
   readonly policies: Pick<PolicyService, 'change'>;
   readonly ports: Pick<PublishedPorts, 'publish' | 'clear'>;

@@ -13,35 +13,28 @@ import {
   type removeDeviceContract,
   type ReplyOf,
 } from '@skein/contracts';
-import { causeOf, type Messenger, type RequestContext } from '@skein/messaging';
+import { causeOf, type RequestContext } from '@skein/messaging';
 import { canonicalJson, deviceLimits } from '@skein/share';
-import { parseValue, type Store } from '@skein/store-client';
+import { parseValue } from '@skein/store-client';
 import { planned } from '../endpoints/attachment-plan';
 import { waitOf, type Attachments, type AttachmentsOptions } from '../endpoints/attachments';
 import type { Detachments } from '../endpoints/detachments';
-import type { Feeds } from '../feeds/feeds';
-import type { SendCommand } from '../network-commands';
-import type { IdGenerator } from '../ports';
+import type { Needs } from '../needs';
 import { withDownHosts } from '../state/down-hosts';
 import type { HostEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { defaultHost, demandAble, demandPlainLabels, demandRoom } from './device-plan';
 import { entryOn, portFor, settingsOf, type DeviceEntry } from './device-plan';
 import type { DeviceViews } from './device-views';
 import type { ExpiredDevices } from './expired-devices';
 
-export interface DeviceCatalogOptions {
-  readonly store: Store;
-  readonly view: FreshView;
-  readonly feeds: Feeds;
+export interface DeviceCatalogOptions extends Needs<
+  'store' | 'view' | 'feeds' | 'send' | 'messenger' | 'ids'
+> {
   readonly views: DeviceViews;
   readonly expired: ExpiredDevices;
   readonly attachments: Attachments;
   readonly detachments: Detachments;
   readonly restore: AttachmentsOptions['restore'];
-  readonly send: SendCommand;
-  readonly messenger: Pick<Messenger, 'request'>;
-  readonly ids: IdGenerator;
   readonly time: Pick<Time, 'wallMs'>;
 }
 

@@ -11,14 +11,12 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import { sessionMs } from '@skein/kernel';
-import type { Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import { hasExpired } from '@skein/share';
-import type { FreshView } from '../state/fresh-view';
+import type { Needs } from '../needs';
 import { devicesIn, type DeviceEntry } from './device-plan';
 
-export interface DeviceViewsOptions {
-  readonly view: FreshView;
-  readonly messenger: Pick<Messenger, 'request'>;
+export interface DeviceViewsOptions extends Needs<'view' | 'messenger'> {
   readonly time: Pick<Time, 'wallMs'>;
 }
 

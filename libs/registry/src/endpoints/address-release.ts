@@ -2,18 +2,14 @@
 // endpoint while a container may still use it.
 
 import { maxBatch, SkeinError, type DetachmentRecord } from '@skein/contracts';
-import type { Logger, RequestContext } from '@skein/messaging';
-import { Rounds, type Time } from '@skein/basics';
-import type { SendCommand } from '../network-commands';
-import type { FreshView, DetachmentEntry } from '../state/fresh-view';
+import type { RequestContext } from '@skein/messaging';
+import { Rounds } from '@skein/basics';
+import type { Needs } from '../needs';
+import type { DetachmentEntry } from '../state/fresh-view';
 import type { LastHolder } from './last-holder';
 
-export interface AddressReleaseOptions {
-  readonly view: FreshView;
-  readonly send: SendCommand;
+export interface AddressReleaseOptions extends Needs<'view' | 'send' | 'time' | 'logger'> {
   readonly lastHolder: LastHolder;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 const intervalMs = 400;

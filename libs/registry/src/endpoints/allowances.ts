@@ -9,20 +9,16 @@ import {
 } from '@skein/contracts';
 import { causeOf, Deadline, type RequestContext } from '@skein/messaging';
 import { allowAddressLabel, allowedIn, canonicalJson } from '@skein/share';
-import { every, type Time } from '@skein/basics';
+import { every } from '@skein/basics';
 import { Outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
-import type { SendCommand } from '../network-commands';
+import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { waitOf, type Attachments, type AttachmentsOptions } from './attachments';
 import { demandRouting } from './routing-need';
 
-export interface AllowancesOptions {
-  readonly view: FreshView;
+export interface AllowancesOptions extends Needs<'view' | 'send' | 'time'> {
   readonly attachments: Attachments;
-  readonly send: SendCommand;
-  readonly time: Time;
   readonly restore: AttachmentsOptions['restore'];
 }
 

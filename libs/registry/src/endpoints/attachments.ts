@@ -16,20 +16,13 @@ import {
   type RequestKey,
 } from '@skein/contracts';
 import { causeOf, within, type RequestContext } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
-import { unchanged, type Time } from '@skein/basics';
+import { unchanged } from '@skein/basics';
 import { withAddresses } from '@skein/share';
 import { outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
-import {
-  unknownIfLate,
-  unknownOutcome,
-  type CommandContext,
-  type SendCommand,
-} from '../network-commands';
-import type { IdGenerator } from '../ports';
+import type { Needs } from '../needs';
+import { unknownIfLate, unknownOutcome, type CommandContext } from '../network-commands';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { Handshakes } from '../tunnel/tunnel-status';
 import {
   attachCommand,
@@ -42,13 +35,8 @@ import {
   type Planned,
 } from './attachment-plan';
 
-export interface AttachmentsOptions {
-  readonly store: Store;
-  readonly view: FreshView;
+export interface AttachmentsOptions extends Needs<'store' | 'view' | 'send' | 'time' | 'ids'> {
   readonly handshakes: Handshakes;
-  readonly send: SendCommand;
-  readonly time: Time;
-  readonly ids: IdGenerator;
   readonly restore: { demandMerged(context: RequestContext): Promise<void> };
 }
 

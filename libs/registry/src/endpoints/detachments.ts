@@ -11,21 +11,18 @@ import {
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { causeOf, within, type RequestContext } from '@skein/messaging';
-import { atMost, type Time } from '@skein/basics';
+import { atMost } from '@skein/basics';
 import { withAddresses } from '@skein/share';
 import type { CommandFence } from '../command-fence';
-import type { Feeds, Programmed } from '../feeds/feeds';
+import type { Programmed } from '../feeds/feeds';
+import type { Needs } from '../needs';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { releaseWithinMs, type AddressRelease } from './address-release';
 import { answerMs, waitOf } from './attachments';
 
-export interface DetachmentsOptions {
-  readonly view: FreshView;
-  readonly feeds: Feeds;
+export interface DetachmentsOptions extends Needs<'view' | 'feeds' | 'time'> {
   readonly commands: CommandFence;
   readonly release: AddressRelease;
-  readonly time: Time;
   /** Time until a host that is down has certainly silenced its endpoints on fenced networks. Null if the host is not down. */
   readonly silentInMs: (host: HostEntry) => number | null;
 }

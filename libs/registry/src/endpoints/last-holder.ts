@@ -1,14 +1,11 @@
 // Whether the container of a detached endpoint may still send from its addresses, because its agent is dead or behind.
 
 import type { AddressRecord } from '@skein/contracts';
-import type { Feeds } from '../feeds/feeds';
-import type { FreshView } from '../state/fresh-view';
+import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
 import { isResumable } from '../hosts/kept-endpoints';
 
-export interface LastHolderOptions {
-  readonly view: FreshView;
-  readonly feeds: Feeds;
+export interface LastHolderOptions extends Needs<'view' | 'feeds'> {
   /** Time until a host that is down has certainly silenced its endpoints on fenced networks. Null if the host is not down. */
   readonly silentInMs: (host: HostEntry) => number | null;
 }

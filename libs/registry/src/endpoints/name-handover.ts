@@ -2,17 +2,14 @@
 // another gets its name, in every runtime. Resolvers do not wait for this: they answer with shared names too.
 
 import { describeOwnContract, SkeinError } from '@skein/contracts';
-import { Deadline, type Logger } from '@skein/messaging';
+import { Deadline } from '@skein/messaging';
 import { sharedNamesOf } from '@skein/share';
-import { Rounds, type Time } from '@skein/basics';
-import type { FreshView } from '../state/fresh-view';
+import { Rounds } from '@skein/basics';
+import type { Needs } from '../needs';
 import type { OwnEndpoints } from './own-endpoints';
 
-export interface NameHandoverOptions {
-  readonly view: FreshView;
+export interface NameHandoverOptions extends Needs<'view' | 'time' | 'logger'> {
   readonly ownEndpoints: OwnEndpoints;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 const intervalMs = 1_000;

@@ -14,23 +14,20 @@ import {
 import { contains, parseAddress, parseCidr } from '@skein/ip';
 import { causeOf, within, type RequestContext } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
-import { atMost, type Time } from '@skein/basics';
+import { atMost } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
-import { unknownOutcome, type SendCommand } from '../network-commands';
+import type { Needs } from '../needs';
+import { unknownOutcome } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { releaseWithinMs, type AddressRelease } from './address-release';
 import { planned, type Planned } from './attachment-plan';
 import { isRefusal, Repeats, waitOf, type Attachments } from './attachments';
 import { describedRecord, type TakenName } from './described-record';
 
-export interface OwnEndpointsOptions {
-  readonly view: FreshView;
+export interface OwnEndpointsOptions extends Needs<'view' | 'send' | 'time'> {
   readonly attachments: Attachments;
   readonly release: AddressRelease;
-  readonly send: SendCommand;
-  readonly time: Time;
 }
 
 type Attach = ParsedRequestOf<typeof attachOwnContract>;

@@ -3,7 +3,6 @@
 // are a MAC that another running container has, and a start on a host that the network does not
 // trust. The host then shows a fault, and repeats the report.
 
-import type { Time } from '@skein/basics';
 import {
   isTrusted,
   keys,
@@ -18,21 +17,17 @@ import { isRunning, judgeReport } from '@skein/uses';
 import { outdated, withAttempts } from '../attempts';
 import { demandEnrolled } from '../hosts/enrolments';
 import { keptRecord, isResumable } from '../hosts/kept-endpoints';
-import type { SendCommand } from '../network-commands';
+import type { Needs } from '../needs';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { demandPossible, planned } from './attachment-plan';
 import type { AttachmentsOptions } from './attachments';
 import { describedRecord, longNameOf, type TakenName } from './described-record';
 import { forAgent, outdatedCodes, type OwnEndpoints } from './own-endpoints';
 import { demandRouting } from './routing-need';
 
-export interface ReportedUsesOptions {
-  readonly view: FreshView;
+export interface ReportedUsesOptions extends Needs<'view' | 'send' | 'time'> {
   readonly ownEndpoints: OwnEndpoints;
   readonly restore: AttachmentsOptions['restore'];
-  readonly send: SendCommand;
-  readonly time: Time;
 }
 
 type Report = ParsedRequestOf<typeof reportUseContract>;

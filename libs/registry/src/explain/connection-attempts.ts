@@ -17,13 +17,12 @@ import {
 } from '@skein/contracts';
 import { canonicalAddress } from '@skein/dataplane';
 import { formatAddress, parseAddress } from '@skein/ip';
-import type { Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import { shownNameOf } from '@skein/share';
-import { commitAuthored, type Store } from '@skein/store-client';
+import { commitAuthored } from '@skein/store-client';
+import type { Needs } from '../needs';
 import { isRunning } from '../policy/ways-out';
-import type { Fence } from '../ports';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { backendsOf, endpointsAt, hasAddress, isSameContainer, tracePlan } from './attempt-targets';
 import { attemptOf, type HostPlace } from './attempt-verdict';
 import { verdictOf } from './explain-steps';
@@ -31,12 +30,8 @@ import type { Explainer } from './explainer';
 import { askedPort } from './policy-step';
 import { step, type Step } from './step';
 
-export interface ConnectionAttemptsOptions {
-  readonly view: FreshView;
-  readonly store: Store;
-  readonly fence: Fence;
+export interface ConnectionAttemptsOptions extends Needs<'view' | 'store' | 'fence' | 'messenger'> {
   readonly explainer: Explainer;
-  readonly messenger: Pick<Messenger, 'request'>;
 }
 
 type Request = ParsedRequestOf<typeof tryConnectionContract>;

@@ -19,7 +19,7 @@ import {
   sortableAddress,
   withoutPrefix,
 } from '@skein/ip';
-import type { Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import { resolverAddress } from '@skein/names';
 import {
   formatPort,
@@ -29,14 +29,12 @@ import {
   runtimePortsOf,
   withTraffic,
 } from '@skein/share';
-import type { Store } from '@skein/store-client';
 import { entriesOf, familyOfAddress, slotsOf } from '@skein/dataplane';
 import type { DeviceViews } from '../devices/device-views';
-import type { Feeds } from '../feeds/feeds';
+import type { Needs } from '../needs';
 import type { WaysOut } from '../policy/ways-out';
 import type { ServiceCatalog } from '../services/service-catalog';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { backendsOf } from './attempt-targets';
 import { entrySteps, rowKeysOf, stepsOf, verdictOf } from './explain-steps';
 import { askedPort, publishedAt, targetPorts, type AskedPort } from './policy-step';
@@ -53,14 +51,10 @@ import { step, type End, type HostEnd, type Step } from './step';
 import { OtherLinks, type Containers, type Question } from './other-links';
 import { deviceSteps, followedTarget, onlyInside } from './device-steps';
 
-export interface ExplainerOptions {
-  readonly store: Store;
-  readonly view: FreshView;
-  readonly feeds: Feeds;
+export interface ExplainerOptions extends Needs<'store' | 'view' | 'feeds' | 'messenger'> {
   readonly services: ServiceCatalog;
   readonly waysOut: WaysOut;
   readonly deviceViews: DeviceViews;
-  readonly messenger: Pick<Messenger, 'request'>;
 }
 
 type Request = ParsedRequestOf<typeof explainContract>;

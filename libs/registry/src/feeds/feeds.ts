@@ -2,19 +2,17 @@
 // are behind.
 
 import type { AgentFault, EndpointFault, NetworkFault } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
 import type { Time } from '@skein/basics';
-import type { FreshView, ViewChange } from '../state/fresh-view';
+import type { Needs } from '../needs';
+import type { ViewChange } from '../state/fresh-view';
 import type { NetworkEntry } from '../state/entries';
 import type { Program } from './agent-programs';
 import { HostFeed } from './host-feed';
 import { PushPacer } from './push-pacer';
 
-export interface FeedsOptions {
-  readonly view: FreshView;
+export interface FeedsOptions extends Needs<'view' | 'logger'> {
   readonly program: Program;
   readonly time: Pick<Time, 'after' | 'soon' | 'monotonicMs'>;
-  readonly logger: Logger;
 }
 
 /** A fault reported by a host. */

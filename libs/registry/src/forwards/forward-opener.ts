@@ -12,19 +12,13 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
-import type { Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import { allowCommand, allowsForward, forwardKey, isLive, shownNameOf } from '@skein/share';
-import { commitAuthored, type Store } from '@skein/store-client';
-import type { Fence } from '../ports';
+import { commitAuthored } from '@skein/store-client';
+import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 
-export interface ForwardOpenerOptions {
-  readonly view: FreshView;
-  readonly store: Store;
-  readonly messenger: Pick<Messenger, 'request'>;
-  readonly fence: Fence;
-}
+export type ForwardOpenerOptions = Needs<'view' | 'store' | 'messenger' | 'fence'>;
 
 type Request = ParsedRequestOf<typeof openForwardContract>;
 

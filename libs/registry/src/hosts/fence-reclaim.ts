@@ -2,23 +2,20 @@
 // longer than any lease. By then the host's kernel has silenced the endpoints.
 
 import { SkeinError } from '@skein/contracts';
-import type { Deadline, Logger } from '@skein/messaging';
-import { elapsed, every, type Time } from '@skein/basics';
+import type { Deadline } from '@skein/messaging';
+import { elapsed, every } from '@skein/basics';
+import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { DownSightings } from './down-sightings';
 import { fenceMarginMs } from './host-lease';
 import type { HostRelease } from './host-release';
 
-export interface FenceReclaimOptions {
-  readonly view: FreshView;
+export interface FenceReclaimOptions extends Needs<'view' | 'time' | 'logger'> {
   readonly release: HostRelease;
   readonly sightings: DownSightings;
   readonly leaseMs: number;
   /** Whether this process is certainly the active registry now. */
   readonly isActive: () => boolean;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 const intervalMs = 200;

@@ -2,23 +2,18 @@
 // would have news for it, or another host doubts that it is alive.
 // Invariant: a host's silence counts only from the end of its quiet time, and that ends early only with a call.
 
-import { every, type Time } from '@skein/basics';
+import { every } from '@skein/basics';
 import { sendHeartbeatContract, type ReplyOf, type heartbeatContract } from '@skein/contracts';
-import type { Messenger } from '@skein/messaging';
-import type { Feeds } from '../feeds/feeds';
-import type { FreshView } from '../state/fresh-view';
+import type { Needs } from '../needs';
 import type { Enrolments } from './enrolments';
 import { shortestRestMs } from './liveness-rule';
-import type { Heartbeat, Roster } from './roster';
+import type { Heartbeat } from './roster';
 
-export interface HeartbeatPaceOptions {
-  readonly view: FreshView;
-  readonly roster: Roster;
-  readonly feeds: Feeds;
+export interface HeartbeatPaceOptions extends Needs<
+  'view' | 'roster' | 'feeds' | 'messenger' | 'time'
+> {
   readonly enrolments: Enrolments;
   readonly managers?: { readonly revision: number; isNewFor(host: string): boolean } | undefined;
-  readonly messenger: Pick<Messenger, 'request'>;
-  readonly time: Time;
 }
 
 /** From all quiet hosts together. */

@@ -22,13 +22,11 @@ import {
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import { isIndirect } from '@skein/share';
-import { commitAuthored, type Store } from '@skein/store-client';
-import { Mutex, type Time } from '@skein/basics';
+import { commitAuthored } from '@skein/store-client';
+import { Mutex } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
-import type { Feeds } from '../feeds/feeds';
-import type { Fence } from '../ports';
+import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { DownSightings } from './down-sightings';
 import { flapsAfterDown, flapsAfterReboot, holdBackMs } from './flap-rule';
 import type { HeartbeatPace } from './heartbeat-pace';
@@ -51,20 +49,16 @@ import {
 import type { HostRelease } from './host-release';
 import { noteMovedDevices } from './moved-devices';
 import { noteReplaced, noteSole } from './replaced-containers';
-import type { Heartbeat, Roster } from './roster';
+import type { Heartbeat } from './roster';
 import type { UntrustedHosts } from './untrusted-hosts';
 
-export interface HostRegistryOptions {
-  readonly store: Store;
-  readonly view: FreshView;
-  readonly feeds: Feeds;
-  readonly roster: Roster;
+export interface HostRegistryOptions extends Needs<
+  'store' | 'view' | 'feeds' | 'roster' | 'time' | 'fence'
+> {
   readonly pace: HeartbeatPace;
   readonly release: HostRelease;
   readonly sightings: DownSightings;
   readonly untrusted: Pick<UntrustedHosts, 'exclude'>;
-  readonly time: Time;
-  readonly fence: Fence;
   /** Lease that an answer to a heartbeat grants. */
   readonly leaseMs: number;
   /** Whether this process is certainly the active registry now. */

@@ -4,14 +4,12 @@
 import { keys, maxBatch, SkeinError } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import type { Time } from '@skein/basics';
+import type { Needs } from '../needs';
 import { keptRecord } from './kept-endpoints';
-import { batchesOf, type SendCommand } from '../network-commands';
+import { batchesOf } from '../network-commands';
 import type { EndpointEntry, HostEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 
-export interface HostReleaseOptions {
-  readonly view: FreshView;
-  readonly send: SendCommand;
+export interface HostReleaseOptions extends Needs<'view' | 'send'> {
   readonly time: Pick<Time, 'wallMs'>;
 }
 

@@ -13,31 +13,25 @@ import {
   type removeHostContract,
 } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
-import { commitAuthored, readAll, type Store } from '@skein/store-client';
+import { commitAuthored, readAll } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import type { Managers } from '../managers/managers';
-import type { Fence } from '../ports';
+import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { holdingsOf } from '../state/holdings';
 import type { FenceReclaim } from './fence-reclaim';
 import { unchanged } from './host-record';
 import { tombstoneOf, type HostRegistry } from './host-registry';
 import type { HostRelease } from './host-release';
-import type { Roster } from './roster';
 import type { UnregisteredHosts } from './unregistered-hosts';
 
-export interface HostRemovalOptions {
-  readonly store: Store;
-  readonly view: FreshView;
+export interface HostRemovalOptions extends Needs<'store' | 'view' | 'roster' | 'fence'> {
   readonly registry: Pick<HostRegistry, 'takeDown'>;
   readonly managers?: Pick<Managers, 'forget' | 'demandWorker'> | undefined;
-  readonly roster: Roster;
   readonly unregistered: UnregisteredHosts;
   readonly release: HostRelease;
   readonly fencing: FenceReclaim;
   readonly time: Pick<Time, 'wallMs'>;
-  readonly fence: Fence;
 }
 
 type Removed = ReplyOf<typeof removeHostContract>;

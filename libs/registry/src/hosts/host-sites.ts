@@ -1,6 +1,5 @@
 // Commits what hosts of different sites need to reach each other: the relays, and the public ports of hosts behind NAT.
 
-import type { Time } from '@skein/basics';
 import {
   featuresOf,
   SkeinError,
@@ -8,16 +7,14 @@ import {
   type setRelayContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
+import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { HostRegistry } from './host-registry';
 import { PortSightings } from './port-sightings';
 import type { Heartbeat } from './roster';
 
-export interface HostSitesOptions {
+export interface HostSitesOptions extends Needs<'view' | 'time'> {
   readonly registry: Pick<HostRegistry, 'change'>;
-  readonly view: FreshView;
-  readonly time: Time;
 }
 
 export class HostSites {

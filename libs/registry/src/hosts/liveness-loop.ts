@@ -1,19 +1,13 @@
 // Periodically applies the liveness rule to the hosts and commits the result. Pauses after its start and after a failure of the store,
 // because missing heartbeats mean nothing until they have had time to arrive.
 
-import type { Logger } from '@skein/messaging';
-import { Rounds, type Time } from '@skein/basics';
-import type { FreshView } from '../state/fresh-view';
+import { Rounds } from '@skein/basics';
+import type { Needs } from '../needs';
 import type { HostRegistry } from './host-registry';
 import { decideCut, limits } from './liveness-rule';
-import type { Roster } from './roster';
 
-export interface LivenessOptions {
-  readonly view: FreshView;
-  readonly roster: Roster;
+export interface LivenessOptions extends Needs<'view' | 'roster' | 'time' | 'logger'> {
   readonly registry: HostRegistry;
-  readonly time: Time;
-  readonly logger: Logger;
   readonly holdDownMs: number;
 }
 

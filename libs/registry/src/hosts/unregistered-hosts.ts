@@ -1,21 +1,13 @@
 // Hosts that have joined, but have never registered. Their keys still get credentials and the cluster's access, so they are listed, can be
 // removed, and end by themselves: a join token admits a machine now, and not at any later time.
 
-import { every, unchanged, type Time } from '@skein/basics';
+import { every, unchanged } from '@skein/basics';
 import { keys, SkeinError, type UnregisteredHost } from '@skein/contracts';
-import type { Logger, RequestContext } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
-import type { Fence } from '../ports';
-import type { FreshView } from '../state/fresh-view';
+import type { RequestContext } from '@skein/messaging';
+import type { Needs } from '../needs';
 import { absent } from './host-record';
 
-export interface UnregisteredHostsOptions {
-  readonly store: Store;
-  readonly view: FreshView;
-  readonly fence: Fence;
-  readonly time: Time;
-  readonly logger: Logger;
-}
+export type UnregisteredHostsOptions = Needs<'store' | 'view' | 'fence' | 'time' | 'logger'>;
 
 /** An agent registers seconds after its join. This leaves time to repair a firewall. */
 const registerWithinMs = 86_400_000;

@@ -4,21 +4,13 @@
 // and nobody else gets them until the host has confirmed that (P1).
 
 import { unlessRestored } from '@skein/address-service';
-import { Rounds, type Time } from '@skein/basics';
+import { Rounds } from '@skein/basics';
 import { demandsTrust, isTrusted, keys, maxBatch } from '@skein/contracts';
-import { causeOf, type Logger, type RequestContext } from '@skein/messaging';
-import type { Feeds } from '../feeds/feeds';
-import type { SendCommand } from '../network-commands';
+import { causeOf, type RequestContext } from '@skein/messaging';
+import type { Needs } from '../needs';
 import type { HostEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 
-export interface UntrustedHostsOptions {
-  readonly view: FreshView;
-  readonly feeds: Feeds;
-  readonly send: SendCommand;
-  readonly time: Time;
-  readonly logger: Logger;
-}
+export type UntrustedHostsOptions = Needs<'view' | 'feeds' | 'send' | 'time' | 'logger'>;
 
 /** How long a change of labels waits for the hosts of a network. */
 const confirmWithinMs = 2_000;

@@ -21,11 +21,11 @@ import {
   type renewCredentialContract,
 } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
-import { commitAuthored, readAll, type Store } from '@skein/store-client';
-import { unchanged, type Time } from '@skein/basics';
+import { commitAuthored, readAll } from '@skein/store-client';
+import { unchanged } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import type { Admission } from '../hosts/host-registry';
-import type { IdGenerator, Fence } from '../ports';
+import type { Needs } from '../needs';
 import { joinTokenText, joinTokenView, judgeJoin, parseJoinToken } from './join-rule';
 import { notJoined, unknownKeyRefusal } from './unknown-key';
 
@@ -48,11 +48,7 @@ export interface StandingToken {
   readonly declares?: true | undefined;
 }
 
-export interface JoinServiceOptions {
-  readonly store: Store;
-  readonly fence: Fence;
-  readonly time: Time;
-  readonly ids: IdGenerator;
+export interface JoinServiceOptions extends Needs<'store' | 'fence' | 'time' | 'ids'> {
   /** Undefined: this cluster signs no credentials and admits any host. */
   readonly signer?: HostSigner | undefined;
   readonly standing?: readonly StandingToken[] | undefined;

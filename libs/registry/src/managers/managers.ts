@@ -1,7 +1,7 @@
 // Keeps the list of managers, tells it to the agents, and changes the members of consensus to match. Only the active registry writes the
 // list, so it reads it once. The states are in the store, and another registry continues from them.
 
-import { Mutex, Rounds, unchanged, type Time } from '@skein/basics';
+import { Mutex, Rounds, unchanged } from '@skein/basics';
 import {
   changeMembersContract,
   clusterStatusContract,
@@ -26,21 +26,14 @@ import {
   type RolloutView,
   type setLayoutContract,
 } from '@skein/contracts';
-import type { Logger, Messenger, RequestContext } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
-import type { Fence } from '../ports';
+import type { Messenger, RequestContext } from '@skein/messaging';
+import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { hasQuorumWithout, nextStep, votersOf, type Consensus, type Step } from './next-step';
 
-export interface ManagersOptions {
-  readonly store: Store;
-  readonly view: FreshView;
+export interface ManagersOptions extends Needs<'store' | 'view' | 'fence' | 'time' | 'logger'> {
   /** Undefined with an external etcd. */
   readonly consensus: Pick<Messenger, 'request'> | undefined;
-  readonly fence: Fence;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 type Report = ParsedRequestOf<typeof followManagersContract>;

@@ -2,7 +2,7 @@
 // list of those in the store, and a network that is on no list is deleted. A host that is down keeps its list until it is removed.
 // A network to which an operator has added something stays until it is deleted by name (P13).
 
-import { every, Mutex, type Time } from '@skein/basics';
+import { every, Mutex } from '@skein/basics';
 import {
   createNetworkContract,
   deleteNetworkContract,
@@ -18,22 +18,17 @@ import {
   type ParsedRequestOf,
   type useNetworksContract,
 } from '@skein/contracts';
-import type { Logger, Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import { declaredOptionsSchema, nextDeclared, updateFlagOf, type HostOptions } from '@skein/share';
-import { parseValue, readAll, type Store } from '@skein/store-client';
+import { parseValue, readAll } from '@skein/store-client';
 import { demandEnrolled } from '../hosts/enrolments';
-import type { Fence } from '../ports';
+import type { Needs } from '../needs';
 import type { NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { hasAdditions } from './operator-additions';
 
-export interface DeclaredNetworksOptions {
-  readonly view: FreshView;
-  readonly store: Store;
-  readonly messenger: Pick<Messenger, 'request'>;
-  readonly fence: Fence;
-  readonly time: Time;
-  readonly logger: Logger;
+export interface DeclaredNetworksOptions extends Needs<
+  'view' | 'store' | 'messenger' | 'fence' | 'time' | 'logger'
+> {
   /** Called when an engine has replaced its list. */
   readonly onList?: () => void;
   /** Throws if the host's engine may not create networks. Default: all may. */

@@ -12,15 +12,13 @@ import type {
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import { serviceId } from '@skein/share';
-import { readAll, type Store } from '@skein/store-client';
+import { readAll } from '@skein/store-client';
 import type { Feeds } from '../feeds/feeds';
+import type { Needs } from '../needs';
 import type { KnownService, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { hasAdditions } from './operator-additions';
 
-export interface NetworkSettingsOptions {
-  readonly store: Store;
-  readonly view: FreshView;
+export interface NetworkSettingsOptions extends Needs<'store' | 'view'> {
   readonly feeds: Pick<Feeds, 'feed'>;
 }
 

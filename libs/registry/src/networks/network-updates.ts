@@ -10,25 +10,22 @@ import {
   type updateNetworkContract,
 } from '@skein/contracts';
 import { formatAddress, parseAddress } from '@skein/ip';
-import type { Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import { floatingAddressesOf, routePrefixOf, routeViaOf, usedAddressesOf } from '@skein/share';
 import { waitOf } from '../endpoints/attachments';
-import type { Feeds, Programmed } from '../feeds/feeds';
+import type { Programmed } from '../feeds/feeds';
+import type { Needs } from '../needs';
 import type { Enforcement } from '../policy/enforcement';
 import type { SpareStocks } from '../spares/spare-stocks';
 import type { NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { EncryptionStages } from '../tunnel/encryption-stages';
 import { withDownHosts } from '../state/down-hosts';
 import { checkedEgressRoutes } from './egress-changes';
 
-export interface NetworkUpdatesOptions {
-  readonly view: FreshView;
-  readonly feeds: Feeds;
+export interface NetworkUpdatesOptions extends Needs<'view' | 'feeds' | 'messenger'> {
   readonly enforcement: Enforcement;
   readonly stages: EncryptionStages;
   readonly spares: Pick<SpareStocks, 'takeBack'>;
-  readonly messenger: Pick<Messenger, 'request'>;
 }
 
 type Routes = Record<string, string | null>;

@@ -3,12 +3,10 @@
 
 import type { Time } from '@skein/basics';
 import { connectionsEndedContract } from '@skein/contracts';
-import type { Messenger } from '@skein/messaging';
-import type { Feeds, Programmed } from '../feeds/feeds';
+import type { Programmed } from '../feeds/feeds';
+import type { Needs } from '../needs';
 
-export interface EnforcementOptions {
-  readonly feeds: Feeds;
-  readonly messenger: Pick<Messenger, 'request'>;
+export interface EnforcementOptions extends Needs<'feeds' | 'messenger'> {
   readonly time: Pick<Time, 'monotonicMs'>;
 }
 

@@ -12,7 +12,7 @@ import {
   type suggestPolicyContract,
 } from '@skein/contracts';
 import { cidr, containsCidr } from '@skein/ip';
-import type { Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import {
   byRuleName,
   collectedFlows,
@@ -23,8 +23,8 @@ import {
 } from '@skein/share';
 import { policyLimits, prefixOfPeer, ruleText } from '@skein/share';
 import type { Flow, FlowPeer, PolicyRule } from '@skein/share';
+import type { Needs } from '../needs';
 import type { NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { withViaHosts } from './egress-flows';
 import { FlowJudge } from './flow-judge';
 import { unroutedTest, withReason } from './left-out-flows';
@@ -32,10 +32,7 @@ import { endedNames, suggestedRules } from './suggested-rules';
 import { toCalledServices } from './called-services';
 import { unevenMembers } from './uneven-members';
 
-export interface FlowQueryOptions {
-  readonly view: FreshView;
-  readonly messenger: Pick<Messenger, 'request'>;
-}
+export type FlowQueryOptions = Needs<'view' | 'messenger'>;
 
 /** Hosts that do not answer in this time are listed as silent. */
 const agentTimeoutMs = 5_000;

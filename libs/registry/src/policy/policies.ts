@@ -13,25 +13,21 @@ import {
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { hasPolicy, ruleDifference, ruleText, unmatchedSelectors } from '@skein/share';
 import type { PolicyFact, PolicyRule } from '@skein/share';
-import { commitAuthored, type Store } from '@skein/store-client';
+import { commitAuthored } from '@skein/store-client';
 import { Mutex, unchanged, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import { waitOf } from '../endpoints/attachments';
+import type { Needs } from '../needs';
 import { withDownHosts } from '../state/down-hosts';
-import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { Enforcement } from './enforcement';
 import type { FlowQuery } from './flow-query';
 import { planRules } from './rule-changes';
 
-export interface PolicyServiceOptions {
-  readonly store: Store;
-  readonly view: FreshView;
+export interface PolicyServiceOptions extends Needs<'store' | 'view' | 'fence'> {
   readonly enforcement: Enforcement;
   readonly flows: Pick<FlowQuery, 'refusedBy'>;
   readonly time: Pick<Time, 'wallMs'>;
-  readonly fence: Fence;
   readonly restore: { demandMerged(context: RequestContext): Promise<void> };
 }
 

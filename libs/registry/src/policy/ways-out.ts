@@ -11,16 +11,13 @@ import {
   type waysOutContract,
 } from '@skein/contracts';
 import { dockerBridge } from '@skein/dataplane';
-import type { Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import { append, containerNameOf } from '@skein/share';
+import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { egressBypasses } from './egress-bypasses';
 
-export interface WaysOutOptions {
-  readonly view: FreshView;
-  readonly messenger: Pick<Messenger, 'request'>;
-}
+export type WaysOutOptions = Needs<'view' | 'messenger'>;
 
 /** By id of the endpoint. One is missing if its host has not looked into its container. */
 export type Inspections = ReadonlyMap<string, InspectedContainer>;

@@ -1,14 +1,12 @@
 // Keeps, for each network, the problems that only ipam or the hosts can tell. They are asked again
 // when the network has changed, and the larger it is, the less often.
 
-import { atMost, Rounds, type Time } from '@skein/basics';
+import { atMost, Rounds } from '@skein/basics';
 import type { RaisedProblem } from '@skein/problems';
+import type { Needs } from '../needs';
 import type { EntryState, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 
-export interface NetworkReadingsOptions {
-  readonly view: FreshView;
-  readonly time: Time;
+export interface NetworkReadingsOptions extends Needs<'view' | 'time'> {
   /** Never rejects. */
   readonly read: (network: NetworkEntry) => Promise<RaisedProblem[]>;
   /** Set if the result can change while the network does not. */

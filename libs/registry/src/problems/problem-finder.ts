@@ -1,6 +1,5 @@
 // Asks each part of the registry for the problems that it knows of.
 
-import type { Time } from '@skein/basics';
 import {
   clusterStatusContract,
   SkeinError,
@@ -11,9 +10,9 @@ import {
 } from '@skein/contracts';
 import { Deadline, type FailingTasks, type Messenger, type RequestContext } from '@skein/messaging';
 import { ofCluster, raise, type RaisedProblem } from '@skein/problems';
-import type { Store } from '@skein/store-client';
 import type { Domain } from '../domain';
 import type { Managers } from '../managers/managers';
+import type { Needs } from '../needs';
 import type { NetworkEntry } from '../state/entries';
 import { containerProblems, unmetDependencies } from './container-problems';
 import { deviceProblems, movedDeviceProblems } from './device-problems';
@@ -26,13 +25,11 @@ import { optionsLeftOn, readStoredFacts, restoreProblems, type StoredFacts } fro
 import { storeProblems } from './store-problems';
 import { mtuProblems, stageProblems, wireguardProblems } from './underlay-problems';
 
-export interface ProblemSources {
+export interface ProblemSources extends Needs<'store' | 'time'> {
   readonly domain: Domain;
   readonly managers: Pick<Managers, 'list'>;
-  readonly store: Store;
   /** Answers `cluster-status` for an external etcd too. */
   readonly messenger: Pick<Messenger, 'request'>;
-  readonly time: Time;
   readonly failingTasks: FailingTasks['failures'];
   readonly historyFault: () => string | undefined;
 }

@@ -15,19 +15,13 @@ import {
 } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { withAddresses } from '@skein/share';
-import { commitAuthored, type Store } from '@skein/store-client';
+import { commitAuthored } from '@skein/store-client';
 import { waitOf } from '../endpoints/attachments';
-import type { Feeds } from '../feeds/feeds';
-import type { Fence } from '../ports';
+import type { Needs } from '../needs';
 import type { NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { planRecords, recordWarnings, type RecordPlan } from './record-plan';
 
-export interface DnsRecordsOptions {
-  readonly store: Store;
-  readonly view: FreshView;
-  readonly feeds: Feeds;
-  readonly fence: Fence;
+export interface DnsRecordsOptions extends Needs<'store' | 'view' | 'feeds' | 'fence'> {
   readonly time: Pick<Time, 'wallMs'>;
 }
 

@@ -15,18 +15,17 @@ import {
   type EndpointRecord,
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
-import { Deadline, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
-import { readAll, type Store } from '@skein/store-client';
-import { atMost, elapsed, type Time } from '@skein/basics';
+import { Deadline, type RequestContext } from '@skein/messaging';
+import { readAll } from '@skein/store-client';
+import { atMost, elapsed } from '@skein/basics';
 import { fault } from '@skein/problems';
 import { hasServiceAddresses } from '@skein/share';
 import { isRefusal, waitOf } from '../endpoints/attachments';
 import { generatedName } from '../endpoints/described-record';
 import type { HostRemoval } from '../hosts/host-removal';
+import type { Needs } from '../needs';
 import { batchesOf, type SendCommand } from '../network-commands';
-import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { EncryptionStages } from '../tunnel/encryption-stages';
 import type { HostKeys } from '../tunnel/host-keys';
 import { believedReports } from './believed-reports';
@@ -34,19 +33,14 @@ import { askHost } from './host-reports';
 import { planMerge, type HostReport, type ReportedEndpoint } from './merge-plan';
 import { planServices, type PlannedService } from './service-plan';
 
-export interface RestoreMergeOptions {
-  readonly store: Store;
-  readonly view: FreshView;
-  readonly messenger: Pick<Messenger, 'request'>;
-  readonly send: SendCommand;
+export interface RestoreMergeOptions extends Needs<
+  'store' | 'view' | 'messenger' | 'send' | 'fence' | 'time' | 'logger'
+> {
   readonly hostKeys: HostKeys;
   readonly stages: EncryptionStages;
   readonly removal: Pick<HostRemoval, 'removeAgain'>;
-  readonly fence: Fence;
   /** Ends the activation. */
   readonly onReplaced: ((reason: string) => void) | undefined;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 const retryMs = 300;

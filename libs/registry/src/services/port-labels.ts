@@ -4,7 +4,7 @@
 // clients are refused by the same hosts until it is back.
 
 import { SkeinError } from '@skein/contracts';
-import { Deadline, type Logger } from '@skein/messaging';
+import { Deadline } from '@skein/messaging';
 import {
   append,
   chosenAliasesOf,
@@ -20,19 +20,16 @@ import {
   splitServiceId,
   type PublishedPort,
 } from '@skein/share';
-import { every, Rounds, type Time } from '@skein/basics';
+import { every, Rounds } from '@skein/basics';
+import type { Needs } from '../needs';
 import type { EndpointEntry, KnownService, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { PortRecords } from './port-records';
 import type { PortRefusals, Refusal } from './port-refusals';
 import { areSamePorts, hasContainers, planPorts, type PortsChange } from './port-rules';
 
-export interface PortLabelsOptions {
-  readonly view: FreshView;
+export interface PortLabelsOptions extends Needs<'view' | 'time' | 'logger'> {
   readonly records: PortRecords;
   readonly refusals: PortRefusals;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** The endpoints that ask for ports of one service, the newest first. */

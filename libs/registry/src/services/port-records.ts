@@ -3,18 +3,14 @@
 
 import { keys, type Operation, type PortsRecord } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
-import { commitAuthored, type Store } from '@skein/store-client';
+import { commitAuthored } from '@skein/store-client';
 import { Mutex, unwrittenSince, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
-import type { Fence } from '../ports';
-import type { FreshView } from '../state/fresh-view';
+import type { Needs } from '../needs';
 import { areSamePorts, type PortsChange } from './port-rules';
 
-export interface PortRecordsOptions {
-  readonly store: Store;
-  readonly view: FreshView;
+export interface PortRecordsOptions extends Needs<'store' | 'view' | 'fence'> {
   readonly time: Pick<Time, 'wallMs'>;
-  readonly fence: Fence;
 }
 
 const maxAttempts = 3;

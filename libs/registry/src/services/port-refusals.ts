@@ -5,12 +5,10 @@
 import type { Time } from '@skein/basics';
 import { keys } from '@skein/contracts';
 import { formatPort, type SharedPort } from '@skein/share';
-import { parseValue, type Store } from '@skein/store-client';
-import type { Fence } from '../ports';
+import { parseValue } from '@skein/store-client';
+import type { Needs } from '../needs';
 
-export interface PortRefusalsOptions {
-  readonly store: Store;
-  readonly fence: Fence;
+export interface PortRefusalsOptions extends Needs<'store' | 'fence'> {
   readonly time: Pick<Time, 'monotonicMs'>;
 }
 

@@ -25,17 +25,14 @@ import {
   type PublishedPort,
   withTraffic,
 } from '@skein/share';
-import type { Feeds } from '../feeds/feeds';
+import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { Handshakes } from '../tunnel/tunnel-status';
 import { portsOfLabels, type PortLabels } from './port-labels';
 import type { PortRecords } from './port-records';
 import { namedPorts, planPorts, withPublished, type PortsChange } from './port-rules';
 
-export interface PublishedPortsOptions {
-  readonly view: FreshView;
-  readonly feeds: Feeds;
+export interface PublishedPortsOptions extends Needs<'view' | 'feeds'> {
   readonly handshakes: Handshakes;
   readonly records: PortRecords;
   readonly labels: PortLabels;

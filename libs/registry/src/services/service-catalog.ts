@@ -19,22 +19,18 @@ import {
 } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { canonicalJson, type ServiceOptions } from '@skein/share';
-import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { Outdated, withAttempts } from '../attempts';
 import { Repeats } from '../endpoints/attachments';
-import { unknownOutcome, type SendCommand } from '../network-commands';
+import type { Needs } from '../needs';
+import { unknownOutcome } from '../network-commands';
 import type { PublishedPorts } from './published-ports';
 import type { KnownService, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { serviceView } from './service-view';
 import type { ServiceDurations } from './service-durations';
 
-export interface ServiceCatalogOptions {
-  readonly store: Store;
-  readonly view: FreshView;
+export interface ServiceCatalogOptions extends Needs<'store' | 'view' | 'send'> {
   readonly time: Pick<Time, 'wallMs'>;
-  readonly send: SendCommand;
   readonly ports: Pick<PublishedPorts, 'describe' | 'clear'>;
   readonly durations: ServiceDurations;
   /** How long an implied service keeps its addresses without backends. */

@@ -2,22 +2,17 @@
 // again and writes. So it also finishes what a failed process or an earlier release has left.
 
 import { addressesOfEachService, sendInParts, unlessRestored } from '@skein/address-service';
-import { Rounds, type Time } from '@skein/basics';
+import { Rounds } from '@skein/basics';
 import { maxBatch, SkeinError } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
-import { batchesOf, type SendCommand } from '../network-commands';
+import type { Needs } from '../needs';
+import { batchesOf } from '../network-commands';
 import type { KnownService } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { ServiceDurations } from './service-durations';
 
-export interface ServiceUpkeepOptions {
-  readonly view: FreshView;
-  readonly send: SendCommand;
+export interface ServiceUpkeepOptions extends Needs<'view' | 'send' | 'time' | 'logger'> {
   readonly durations: ServiceDurations;
   /** How long an implied service keeps its addresses without containers, stopped ones included. */
   readonly keepMs: number;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 export const defaultKeepMs = 24 * 3_600_000;

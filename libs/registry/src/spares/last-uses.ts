@@ -4,15 +4,11 @@
 
 import type { Time } from '@skein/basics';
 import { keys, type Operation } from '@skein/contracts';
-import { parseValue, readAll, type Store } from '@skein/store-client';
-import type { Fence } from '../ports';
+import { parseValue, readAll } from '@skein/store-client';
+import type { Needs } from '../needs';
 import type { HostEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 
-export interface LastUsesOptions {
-  readonly view: FreshView;
-  readonly store: Store;
-  readonly fence: Fence;
+export interface LastUsesOptions extends Needs<'view' | 'store' | 'fence'> {
   readonly time: Pick<Time, 'wallMs'>;
 }
 

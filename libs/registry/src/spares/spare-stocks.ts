@@ -2,31 +2,24 @@
 // (ADR 34). stock-plan.ts has the numbers.
 
 import { unlessRestored } from '@skein/address-service';
-import { every, Rounds, type Time } from '@skein/basics';
+import { every, Rounds } from '@skein/basics';
 import { isTooOld, goesWithLastUser, isChosen, keys, unmetNeeds } from '@skein/contracts';
 import { poolSizeOf } from '@skein/ipam';
-import type { Logger, Messenger } from '@skein/messaging';
 import { suitsAnyContainer } from '@skein/share';
-import { parseValue, type Store } from '@skein/store-client';
+import { parseValue } from '@skein/store-client';
 import { askToRelease, isResumable } from '../hosts/kept-endpoints';
+import type { Needs } from '../needs';
 import type { SendCommand } from '../network-commands';
-import type { Fence, IdGenerator } from '../ports';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import { LastUses } from './last-uses';
 import { planStocks } from './stock-plan';
 import { longNameOf } from '../endpoints/described-record';
 
-export interface SpareStocksOptions {
-  readonly view: FreshView;
-  readonly store: Store;
+export interface SpareStocksOptions extends Needs<
+  'view' | 'store' | 'messenger' | 'ids' | 'fence' | 'time' | 'logger'
+> {
   /** Must not release other addresses to make room. */
   readonly send: SendCommand;
-  readonly messenger: Pick<Messenger, 'request'>;
-  readonly ids: IdGenerator;
-  readonly fence: Fence;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** The first pause leaves the processors to the start that has taken a spare. */

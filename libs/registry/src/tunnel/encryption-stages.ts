@@ -2,25 +2,19 @@
 // before, so two hosts are never more than one stage apart, and no frame is lost. The stage is in the network's record, so the next active
 // replica continues.
 
-import { atMost, Rounds, unchanged, type Time } from '@skein/basics';
+import { atMost, Rounds, unchanged } from '@skein/basics';
 import { keys, storedNetwork, type NetworkRecord, type TunnelStatus } from '@skein/contracts';
-import { Deadline, type Logger } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
-import type { Feeds, Programmed } from '../feeds/feeds';
+import { Deadline } from '@skein/messaging';
+import type { Programmed } from '../feeds/feeds';
+import type { Needs } from '../needs';
 import { withDownHosts } from '../state/down-hosts';
-import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { Handshakes } from './tunnel-status';
 
-export interface EncryptionStagesOptions {
-  readonly store: Store;
-  readonly view: FreshView;
-  readonly feeds: Feeds;
+export interface EncryptionStagesOptions extends Needs<
+  'store' | 'view' | 'feeds' | 'fence' | 'time' | 'logger'
+> {
   readonly handshakes: Handshakes;
-  readonly fence: Fence;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 type Awaited = Omit<Programmed, 'faults'>;

@@ -1,6 +1,6 @@
 // The public keys in the records of hosts: commits those that hosts publish, and marks keys for rotation.
 
-import { tryOr, type Time } from '@skein/basics';
+import { tryOr } from '@skein/basics';
 import {
   keys,
   SkeinError,
@@ -11,19 +11,12 @@ import {
 } from '@skein/contracts';
 import { Deadline, type RequestContext } from '@skein/messaging';
 import { canonicalJson, tunnelAddress } from '@skein/share';
-import type { Store } from '@skein/store-client';
 import { outdated, withAttempts } from '../attempts';
 import { putHost, recordOf, unchanged } from '../hosts/host-record';
-import type { Fence } from '../ports';
+import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 
-export interface HostKeysOptions {
-  readonly store: Store;
-  readonly view: FreshView;
-  readonly time: Time;
-  readonly fence: Fence;
-}
+export type HostKeysOptions = Needs<'store' | 'view' | 'time' | 'fence'>;
 
 type Published = Omit<ParsedRequestOf<typeof publishKeysContract>, 'host' | 'replaces'>;
 /** Returns the same record for no change. */

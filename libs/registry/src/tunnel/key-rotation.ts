@@ -1,25 +1,20 @@
 // Begins rotations on schedule, and ends them: the old key of a host is withdrawn when neither it nor a peer sends with it any more.
 // The state is in the records of the hosts, so the next active replica continues. Without a host that has a key there is no timer.
 
-import { elapsed, Rounds, type Time } from '@skein/basics';
+import { elapsed, Rounds } from '@skein/basics';
 import { maxAwaitedHosts, pageOf, type HostKey, type PageRequest } from '@skein/contracts';
 import type { HostTunnel } from '@skein/contracts';
-import type { Logger, Messenger } from '@skein/messaging';
-import type { Feeds } from '../feeds/feeds';
+import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { HostKeys } from './host-keys';
 import { askTunnel } from './tunnel-status';
 
-export interface KeyRotationOptions {
-  readonly view: FreshView;
-  readonly feeds: Feeds;
+export interface KeyRotationOptions extends Needs<
+  'view' | 'feeds' | 'messenger' | 'time' | 'logger'
+> {
   readonly keys: HostKeys;
-  readonly messenger: Pick<Messenger, 'request'>;
   /** 0: no schedule. */
   readonly maxKeyAgeMs: number;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 interface Rotation {

@@ -4,8 +4,8 @@ import type { Time } from '@skein/basics';
 import { tunnelStatusContract, type RequestOf, type TunnelStatus } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import { usesTunnel, withAddresses } from '@skein/share';
-import type { Feeds, Programmed } from '../feeds/feeds';
-import type { FreshView } from '../state/fresh-view';
+import type { Programmed } from '../feeds/feeds';
+import type { Needs } from '../needs';
 
 /** In addition to the time that the agent may wait. */
 const answerMs = 1_000;
@@ -22,10 +22,7 @@ export function askTunnel(
     .catch(() => undefined);
 }
 
-export interface HandshakesOptions {
-  readonly view: FreshView;
-  readonly feeds: Feeds;
-  readonly messenger: Pick<Messenger, 'request'>;
+export interface HandshakesOptions extends Needs<'view' | 'feeds' | 'messenger'> {
   readonly time: Pick<Time, 'monotonicMs'>;
 }
 

@@ -1,15 +1,14 @@
 // Which backends of a host still serve, and how many connections the withdrawn ones have left. `skein host drain --traffic` waits for that.
 
 import { countConnectionsContract, maxListedHoldings, type HostBackends } from '@skein/contracts';
-import type { Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import type { Feeds } from '../feeds/feeds';
+import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 
-export interface HostBackendsParts {
-  readonly view: FreshView;
+export interface HostBackendsParts extends Needs<'view' | 'messenger'> {
   readonly feeds: Pick<Feeds, 'programmed'>;
-  readonly messenger: Pick<Messenger, 'request'>;
 }
 
 /** The caller asks again, so a slow host need not be waited for long. */

@@ -22,13 +22,12 @@ import type { Time } from '@skein/basics';
 import type { Feeds } from '../feeds/feeds';
 import type { HostRegistry } from '../hosts/host-registry';
 import type { Roster } from '../hosts/roster';
+import type { Needs } from '../needs';
 import type { RestoreMerge } from '../restore/restore-merge';
 import type { FreshView } from '../state/fresh-view';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 
-export interface QueriesOptions {
-  readonly view: FreshView;
-  readonly roster: Roster;
+export interface QueriesOptions extends Needs<'view' | 'roster'> {
   readonly allowances: { labelFaultOf(endpointId: string): string | undefined };
   readonly feeds: Pick<Feeds, 'feed'>;
   readonly time: Pick<Time, 'monotonicMs'>;

@@ -1,13 +1,11 @@
 // Traffic between hosts, requested from the agents of all hosts that are up.
 
 import { agentTrafficContract, type Traffic } from '@skein/contracts';
-import type { Messenger, RequestContext } from '@skein/messaging';
+import type { RequestContext } from '@skein/messaging';
 import type { Time } from '@skein/basics';
-import type { FreshView } from '../state/fresh-view';
+import type { Needs } from '../needs';
 
-export interface TrafficQueryOptions {
-  readonly view: FreshView;
-  readonly messenger: Pick<Messenger, 'request'>;
+export interface TrafficQueryOptions extends Needs<'view' | 'messenger'> {
   readonly time: Pick<Time, 'monotonicMs'>;
 }
 

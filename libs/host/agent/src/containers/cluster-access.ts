@@ -1,7 +1,7 @@
 // How the plugins of container runtimes reach the cluster: when they may ask it, for how long a request is repeated, and what a runtime is
 // told during an outage.
 
-import { atMost, elapsed, type Time } from '@skein/basics';
+import { atMost, elapsed } from '@skein/basics';
 import {
   asksForRetry,
   enrolmentContract,
@@ -16,6 +16,7 @@ import {
 import type { Messenger } from '@skein/messaging';
 import type { ManagerLink } from '../managers/manager-link';
 import type { Description, TakenName } from '../managers/describe-endpoint';
+import type { Needs } from '../needs';
 
 /** What plugins need from the agent once it has a share, or the registry has answered. */
 export interface ClusterSide {
@@ -39,14 +40,12 @@ export interface TimeLimit {
 
 export const noLimit: TimeLimit = { remainingMs: () => Infinity };
 
-export interface ClusterAccessOptions {
-  readonly hostId: string;
+export interface ClusterAccessOptions extends Needs<'hostId' | 'time'> {
   readonly link: Pick<ManagerLink, 'isUp' | 'untilOutageMs'>;
   readonly heartbeats: { readonly isDrained: boolean };
   readonly savedStart: { readonly withinMs: number };
   /** Spreads the repetitions of requests. Default: `Math.random`. */
   readonly random?: (() => number) | undefined;
-  readonly time: Time;
 }
 
 /** Timeout of one request to the registry. */

@@ -1,10 +1,11 @@
 // Asks the registry to grant addresses for a new container, and to wait until the hosts have
 // programmed an endpoint. The caller chooses the endpoint's id, so every request can be repeated.
 
-import { elapsed, type Time } from '@skein/basics';
+import { elapsed } from '@skein/basics';
 import { asksForRetry, attachOwnContract, leavesOpen, SkeinError } from '@skein/contracts';
 import type { ReplyOf, RequestOf, ShareEndpoint } from '@skein/contracts';
 import type { Starting } from '@skein/uses';
+import type { Needs } from '../needs';
 import { answerMs, newContainerRefused } from './cluster-access';
 import type { ClusterAccess, ClusterSide, TimeLimit } from './cluster-access';
 import { mayPass } from '../managers/describe-endpoint';
@@ -18,13 +19,11 @@ export type AttachRequest = Omit<
 export type CommittedEndpoint = Pick<ShareEndpoint, 'id' | 'networkId' | 'addresses' | 'mac'>;
 type AttachReply = ReplyOf<typeof attachOwnContract>;
 
-interface RegistryAttachesOptions {
-  readonly hostId: string;
+interface RegistryAttachesOptions extends Needs<'hostId' | 'time'> {
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
   readonly own: Pick<OwnUses, 'isMacOfEnded'>;
   readonly committed: { readonly isKnown: boolean; readonly revision: number };
-  readonly time: Time;
 }
 
 const busyPauseMs = 200;

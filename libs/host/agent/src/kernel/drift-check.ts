@@ -2,20 +2,13 @@
 // and it then repairs nothing. While pushes go on, they wait now and then for a short reading, and
 // for a long one only if there is drift to repair.
 
-import type { Time } from '@skein/basics';
-import type { Logger } from '@skein/messaging';
-import type { Poster } from '../mailbox';
-import type { ShareIntake } from '../share/share-intake';
+import type { Needs } from '../needs';
 import { LookBudget } from './look-budget';
 import type { Reconciler } from './reconciler';
 
-export interface DriftCheckOptions {
+export interface DriftCheckOptions extends Needs<'committed' | 'mailbox' | 'time' | 'logger'> {
   readonly reconcileMs: number;
   readonly reconciler: Reconciler;
-  readonly committed: ShareIntake;
-  readonly mailbox: Poster;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** After this many checks without a usable result, pushes wait for the next one if it is short. */

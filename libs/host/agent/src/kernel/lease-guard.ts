@@ -1,18 +1,15 @@
 // Keeps the kernel's guards of fenced networks open while the host's lease is valid, for this host's endpoints in the
 // latest share. It never closes a guard: the kernel does that when the time is over, even if the agent is dead.
 
-import type { Kernel } from '@skein/kernel';
-import type { Logger } from '@skein/messaging';
 import type { Time } from '@skein/basics';
 import { guardRenewal, type GuardedNetwork } from '@skein/dataplane';
+import type { Needs } from '../needs';
 import { HostLease, type Moment } from './lease';
 
-export interface LeaseGuardOptions {
+export interface LeaseGuardOptions extends Needs<'kernel' | 'logger'> {
   /** The fenced networks of the latest share. */
   readonly guarded: () => readonly GuardedNetwork[];
-  readonly kernel: Kernel;
   readonly time: Pick<Time, 'monotonicMs'>;
-  readonly logger: Logger;
 }
 
 /** A renewal is a transaction for each network, so it is not made if it would extend the time by less than this. */

@@ -11,10 +11,8 @@ import {
   keyOf,
   tunnelNetns,
   type Change,
-  type Kernel,
   type KernelObject,
 } from '@skein/kernel';
-import type { Logger } from '@skein/messaging';
 import {
   bridgeGuardIn,
   bridgeGuardPurpose,
@@ -31,6 +29,7 @@ import {
   type TunnelPlan,
 } from '@skein/dataplane';
 import type { Fault } from '@skein/problems';
+import type { Needs } from '../needs';
 import type { Part } from '../part';
 import type { HostShare } from '../share/current-share';
 import { DriftSchedule } from './drift-schedule';
@@ -61,18 +60,16 @@ export interface Dropped {
   readonly strangers: number;
 }
 
-export interface ReconcilerOptions {
+export interface ReconcilerOptions extends Needs<'kernel' | 'logger'> {
   readonly settings: OverlaySettings;
   readonly underlay?: Partial<UnderlayFacts>;
   readonly openBridges?: OpenBridges | undefined;
-  readonly kernel: Kernel;
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;
   readonly names: Names;
   readonly dockerBridge?: BridgeGuardSource | undefined;
   readonly parts?: readonly Part[] | undefined;
   readonly time: Pick<Time, 'after' | 'monotonicMs' | 'wallMs'>;
-  readonly logger: Logger;
 }
 
 /** The result of applying the changes of all touched namespaces once. */

@@ -14,18 +14,15 @@ import {
   withRetry,
   type RequestOf,
 } from '@skein/contracts';
-import type { Logger, Messenger } from '@skein/messaging';
 import { elapsed, type Time } from '@skein/basics';
-import type { AgentEvent, Poster } from '../mailbox';
+import type { AgentEvent } from '../mailbox';
+import type { Needs } from '../needs';
 
 export type Registration = RequestOf<typeof registerHostContract>;
 export type Heartbeat = RequestOf<typeof heartbeatContract>;
 
-export interface HeartbeatLoopOptions {
-  readonly messenger: Pick<Messenger, 'request'>;
+export interface HeartbeatLoopOptions extends Needs<'messenger' | 'logger' | 'mailbox'> {
   readonly time: Pick<Time, 'after' | 'monotonicMs' | 'wallMs'>;
-  readonly logger: Logger;
-  readonly mailbox: Poster;
   readonly registration: () => Registration;
   readonly heartbeat: () => Heartbeat;
   /** Whether a network of this host is fenced, so that its lease must not end. */

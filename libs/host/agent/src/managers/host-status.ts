@@ -6,12 +6,11 @@ import { fault, type Fault } from '@skein/problems';
 import { LastAttach } from '../kernel/last-attach';
 import type { Reconciler } from '../kernel/reconciler';
 import type { Repair } from '../kernel/repairs';
+import type { Needs } from '../needs';
 import type { CurrentShare } from '../share/current-share';
 import type { EndpointChange, ProgramReply } from '../share/share-intake';
 
-export interface HostStatusOptions {
-  readonly hostId: string;
-  readonly bootId: string;
+export interface HostStatusOptions extends Needs<'hostId' | 'bootId'> {
   readonly netnsPrefix: string;
   readonly current: CurrentShare;
   readonly reconciler: Reconciler;

@@ -2,7 +2,7 @@
 // (P8). A use says only who has an address now. So a start or stop whose report is overdue goes
 // into a journal, which is sent when a manager answers. All others cost no write and no request.
 
-import { elapsed, type Time } from '@skein/basics';
+import { elapsed } from '@skein/basics';
 import {
   maxRunNameLength,
   maxRunsOfReport,
@@ -10,7 +10,7 @@ import {
   SkeinError,
   type Run,
 } from '@skein/contracts';
-import type { Logger, Messenger } from '@skein/messaging';
+import type { Needs } from '../needs';
 import { keyOf } from '../share/current-share';
 import type { ManagerLink } from './manager-link';
 import type { LedgerStorage } from '../share/endpoint-ledger';
@@ -18,16 +18,12 @@ import { mayPass } from './describe-endpoint';
 import type { OwnEndpoint } from '../share/own-endpoint';
 import type { OwnUses } from '../share/own-uses';
 
-export interface LateRunsOptions {
-  readonly hostId: string;
+export interface LateRunsOptions extends Needs<'hostId' | 'messenger' | 'time' | 'logger'> {
   readonly own: Pick<OwnUses, 'at' | 'aheadKeys'>;
   /** The uses of the agent's last run. */
   readonly saved: readonly OwnEndpoint[];
   readonly link: Pick<ManagerLink, 'isUp' | 'isOverdue'>;
   readonly storage: LedgerStorage<Run> | undefined;
-  readonly messenger: Pick<Messenger, 'request'>;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** Enough for a job each minute for almost a week. They take about 2 MB. */

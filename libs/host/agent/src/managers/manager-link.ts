@@ -1,13 +1,10 @@
 // Whether a manager answers this host, since when none has, and which reports are overdue.
 
-import type { Time } from '@skein/basics';
-import type { Poster } from '../mailbox';
+import type { Needs } from '../needs';
 
-export interface ManagerLinkOptions {
+export interface ManagerLinkOptions extends Needs<'mailbox' | 'time'> {
   /** From the agent's last run, if that had no manager either. */
   readonly aloneSince: number | undefined;
-  readonly mailbox: Poster;
-  readonly time: Time;
 }
 
 /** A failover takes less. It must not make all hosts ask each other for their containers. */

@@ -1,18 +1,15 @@
 // Decides which pushes of the registry reach the mailbox, and joins those that were split.
 
-import { Waiters, type Time } from '@skein/basics';
+import { Waiters } from '@skein/basics';
 import { managersTooOld, SkeinError, type Share } from '@skein/contracts';
 import { digestOf, lacksSnapshotMarks } from '@skein/share';
-import type { Poster } from '../mailbox';
-import { PushParts, type ShareIntake } from '../share/share-intake';
+import type { Needs } from '../needs';
+import { PushParts } from '../share/share-intake';
 import type { ProgramReply, ProgramRequest, Push } from '../share/share-intake';
 import type { HostStatus } from './host-status';
 
-export interface PushGateOptions {
-  readonly committed: ShareIntake;
+export interface PushGateOptions extends Needs<'committed' | 'mailbox' | 'time'> {
   readonly status: HostStatus;
-  readonly mailbox: Poster;
-  readonly time: Time;
 }
 
 /** The first push usually arrives just before the answer to the registration. */

@@ -2,33 +2,28 @@
 // and no history, so an outage of any length costs one request for each address. The timers here
 // only pace the repetitions, and decide when the other hosts are told too.
 
-import type { Time, Waiters } from '@skein/basics';
+import type { Waiters } from '@skein/basics';
 import {
   maxEndedOfReport,
   reportUseContract,
   SkeinError,
   type EndpointDescription,
 } from '@skein/contracts';
-import type { Messenger } from '@skein/messaging';
 import { fault, type Fault } from '@skein/problems';
 import { isRunning, keptAs } from '@skein/uses';
 import { givenNames } from '@skein/share';
-import type { Poster } from '../mailbox';
+import type { Needs } from '../needs';
 import { keyOf } from '../share/current-share';
 import type { ManagerLink } from './manager-link';
 import { mayPass, sendWhatFits, type TakenName } from './describe-endpoint';
 import type { OwnEndpoint } from '../share/own-endpoint';
-import type { OwnAddress, OwnUses } from '../share/own-uses';
+import type { OwnAddress } from '../share/own-uses';
 
-export interface UseReportsOptions {
-  readonly hostId: string;
-  readonly bootId: string;
-  readonly own: OwnUses;
+export interface UseReportsOptions extends Needs<
+  'hostId' | 'bootId' | 'own' | 'messenger' | 'mailbox' | 'time'
+> {
   readonly link: ManagerLink;
   readonly waiters: Waiters;
-  readonly messenger: Pick<Messenger, 'request'>;
-  readonly mailbox: Poster;
-  readonly time: Time;
 }
 
 /** The registry's answer to the last report of a running container. */

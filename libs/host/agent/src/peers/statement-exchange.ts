@@ -3,14 +3,13 @@
 // The datagrams take the probes' path inside the network. So only its members get them (P5), encrypted if it is (P9), also through relays.
 // Each second the hosts compare versions, which repairs any loss. A change is announced at once.
 
-import { every, tryOr, Waiters, type Time } from '@skein/basics';
+import { every, tryOr, Waiters } from '@skein/basics';
 import { probeOf } from '@skein/dataplane';
-import type { Logger } from '@skein/messaging';
 import { hashText, hashToHex } from '@skein/share';
 import { isWritten } from '@skein/uses';
+import type { Needs } from '../needs';
 import { isFenced, type CurrentShare } from '../share/current-share';
 import type { ManagerLink } from '../managers/manager-link';
-import type { OwnUses } from '../share/own-uses';
 import type { RevivedHosts } from '../share/revived-hosts';
 import {
   decodeFrame,
@@ -37,10 +36,8 @@ export interface Sealing {
   open(sealed: string): string | undefined;
 }
 
-export interface StatementExchangeOptions {
-  readonly hostId: string;
+export interface StatementExchangeOptions extends Needs<'hostId' | 'own' | 'time' | 'logger'> {
   readonly current: CurrentShare;
-  readonly own: OwnUses;
   readonly heard: HeardUses;
   readonly revived: Pick<RevivedHosts, 'answered' | 'revived'>;
   readonly link: Pick<ManagerLink, 'aloneSince' | 'isOverdue'>;
@@ -49,8 +46,6 @@ export interface StatementExchangeOptions {
   readonly peers: PeerLink;
   readonly sealing: Sealing;
   readonly mailbox: { program(): Promise<unknown> };
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** Another host in one network. */

@@ -1,22 +1,17 @@
 // Decides when an agent that has started runs from its saved state. It asks a manager first, because the host may have missed changes while it
 // was off: it may have been removed, or a rule may have been deleted.
 
-import type { Time } from '@skein/basics';
-import type { Logger } from '@skein/messaging';
 import type { Mailbox } from '../mailbox';
-import type { ShareIntake } from '../share/share-intake';
+import type { Needs } from '../needs';
 import type { LoadedState, SavedState } from './saved-state';
 
-export interface SavedStartOptions {
+export interface SavedStartOptions extends Needs<'committed' | 'time' | 'logger'> {
   readonly loaded: LoadedState | undefined;
   readonly saved: Pick<SavedState, 'saveAll'>;
-  readonly committed: ShareIntake;
   readonly waitsForManager: boolean;
   readonly messenger: { readonly connected: boolean };
   readonly link: { goAlone(): void };
   readonly mailbox: Mailbox;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** After a restart the kernel has the saved state already, so little is lost by using it. */

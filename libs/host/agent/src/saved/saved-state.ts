@@ -9,6 +9,7 @@
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import { canonicalJson, isOfRuntime } from '@skein/share';
+import type { Needs } from '../needs';
 import { keyOf } from '../share/current-share';
 import { shownUse } from '../share/own-endpoint';
 import type { Push, ShareChanges, ShareIntake } from '../share/share-intake';
@@ -36,9 +37,7 @@ export interface LoadedState extends WholeState {
   readonly isConfirmed: boolean;
 }
 
-export interface SavedStateOptions {
-  readonly hostId: string;
-  readonly bootId: string;
+export interface SavedStateOptions extends Needs<'hostId' | 'bootId'> {
   /** Absent: nothing is saved. */
   readonly file: StateFile | undefined;
   readonly loaded: LoadedState | undefined;

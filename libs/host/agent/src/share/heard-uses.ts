@@ -3,18 +3,15 @@
 
 import { stampOf } from '@skein/share';
 import { judgeEntry, outranks } from '@skein/uses';
-import type { Poster } from '../mailbox';
+import type { Needs } from '../needs';
 import { isFenced, type UseSource } from './current-share';
 import type { NewerUse } from './newer-uses';
-import type { ShareIntake } from './share-intake';
 import { KnownNetwork } from './known-network';
 import { heardKey, type Heard, type Objection, type Statement } from './statement';
 
-export interface HeardUsesOptions {
-  readonly committed: ShareIntake;
+export interface HeardUsesOptions extends Needs<'committed' | 'mailbox'> {
   /** The uses that the agent's last run has heard. */
   readonly saved: readonly Heard[];
-  readonly mailbox: Poster;
 }
 
 export class HeardUses implements UseSource {

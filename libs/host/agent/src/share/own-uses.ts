@@ -12,15 +12,14 @@ import {
   type AddressState,
   type Input,
 } from '@skein/uses';
-import type { Poster } from '../mailbox';
+import type { Needs } from '../needs';
 import { isFenced, keyOf, type UseSource } from './current-share';
 import type { NewerUse } from './newer-uses';
-import type { ShareChanges, ShareIntake } from './share-intake';
+import type { ShareChanges } from './share-intake';
 import { newerUseOf, lacksAddress } from './own-items';
 import { shownUse, type OwnEndpoint } from './own-endpoint';
 
-export interface OwnUsesOptions {
-  readonly hostId: string;
+export interface OwnUsesOptions extends Needs<'hostId' | 'committed' | 'mailbox'> {
   /** Differs for each start of the agent. */
   readonly writer: string;
   /**
@@ -28,12 +27,10 @@ export interface OwnUsesOptions {
    * versions go on from the time of day. If the clock is behind, the host outbids them later.
    */
   readonly leastVersion?: number;
-  readonly committed: ShareIntake;
   /** The uses of the agent's last run. */
   readonly saved: readonly OwnEndpoint[];
   readonly hasRebooted: boolean;
   readonly link: { isOverdue(key: string): boolean };
-  readonly mailbox: Poster;
 }
 
 export type OwnAddress = AddressState<OwnEndpoint>;

@@ -3,8 +3,8 @@
 
 import type { Time } from '@skein/basics';
 import { publishKeysContract, SkeinError } from '@skein/contracts';
-import type { Logger, Messenger } from '@skein/messaging';
 import type { KeySlot, TunnelPeer } from '@skein/share';
+import type { Needs } from '../needs';
 
 /** Both in base64. */
 export interface KeyPair {
@@ -22,14 +22,11 @@ export interface KeyStorage {
   makeKey(): KeyPair;
 }
 
-export interface OwnKeysOptions {
-  readonly hostId: string;
+export interface OwnKeysOptions extends Needs<'hostId' | 'messenger' | 'logger'> {
   /** Of slot 0. */
   readonly port: number;
   readonly storage: KeyStorage;
-  readonly messenger: Pick<Messenger, 'request'>;
   readonly time: Pick<Time, 'after'>;
-  readonly logger: Logger;
 }
 
 const publishAgainMs = 500;

@@ -18,8 +18,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { readOwnFile } from '@skein/machine';
-import type { Logger } from '@skein/messaging';
 import { elapsed, every, tryOr, type Time } from '@skein/basics';
+import type { Needs } from '../needs';
 
 const suffix = '.call';
 /** Finds calls even if the folder cannot be watched, for example because the kernel's limit of watches is reached. */
@@ -49,11 +49,9 @@ export interface Answered {
   readonly onUnread?: () => Promise<void>;
 }
 
-export interface CallFolderOptions {
+export interface CallFolderOptions extends Needs<'time' | 'logger'> {
   readonly path: string;
   readonly answer: (call: FolderCall) => Promise<Answered>;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 export class CallFolder {

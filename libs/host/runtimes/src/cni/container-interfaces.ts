@@ -7,7 +7,6 @@ import {
   noLimit,
   type AttachRequest,
   type CommittedEndpoint,
-  type HostEndpoints,
   type KnownContainer,
   type TimeLimit,
 } from '@skein/agent';
@@ -18,12 +17,11 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
-import type { Logger } from '@skein/messaging';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
 import { cniIdStart, hasPolicy, hasSelectiveEgress } from '@skein/share';
-import type { Time } from '@skein/basics';
 import { endpointNames } from '../docker/plugin-core';
 import { skeinLabels } from '../container-labels';
+import type { Needs } from '../needs';
 import { portLabels, type PublishedPort } from '../services/published-ports';
 import { podmanLabels } from './podman-events';
 import { hasInterface } from './sandbox-checks';
@@ -66,14 +64,12 @@ export interface AttachedInterface {
   readonly dns: { readonly nameservers: readonly string[]; readonly search: readonly string[] };
 }
 
-export interface ContainerInterfacesOptions {
-  readonly hostId: string;
-  readonly endpoints: HostEndpoints;
+export interface ContainerInterfacesOptions extends Needs<
+  'hostId' | 'endpoints' | 'time' | 'logger'
+> {
   /** The DNS search domains of the host. */
   readonly searchDomains?: () => readonly string[];
   readonly podmanSocket?: string | undefined;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** Must be shorter than the time that the plugin's script waits for an attach. */

@@ -2,17 +2,13 @@
 // about which no runtime can be asked.
 
 import { existsSync } from 'node:fs';
-import type { ClusterSide, HostEndpoints } from '@skein/agent';
-import type { Logger } from '@skein/messaging';
-import { every, type Time } from '@skein/basics';
+import type { ClusterSide } from '@skein/agent';
+import { every } from '@skein/basics';
 import { isNamespace } from '@skein/netlink';
 import { cniIdStart } from '@skein/share';
+import type { Needs } from '../needs';
 
-export interface LeftoverSweepOptions {
-  readonly endpoints: HostEndpoints;
-  readonly time: Time;
-  readonly logger: Logger;
-}
+export type LeftoverSweepOptions = Needs<'endpoints' | 'time' | 'logger'>;
 
 /** How long an endpoint stays after its network namespace is gone. */
 const leftoverMs = 60_000;

@@ -3,26 +3,23 @@
 // its folder is watched, and also read regularly.
 
 import type { FSWatcher } from 'node:fs';
-import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
-import { Mutex, Rounds, type Time } from '@skein/basics';
+import type { ClusterSide, TimeLimit } from '@skein/agent';
+import { Mutex, Rounds } from '@skein/basics';
 import { goesWithLastUser, SkeinError, type EnrolledNetwork } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
 import type { Report } from '@skein/problems';
 import { Enrolment } from '../enrolment';
 import type { Declaration } from '../docker/plugin-core';
+import type { Needs } from '../needs';
 import { noteFile } from '../note-file';
 import { UsedNetworks } from '../used-networks';
 import { PodmanFolder, readPodmanSetup, usualSetup, type PodmanNetwork } from './podman-folder';
 import { hiddenNetworkProblems } from '../hidden-networks';
 
-export interface PodmanNetworksOptions {
-  readonly hostId: string;
-  readonly bootId: string;
+export interface PodmanNetworksOptions extends Needs<
+  'hostId' | 'bootId' | 'endpoints' | 'time' | 'logger'
+> {
   readonly stateDir: string;
   readonly podmanSocket?: string | undefined;
-  readonly endpoints: HostEndpoints;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 const passEveryMs = 2_000;

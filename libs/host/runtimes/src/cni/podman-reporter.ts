@@ -6,7 +6,6 @@ import { isCommitted, type ClusterSide, type HostEndpoints } from '@skein/agent'
 import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
-import type { Time } from '@skein/basics';
 import { report, type Report } from '@skein/problems';
 import { cniIdStart, hostnameLabels } from '@skein/share';
 import type { NameFeed } from '@skein/resolver';
@@ -15,6 +14,7 @@ import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
 import { containerReadiness } from '../container-readiness';
 import { listingsField } from '../container-listing';
+import type { Needs } from '../needs';
 import { portLabels } from '../services/published-ports';
 import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { interfaceDigest, interfaceDigestIn } from './container-interfaces';
@@ -23,13 +23,10 @@ import { getFromPodman, podmanClient } from './podman-api';
 import { PodmanInspections } from './podman-inspections';
 import { isJobPolicy } from '../restart-policy';
 
-export interface PodmanReporterOptions {
-  readonly hostId: string;
+export interface PodmanReporterOptions extends Needs<'hostId' | 'time' | 'logger'> {
   readonly socket: string;
   readonly endpoints: Pick<HostEndpoints, 'list' | 'network' | 'name' | 'stopped' | 'giveBack'>;
   readonly names: Pick<NameFeed, 'useServers'>;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 const containerSchema = z.object({

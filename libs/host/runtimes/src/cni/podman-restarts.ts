@@ -4,23 +4,21 @@
 
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { elapsed, type Time } from '@skein/basics';
+import { elapsed } from '@skein/basics';
 import { writeMarker } from '@skein/machine';
-import type { Logger } from '@skein/messaging';
 import type { Client } from 'undici';
 import * as z from 'zod';
+import type { Needs } from '../needs';
 import { callPodman, getFromPodman, podmanClient } from './podman-api';
 import type { RefusedStarts } from '../refused-starts';
 import type { DownContainer } from '../runtime-plugin';
 
-export interface PodmanRestartsOptions {
+export interface PodmanRestartsOptions extends Needs<'time' | 'logger'> {
   readonly podmanSocket?: string | undefined;
   readonly stateDir: string;
   readonly refused: Pick<RefusedStarts, 'noteRefusal' | 'obstacleOf' | 'keepOnly' | 'started'>;
   readonly isClusterUp: () => boolean;
   readonly isDrained: () => boolean;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 const listSchema = z.array(

@@ -1,12 +1,11 @@
 // Parses a call of the engine, limits its time, and puts errors into the engine's format.
 
 import type { TimeLimit } from '@skein/agent';
-import type { Time } from '@skein/basics';
-import type { Logger } from '@skein/messaging';
+import type { Needs } from '../needs';
 import { callsRefused, type CallHandler } from './docker-ports';
 import { errorBody, isMethod, readCall, type Call } from './plugin-core';
 
-interface CallHandlerOptions {
+interface CallHandlerOptions extends Needs<'time' | 'logger'> {
   /** Time limit of a call that arrives now. */
   readonly newLimit: () => TimeLimit;
   /** Returns the body of the reply. Rejects with the error text for the engine. */
@@ -14,8 +13,6 @@ interface CallHandlerOptions {
   readonly onRefusal: () => void;
   /** The agent has missed calls, as while it was frozen. */
   readonly onMissedCalls: () => void;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 export function callHandler(options: CallHandlerOptions): CallHandler {

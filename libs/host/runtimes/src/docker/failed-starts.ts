@@ -2,21 +2,17 @@
 // was drained, and starts the containers that share the networks of those. The engine tries each
 // start only once, and keeps the error with the container.
 
-import type { HostEndpoints } from '@skein/agent';
 import { errorCodes } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
-import { elapsed, type Time } from '@skein/basics';
+import { elapsed } from '@skein/basics';
+import type { Needs } from '../needs';
 import type { RefusedStarts } from '../refused-starts';
 import type { DownContainer } from '../runtime-plugin';
 import type { ConnectToEngine } from './docker-ports';
 import { EngineApi, type LastStart } from './engine-api';
 
-export interface FailedStartsOptions {
+export interface FailedStartsOptions extends Needs<'endpoints' | 'time' | 'logger'> {
   readonly connectToEngine: ConnectToEngine;
-  readonly endpoints: HostEndpoints;
   readonly refused: RefusedStarts;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 interface IdleContainer extends LastStart {

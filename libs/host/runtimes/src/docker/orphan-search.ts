@@ -2,23 +2,20 @@
 // while it starts or connects it. So once it has answered an inspection of each container, all
 // starts that were under way have ended, however long they took.
 
-import { atMost, type Time } from '@skein/basics';
+import { atMost } from '@skein/basics';
 import type { Share, ShareEndpoint } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
+import type { Needs } from '../needs';
 import type { ContainerSummary, EngineApi } from './engine-api';
 import { objectDrivers } from './engine-objects';
 import { findOrphans, type Hold, type Orphan, type PluginState } from './plugin-core';
 
-export interface OrphanSearchOptions {
-  readonly hostId: string;
+export interface OrphanSearchOptions extends Needs<'hostId' | 'time' | 'logger'> {
   readonly api: EngineApi;
   readonly pluginState: PluginState;
   readonly share: () => Share | undefined;
   readonly isAttaching: (endpointId: string) => boolean;
   readonly release: (id: string, network: string) => Promise<void>;
   readonly save: () => void;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** An engine answers no request while it starts its own containers. */

@@ -2,20 +2,16 @@
 
 import type { ClusterSide, ShareChanges } from '@skein/agent';
 import { SkeinError } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
 import { canonicalJson, type ServiceCheck } from '@skein/share';
-import type { Time } from '@skein/basics';
+import type { Needs } from '../needs';
 import type { RuntimePlugin } from '../runtime-plugin';
 import type { CheckTarget } from './run-check';
 
-export interface ServiceChecksOptions {
-  readonly hostId: string;
+export interface ServiceChecksOptions extends Needs<'hostId' | 'time' | 'logger'> {
   /** Resolves to why the check has failed, or to null. */
   readonly run: (target: CheckTarget) => Promise<string | null>;
   /** The path of a network's namespace. */
   readonly namespaceOf: (vni: number) => string;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 /** The check of one service against one backend. */
