@@ -32,15 +32,12 @@ const pollMs = 300;
 const idlePollMs = 600_000;
 
 export class ActiveReplica {
-  readonly #options: ActiveReplicaOptions;
   #stopped = false;
   #holding: Promise<void> | undefined;
   #reading: Service | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(options: ActiveReplicaOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: ActiveReplicaOptions) {}
 
   start(): void {
     this.#holding = this.#run();
@@ -54,10 +51,10 @@ export class ActiveReplica {
   }
 
   async #run(): Promise<void> {
-    const { logger } = this.#options;
+    const { logger } = this.options;
     while (!this.#stopped) {
       try {
-        const { revision } = this.#options.view;
+        const { revision } = this.options.view;
         const hasServed = await this.#serveIfFree();
         await this.#stopReading();
         if (!hasServed) await this.#standBy(revision);
@@ -76,7 +73,7 @@ export class ActiveReplica {
    * hosts would not outlast the slower election and a change of the registry.
    */
   async #standBy(checkedRevision: number): Promise<void> {
-    const { view } = this.#options;
+    const { view } = this.options;
     await this.#pause(pollMs);
     const networks = view.state.networks();
     if (networks.some((network) => network.isFencePending ?? network.onHostLoss === 'fence'))
@@ -87,8 +84,8 @@ export class ActiveReplica {
 
   #startReading(): void {
     if (this.#reading !== undefined) return;
-    this.#options.logger.warn({}, 'the store is full: this replica answers only reads');
-    this.#reading = this.#options.startReading?.();
+    this.options.logger.warn({}, 'the store is full: this replica answers only reads');
+    this.#reading = this.options.startReading?.();
   }
 
   async #stopReading(): Promise<void> {
@@ -99,7 +96,7 @@ export class ActiveReplica {
 
   /** Returns false if another replica is active. Otherwise runs the service and returns true when it has ended. */
   async #serveIfFree(): Promise<boolean> {
-    const { store, time, replicaId, ttlMs, logger } = this.#options;
+    const { store, time, replicaId, ttlMs, logger } = this.options;
     const held = await store.get(keys.actor(kind, id));
     if (held !== undefined && replicaOf(held.value) !== replicaId) return false;
     let lost = false;
@@ -120,13 +117,13 @@ export class ActiveReplica {
     if (!(activation instanceof Activation)) return false;
     logger.info({ fencing: activation.fencing }, 'active');
     // With an old view it would send the agents an outdated state.
-    while (!(await this.#options.view.reached(activation.fencing, pollMs))) {
+    while (!(await this.options.view.reached(activation.fencing, pollMs))) {
       if (!lost && !this.#stopped) continue;
       await activation.release().catch(() => undefined);
       return true;
     }
     await this.#stopReading();
-    const service = await this.#options.startService(
+    const service = await this.options.startService(
       () => activation.fence(),
       () => activation.isActive,
       onLost,
@@ -143,7 +140,7 @@ export class ActiveReplica {
   #pause(ms: number | undefined): Promise<void> {
     return new Promise((resolve) => {
       const cancel =
-        ms === undefined ? undefined : this.#options.time.after(ms, () => this.#wake?.());
+        ms === undefined ? undefined : this.options.time.after(ms, () => this.#wake?.());
       this.#wake = () => {
         cancel?.();
         this.#wake = undefined;

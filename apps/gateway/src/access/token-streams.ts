@@ -17,12 +17,9 @@ interface Stream {
 export type RemainingMs = (token: string, role: Role) => number;
 
 export class TokenStreams {
-  readonly #remainingMs: RemainingMs;
   readonly #streams = new Set<Stream>();
 
-  constructor(remainingMs: RemainingMs) {
-    this.#remainingMs = remainingMs;
-  }
+  constructor(private readonly remainingMs: RemainingMs) {}
 
   /** Calls `ended` once, possibly during this call. Returns a function that cancels this. */
   add(token: string, role: Role, ended: (refusal: SkeinError) => void): () => void {
@@ -44,7 +41,7 @@ export class TokenStreams {
   #check(stream: Stream): void {
     clearTimeout(stream.timer);
     try {
-      const remainingMs = this.#remainingMs(stream.token, stream.role);
+      const remainingMs = this.remainingMs(stream.token, stream.role);
       if (remainingMs === Infinity) return;
       const timerMs = Math.min(remainingMs, maxTimerMs);
       stream.timer = setTimeout(() => this.#check(stream), timerMs).unref();

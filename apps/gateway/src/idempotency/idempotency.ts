@@ -89,22 +89,20 @@ interface Claim {
 }
 
 export class Idempotency {
-  readonly #store: Pick<Store, 'txn' | 'range' | 'grantLease'>;
-  readonly #now: () => number;
   /** The latest lease that this gateway has granted. */
   #granted: { readonly lease: string; readonly done: Promise<void> } | undefined;
 
-  constructor(store: Pick<Store, 'txn' | 'range' | 'grantLease'>, now: () => number = Date.now) {
-    this.#store = store;
-    this.#now = now;
-  }
+  constructor(
+    private readonly store: Pick<Store, 'txn' | 'range' | 'grantLease'>,
+    private readonly now: () => number = Date.now,
+  ) {}
 
   /** For requests whose key is committed together with the result: a repetition gets the result of the first. */
   async committing<Result>(
     request: KeyedRequest,
     attempt: (once: RequestKey) => Promise<Result>,
   ): Promise<Result> {
-    const lease = leaseName(this.#now());
+    const lease = leaseName(this.now());
     const once = { key: keyOf(request), request: digest(request.fingerprint), lease };
     if (this.#granted?.lease !== lease) this.#granted = { lease, done: this.#grant(lease) };
     try {
@@ -134,7 +132,7 @@ export class Idempotency {
       );
       if ('claim' in first) throw unknownOutcome();
       if (!('record' in first)) return { reply: replyWithoutRecord(first), isReplayed: false };
-      const reply = await earlierReply(first.record, first.kv, body, this.#store);
+      const reply = await earlierReply(first.record, first.kv, body, this.store);
       return { reply, isReplayed: true };
     };
     try {
@@ -176,9 +174,9 @@ export class Idempotency {
   async #claim(once: RequestKey, requestId: string, canResume: boolean): Promise<Claim | Earlier> {
     const { request } = once;
     const owner = randomUUID();
-    const record: ClaimRecord = { state: 'claimed', request, owner, at: this.#now(), requestId };
+    const record: ClaimRecord = { state: 'claimed', request, owner, at: this.now(), requestId };
     const value = JSON.stringify(record);
-    const run: Run = (each) => this.#store.txn(each);
+    const run: Run = (each) => this.store.txn(each);
     for (;;) {
       const first = await this.#unlessUsed(once, putRecord(once, value), run, canResume);
       if ('record' in first) return first;
@@ -201,7 +199,7 @@ export class Idempotency {
     run: Run,
     canResume = false,
   ): Promise<TransactionReply | Earlier | Unanswered> {
-    const startedAt = this.#now();
+    const startedAt = this.now();
     let held: string | undefined;
     for (;;) {
       const reply = await run(ifHeld(keys.idempotency(key), held, operation));
@@ -221,11 +219,11 @@ export class Idempotency {
       // Not expected: only the attach route stores this state, and the fingerprint contains the route.
       if (record.state === 'attached') throw unknownOutcome();
       const { requestId } = record;
-      const isDue = this.#now() - Math.min(record.at, startedAt) >= resumeAfterMs;
+      const isDue = this.now() - Math.min(record.at, startedAt) >= resumeAfterMs;
       if (canResume && isDue && requestId !== undefined)
         return { claim: { ...record, requestId }, kv };
-      if (this.#now() - record.at > claimLimitMs) throw unknownOutcome();
-      if (this.#now() - startedAt >= waitForFirstMs) {
+      if (this.now() - record.at > claimLimitMs) throw unknownOutcome();
+      if (this.now() - startedAt >= waitForFirstMs) {
         const message = 'The first request with this key is still in progress';
         throw new SkeinError('deadline_exceeded', message, { field: 'Idempotency-Key' });
       }
@@ -243,7 +241,7 @@ export class Idempotency {
     const record = { state: 'answered', request: once.request, answer };
     const operation: Operation =
       answer === undefined ? { type: 'delete', key } : putRecord(once, JSON.stringify(record));
-    const reply = await this.#store.txn(ifHeld(key, value, operation)).catch(() => undefined);
+    const reply = await this.store.txn(ifHeld(key, value, operation)).catch(() => undefined);
     const { kv, record: other } = recordIn(reply);
     const isResumed = other?.state === 'claimed' && other.owner === execution.owner;
     if (kv === undefined || answer === undefined || !isResumed) return other;
@@ -252,7 +250,7 @@ export class Idempotency {
 
   /** The keys of an hour share one lease. Errors are ignored, since another gateway may have granted it; only a full store counts. */
   async #grant(lease: string): Promise<void> {
-    await this.#store.grantLease({ ttlMs: keepMs + hourMs, lease }).catch((thrown: unknown) => {
+    await this.store.grantLease({ ttlMs: keepMs + hourMs, lease }).catch((thrown: unknown) => {
       if (SkeinError.from(thrown).code === 'no_space') throw thrown;
     });
   }

@@ -23,14 +23,10 @@ const electionMs = 1_500;
 const membersTimeoutMs = 1_000;
 
 export class RetryingMessenger {
-  readonly #messenger: Pick<Messenger, 'request' | 'connected'>;
-
-  constructor(messenger: Pick<Messenger, 'request' | 'connected'>) {
-    this.#messenger = messenger;
-  }
+  constructor(private readonly messenger: Pick<Messenger, 'request' | 'connected'>) {}
 
   get connected(): boolean {
-    return this.#messenger.connected;
+    return this.messenger.connected;
   }
 
   async request<C extends Contract>(
@@ -45,7 +41,7 @@ export class RetryingMessenger {
     let mayHaveRun = false;
     try {
       return await withRetry(
-        () => this.#messenger.request(contract, body, { retryUnavailable: true, ...options }),
+        () => this.messenger.request(contract, body, { retryUnavailable: true, ...options }),
         {
           mayRepeat: ({ code }) => {
             mayHaveRun ||= isForLeader && code === 'not_leader';
@@ -75,7 +71,7 @@ export class RetryingMessenger {
     options: RequestOptions & { readonly instance: string },
   ): Promise<ReplyOf<C>> {
     try {
-      return await this.#messenger.request(contract, body, options);
+      return await this.messenger.request(contract, body, options);
     } catch (cause) {
       const { code } = SkeinError.from(cause);
       if (code !== 'unavailable' || !this.connected) throw cause;
@@ -94,7 +90,7 @@ export class RetryingMessenger {
   /** Undefined without a leader, since only the leader knows the members. */
   async #members(): Promise<string[] | undefined> {
     const options = { timeoutMs: membersTimeoutMs };
-    const status = await this.#messenger
+    const status = await this.messenger
       .request(clusterStatusContract, {}, options)
       .catch(() => undefined);
     return status === undefined || status.leaderId === null

@@ -62,13 +62,10 @@ export interface EventSources {
 }
 
 export class EventFeed {
-  readonly #sources: EventSources;
   readonly #readers = new Set<Reader>();
   #subscription: Subscription | undefined;
 
-  constructor(sources: EventSources) {
-    this.#sources = sources;
-  }
+  constructor(private readonly sources: EventSources) {}
 
   get readers(): number {
     return this.#readers.size;
@@ -86,7 +83,7 @@ export class EventFeed {
         `Too many event streams: the gateway already serves ${maxReaders}`,
       );
     }
-    const limitMs = this.#sources.stallLimitMs ?? stallLimitMs;
+    const limitMs = this.sources.stallLimitMs ?? stallLimitMs;
     const reader = new Reader(response, request.prefix, limitMs);
     this.#readers.add(reader);
     const { tokenEnd } = request;
@@ -107,7 +104,7 @@ export class EventFeed {
   }
 
   #listen(): void {
-    this.#subscription ??= this.#sources.subscribe((body, subject) => {
+    this.#subscription ??= this.sources.subscribe((body, subject) => {
       const type = eventTypeOf(subject, body);
       if (type === undefined) return;
       const event = { type, body: asRecord(body) };
@@ -138,7 +135,7 @@ export class EventFeed {
   #page(request: FeedRequest, from: number, limit: number): Promise<EventsPage> {
     const { prefix, by, requestId } = request;
     const asked = { from, limit, ...(prefix === undefined ? {} : { prefix }), ...(by && { by }) };
-    return this.#sources.history(asked, requestId);
+    return this.sources.history(asked, requestId);
   }
 }
 

@@ -62,7 +62,6 @@ interface Collecting {
 }
 
 export class FlowCollector {
-  readonly #options: FlowCollectorOptions;
   /** By id of the network. */
   #networks = new Map<string, Collecting>();
   /** The oldest first. */
@@ -71,9 +70,7 @@ export class FlowCollector {
   #cancel: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(options: FlowCollectorOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: FlowCollectorOptions) {}
 
   /** By name of the network. */
   get tables(): [string, Pick<FlowTable, 'refused' | 'missed'>][] {
@@ -100,7 +97,7 @@ export class FlowCollector {
     if (collecting === undefined) return { flows: [], missed: 0 };
     await (present ? this.#read(present, listOpenEveryMs) : collecting.reading);
     const { table, since, isRestarted } = collecting;
-    const now = this.#options.time.wallMs();
+    const now = this.options.time.wallMs();
     const { flows, lost } = flowsInMessage(table.flows(now));
     const toServices = collecting.called.flows(now).filter(({ to }) => to.kind === 'service');
     const called = fewerFlows(flowsByService(toServices), maxCalledFlows).flows;
@@ -115,7 +112,7 @@ export class FlowCollector {
 
   /** Returns the flows that the policy has refused after this time, as they were last read. */
   deniedSince(networkId: string, since: number): Flow[] {
-    const flows = this.#networks.get(networkId)?.table.flows(this.#options.time.wallMs()) ?? [];
+    const flows = this.#networks.get(networkId)?.table.flows(this.options.time.wallMs()) ?? [];
     return flows.filter(({ verdict, lastAt }) => verdict === 'denied' && lastAt > since);
   }
 
@@ -125,7 +122,7 @@ export class FlowCollector {
   }
 
   #followAll(): void {
-    const share = this.#options.share();
+    const share = this.options.share();
     const before = new Map([...this.#left, ...this.#networks]);
     const wanted = new Map(share.networks.map((network) => [network.id, network]));
     for (const [id, collecting] of this.#networks) {
@@ -140,7 +137,7 @@ export class FlowCollector {
       if (collectedFlows(network) === undefined) continue;
       const collecting = before.get(network.id) ?? this.#begin(network);
       if (collectedFlows(network) === 'all' && collectedFlows(collecting.network) !== 'all') {
-        collecting.since = this.#options.time.wallMs();
+        collecting.since = this.options.time.wallMs();
         collecting.isRestarted = false;
         collecting.listedAt = undefined;
       }
@@ -154,10 +151,10 @@ export class FlowCollector {
   }
 
   #begin(network: ShareNetwork): Collecting {
-    const peers = new FlowPeers(this.#options.hostId);
+    const peers = new FlowPeers(this.options.hostId);
     return {
       network,
-      since: this.#options.time.wallMs(),
+      since: this.options.time.wallMs(),
       isRestarted: !this.#hasShare,
       listedAt: undefined,
       reading: Promise.resolve(),
@@ -169,7 +166,7 @@ export class FlowCollector {
 
   #schedule(): void {
     if (this.#networks.size === 0 || this.#cancel !== undefined || this.#isStopped) return;
-    this.#cancel = this.#options.time.after(readFlowsEveryMs, () => void this.#readAll());
+    this.#cancel = this.options.time.after(readFlowsEveryMs, () => void this.#readAll());
   }
 
   async #readAll(): Promise<void> {
@@ -181,17 +178,17 @@ export class FlowCollector {
   #readOrWarn(collecting: Collecting): Promise<void> {
     return this.#read(collecting, Infinity).catch((thrown: unknown) => {
       const facts = { network: collecting.network.name, fault: String(thrown) };
-      if (!this.#isStopped) this.#options.logger.failed('read flows', facts);
+      if (!this.#isStopped) this.options.logger.failed('read flows', facts);
     });
   }
 
   #read(collecting: Collecting, listAfterMs: number): Promise<void> {
-    const { kernel, netnsPrefix, time } = this.#options;
+    const { kernel, netnsPrefix, time } = this.options;
     const reading = collecting.reading.then(async () => {
       const { network, listedAt, peers } = collecting;
       const now = time.monotonicMs();
       const isListOld = listedAt === undefined || now - listedAt >= listAfterMs;
-      const isListDue = isListOld && this.#options.isTracing?.() !== true;
+      const isListDue = isListOld && this.options.isTracing?.() !== true;
       const request = { netns: `${netnsPrefix}${network.vni}`, table: policyTable };
       const done = peers.reading();
       if (isListDue) collecting.listedAt = now;
@@ -223,7 +220,7 @@ export class FlowCollector {
       source,
       destination,
     ]);
-    const names = pairs.length === 0 ? [] : await this.#options.namesOf?.(netns, pairs);
+    const names = pairs.length === 0 ? [] : await this.options.namesOf?.(netns, pairs);
     const byPair = new Map(outbound.map((flow, at) => [keyOf(flow), names?.[at]]));
     return (flow) => byPair.get(keyOf(flow));
   }
@@ -231,7 +228,7 @@ export class FlowCollector {
   /** Under `deny`, a socket may be what is left of a connection that was ended. */
   #sandboxesIn({ id, policy }: ShareNetwork): NonNullable<FlowRequest['open']> {
     if (policy === 'deny') return [];
-    return this.#options
+    return this.options
       .share()
       .endpoints.flatMap(({ networkId, sandbox, addresses }) =>
         networkId === id && sandbox !== undefined

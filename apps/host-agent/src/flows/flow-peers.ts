@@ -18,7 +18,6 @@ interface Held extends Holder {
 }
 
 export class FlowPeers {
-  readonly #hostId: string;
   readonly #held = new Map<string, Held>();
   readonly #gone = new Set<string>();
   /** By floating address, and then by id: all endpoints that may hold it. */
@@ -28,9 +27,7 @@ export class FlowPeers {
   #kindOf = addressKindsIn({ subnets: [] });
   #readings = 0;
 
-  constructor(hostId: string) {
-    this.#hostId = hostId;
-  }
+  constructor(private readonly hostId: string) {}
 
   replace({ id, subnets }: ShareNetwork, { endpoints, services = [] }: Share): void {
     this.#kindOf = addressKindsIn({ subnets });
@@ -111,7 +108,7 @@ export class FlowPeers {
 
   #hold(text: string, endpoint: ShareEndpoint): void {
     const { name, service = endpoint.oneOffOf } = givenNames(endpoint);
-    const isLocal = endpoint.host === this.#hostId;
+    const isLocal = endpoint.host === this.hostId;
     const held = this.#held.get(text);
     const known = held?.endpointId === endpoint.id ? held.peer : undefined;
     // Several endpoints may hold a floating address. This host sees its own use it.

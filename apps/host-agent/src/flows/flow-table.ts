@@ -36,15 +36,12 @@ export class FlowTable {
   readonly refused = { denied: 0, audited: 0 };
   /** Connections for which the kernel had no room, and flows for which this table had none. */
   missed = 0;
-  readonly #peers: Pick<FlowPeers, 'holderOf'>;
   #flows = new Map<string, Flow>();
   #elements = new Map<string, FlowElement>();
   #counters: FlowReading['counters'] = {};
   #missedOpen = 0;
 
-  constructor(peers: Pick<FlowPeers, 'holderOf'>) {
-    this.#peers = peers;
-  }
+  constructor(private readonly peers: Pick<FlowPeers, 'holderOf'>) {}
 
   flows(now: number): Flow[] {
     return [...this.#flows.values()].filter(({ lastAt }) => now - lastAt < keepMs);
@@ -109,7 +106,7 @@ export class FlowTable {
   /** Undefined if another host keeps it. */
   #named(counted: CountedFlow, isDenied: boolean, now: number): Flow | undefined {
     const { source, destination, protocol, port, count } = counted;
-    const [from, to] = [this.#peers.holderOf(source), this.#peers.holderOf(destination)];
+    const [from, to] = [this.peers.holderOf(source), this.peers.holderOf(destination)];
     const keeper = [to, from].find(({ peer }) => isEndpoint(peer));
     if (!isDenied && keeper?.isLocal === false) return undefined;
     return {

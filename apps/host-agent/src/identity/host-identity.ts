@@ -40,23 +40,20 @@ const retryMs = 500;
 const fallBackAfter = 2;
 
 export class HostIdentity {
-  readonly #options: HostIdentityOptions;
   #jwt = '';
   #ttlMs = 0;
   /** Code of the last logged error. */
   #logged = '';
   #isRemoved = false;
 
-  constructor(options: HostIdentityOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: HostIdentityOptions) {}
 
   /** The newest credential. */
   readonly jwt = (): string => this.#jwt;
 
   /** Resolves when there is a new credential, or a saved one if the cluster does not answer. */
   async obtain(): Promise<void> {
-    const { saved, time, onUnknown } = this.#options;
+    const { saved, time, onUnknown } = this.options;
     for (let attempt = 1; ; attempt += 1) {
       const outcome = await this.#ask(onUnknown);
       if (outcome === 'given') return;
@@ -70,7 +67,7 @@ export class HostIdentity {
 
   /** Calls `renewed` after each new credential. Returns a function that ends the renewals. */
   keepRenewing(renewed: () => void): () => void {
-    const { time } = this.#options;
+    const { time } = this.options;
     let cancel: () => void;
     const later = (ms: number): void => {
       cancel = time.after(ms, () => {
@@ -92,7 +89,7 @@ export class HostIdentity {
   async #ask(
     onUnknown?: (refusal: SkeinError) => void,
   ): Promise<'given' | 'refused' | 'unanswered'> {
-    const { saved } = this.#options;
+    const { saved } = this.options;
     try {
       const { jwt, ttlMs } = await this.#renewOrJoin();
       if (jwt !== saved.credential) saved.saveCredential(jwt);
@@ -111,7 +108,7 @@ export class HostIdentity {
   }
 
   async #renewOrJoin(): Promise<Credential> {
-    const { client, saved, joinToken, onRemoved } = this.#options;
+    const { client, saved, joinToken, onRemoved } = this.options;
     try {
       return await client.renew();
     } catch (thrown) {
@@ -140,7 +137,7 @@ export class HostIdentity {
   #logOnce({ code, message, facts, retryable }: SkeinError): void {
     if (this.#logged === code) return;
     this.#logged = code;
-    const { logger } = this.#options;
+    const { logger } = this.options;
     if (retryable) logger.info({ code, reason: message }, 'waiting for a credential');
     else logger.error({ ...facts, code, reason: message }, 'no credential for this host');
   }

@@ -29,17 +29,14 @@ export interface GossipKeyFileOptions {
 const intervalMs = 1_000;
 
 export class GossipKeyFile {
-  readonly #options: GossipKeyFileOptions;
   #text = '';
   #cancel: (() => void) | undefined;
 
-  constructor(options: GossipKeyFileOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: GossipKeyFileOptions) {}
 
   /** Throws if there is no key at the start. */
   start(): readonly string[] {
-    const { path, time } = this.#options;
+    const { path, time } = this.options;
     const text = readText(path, 'SKEIN_GOSSIP_KEYS_FILE');
     const keys = gossipKeysOf(text);
     if (keys === null)
@@ -58,7 +55,7 @@ export class GossipKeyFile {
   }
 
   look(): void {
-    const { path, logger, onKeys } = this.#options;
+    const { path, logger, onKeys } = this.options;
     try {
       const text = readText(path, 'SKEIN_GOSSIP_KEYS_FILE');
       if (text === this.#text) return;

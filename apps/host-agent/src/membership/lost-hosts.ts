@@ -29,17 +29,14 @@ export interface LostHostsOptions {
 const checkEveryMs = 1_000;
 
 export class LostHosts {
-  readonly #options: LostHostsOptions;
   readonly #asked = new Set<string>();
   readonly #lost = new Set<string>();
   #cancel: (() => void) | undefined;
 
-  constructor(options: LostHostsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: LostHostsOptions) {}
 
   start(): void {
-    this.#cancel = every(this.#options.time, checkEveryMs, () => void this.check());
+    this.#cancel = every(this.options.time, checkEveryMs, () => void this.check());
   }
 
   stop(): void {
@@ -48,7 +45,7 @@ export class LostHosts {
 
   /** Also to be called when gossip begins to suspect a host. */
   async check(): Promise<void> {
-    const { suspects, services, isListed, answers, networkAnswers, isAlone } = this.#options;
+    const { suspects, services, isListed, answers, networkAnswers, isAlone } = this.options;
     const addresses = suspects();
     const used = new Map([...addresses].filter(([host]) => isListed?.(host)));
     for (const { backends } of addresses.size === 0 ? [] : services()) {
@@ -72,7 +69,7 @@ export class LostHosts {
 
   #note(host: string, isLost: boolean): void {
     if (this.#lost.has(host) === isLost) return;
-    const { logger, onChange } = this.#options;
+    const { logger, onChange } = this.options;
     if (isLost) {
       this.#lost.add(host);
       logger.warn({ host }, 'a host does not answer: avoiding its backends');

@@ -35,7 +35,6 @@ const anyAddress = '0.0.0.0';
 const discardPort = 9;
 
 export class TunnelSockets implements Detour {
-  readonly #options: TunnelSocketsOptions;
   #libc: Libc | undefined;
   #on: Parameters<Detour['listen']>[0] | undefined;
   #open:
@@ -47,9 +46,7 @@ export class TunnelSockets implements Detour {
   #senders = new Map<string, string>();
   #lastFault = '';
 
-  constructor(options: TunnelSocketsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: TunnelSocketsOptions) {}
 
   listen(on: Parameters<Detour['listen']>[0]): void {
     this.#on = on;
@@ -108,8 +105,8 @@ export class TunnelSockets implements Detour {
   }
 
   #bind(libc: Libc): void {
-    const { netns } = this.#options;
-    const port = this.#options.port.current;
+    const { netns } = this.options;
+    const port = this.options.port.current;
     const inode = statSync(netns, { throwIfNoEntry: false })?.ino;
     if (inode === this.#open?.inode && port === this.#open?.port) return;
     this.close();
@@ -130,7 +127,7 @@ export class TunnelSockets implements Detour {
   }
 
   #inTunnel<Result>(work: (libc: Libc) => Result): Result | undefined {
-    return this.#try((libc) => inNamespace(libc, this.#options.netns, () => work(libc)));
+    return this.#try((libc) => inNamespace(libc, this.options.netns, () => work(libc)));
   }
 
   /** Failures are usual while the tunnel is being made or repaired. */
@@ -140,7 +137,7 @@ export class TunnelSockets implements Detour {
     } catch (thrown) {
       const fault = String(thrown);
       if (fault !== this.#lastFault)
-        this.#options.logger.info({ fault }, 'failed to use the tunnel');
+        this.options.logger.info({ fault }, 'failed to use the tunnel');
       this.#lastFault = fault;
       return undefined;
     }

@@ -71,7 +71,6 @@ const foundAddressMs = 2_000;
 export const hasIpv6 = (): boolean => existsSync('/proc/net/if_inet6');
 
 export class Underlay {
-  readonly #options: UnderlayOptions;
   /** The MTU that was configured or last found. */
   #linkMtu: number | undefined;
   #facts: HostFacts = {
@@ -85,16 +84,14 @@ export class Underlay {
   #routes: string[] | null = null;
   #stops: (() => void)[] = [];
 
-  constructor(options: UnderlayOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: UnderlayOptions) {}
 
   get mtu(): number {
     return Math.min(this.#linkMtu ?? defaultMtu, largestMtu);
   }
 
   get tunnelMtu(): number {
-    return tunnelMtuOf({ vtep: this.#options.vtep, underlayMtu: this.mtu });
+    return tunnelMtuOf({ vtep: this.options.vtep, underlayMtu: this.mtu });
   }
 
   get features(): Feature[] {
@@ -128,7 +125,7 @@ export class Underlay {
 
   /** The fast path uses the card only for the hosts with these tunnel addresses. */
   allowCard(cardPeers: readonly string[]): void {
-    const { fastPath, logger } = this.#options;
+    const { fastPath, logger } = this.options;
     this.#cardPeers = cardPeers;
     fastPath?.use({ card: this.#fastCard, cardPeers }).catch((thrown: unknown) => {
       logger.failed('tell the fast path of its peers', { fault: String(thrown) });
@@ -146,7 +143,7 @@ export class Underlay {
   }
 
   async start(): Promise<void> {
-    const { vtep, mayTune, tryKernel, logger } = this.#options;
+    const { vtep, mayTune, tryKernel, logger } = this.options;
     this.#facts = { ...this.#facts, ...(await tryKernel()) };
     await this.#checkWireguard();
     await this.#checkLink();
@@ -179,7 +176,7 @@ export class Underlay {
 
   /** Changed features need no `onChange`: the registry sees them in the next heartbeat. */
   async #checkLink(): Promise<void> {
-    const { vtep, mtu, mayTune, onChange } = this.#options;
+    const { vtep, mtu, mayTune, onChange } = this.options;
     let link = await underlayLinkOf(vtep);
     if (link !== null && mayTune && (await this.#tune(link))) link = await underlayLinkOf(vtep);
     if (link !== null) this.#facts = { ...this.#facts, link, devices: link.devices };
@@ -191,7 +188,7 @@ export class Underlay {
   }
 
   async #checkFastPath(link: UnderlayLink | null): Promise<void> {
-    const { vtep, fastPath, onChange } = this.#options;
+    const { vtep, fastPath, onChange } = this.options;
     const before = this.#facts.fastPath;
     if (before?.refusal !== undefined) return;
     let now: HostFacts['fastPath'];
@@ -215,7 +212,7 @@ export class Underlay {
 
   /** Returns whether it has changed the devices. They are set again if another program or their driver resets them. */
   async #tune({ devices }: UnderlayLink): Promise<boolean> {
-    const { logger } = this.#options;
+    const { logger } = this.options;
     const bytes = underlayTuning({ ...this.#facts, devices });
     if (bytes === null || this.#hasTuningFailed) return false;
     const names = devices.map(({ name }) => name);
@@ -233,7 +230,7 @@ export class Underlay {
     const routes = await hostRoutes();
     if (routes === null || routes.join() === this.#routes?.join()) return;
     this.#routes = routes;
-    this.#options.onChange();
+    this.options.onChange();
   }
 }
 

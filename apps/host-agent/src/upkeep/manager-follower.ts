@@ -32,16 +32,13 @@ const refusals: ReadonlySet<ErrorCode> = new Set([
 const noRight = 'its join token allows no promotion, or the right has expired or been used';
 
 export class ManagerFollower {
-  readonly #options: ManagerFollowerOptions;
   #list: ManagerList | undefined;
   #reported = '';
   #nextLookMs = 0;
   #isWaiting = false;
   #isAsking = false;
 
-  constructor(options: ManagerFollowerOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: ManagerFollowerOptions) {}
 
   /** After each heartbeat. `isNew`: the registry wants to be asked. Never rejects. */
   async answered(isNew: boolean): Promise<void> {
@@ -50,13 +47,13 @@ export class ManagerFollower {
     await this.#follow(isNew).catch((thrown: unknown) => {
       const { retryable, message: error } = SkeinError.from(thrown);
       // The heartbeats tell when the registry is away.
-      if (!retryable) this.#options.logger.failed('follow the managers', { error });
+      if (!retryable) this.options.logger.failed('follow the managers', { error });
     });
     this.#isAsking = false;
   }
 
   async #follow(isNew: boolean): Promise<void> {
-    const { hostId: host, folder, messenger, time } = this.#options;
+    const { hostId: host, folder, messenger, time } = this.options;
     const isDue = time.monotonicMs() >= this.#nextLookMs;
     const { wantsPromotion } = folder;
     if (!isNew && !isDue && !this.#isWaiting && !wantsPromotion) return;
@@ -83,14 +80,14 @@ export class ManagerFollower {
     if (!isChanged && !isDue) return;
     this.#nextLookMs = time.monotonicMs() + againMs;
     const given = list;
-    if (!isDone) this.#options.unsaved.save('the list of managers', () => folder.handOver(given));
+    if (!isDone) this.options.unsaved.save('the list of managers', () => folder.handOver(given));
     if (isChanged) await this.#useServers(list);
     this.#list = list;
   }
 
   /** The wish stays until the cluster has granted or refused it. */
   async #askForPromotion(report: RequestOf<typeof followManagersContract>): Promise<ManagerList> {
-    const { hostId, folder, messenger } = this.#options;
+    const { hostId, folder, messenger } = this.options;
     try {
       const list = await messenger.request(followManagersContract, {
         ...report,
@@ -111,12 +108,12 @@ export class ManagerFollower {
 
   /** Keeps the server that it is connected to unless that is leaving: after a restore, the list may be outdated. */
   #useServers({ managers }: ManagerList): Promise<void> {
-    const { messenger, logger } = this.#options;
+    const { messenger, logger } = this.options;
     const { all, current } = messenger.servers;
     const inState = (...states: string[]): string[] =>
       managers
         .filter(({ state }) => states.includes(state))
-        .map((each) => natsServerOf(each, this.#options, all));
+        .map((each) => natsServerOf(each, this.options, all));
     const leaving = inState('leaving', 'left');
     const servers = [
       ...new Set([...inState('active'), ...(current === undefined ? [] : [current])]),

@@ -30,17 +30,13 @@ export interface AddressHistoryOptions {
 }
 
 export class AddressHistory {
-  readonly #options: AddressHistoryOptions;
-
-  constructor(options: AddressHistoryOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: AddressHistoryOptions) {}
 
   async of(
     request: Request,
     context: RequestContext,
   ): Promise<ReplyOf<typeof addressHistoryContract>> {
-    const { view, store } = this.#options;
+    const { view, store } = this.options;
     const { sortable, address } = canonical(request.address);
     if (request.atTime !== undefined && request.atRevision !== undefined) {
       throw new SkeinError('invalid_request', 'Specify a time or a revision, not both', {
@@ -85,10 +81,10 @@ export class AddressHistory {
 
   /** Without this wait, an answer could lack a holder that a client already knows. */
   async #demandWritten(revision: number, deadline: Deadline): Promise<void> {
-    const { writer } = this.#options;
+    const { writer } = this.options;
     const waitMs = Math.min(maxCatchUpMs, deadline.remainingMs() - replyMs);
     if (await writer.reached(revision, waitMs)) return;
-    const fault = this.#options.fault();
+    const fault = this.options.fault();
     const message =
       fault === undefined
         ? `The history has not reached revision ${revision} yet`
@@ -102,7 +98,7 @@ export class AddressHistory {
     context: RequestContext,
   ): Promise<string | undefined> {
     if (reference === undefined) return undefined;
-    const { view, store } = this.#options;
+    const { view, store } = this.options;
     const known = view.network(reference)?.id ?? (await store.networkIdOf(reference));
     return known ?? (await view.findNetwork(reference, context.deadline)).id;
   }

@@ -9,22 +9,18 @@ import type { HistoryWriter } from './history-writer';
 const catchUpMs = 1_000;
 
 export class EventHistory {
-  readonly #view: FreshView;
-  readonly #store: HistoryStore;
-  readonly #writer: HistoryWriter;
-
-  constructor(view: FreshView, store: HistoryStore, writer: HistoryWriter) {
-    this.#view = view;
-    this.#store = store;
-    this.#writer = writer;
-  }
+  constructor(
+    private readonly view: FreshView,
+    private readonly store: HistoryStore,
+    private readonly writer: HistoryWriter,
+  ) {}
 
   /** The answer contains all events up to its `revision`, unless the limit shortened the list. */
   async since(
     request: ParsedRequestOf<typeof eventsContract>,
   ): Promise<ReplyOf<typeof eventsContract>> {
-    await this.#writer.reached(this.#view.revision, catchUpMs);
-    const revision = this.#writer.written;
-    return { events: await this.#store.events(request), revision };
+    await this.writer.reached(this.view.revision, catchUpMs);
+    const revision = this.writer.written;
+    return { events: await this.store.events(request), revision };
   }
 }

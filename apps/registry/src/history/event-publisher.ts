@@ -16,18 +16,16 @@ interface Recent {
 }
 
 export class EventPublisher {
-  readonly #messenger: Pick<Messenger, 'publishEvent'>;
-  readonly #time: Time;
   #recent: Recent[] = [];
   #isActive = false;
 
-  constructor(messenger: Pick<Messenger, 'publishEvent'>, time: Time) {
-    this.#messenger = messenger;
-    this.#time = time;
-  }
+  constructor(
+    private readonly messenger: Pick<Messenger, 'publishEvent'>,
+    private readonly time: Time,
+  ) {}
 
   take(revisions: readonly RevisionEvents[]): void {
-    const seenAt = this.#time.monotonicMs();
+    const seenAt = this.time.monotonicMs();
     for (const fact of revisions.flatMap(factsOf)) {
       this.#recent.push({ seenAt, fact });
       if (this.#isActive) this.#publish(fact);
@@ -39,7 +37,7 @@ export class EventPublisher {
   start(): void {
     if (this.#isActive) return;
     this.#isActive = true;
-    const now = this.#time.monotonicMs();
+    const now = this.time.monotonicMs();
     for (const { seenAt, fact } of this.#recent) {
       if (now - seenAt < recentMs) this.#publish(fact);
     }
@@ -50,6 +48,6 @@ export class EventPublisher {
   }
 
   #publish({ event, body }: Fact): void {
-    this.#messenger.publishEvent(event, body);
+    this.messenger.publishEvent(event, body);
   }
 }

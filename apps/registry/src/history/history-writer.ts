@@ -45,7 +45,6 @@ const maxMergedBatches = 64;
 const idleRevisions = 1_000;
 
 export class HistoryWriter {
-  readonly #options: HistoryWriterOptions;
   #ledger = new AddressLedger();
   #batches: HistoryBatch[] = [];
   readonly #readers = new RevisionWaiters<boolean>(systemTime);
@@ -66,13 +65,11 @@ export class HistoryWriter {
   /** Starts the next write without waiting for more revisions. */
   #writeNow: () => void = () => undefined;
 
-  constructor(options: HistoryWriterOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: HistoryWriterOptions) {}
 
   /** Reads where the database ends. Throws if a migration does not match. */
   async open(): Promise<void> {
-    const { store } = this.#options;
+    const { store } = this.options;
     const read = () => Promise.all([store.openHoldings(), store.progress(), store.isComplete()]);
     // If the file was damaged, it is empty now.
     const [holdings, progress, isComplete] = await read().catch(read);
@@ -156,7 +153,7 @@ export class HistoryWriter {
     events: HistoryEvent[],
     knownThrough: number,
   ): void {
-    const { endpointName } = this.#options;
+    const { endpointName } = this.options;
     const { opened, closed } = this.#ledger.reconcile(addresses, { revision, at }, knownThrough);
     this.#taken = Math.max(this.#taken, revision);
     this.#enqueue({
@@ -225,7 +222,7 @@ export class HistoryWriter {
   }
 
   #nameOf(networkId: string): string {
-    return this.#options.networkName(networkId) ?? this.#networkNames.get(networkId) ?? networkId;
+    return this.options.networkName(networkId) ?? this.#networkNames.get(networkId) ?? networkId;
   }
 
   #enqueue(batch: HistoryBatch): void {
@@ -238,7 +235,7 @@ export class HistoryWriter {
       await this.#gather();
       const taken = this.#batches.slice(0, maxMergedBatches);
       try {
-        await this.#options.store.write(taken);
+        await this.options.store.write(taken);
         this.isComplete ||= taken.some((batch) => batch.isComplete);
         this.failure = undefined;
         this.#batches.splice(0, taken.length);
@@ -247,7 +244,7 @@ export class HistoryWriter {
         this.#readers.resolve(this.#written, true);
       } catch (thrown) {
         this.failure = String(thrown);
-        this.#options.logger.failed('write the history', { error: this.failure }, 'error');
+        this.options.logger.failed('write the history', { error: this.failure }, 'error');
         await new Promise((resolve) => setTimeout(resolve, retryMs));
       }
     }

@@ -34,7 +34,6 @@ const maxRestarts = 5;
 const restartWindowMs = 60_000;
 
 export class ActorCell<Message> implements ActorRef<Message> {
-  readonly #options: CellOptions<Message>;
   readonly #mailbox: Envelope<Message>[] = [];
   /** Cancel the timers of the current behaviour. */
   readonly #timers = new Set<() => void>();
@@ -51,9 +50,7 @@ export class ActorCell<Message> implements ActorRef<Message> {
   #resolveEnd: () => void = () => undefined;
   readonly #end = new Promise<void>((resolve) => (this.#resolveEnd = resolve));
 
-  constructor(options: CellOptions<Message>) {
-    this.#options = options;
-  }
+  constructor(private readonly options: CellOptions<Message>) {}
 
   tell(message: Message): void {
     this.#accept({ message });
@@ -63,7 +60,7 @@ export class ActorCell<Message> implements ActorRef<Message> {
     message: (reply: Reply<Answer>) => Message,
     { timeoutMs }: { readonly timeoutMs: number },
   ): Promise<Answer> {
-    const { address, timers } = this.#options;
+    const { address, timers } = this.options;
     return new Promise((resolve, reject) => {
       const cancel = timers.schedule(timeoutMs, () => abandon('timed_out'));
       const settle = (act: () => void): void => {
@@ -90,7 +87,7 @@ export class ActorCell<Message> implements ActorRef<Message> {
 
   #accept(
     envelope: Envelope<Message>,
-    limit = this.#options.mailboxLimit,
+    limit = this.options.mailboxLimit,
   ): 'accepted' | 'overloaded' | 'stopped' {
     if (this.#isStopping) return 'stopped';
     if (this.#mailbox.length >= limit) return 'overloaded';
@@ -110,7 +107,7 @@ export class ActorCell<Message> implements ActorRef<Message> {
       const batch = this.#mailbox.splice(0, maxBatch);
       const messages = batch.map(({ message }) => message);
       try {
-        this.#behavior ??= this.#options.createBehavior();
+        this.#behavior ??= this.options.createBehavior();
         await this.#behavior.receiveBatch(messages, this.#context);
       } catch (fault) {
         for (const { abandon } of batch) abandon?.('failed', fault);
@@ -123,7 +120,7 @@ export class ActorCell<Message> implements ActorRef<Message> {
   }
 
   async #supervise(fault: unknown): Promise<void> {
-    const { timers, onFailure } = this.#options;
+    const { timers, onFailure } = this.options;
     if (this.#restartTimers.size >= maxRestarts) {
       this.#isStopping = true;
       return onFailure(fault, 'escalated');
@@ -143,7 +140,7 @@ export class ActorCell<Message> implements ActorRef<Message> {
     try {
       await behavior?.stopped?.();
     } catch (fault) {
-      this.#options.onFailure(fault, 'stopped');
+      this.options.onFailure(fault, 'stopped');
     }
   }
 
@@ -151,12 +148,12 @@ export class ActorCell<Message> implements ActorRef<Message> {
     await this.#release();
     for (const cancel of this.#restartTimers) cancel();
     for (const { abandon } of this.#mailbox.splice(0)) abandon?.('stopped');
-    this.#options.onEnd();
+    this.options.onEnd();
     this.#resolveEnd();
   }
 
   #schedule(ms: number, message: Message): () => void {
-    const cancel = this.#options.timers.schedule(ms, () => {
+    const cancel = this.options.timers.schedule(ms, () => {
       this.#timers.delete(cancel);
       // The actor decides how many timers it has, so their messages pass the mailbox's limit.
       this.#accept({ message }, Infinity);

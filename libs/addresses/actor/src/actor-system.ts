@@ -16,11 +16,8 @@ export interface ActorSystemOptions {
 
 export class ActorSystem {
   readonly #cells = new Map<string, Pick<ActorCell<unknown>, 'stop'>>();
-  readonly #options: ActorSystemOptions;
 
-  constructor(options: ActorSystemOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: ActorSystemOptions) {}
 
   /** Starts an actor. Two of one address at a time are a bug. */
   spawn<Message>(
@@ -35,8 +32,8 @@ export class ActorSystem {
       address,
       createBehavior,
       mailboxLimit,
-      timers: this.#options.timers,
-      onFailure: (fault, outcome) => this.#options.onFailure({ address, fault, outcome }),
+      timers: this.options.timers,
+      onFailure: (fault, outcome) => this.options.onFailure({ address, fault, outcome }),
       onEnd: () => this.#cells.delete(address),
     });
     this.#cells.set(address, cell);

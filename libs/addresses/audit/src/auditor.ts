@@ -105,14 +105,10 @@ const moved: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 export class Auditor {
-  readonly #options: AuditorOptions;
-
-  constructor(options: AuditorOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: AuditorOptions) {}
 
   async audit(wish: AuditWish): Promise<AuditReport> {
-    const { time, logger } = this.#options;
+    const { time, logger } = this.options;
     const first = await this.#look(wish);
     if (first.findings.length === 0) return report(first, [], { wish, looks: 1 });
     await elapsed(time, betweenLooksMs);
@@ -130,7 +126,7 @@ export class Auditor {
   async #look(wish: AuditWish): Promise<Look> {
     const { kvs, revision } = await this.#readAll();
     const state = auditStateOf(kvs, revision);
-    const limits = { now: this.#options.time.wallMs(), graceMs: wish.graceMs };
+    const limits = { now: this.options.time.wallMs(), graceMs: wish.graceMs };
     const findings = auditFindings(state, limits, wish.networkId);
     const actors = await this.#lookAtActors(state, wish);
     const kernels = await this.#lookAtKernels(state, wish);
@@ -142,7 +138,7 @@ export class Auditor {
 
   /** Reads all pages at one revision. */
   async #readAll(): Promise<{ kvs: KeyValue[]; revision: number }> {
-    const { store } = this.#options;
+    const { store } = this.options;
     const rangeEnd = `${stateRoot}\uffff`;
     const kvs: KeyValue[] = [];
     let revision: number | undefined;
@@ -158,7 +154,7 @@ export class Auditor {
   }
 
   async #lookAtActors(state: AuditState, wish: AuditWish) {
-    const { actors } = this.#options;
+    const { actors } = this.options;
     const findings: Finding[] = [];
     let count = 0;
     for (const network of networksOf(state, wish)) {
@@ -174,7 +170,7 @@ export class Auditor {
   }
 
   async #lookAtRegistry(state: AuditState, wish: AuditWish): Promise<Finding[]> {
-    const { registry } = this.#options;
+    const { registry } = this.options;
     const findings: Finding[] = [];
     for (const network of networksOf(state, wish)) {
       const found = await compared(registryBeliefsOf(network), (bucket) =>
@@ -187,7 +183,7 @@ export class Auditor {
   }
 
   async #lookAtKernels(state: AuditState, { networkId }: AuditWish) {
-    const { kernels } = this.#options;
+    const { kernels } = this.options;
     const asked: { host: string; networkId: string }[] = [];
     for (const network of state.networks.values()) {
       if ((networkId ?? network.networkId) !== network.networkId) continue;
@@ -217,7 +213,7 @@ export class Auditor {
   }
 
   async #repair(findings: readonly Finding[]): Promise<AuditFinding[]> {
-    const { registry } = this.#options;
+    const { registry } = this.options;
     // Correct the actors first, because the other repairs depend on their memory.
     const corrected = await this.#correctActors(
       findings.filter(({ kind }) => kind === 'actor_differs'),
@@ -267,7 +263,7 @@ export class Auditor {
     const command = commandOf(finding, repair, this.#cause());
     if (command !== undefined) return this.#command(finding.networkId ?? '', command);
     const { compare, success } = repair;
-    const { succeeded } = await this.#options.store.txn({
+    const { succeeded } = await this.options.store.txn({
       compare: [...compare],
       success: [...success],
     });
@@ -277,7 +273,7 @@ export class Auditor {
   /** Returns false if nothing was done because the state has changed. */
   async #command(networkId: string, command: NetworkCommand): Promise<boolean> {
     try {
-      const { released, hasShortage } = await this.#options.actors.command(networkId, command);
+      const { released, hasShortage } = await this.options.actors.command(networkId, command);
       return released !== 0 && hasShortage !== true;
     } catch (thrown) {
       if (!moved.has(SkeinError.from(thrown).code)) throw thrown;
@@ -286,7 +282,7 @@ export class Auditor {
   }
 
   #cause(): NetworkCommand['cause'] {
-    return { request: 'address-audit', at: this.#options.time.wallMs() };
+    return { request: 'address-audit', at: this.options.time.wallMs() };
   }
 }
 

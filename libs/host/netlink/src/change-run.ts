@@ -87,18 +87,16 @@ function* groupsOf(changes: readonly Change[]): Generator<[Sort, string, Change[
 }
 
 export class ChangeRun {
-  readonly #machine: Machine;
-  readonly #privateKeys: PrivateKeys;
   readonly #failures = new Failures();
   readonly #faults = new Map<Change, Omit<KernelFault, 'at'>>();
   /** The namespace of the last change, with the indexes of its links. */
   #current: { netns: string; namespace: OpenNamespace } | undefined;
   readonly #indexes = new Map<string, number | undefined>();
 
-  constructor(machine: Machine, privateKeys: PrivateKeys) {
-    this.#privateKeys = privateKeys;
-    this.#machine = machine;
-  }
+  constructor(
+    private readonly machine: Machine,
+    private readonly privateKeys: PrivateKeys,
+  ) {}
 
   async apply(changes: readonly Change[]): Promise<KernelFault[]> {
     for (const [sort, netns, group] of groupsOf(changes)) {
@@ -108,7 +106,7 @@ export class ChangeRun {
       } catch (thrown) {
         for (const change of tried) this.#fail(change, thrown);
       }
-      this.#machine.fastPath.forgetFlows();
+      this.machine.fastPath.forgetFlows();
       await pause();
     }
     await this.#untilVethsRun(changes);
@@ -170,7 +168,7 @@ export class ChangeRun {
         const names = changes.map(({ object }) => (object as Link).name);
         const isWireguard = ({ object }: Change): boolean => (object as Link).type === 'wireguard';
         if (isTunnelNetns(netns) || changes.some(isWireguard))
-          await (await this.#machine.wireguard(netns)).stopPrograms(names);
+          await (await this.machine.wireguard(netns)).stopPrograms(names);
         return removeLinks(namespace, names).forEach((error, at) => this.#fail(changes[at], error));
       }
       case 'claim': {
@@ -186,16 +184,16 @@ export class ChangeRun {
         return;
       }
       case 'peer': {
-        const devices = await this.#machine.wireguard(netns);
+        const devices = await this.machine.wireguard(netns);
         return devices.writePeers(namespace, changes, (change, thrown) =>
           this.#fail(change, thrown),
         );
       }
       case 'translation':
-        return this.#machine.translations.write(netns, changes);
+        return this.machine.translations.write(netns, changes);
       case 'firewall': {
         const errors = await keepingConnections(namespace, changes, () =>
-          this.#machine.firewalls.write(netns, namespace, changes),
+          this.machine.firewalls.write(netns, namespace, changes),
         );
         return errors.forEach((error, change) => this.#fail(change, error));
       }
@@ -205,9 +203,9 @@ export class ChangeRun {
   async #put(namespace: OpenNamespace, change: Change): Promise<void> {
     const { action, object, found, replaces } = change;
     if (object.kind === 'forwarding') return changeForwarding(namespace, object, action === 'put');
-    if (object.kind === 'fastPath') return this.#machine.fastPath.write(namespace, change);
+    if (object.kind === 'fastPath') return this.machine.fastPath.write(namespace, change);
     if (action === 'remove') throw new Error(`A ${object.kind} can't be removed`);
-    const { open, wireguard } = this.#machine;
+    const { open, wireguard } = this.machine;
     switch (object.kind) {
       case 'sysctl':
         return atPlaceOf(object, namespace, () =>
@@ -215,7 +213,7 @@ export class ChangeRun {
         );
       case 'link':
         if (object.type === 'wireguard' && (replaces || found === undefined)) {
-          const privateKey = this.#privateKeys.get(object.publicKey);
+          const privateKey = this.privateKeys.get(object.publicKey);
           return (await wireguard(object.netns)).create(namespace, object, privateKey);
         }
         return putLink(namespace, object, change, open);
@@ -229,7 +227,7 @@ export class ChangeRun {
   }
 
   #writeHostRoutes(namespace: OpenNamespace, changes: readonly Change[]): void {
-    within(this.#machine.open, hostNetns, (host) =>
+    within(this.machine.open, hostNetns, (host) =>
       this.#writeRows(host, changes, (device) => {
         const veth = namespace.link(device);
         return veth && namespace.peerOf(veth, host)?.index;
@@ -265,7 +263,7 @@ export class ChangeRun {
   }
 
   async #changeNamespace({ action, object: { netns }, replaces }: Change): Promise<void> {
-    const { libc, files, firewalls, translations, fastPath, wireguard } = this.#machine;
+    const { libc, files, firewalls, translations, fastPath, wireguard } = this.machine;
     // Throws for the host's namespace and for sandboxes, before anything in them is deleted.
     const path = files.pathOf(netns);
     this.#leave();
@@ -292,7 +290,7 @@ export class ChangeRun {
     if (namespace === undefined) return;
     const all = await namespace.links();
     if (all.some(({ type }) => type === 'tun'))
-      await (await this.#machine.wireguard(netns)).stopPrograms();
+      await (await this.machine.wireguard(netns)).stopPrograms();
     const links = all.filter(({ type }) => ownTypes.has(type));
     const names = links.map(({ name }) => name);
     for (const error of removeLinks(namespace, names).values()) throw error;
@@ -301,7 +299,7 @@ export class ChangeRun {
   #enter(netns: string): OpenNamespace | undefined {
     if (this.#current?.netns === netns) return this.#current.namespace;
     this.#leave();
-    const namespace = this.#machine.open(netns);
+    const namespace = this.machine.open(netns);
     this.#current = namespace && { netns, namespace };
     return namespace;
   }

@@ -36,15 +36,12 @@ interface Known {
 }
 
 export class Firewalls {
-  readonly #libc: Libc;
   /** By namespace, the most recently used one last. */
   readonly #connections = new Map<string, Connection>();
   /** By namespace, then by key of the chain. */
   readonly #known = new Map<string, Map<string, Known>>();
 
-  constructor(libc: Libc) {
-    this.#libc = libc;
-  }
+  constructor(private readonly libc: Libc) {}
 
   async read(netns: string, namespace: OpenNamespace, prefix: string): Promise<FirewallObject[]> {
     const parts: FirewallObject[][] = [];
@@ -163,7 +160,7 @@ export class Firewalls {
     if (this.#connections.get(netns)?.inode !== inode) this.#disconnect(netns);
     const connection = this.#connections.get(netns) ?? {
       inode,
-      socket: namespace.inside(() => new NetlinkSocket(this.#libc, NETLINK.NETFILTER)),
+      socket: namespace.inside(() => new NetlinkSocket(this.libc, NETLINK.NETFILTER)),
       idle: setTimeout(() => this.#disconnect(netns), idleMs),
     };
     connection.idle.refresh();

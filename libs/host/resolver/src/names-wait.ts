@@ -8,15 +8,13 @@ const limitMs = 4_000;
 const lookEveryMs = 2;
 
 export class NamesWait {
-  readonly #isNamed: () => boolean;
-  readonly #time: Time;
   /** Null from a join until the first query that has to wait. */
   #endMs: number | null = -Infinity;
 
-  constructor(isNamed: () => boolean, time: Time) {
-    this.#isNamed = isNamed;
-    this.#time = time;
-  }
+  constructor(
+    private readonly isNamed: () => boolean,
+    private readonly time: Time,
+  ) {}
 
   /** The container is joining a network. */
   expectNames(): void {
@@ -25,10 +23,10 @@ export class NamesWait {
 
   /** All queries after a join share one time limit, so a container without an agent is delayed only once (P4). */
   async untilNamed(): Promise<void> {
-    while (!this.#isNamed()) {
-      this.#endMs ??= this.#time.monotonicMs() + limitMs;
-      if (this.#time.monotonicMs() >= this.#endMs) return;
-      await elapsed(this.#time, lookEveryMs);
+    while (!this.isNamed()) {
+      this.#endMs ??= this.time.monotonicMs() + limitMs;
+      if (this.time.monotonicMs() >= this.#endMs) return;
+      await elapsed(this.time, lookEveryMs);
     }
   }
 }

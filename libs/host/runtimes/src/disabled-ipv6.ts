@@ -16,17 +16,14 @@ const repeatMs = 10_000;
 const refusal = /(IPv6 is disabled|Permission denied).*\(addr replace [0-9a-f]*:/s;
 
 export class DisabledIpv6 implements RuntimePlugin {
-  readonly #options: DisabledIpv6Options;
   /** When each endpoint was reported. */
   readonly #reportedAt = new Map<string, number>();
   #cancel: (() => void) | undefined;
 
-  constructor(options: DisabledIpv6Options) {
-    this.#options = options;
-  }
+  constructor(private readonly options: DisabledIpv6Options) {}
 
   connect(cluster: ClusterSide): void {
-    this.#cancel = every(this.#options.time, checkMs, () => this.#check(cluster));
+    this.#cancel = every(this.options.time, checkMs, () => this.#check(cluster));
   }
 
   stop(): void {
@@ -34,7 +31,7 @@ export class DisabledIpv6 implements RuntimePlugin {
   }
 
   #check({ faults, committed, describe }: ClusterSide): void {
-    const { hostId: host, time, logger } = this.#options;
+    const { hostId: host, time, logger } = this.options;
     const now = time.monotonicMs();
     for (const [id, at] of this.#reportedAt) if (now - at >= repeatMs) this.#reportedAt.delete(id);
     for (const endpointId of faults().flatMap(withoutIpv6)) {

@@ -16,14 +16,11 @@ export interface EnrolmentOptions extends Needs<'hostId' | 'logger'> {
 const askTimeoutMs = 3_000;
 
 export class Enrolment {
-  readonly #options: EnrolmentOptions;
   #networks: readonly EnrolledNetwork[] | null = null;
   #mark = '';
   #asking: Promise<void> | undefined;
 
-  constructor(options: EnrolmentOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: EnrolmentOptions) {}
 
   /** Identifies the list. Sent with heartbeats, so that the registry notices an outdated one. */
   get mark(): string {
@@ -39,7 +36,7 @@ export class Enrolment {
     const fits = ({ id, name }: KnownNetwork): boolean =>
       id === reference || name === reference.toLowerCase();
     // The share learns of changed options first.
-    return this.#options.joined().find(fits) ?? this.#networks?.find(fits);
+    return this.options.joined().find(fits) ?? this.#networks?.find(fits);
   }
 
   /** Fetches the list. Concurrent calls share a request. Rejects if the registry does not answer. */
@@ -53,14 +50,14 @@ export class Enrolment {
   /** Like `refresh`, but does not wait, and logs errors. */
   follow(): void {
     this.refresh().catch((thrown: unknown) => {
-      this.#options.logger.failed('fetch the networks that this host may attach to', {
+      this.options.logger.failed('fetch the networks that this host may attach to', {
         fault: String(thrown),
       });
     });
   }
 
   async #ask(): Promise<void> {
-    const { hostId: host, messenger, onChange } = this.#options;
+    const { hostId: host, messenger, onChange } = this.options;
     const reply = await readLongList('networks', (part) =>
       messenger.request(enrolmentContract, { host, ...part }, { timeoutMs: askTimeoutMs }),
     );

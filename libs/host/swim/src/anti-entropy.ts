@@ -12,25 +12,22 @@ import { drawSome } from './random';
 const maxSeeds = 16;
 
 export class AntiEntropy {
-  readonly #core: SwimCore;
   #seeds: readonly string[] = [];
   #nextPushPullAt = Infinity;
   #nextReconnectAt = Infinity;
   #isHeld = false;
 
-  constructor(core: SwimCore) {
-    this.#core = core;
-  }
+  constructor(private readonly core: SwimCore) {}
 
   /** The first periods are random, so that members started together don't synchronize. */
   start(): void {
-    const { now, config, random } = this.#core;
+    const { now, config, random } = this.core;
     this.#nextPushPullAt = now + (0.5 + random() / 2) * config.pushPullIntervalMs;
     this.#nextReconnectAt = now + (0.5 + random() / 2) * config.reconnectIntervalMs;
   }
 
   get wakeAt(): number {
-    const { table } = this.#core;
+    const { table } = this.core;
     if (this.#isHeld) return Infinity;
     const pushPullAt = table.liveCount > 1 ? this.#nextPushPullAt : Infinity;
     const isSought = table.deadCount > 0 || this.#isAlone();
@@ -38,7 +35,7 @@ export class AntiEntropy {
   }
 
   tick(isBlocked: boolean): void {
-    const core = this.#core;
+    const core = this.core;
     const { now, config, table } = core;
     this.#isHeld &&= isBlocked;
     if (this.#isHeld || now < Math.min(this.#nextPushPullAt, this.#nextReconnectAt)) return;
@@ -56,9 +53,9 @@ export class AntiEntropy {
 
   /** Stores the seeds and contacts each. They are contacted again while no other member is alive. */
   join(addresses: readonly string[]): void {
-    const own = this.#core.table.self.address;
+    const own = this.core.table.self.address;
     this.#seeds = [...new Set(addresses)].filter((address) => address !== own).slice(0, maxSeeds);
-    this.#nextReconnectAt = this.#core.now + this.#core.config.reconnectIntervalMs;
+    this.#nextReconnectAt = this.core.now + this.core.config.reconnectIntervalMs;
     for (const seed of this.#seeds) this.#request(seed);
   }
 
@@ -66,13 +63,13 @@ export class AntiEntropy {
     for (const member of message.members) this.#merge(member, message.source);
     // Reply after the merge, so that the reply includes refutations caused by it.
     if (message.phase === 'request') {
-      this.#core.send.push({ to: from, via: 'reply', messages: [this.#table('reply')] });
+      this.core.send.push({ to: from, via: 'reply', messages: [this.#table('reply')] });
     }
   }
 
   /** All suspicions in a table count as a single accuser, the sender, whatever their origin. */
   #merge(remote: Member, source: string): void {
-    const core = this.#core;
+    const core = this.core;
     const { name, address, incarnation, state, meta } = remote;
     switch (state) {
       case 'alive':
@@ -95,7 +92,7 @@ export class AntiEntropy {
    * Each dead member is contacted about once per period by all members together, not by each of them (as in Serf).
    */
   #reconnect(): void {
-    const core = this.#core;
+    const core = this.core;
     if (this.#isAlone()) for (const seed of this.#seeds) this.#request(seed);
     const dead = core.table.others((member) => member.state === 'dead');
     if (core.random() * core.table.liveCount >= dead.length) return;
@@ -103,15 +100,15 @@ export class AntiEntropy {
   }
 
   #isAlone(): boolean {
-    return this.#seeds.length > 0 && this.#core.table.liveCount === 1;
+    return this.#seeds.length > 0 && this.core.table.liveCount === 1;
   }
 
   #request(address: string): void {
-    this.#core.send.push({ to: address, via: 'stream', messages: [this.#table('request')] });
+    this.core.send.push({ to: address, via: 'stream', messages: [this.#table('request')] });
   }
 
   #table(phase: 'request' | 'reply'): PushPullMessage {
-    const { table } = this.#core;
+    const { table } = this.core;
     return { kind: 'pushPull', phase, source: table.self.name, members: table.members() };
   }
 }

@@ -5,22 +5,19 @@ import { sendPacket, type SwimCore } from './core';
 import { isLive, type Member } from './member';
 
 export class Gossiper {
-  readonly #core: SwimCore;
   #nextAt = 0;
   #isHeld = false;
 
-  constructor(core: SwimCore) {
-    this.#core = core;
-  }
+  constructor(private readonly core: SwimCore) {}
 
   get wakeAt(): number {
-    const { queue, table } = this.#core;
+    const { queue, table } = this.core;
     if (this.#isHeld) return Infinity;
     return queue.size > 0 && table.size > 1 ? this.#nextAt : Infinity;
   }
 
   tick(isBlocked: boolean): void {
-    const core = this.#core;
+    const core = this.core;
     this.#isHeld &&= isBlocked;
     if (core.now < this.wakeAt) return;
     this.#isHeld = isBlocked;
@@ -33,7 +30,7 @@ export class Gossiper {
 
   /** Dead members receive gossip for a while, so that they can refute their death. */
   #hears(member: Member, since: number): boolean {
-    const { now, config } = this.#core;
+    const { now, config } = this.core;
     return isLive(member) || (member.state === 'dead' && now - since < config.gossipToTheDeadMs);
   }
 }

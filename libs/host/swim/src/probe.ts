@@ -31,19 +31,16 @@ interface ProbeRequest {
 const maxRequests = 1_024;
 
 export class FailureDetector {
-  readonly #core: SwimCore;
   #seq = 0;
   #running: RunningProbe | null = null;
   #nextAt = Infinity;
   #isHeld = false;
   readonly #requests = new Map<number, ProbeRequest>();
 
-  constructor(core: SwimCore) {
-    this.#core = core;
-  }
+  constructor(private readonly core: SwimCore) {}
 
   start(): void {
-    this.#nextAt = this.#core.now + this.#core.random() * this.#core.config.probeIntervalMs;
+    this.#nextAt = this.core.now + this.core.random() * this.core.config.probeIntervalMs;
   }
 
   get wakeAt(): number {
@@ -55,7 +52,7 @@ export class FailureDetector {
   }
 
   get #probeWakeAt(): number {
-    if (this.#running === null) return this.#core.table.size > 1 ? this.#nextAt : Infinity;
+    if (this.#running === null) return this.core.table.size > 1 ? this.#nextAt : Infinity;
     const { indirectAt, deadlineAt } = this.#running;
     return Math.min(indirectAt ?? Infinity, deadlineAt);
   }
@@ -80,7 +77,7 @@ export class FailureDetector {
   }
 
   #tickProbe(isBlocked: boolean, reap: () => void): void {
-    const { now } = this.#core;
+    const { now } = this.core;
     const probe = this.#running;
     if (probe !== null && probe.indirectAt !== null && now >= probe.indirectAt) {
       this.#askHelpers(probe);
@@ -88,14 +85,14 @@ export class FailureDetector {
       if (this.#isHeld) return;
     }
     if (probe !== null && now >= probe.deadlineAt) this.#judge(probe);
-    if (now >= this.#nextAt && this.#running === null && this.#core.table.size > 1) {
+    if (now >= this.#nextAt && this.#running === null && this.core.table.size > 1) {
       this.#probeNext(reap);
       this.#isHeld = isBlocked;
     }
   }
 
   #probeNext(reap: () => void): void {
-    const core = this.#core;
+    const core = this.core;
     const intervalMs = core.config.probeIntervalMs * core.health.multiplier;
     this.#nextAt = core.now + intervalMs;
     const target = core.table.nextProbeTarget(reap);
@@ -116,7 +113,7 @@ export class FailureDetector {
   }
 
   #askHelpers(probe: RunningProbe): void {
-    const core = this.#core;
+    const core = this.core;
     probe.indirectAt = null;
     const helpers = core.table.drawOthers(
       core.config.indirectProbes,
@@ -144,7 +141,7 @@ export class FailureDetector {
 
   /** At the deadline. If the member responded only on a stream, it is alive, but UDP is blocked. */
   #judge(probe: RunningProbe): void {
-    const core = this.#core;
+    const core = this.core;
     this.#running = null;
     const target = core.table.get(probe.target.name);
     if (target === undefined || !isLive(target)) return;
@@ -162,7 +159,7 @@ export class FailureDetector {
   }
 
   receivePing(ping: PingMessage, from: string, via: 'datagram' | 'stream'): void {
-    const core = this.#core;
+    const core = this.core;
     if (ping.target !== core.table.selfName) {
       return trace(core, { kind: 'ignored', what: 'ping', name: ping.target, reason: 'notForMe' });
     }
@@ -175,7 +172,7 @@ export class FailureDetector {
   }
 
   receivePingReq(request: PingReqMessage, from: string): void {
-    const core = this.#core;
+    const core = this.core;
     if (this.#requests.size >= maxRequests) return;
     const seq = this.#newSeq();
     const waitMs = core.config.probeTimeoutMs * indirectTimeoutRatio;
@@ -190,7 +187,7 @@ export class FailureDetector {
   }
 
   receiveAck(seq: number, from: string, via: 'datagram' | 'stream'): void {
-    const core = this.#core;
+    const core = this.core;
     const request = this.#requests.get(seq);
     if (request !== undefined) {
       this.#requests.delete(seq);
@@ -220,26 +217,26 @@ export class FailureDetector {
   }
 
   #tickRequests(): void {
-    const { now } = this.#core;
+    const { now } = this.core;
     for (const [seq, request] of this.#requests) {
       if (request.nackAt !== null && now >= request.nackAt) {
         request.nackAt = null;
-        sendPacket(this.#core, request.origin, [{ kind: 'nack', seq: request.originSeq }]);
+        sendPacket(this.core, request.origin, [{ kind: 'nack', seq: request.originSeq }]);
       }
       if (now >= request.expiresAt) this.#requests.delete(seq);
     }
   }
 
   #pingOf(target: string, seq: number): PingMessage {
-    return { kind: 'ping', seq, source: this.#core.table.selfName, target };
+    return { kind: 'ping', seq, source: this.core.table.selfName, target };
   }
 
   /** Adds a suspicion to a packet that the suspect gets anyway (Lifeguard, buddy system). */
   #doubtAbout(name: string): SwimMessage[] {
-    const member = this.#core.table.get(name);
-    if (!this.#core.config.buddy || member === undefined) return [];
+    const member = this.core.table.get(name);
+    if (!this.core.config.buddy || member === undefined) return [];
     const { incarnation } = member;
-    const accuser = this.#core.table.selfName;
+    const accuser = this.core.table.selfName;
     if (member.state === 'suspect') return [{ kind: 'suspect', name, incarnation, accuser }];
     if (member.state === 'dead') return [{ kind: 'dead', name, incarnation, accuser }];
     if (member.state === 'left') return [{ kind: 'dead', name, incarnation, accuser: name }];

@@ -2,13 +2,10 @@
 // different hosts need not agree.
 
 export class Deadline {
-  readonly #at: number;
-  readonly #nowMs: () => number;
-
-  private constructor(at: number, nowMs: () => number) {
-    this.#at = at;
-    this.#nowMs = nowMs;
-  }
+  private constructor(
+    private readonly at: number,
+    private readonly nowMs: () => number,
+  ) {}
 
   /** `nowMs` is a monotonic clock. Default: the system's. */
   static after(ms: number, nowMs = () => performance.now()): Deadline {
@@ -17,12 +14,12 @@ export class Deadline {
 
   /** Returns the earlier of two deadlines. */
   static earlier(one: Deadline, other: Deadline): Deadline {
-    return one.#at <= other.#at ? one : other;
+    return one.at <= other.at ? one : other;
   }
 
   /** Remaining milliseconds. Negative after the deadline. */
   remainingMs(): number {
-    return this.#at - this.#nowMs();
+    return this.at - this.nowMs();
   }
 
   get expired(): boolean {

@@ -94,13 +94,10 @@ class NoReceiver extends SkeinError {
 class Lost extends Error {}
 
 export class Requester {
-  readonly #transport: Transport;
-  readonly #traced: Traced;
-
-  constructor(transport: Transport, traced: Traced) {
-    this.#transport = transport;
-    this.#traced = traced;
-  }
+  constructor(
+    private readonly transport: Transport,
+    private readonly traced: Traced,
+  ) {}
 
   async request<C extends Contract>(
     contract: C,
@@ -115,7 +112,7 @@ export class Requester {
       subject: contract.subject(token),
       data: encodeBody(contract, body),
       deadline: this.#deadlineOf(contract, options),
-      requestId: options.requestId ?? options.context?.requestId ?? this.#transport.newId(),
+      requestId: options.requestId ?? options.context?.requestId ?? this.transport.newId(),
       alsoFor: options.alsoFor ?? options.context?.alsoFor,
       forUser: options.forUser,
       author: writers.has(contract.service)
@@ -126,7 +123,7 @@ export class Requester {
       onRepeat: options.onRepeat,
       lost: [],
     };
-    checkBodySize(outgoing.data.length, this.#transport.maxPayloadBytes - headerRoomBytes);
+    checkBodySize(outgoing.data.length, this.transport.maxPayloadBytes - headerRoomBytes);
     return (await this.#asSpan(outgoing, () => this.#attempt(outgoing, patienceMs))) as ReplyOf<C>;
   }
 
@@ -135,14 +132,14 @@ export class Requester {
     const { contract, requestId, alsoFor = [] } = outgoing;
     const name = `${contract.service}.${contract.verb}`;
     const requestIds = [requestId, ...alsoFor];
-    const part = this.#traced.by?.begin({ kind: 'asked', name, requestIds });
+    const part = this.traced.by?.begin({ kind: 'asked', name, requestIds });
     if (part === undefined) return ask();
     outgoing.traceparent = part.traceparent;
     return until(part, ask);
   }
 
   #deadlineOf(contract: Contract, options: RequestOptions): Deadline {
-    const now = (): number => this.#transport.time.monotonicMs();
+    const now = (): number => this.transport.time.monotonicMs();
     const given = [options.deadline, options.context?.deadline].filter(
       (each) => each !== undefined,
     );
@@ -154,7 +151,7 @@ export class Requester {
   /** `patienceMs`: for how long the request is repeated while no process receives it. */
   async #attempt(outgoing: Outgoing, patienceMs: number): Promise<unknown> {
     const { deadline } = outgoing;
-    const { time, random } = this.#transport;
+    const { time, random } = this.transport;
     let givesUpAt: number | undefined;
     const isPatient = (): boolean => {
       givesUpAt ??= time.monotonicMs() + patienceMs;
@@ -185,13 +182,13 @@ export class Requester {
         facts: { subject, requestId },
       });
     }
-    if (!this.#transport.isConnected()) throw new NoReceiver(subject, 'NATS is not connected');
+    if (!this.transport.isConnected()) throw new NoReceiver(subject, 'NATS is not connected');
     // Only requests that can be repeated are checked for loss.
-    const messageId = outgoing.mayRepeat ? this.#transport.newId() : undefined;
+    const messageId = outgoing.mayRepeat ? this.transport.newId() : undefined;
     const isRepeated = outgoing.lost.length > 0;
     if (isRepeated) outgoing.onRepeat?.();
     const parts = { requestId, remainingMs, alsoFor, forUser, traceparent, messageId, isRepeated };
-    const asked = this.#transport.request(subject, outgoing.data, {
+    const asked = this.transport.request(subject, outgoing.data, {
       timeout: remainingMs,
       headers: requestHeaders({ author: outgoing.author, ...parts }),
     });
@@ -215,7 +212,7 @@ export class Requester {
     const { subject, lost } = outgoing;
     const earlierAttempts = lost.length;
     return new Promise((resolve, reject) => {
-      const awaited = { transport: this.#transport, subject, messageId, earlierAttempts };
+      const awaited = { transport: this.transport, subject, messageId, earlierAttempts };
       const endChecks = onceLost(awaited, () => {
         lost.push(asked);
         reject(new Lost('The service stopped before it replied'));

@@ -35,20 +35,17 @@ const deletion = { attempts: 40, pauseMs: 250 };
 const sweepAfterMs = 2_000;
 
 export class ClusterTests {
-  readonly #options: ClusterTestsOptions;
   readonly #mutex = new Mutex();
   /** By the command that started the test, oldest first. */
   readonly #reports = new Map<string, TestReport>();
   #stopWatching: (() => void) | undefined;
   #cancelSweep: (() => void) | undefined;
 
-  constructor(options: ClusterTestsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: ClusterTestsOptions) {}
 
   /** A network may also appear later: a former registry's request can still be under way, and a restore brings old ones back. */
   start(): void {
-    const { view } = this.#options;
+    const { view } = this.options;
     let seen = view.networkChanges;
     this.#stopWatching = view.onChange(() => {
       if (seen !== view.networkChanges) this.#sweepSoon();
@@ -67,7 +64,7 @@ export class ClusterTests {
     { command, hosts: chosen, outside }: ParsedRequestOf<typeof startTestContract>,
     { deadline }: RequestContext,
   ): Promise<TestReport> {
-    const { view, ids } = this.#options;
+    const { view, ids } = this.options;
     const found = await Promise.all((chosen ?? []).map((each) => view.findHost(each, deadline)));
     const known = this.#reports.get(command);
     if (known !== undefined) return known;
@@ -76,7 +73,7 @@ export class ClusterTests {
       throw new SkeinError('host_not_found', 'The cluster has no hosts to test');
     if ([...this.#reports.values()].filter(({ state }) => state !== 'done').length >= maxUnfinished)
       throw new SkeinError('overloaded', 'Other tests are still running: try again in a minute');
-    const run = new TestRun(ids.id().slice(0, 8), hosts, outside, this.#options);
+    const run = new TestRun(ids.id().slice(0, 8), hosts, outside, this.options);
     const report: TestReport = {
       id: run.id,
       state: 'waiting',
@@ -111,7 +108,7 @@ export class ClusterTests {
   }
 
   async #carryOut(run: TestRun, report: TestReport): Promise<void> {
-    const { time } = this.#options;
+    const { time } = this.options;
     const startedMs = time.monotonicMs();
     report.state = 'running';
     const results = await run.run();
@@ -124,16 +121,16 @@ export class ClusterTests {
 
   #sweepSoon(): void {
     if (this.#stopWatching === undefined || this.#testsWithNetworks().size === 0) return;
-    this.#cancelSweep ??= this.#options.time.after(sweepAfterMs, () => void this.sweep());
+    this.#cancelSweep ??= this.options.time.after(sweepAfterMs, () => void this.sweep());
   }
 
   #testsWithNetworks(): Set<string> {
-    return new Set(this.#options.view.state.networks().flatMap((each) => testOf(each) ?? []));
+    return new Set(this.options.view.state.networks().flatMap((each) => testOf(each) ?? []));
   }
 
   /** Never rejects. The networks go last, since they tell the next registry that something is left. */
   async #cleanUp(test: string): Promise<void> {
-    const { view, messenger, isActive, logger } = this.#options;
+    const { view, messenger, isActive, logger } = this.options;
     // A registry that was replaced would delete the running test of its successor.
     if (!isActive() || view.isRestored) return;
     const forEach = (step: (network: NetworkEntry) => Promise<void>) =>
@@ -156,7 +153,7 @@ export class ClusterTests {
 
   /** Detaches only the test's own endpoints. One of a user keeps the network until it is detached. */
   async #empty(test: string, { id }: NetworkEntry): Promise<void> {
-    const { view, ports, send, time } = this.#options;
+    const { view, ports, send, time } = this.options;
     const context = testContext(test);
     if (view.state.servicesOf(id).get(testService)?.published !== undefined)
       await ports.clear(id, testService, context);
@@ -172,7 +169,7 @@ export class ClusterTests {
   }
 
   async #delete({ id: network }: NetworkEntry): Promise<void> {
-    const { view, messenger, time } = this.#options;
+    const { view, messenger, time } = this.options;
     for (let left = deletion.attempts; left > 0; left -= 1) {
       if (!view.state.network(network) || view.state.endpointsOf(network).size > 0) return;
       try {
@@ -191,6 +188,6 @@ export class ClusterTests {
   }
 
   #networksOf(test: string): NetworkEntry[] {
-    return this.#options.view.state.networks().filter((network) => testOf(network) === test);
+    return this.options.view.state.networks().filter((network) => testOf(network) === test);
   }
 }

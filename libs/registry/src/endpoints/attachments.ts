@@ -65,13 +65,10 @@ const maxAttempts = 4;
 export const answerMs = 200;
 
 export class Attachments {
-  readonly #options: AttachmentsOptions;
   /** Revision of the last refusal that was committed here. Requests of clients that received the refusal must start after it. */
   #latestRefusal = 0;
 
-  constructor(options: AttachmentsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: AttachmentsOptions) {}
 
   async create(request: CreateRequest, context: RequestContext): Promise<Attached> {
     const { once } = request;
@@ -96,7 +93,7 @@ export class Attachments {
     context: CommandContext,
     once?: Once,
   ): Promise<EndpointEntry[]> {
-    const { view, send, time, restore } = this.#options;
+    const { view, send, time, restore } = this.options;
     if (view.isRestored) await restore.demandMerged(context);
     const cause = causeOf(context, time);
     return withAttempts(maxAttempts, async () => {
@@ -138,7 +135,7 @@ export class Attachments {
     endpoints: readonly EndpointEntry[],
     waitMs: number,
   ): Promise<Programmed> {
-    const { view, handshakes } = this.#options;
+    const { view, handshakes } = this.options;
     const revision = latestRevision(endpoints);
     const from = endpoints.map(({ host }) => host);
     const hosts = () => [...view.state.hostsOf(networkId).ids(withAddresses), ...from];
@@ -161,7 +158,7 @@ export class Attachments {
     context: CommandContext,
     once?: Once,
   ): Promise<EndpointEntry[]> {
-    const { view, ids } = this.#options;
+    const { view, ids } = this.options;
     const { endpoints, endpointIds = [] } = request;
     const network = await view.findNetwork(request.network, context.deadline);
     const plans: Planned[] = [];
@@ -203,7 +200,7 @@ export class Attachments {
     key: RequestKey,
     context: RequestContext,
   ): Promise<{ endpoints: EndpointEntry[]; isReplayed: boolean }> {
-    const startedAt = Math.max(this.#options.view.revision, this.#latestRefusal);
+    const startedAt = Math.max(this.options.view.revision, this.#latestRefusal);
     let refusedAt = 0;
     for (;;) {
       try {
@@ -236,7 +233,7 @@ export class Attachments {
     endpointIds: readonly string[],
     context: RequestContext,
   ): Promise<boolean> {
-    const { view, send, time } = this.#options;
+    const { view, send, time } = this.options;
     const networkId = view.network(network)?.id;
     if (networkId === undefined || endpointIds.length === 0) return true;
     const cause = causeOf(context, time);
@@ -254,7 +251,7 @@ export class Attachments {
 
   /** Endpoints that an earlier request with the same ids has attached, and that still exist. */
   async #attachedEarlier(request: CreateRequest): Promise<EndpointEntry[]> {
-    const { store, view } = this.#options;
+    const { store, view } = this.options;
     const { endpointIds = [] } = request;
     const networkId = view.network(request.network)?.id;
     if (networkId === undefined) return [];
@@ -274,7 +271,7 @@ export class Attachments {
    * if the endpoint was detached, since its addresses may now belong to another one.
    */
   async #resultUnderKey({ key, request }: RequestKey): Promise<Earlier> {
-    const { store } = this.#options;
+    const { store } = this.options;
     const kv = await store.get(keys.idempotency(key));
     if (kv === undefined) return { refusedAt: 0 };
     const record = idempotencyRecordSchema.parse(JSON.parse(kv.value));
@@ -309,7 +306,7 @@ export class Attachments {
   ): Promise<boolean> {
     const record = keys.idempotency(key);
     const refusal = { request, error: SkeinError.from(reason).toBody() };
-    const marking = this.#options.store.txn({
+    const marking = this.options.store.txn({
       compare: [unchanged(record, refusedAt)],
       success: [
         { type: 'put', key: record, value: JSON.stringify({ ...refusedRecord, refusal }), lease },

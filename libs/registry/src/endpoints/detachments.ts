@@ -34,14 +34,10 @@ export interface Detached extends Omit<Programmed, 'faults'> {
 type DeleteRequest = ParsedRequestOf<typeof deleteEndpointContract>;
 
 export class Detachments {
-  readonly #options: DetachmentsOptions;
-
-  constructor(options: DetachmentsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: DetachmentsOptions) {}
 
   async delete(request: DeleteRequest, context: RequestContext): Promise<Detached> {
-    const { view, feeds, time, commands, release } = this.#options;
+    const { view, feeds, time, commands, release } = this.options;
     const network = await view.findNetwork(request.network, context.deadline);
     const hosts = view.state.hostsOf(network.id).ids(withAddresses);
     const known = view.endpoint(network.id, request.endpoint);
@@ -97,7 +93,7 @@ export class Detachments {
     { deadline }: RequestContext,
   ): Promise<{ key: string; revision: number }[]> {
     if (ifRevisions === undefined) return [];
-    const { id, revision } = await this.#options.view.findEndpoint(network.id, endpoint, deadline);
+    const { id, revision } = await this.options.view.findEndpoint(network.id, endpoint, deadline);
     demandRevision(revision, ifRevisions);
     return [{ key: keys.endpoint(network.id, id), revision }];
   }
@@ -107,8 +103,8 @@ export class Detachments {
    * certainly silenced it, and releases its addresses at the same time.
    */
   #demandSilent({ onHostLoss }: NetworkEntry, { host: hostId, name }: EndpointEntry): void {
-    const host = this.#options.view.state.host(hostId);
-    const retryInMs = host === undefined ? null : this.#options.silentInMs(host);
+    const host = this.options.view.state.host(hostId);
+    const retryInMs = host === undefined ? null : this.options.silentInMs(host);
     if (onHostLoss !== 'fence' || retryInMs === null || retryInMs === 0) return;
     const message = `Host of endpoint '${name}' is down, but may still send for ${retryInMs} ms: the endpoint is then detached automatically`;
     throw new SkeinError('unavailable', message, { facts: { host: hostId, retryInMs } });

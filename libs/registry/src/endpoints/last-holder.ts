@@ -13,11 +13,7 @@ export interface LastHolderOptions extends Needs<'view' | 'feeds'> {
 export type Held = Pick<AddressRecord, 'networkId' | 'host' | 'bootId'>;
 
 export class LastHolder {
-  readonly #options: LastHolderOptions;
-
-  constructor(options: LastHolderOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: LastHolderOptions) {}
 
   /**
    * Whether the holder of an address certainly can't send any more. `revision` is that of the detachment. True if the host has programmed
@@ -25,7 +21,7 @@ export class LastHolder {
    * from its saved state.
    */
   isSilent({ networkId, host: hostId, bootId }: Held, revision: number): boolean {
-    const { view, feeds, silentInMs } = this.#options;
+    const { view, feeds, silentInMs } = this.options;
     const host = hostId === undefined ? undefined : view.state.host(hostId);
     if (host === undefined) return true;
     const hasRebooted = bootId !== undefined && bootId !== host.bootId;
@@ -42,7 +38,7 @@ export class LastHolder {
 
   /** Waits up to `timeoutMs` until the host has programmed the revision, then returns the result of `isSilent`. */
   async becomesSilent(held: Held, revision: number, timeoutMs: number): Promise<boolean> {
-    const { view, feeds } = this.#options;
+    const { view, feeds } = this.options;
     if (this.isSilent(held, revision)) return true;
     await view.reached(revision, timeoutMs);
     // A host that is down has no feed.

@@ -50,14 +50,10 @@ export const outdatedCodes: ReadonlySet<string> = new Set([
 ]);
 
 export class OwnEndpoints {
-  readonly #options: OwnEndpointsOptions;
-
-  constructor(options: OwnEndpointsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: OwnEndpointsOptions) {}
 
   async attach(request: Attach, context: RequestContext): Promise<OwnAttached> {
-    const { view, attachments } = this.#options;
+    const { view, attachments } = this.options;
     const {
       host: hostId,
       endpointId,
@@ -118,7 +114,7 @@ export class OwnEndpoints {
     const { endpoint } = described;
     const { waitMs = 0 } = request;
     if (waitMs > 0)
-      await this.#options.attachments.waitForHosts(
+      await this.options.attachments.waitForHosts(
         endpoint.networkId,
         [endpoint],
         waitOf({ waitMs }, context),
@@ -127,7 +123,7 @@ export class OwnEndpoints {
   }
 
   async #describe(request: Describe, context: RequestContext): Promise<Described> {
-    const { view, send, time } = this.#options;
+    const { view, send, time } = this.options;
     const { deadline } = context;
     const { id: networkId, discovery } = await view.findNetwork(request.network, deadline);
     const description = discovery === true ? request : { ...request, listings: null };
@@ -159,7 +155,7 @@ export class OwnEndpoints {
     context: RequestContext,
     conditions: NetworkCommand['conditions'] = [],
   ) {
-    const { view, send, release, time } = this.#options;
+    const { view, send, release, time } = this.options;
     const { endpointId, waitMs, network: reference } = request;
     const networkId = view.network(reference)?.id ?? reference;
     if (this.#known(networkId, request) === undefined && !view.state.kept(endpointId))
@@ -186,7 +182,7 @@ export class OwnEndpoints {
 
   /** The endpoint with this id, if it exists. Throws if it belongs to another host. */
   #known(networkId: string, request: Attach | Detach): EndpointEntry | undefined {
-    const known = this.#options.view.state.endpoint(request.endpointId);
+    const known = this.options.view.state.endpoint(request.endpointId);
     if (known !== undefined) this.#demandOwn(known, request, networkId);
     return known;
   }

@@ -11,13 +11,10 @@ const itemsPerTurn = 5_000;
 const itemsPerRequest = 25;
 
 export class PushPacer {
-  readonly #time: Pick<Time, 'soon'>;
   readonly #waiting = new Set<() => void>();
   #items = 0;
 
-  constructor(time: Pick<Time, 'soon'>) {
-    this.#time = time;
-  }
+  constructor(private readonly time: Pick<Time, 'soon'>) {}
 
   /** Whether a request may be sent now. If not, `retry` is called once in a later turn, in the order of arrival. */
   admits(retry: () => void): boolean {
@@ -33,7 +30,7 @@ export class PushPacer {
     for (const kind of shareKinds)
       this.#items += (put[kind]?.length ?? 0) + (removed[kind]?.length ?? 0);
     for (const { backends } of put.services ?? []) this.#items += backends.length;
-    if (this.#items >= itemsPerTurn) this.#time.soon(() => this.#nextTurn());
+    if (this.#items >= itemsPerTurn) this.time.soon(() => this.#nextTurn());
   }
 
   #nextTurn(): void {

@@ -24,21 +24,18 @@ export interface EnrolmentsOptions {
 const maxMarks = 16_384;
 
 export class Enrolments {
-  readonly #options: EnrolmentsOptions;
   /** By the labels of hosts, since nothing else of a host selects its networks. Each heartbeat needs its mark. */
   readonly #marks = new Map<string, string>();
   #marksAtChange = 0;
 
-  constructor(options: EnrolmentsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: EnrolmentsOptions) {}
 
   async of(
     hostId: string,
     deadline: Deadline,
     cursor?: string,
   ): Promise<ReplyOf<typeof enrolmentContract>> {
-    const host = await this.#options.view.findHost(hostId, deadline);
+    const host = await this.options.view.findHost(hostId, deadline);
     const all = this.#networksOf(host).map((network) => enrolledNetwork(network));
     const { items: networks, ...more } = partOfList(all, ({ id }) => id, { cursor });
     return { networks, mark: this.#markOf(host), ...more };
@@ -49,26 +46,26 @@ export class Enrolments {
     reference: string,
     deadline: Deadline,
   ): Promise<ReplyOf<typeof enrolmentContract>> {
-    const host = await this.#options.view.findHost(hostId, deadline);
-    const network = await this.#options.view.findNetwork(reference, deadline);
+    const host = await this.options.view.findHost(hostId, deadline);
+    const network = await this.options.view.findNetwork(reference, deadline);
     demandEnrolled(network, host);
     return { networks: [enrolledNetwork(network)], mark: this.#markOf(host) };
   }
 
   /** Whether the host has an outdated list of networks. False for a host that does not send its mark. */
   isNew({ host: hostId, enrolment }: Heartbeat): boolean {
-    const host = this.#options.view.state.host(hostId);
+    const host = this.options.view.state.host(hostId);
     return enrolment !== undefined && host !== undefined && enrolment !== this.#markOf(host);
   }
 
   #networksOf(host: HostEntry): NetworkEntry[] {
-    return this.#options.view.state
+    return this.options.view.state
       .networks()
       .filter((network) => network.attachable && isChosen(network, host));
   }
 
   #markOf(host: HostEntry): string {
-    const { view } = this.#options;
+    const { view } = this.options;
     if (this.#marksAtChange !== view.networkChanges || this.#marks.size > maxMarks)
       this.#marks.clear();
     this.#marksAtChange = view.networkChanges;

@@ -21,16 +21,13 @@ export interface FenceReclaimOptions extends Needs<'view' | 'time' | 'logger'> {
 const intervalMs = 200;
 
 export class FenceReclaim {
-  readonly #options: FenceReclaimOptions;
   #cancel: (() => void) | undefined;
   #isChecking = false;
 
-  constructor(options: FenceReclaimOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: FenceReclaimOptions) {}
 
   start(): void {
-    this.#cancel = every(this.#options.time, intervalMs, () => void this.check());
+    this.#cancel = every(this.options.time, intervalMs, () => void this.check());
   }
 
   stop(): void {
@@ -39,7 +36,7 @@ export class FenceReclaim {
 
   /** Returns the hosts whose endpoints were detached. */
   async check(): Promise<string[]> {
-    const { view, sightings, logger } = this.#options;
+    const { view, sightings, logger } = this.options;
     const hosts = view.state.hosts();
     sightings.keepOnly(new Set(hosts.map(({ id }) => id)));
     const silent = hosts.filter((host) => this.silentInMs(host) === 0);
@@ -57,28 +54,28 @@ export class FenceReclaim {
   }
 
   isFenced(networkId: string): boolean {
-    return this.#options.view.state.network(networkId)?.onHostLoss === 'fence';
+    return this.options.view.state.network(networkId)?.onHostLoss === 'fence';
   }
 
   /** Waits until a host that is down is certainly silent. Throws `unavailable` if this exceeds the deadline. */
   async untilSilent(host: HostEntry, deadline: Deadline): Promise<void> {
     const leftMs = this.silentInMs(host);
     if (leftMs === null || leftMs === 0) return;
-    if (leftMs < deadline.remainingMs()) return elapsed(this.#options.time, leftMs);
+    if (leftMs < deadline.remainingMs()) return elapsed(this.options.time, leftMs);
     const message = `The endpoints of host ${host.name} may still send for ${leftMs} ms`;
     throw new SkeinError('unavailable', message, { facts: { host: host.id, retryInMs: leftMs } });
   }
 
   /** Null if the host is not down. */
   silentInMs(host: HostEntry): number | null {
-    const { sightings, leaseMs, time } = this.#options;
+    const { sightings, leaseMs, time } = this.options;
     const seenMs = sightings.forMs(host, time.monotonicMs());
     if (host.state !== 'down') return null;
     return Math.max(0, Math.ceil(leaseMs + fenceMarginMs - seenMs));
   }
 
   async #reclaim(host: HostEntry): Promise<boolean> {
-    const { view, release, isActive, logger } = this.#options;
+    const { view, release, isActive, logger } = this.options;
     const isAffected = ({ networkId }: { networkId: string }): boolean => this.isFenced(networkId);
     const hasFenced = [...view.state.networksOf(host.id)].some((networkId) =>
       isAffected({ networkId }),

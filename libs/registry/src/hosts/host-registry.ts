@@ -89,12 +89,9 @@ const bootAliveMs = 1_500;
 const maxAttempts = 4;
 
 export class HostRegistry {
-  readonly #options: HostRegistryOptions;
   readonly #mutex = new Mutex();
 
-  constructor(options: HostRegistryOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: HostRegistryOptions) {}
 
   /**
    * Commits the host as `up`, after releasing the endpoints of its previous boot. Returns when this replica's view contains the record.
@@ -102,7 +99,7 @@ export class HostRegistry {
    * `host_held_back` or `version_unsupported`.
    */
   async register(registration: Registration, context: RequestContext): Promise<Registered> {
-    const { view, release } = this.#options;
+    const { view, release } = this.options;
     this.#refuseTooOld(registration.id, registration);
     const takeDown = (host: string, reason: string) =>
       this.takeDown([{ host, reason }], flapsAfterReboot);
@@ -131,11 +128,11 @@ export class HostRegistry {
 
   heartbeat(heartbeat: Heartbeat): ReplyOf<typeof heartbeatContract> {
     this.#refuseTooOld(heartbeat.host, heartbeat);
-    return this.#options.pace.answer(heartbeat, this.#note(heartbeat));
+    return this.options.pace.answer(heartbeat, this.#note(heartbeat));
   }
 
   #note(heartbeat: Heartbeat): ReplyOf<typeof heartbeatContract> {
-    const { view, roster, feeds, time } = this.#options;
+    const { view, roster, feeds, time } = this.options;
     const { revision } = view;
     const known = view.state.host(heartbeat.host);
     if (known?.state !== 'up' || known.bootId !== heartbeat.bootId) {
@@ -155,7 +152,7 @@ export class HostRegistry {
     };
     if (!this.#mayGrantLease(heartbeat)) return reply;
     roster.granted(heartbeat.host, time.monotonicMs());
-    return { ...reply, leaseMs: this.#options.leaseMs };
+    return { ...reply, leaseMs: this.options.leaseMs };
   }
 
   /** Commits all hosts as down in one revision, or none if a record has changed. Returns whether it succeeded. */
@@ -163,7 +160,7 @@ export class HostRegistry {
     hosts: readonly { host: string; reason: string }[],
     countFlaps: (flaps: number, upForMs: number) => number | undefined = flapsAfterDown,
   ): Promise<boolean> {
-    const { store, view, time, roster, fence } = this.#options;
+    const { store, view, time, roster, fence } = this.options;
     const entries = hosts.flatMap(({ host, reason }) => {
       const entry = view.state.host(host);
       return entry === undefined ? [] : [{ entry, reason }];
@@ -203,7 +200,7 @@ export class HostRegistry {
       demandRevision(revision, ifRevisions);
       return withTrustedLabels(record, change.trustedLabels);
     });
-    await this.#options.untrusted.exclude(changed, context);
+    await this.options.untrusted.exclude(changed, context);
     return changed;
   }
 
@@ -214,7 +211,7 @@ export class HostRegistry {
     changed: (record: HostRecord, revision: number) => HostRecord,
   ): Promise<HostEntry> {
     return this.#mutex.pass(async () => {
-      const { store, view, fence } = this.#options;
+      const { store, view, fence } = this.options;
       return withAttempts(maxAttempts, async () => {
         const known = await view.findHost(reference, context.deadline);
         const record = changed(recordOf(known), known.revision);
@@ -237,7 +234,7 @@ export class HostRegistry {
 
   /** How long a flapping host that is down will still be refused. */
   heldBackMs(host: HostEntry): number {
-    const { sightings, time } = this.#options;
+    const { sightings, time } = this.options;
     if (host.state !== 'down' || host.flaps === undefined) return 0;
     const seenMs = sightings.forMs(host, time.monotonicMs());
     return Math.max(0, Math.ceil(holdBackMs(host.flaps) - seenMs));
@@ -248,7 +245,7 @@ export class HostRegistry {
    * may contain endpoints that have been released since.
    */
   #mayGrantLease({ host, programmed, digest }: Heartbeat): boolean {
-    const { feeds, isActive } = this.#options;
+    const { feeds, isActive } = this.options;
     const isOfNow = feeds.feed(host)?.isKnownState({ revision: programmed, digest }) ?? false;
     return isOfNow && isActive();
   }
@@ -258,7 +255,7 @@ export class HostRegistry {
     registration: Registration,
     context: RequestContext,
   ): Promise<Registered | undefined> {
-    const { view, feeds, roster, time } = this.#options;
+    const { view, feeds, roster, time } = this.options;
     const feedBefore = feeds.feed(registration.id);
     const known = view.state.host(registration.id);
     this.#refuseConflict(registration);
@@ -293,12 +290,12 @@ export class HostRegistry {
     known: HostEntry | undefined,
     context: RequestContext,
   ): Promise<number | undefined> {
-    const { store, view, release, time, fence } = this.#options;
+    const { store, view, release, time, fence } = this.options;
     const removed = known === undefined ? await this.#removed(registration.id, context) : undefined;
     refuseRemoved(registration, removed?.record);
     refuseDeadBoot(registration, known ?? removed?.record);
     refuseUnconfirmed(registration, known);
-    const admission = await this.#options.admit?.(registration.id, context);
+    const admission = await this.options.admit?.(registration.id, context);
     const pending = admission?.pending;
     const record = {
       ...registered(registration, known, removed?.record, time.wallMs()),
@@ -335,7 +332,7 @@ export class HostRegistry {
   }
 
   async #removed(hostId: string, context: RequestContext): Promise<Tombstone | undefined> {
-    const kv = await this.#options.store.get(keys.removedHost(hostId), { context });
+    const kv = await this.options.store.get(keys.removedHost(hostId), { context });
     return kv === undefined ? undefined : tombstoneOf(kv);
   }
 
@@ -345,7 +342,7 @@ export class HostRegistry {
    * could not be removed to make room for its successor.
    */
   async #refuseCopy(known: HostEntry): Promise<void> {
-    const { release, managers } = this.#options;
+    const { release, managers } = this.options;
     if (await managers?.has(known.id)) return;
     // A host that shuts down reports all as stopping. Some end only after its agent.
     const mayRun = release
@@ -357,7 +354,7 @@ export class HostRegistry {
   /** The refused request is still a sign of life, so that the host's names are not withdrawn. */
   #refuseTooOld(hostId: string, agent: Pick<Registration, 'bootId' | 'protocolVersion'>): void {
     if (!isTooOld(agent)) return;
-    const { view, roster, time } = this.#options;
+    const { view, roster, time } = this.options;
     if (view.state.host(hostId)?.bootId === agent.bootId)
       roster.registered(hostId, time.monotonicMs());
     throw hostTooOld(hostId);
@@ -377,7 +374,7 @@ export class HostRegistry {
    * away (P1).
    */
   #refuseWhileOtherBootRuns({ id, bootId }: Registration): void {
-    const { view, roster, pace, time } = this.#options;
+    const { view, roster, pace, time } = this.options;
     const known = view.state.host(id);
     if (known?.state !== 'up' || known.bootId === bootId) return;
     pace.endQuiet(id);
@@ -391,7 +388,7 @@ export class HostRegistry {
   #refuseConflict({ id, name, vtep }: NewHost): void {
     const hint =
       'Each host needs an address of its own, also behind another NAT. Give this machine another or a second address, and choose it with --address.';
-    for (const other of this.#options.view.state.hosts()) {
+    for (const other of this.options.view.state.hosts()) {
       if (other.id === id) continue;
       const field = other.name === name ? 'name' : other.vtep === vtep ? 'vtep' : undefined;
       if (field === undefined) continue;
@@ -404,7 +401,7 @@ export class HostRegistry {
 
   /** Returns only the peers in the host's own site. It joins the gossip of other sites when the tunnels to them work. */
   #peersOf(host: HostEntry): { host: string; gossip: string }[] {
-    const all = this.#options.view.state.hosts();
+    const all = this.options.view.state.hosts();
     const others = all.filter((each) => each.id !== host.id && !isIndirect(each, host));
     const up = others.filter(({ state }) => state === 'up');
     return (up.length > 0 ? up : others).map(({ id, gossip }) => ({ host: id, gossip }));

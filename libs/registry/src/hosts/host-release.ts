@@ -16,14 +16,10 @@ export interface HostReleaseOptions extends Needs<'view' | 'send'> {
 const catchUpMs = 2_000;
 
 export class HostRelease {
-  readonly #options: HostReleaseOptions;
-
-  constructor(options: HostReleaseOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: HostReleaseOptions) {}
 
   endpointsOf(hostId: string): EndpointEntry[] {
-    const { state } = this.#options.view;
+    const { state } = this.options.view;
     return [...state.networksOf(hostId)].flatMap((networkId) =>
       [...state.endpointsOf(networkId).values()].filter(({ host }) => host === hostId),
     );
@@ -44,7 +40,7 @@ export class HostRelease {
     context?: RequestContext,
     isKept: (endpoint: EndpointEntry) => boolean = () => false,
   ): Promise<number | null> {
-    const { view } = this.#options;
+    const { view } = this.options;
     let released = 0;
     for (;;) {
       const current = view.state.host(host.id);
@@ -70,7 +66,7 @@ export class HostRelease {
     kept: readonly EndpointEntry[],
     context?: RequestContext,
   ): Promise<number | null> {
-    const { send, view, time } = this.#options;
+    const { send, view, time } = this.options;
     const conditions = [{ key: keys.host(host.id), revision: host.revision }];
     const cause = causeOf(context ?? { requestId: 'host-release' }, time);
     const endpointIds = endpoints.map(({ id }) => id);

@@ -37,15 +37,11 @@ export interface HostRemovalOptions extends Needs<'store' | 'view' | 'roster' | 
 type Removed = ReplyOf<typeof removeHostContract>;
 
 export class HostRemoval {
-  readonly #options: HostRemovalOptions;
-
-  constructor(options: HostRemovalOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: HostRemovalOptions) {}
 
   /** Returns the endpoints that `remove` would release now. Changes nothing, and also works for a host that is up. */
   async preview(reference: string, context: RequestContext): Promise<HostHoldings> {
-    const { view, unregistered } = this.#options;
+    const { view, unregistered } = this.options;
     if (unregistered.has(reference))
       return holdingsOf(view, { id: reference, name: reference, state: 'down' });
     return holdingsOf(view, await view.findHost(reference, context.deadline));
@@ -56,7 +52,7 @@ export class HostRemoval {
     context: RequestContext,
     ifRevisions?: readonly number[],
   ): Promise<Removed> {
-    const { view, unregistered } = this.#options;
+    const { view, unregistered } = this.options;
     if (unregistered.has(reference)) {
       const revision = await unregistered.remove(reference, context);
       await view.reached(revision, context.deadline.remainingMs());
@@ -71,7 +67,7 @@ export class HostRemoval {
 
   /** Invariant (P13): a restore brings back the records of hosts that were removed after the backup, but it keeps their tombstones. */
   async removeAgain(context: RequestContext): Promise<void> {
-    const { view, store, registry } = this.#options;
+    const { view, store, registry } = this.options;
     const { kvs } = await readAll(store, { prefix: keys.removedHosts }, { context });
     for (const { record } of kvs.map(tombstoneOf)) {
       if (view.state.host(record.id)?.state === 'up')
@@ -86,9 +82,9 @@ export class HostRemoval {
     tombstone: RemovedHostRecord,
     context: RequestContext,
   ): Promise<Removed> {
-    const { view, store, roster, release, fencing, fence } = this.#options;
+    const { view, store, roster, release, fencing, fence } = this.options;
     if (host.state !== 'down') throw hostInUse(host);
-    const hasSecrets = await this.#options.managers?.forget(host.id);
+    const hasSecrets = await this.options.managers?.forget(host.id);
     const isFenced = release
       .endpointsOf(host.id)
       .some(({ networkId }) => fencing.isFenced(networkId));
@@ -122,13 +118,13 @@ export class HostRemoval {
     { host: hostId, dryRun, bootId }: ParsedRequestOf<typeof leaveHostContract>,
     context: RequestContext,
   ): Promise<void> {
-    const { view, registry, release, unregistered } = this.#options;
+    const { view, registry, release, unregistered } = this.options;
     const running = view.state.host(hostId);
     if (running?.state === 'up' && bootId !== undefined && bootId !== running.bootId) {
       const message = `Host ${hostId} is up on another machine, of which this one may be a clone`;
       throw new SkeinError('host_conflict', message, { facts: { host: hostId } });
     }
-    await this.#options.managers?.demandWorker(hostId);
+    await this.options.managers?.demandWorker(hostId);
     const count = release.endpointsOf(hostId).length;
     if (count > 0) {
       const message = `Host ${hostId} still has ${count} endpoint${count === 1 ? '' : 's'}`;
@@ -144,7 +140,7 @@ export class HostRemoval {
 
   /** Lets a removed host register again with the boot in which it was removed. */
   async readmit(hostId: string, context: RequestContext): Promise<{ revision: number }> {
-    const { store, fence } = this.#options;
+    const { store, fence } = this.options;
     const key = keys.removedHost(hostId);
     const kv = await store.get(key, { context });
     if (kv === undefined) {
@@ -174,7 +170,7 @@ export class HostRemoval {
       bootId,
       epoch,
       ...(formerBoots === undefined ? {} : { formerBoots }),
-      removed: causeOf(context, this.#options.time),
+      removed: causeOf(context, this.options.time),
     };
   }
 }

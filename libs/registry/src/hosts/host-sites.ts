@@ -18,20 +18,17 @@ export interface HostSitesOptions extends Needs<'view' | 'time'> {
 }
 
 export class HostSites {
-  readonly #options: HostSitesOptions;
   readonly #sightings = new PortSightings();
   /** Hosts whose ports are being committed. */
   readonly #writing = new Set<string>();
 
-  constructor(options: HostSitesOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: HostSitesOptions) {}
 
   setRelay(
     { host, isRelay }: ParsedRequestOf<typeof setRelayContract>,
     context: RequestContext,
   ): Promise<HostEntry> {
-    return this.#options.registry.change(host, context, ({ isRelay: _, ...kept }) => {
+    return this.options.registry.change(host, context, ({ isRelay: _, ...kept }) => {
       if (!isRelay) return kept;
       const feature = 'encryption';
       if (featuresOf(kept).includes(feature)) return { ...kept, isRelay };
@@ -43,7 +40,7 @@ export class HostSites {
   }
 
   heard({ host: by, opinions }: Heartbeat, context: RequestContext): void {
-    const { registry, view, time } = this.#options;
+    const { registry, view, time } = this.options;
     for (const { host: id, publicPorts: seen } of opinions) {
       const host = seen === undefined || this.#writing.has(id) ? undefined : view.state.host(id);
       const publicPorts = host && seen && this.#sightings.seen(host, by, seen, time.monotonicMs());

@@ -47,12 +47,9 @@ export class Roster {
    * so it does not count. Otherwise a starting agent that is busy for a moment would be marked as down before gossip has found it.
    */
   readonly #outdatedReports = new Map<string, readonly string[]>();
-  readonly #since: number;
 
   /** `since` is when this replica became active. It counts as the last heartbeat of hosts without one. */
-  constructor(since: number) {
-    this.#since = since;
-  }
+  constructor(private readonly since: number) {}
 
   heard(hostId: string): Heard | undefined {
     return this.#heard.get(hostId);
@@ -69,7 +66,7 @@ export class Roster {
 
   /** When the host came up, or this replica became active. */
   upSince(hostId: string): number {
-    return this.#upSince.get(hostId) ?? this.#since;
+    return this.#upSince.get(hostId) ?? this.since;
   }
 
   /** `isComingUp`: the host was down or new. */
@@ -167,7 +164,7 @@ export class Roster {
   observe(hosts: Iterable<{ readonly id: string; readonly state: 'up' | 'down' }>): ObservedHost[] {
     return [...hosts].map(({ id, state }) => {
       const heard = this.#heard.get(id);
-      const { at = this.#since, restMs = 0, accuses = [], vouchesFor = [] } = heard ?? {};
+      const { at = this.since, restMs = 0, accuses = [], vouchesFor = [] } = heard ?? {};
       const { suspects = [], isStopping } = heard ?? {};
       const counts = (other: string) => this.#outdatedReports.get(id)?.includes(other) !== true;
       return {

@@ -70,11 +70,7 @@ interface Found<Record> {
 }
 
 export class JoinService {
-  readonly #options: JoinServiceOptions;
-
-  constructor(options: JoinServiceOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: JoinServiceOptions) {}
 
   async create(
     {
@@ -87,7 +83,7 @@ export class JoinService {
     }: ParsedRequestOf<typeof createJoinTokenContract>,
     context: RequestContext,
   ): Promise<ReplyOf<typeof createJoinTokenContract>> {
-    const { ids, time, store, fence } = this.#options;
+    const { ids, time, store, fence } = this.options;
     const signer = this.#signer();
     if (host !== undefined && uses > 1) {
       throw new SkeinError(
@@ -128,7 +124,7 @@ export class JoinService {
     context: RequestContext,
     part: LongListPart = {},
   ): Promise<ReplyOf<typeof listJoinTokensContract>> {
-    const { store, time } = this.#options;
+    const { store, time } = this.options;
     const { kvs, revision } = await readAll(store, { prefix: keys.joinTokens }, { context });
     const tokens = kvs
       .map(({ value }) => joinTokenView(tokenOf(value), time.wallMs()))
@@ -145,11 +141,11 @@ export class JoinService {
       }
       const record: JoinTokenRecord = { ...found.record, isRevoked: true };
       // Without its record, a token of the configuration would be usable again.
-      const isStanding = this.#options.standing?.some((each) => each.id === id) === true;
+      const isStanding = this.options.standing?.some((each) => each.id === id) === true;
       const { succeeded, revision } = await commitAuthored(
-        this.#options.store,
+        this.options.store,
         {
-          compare: [this.#options.fence(), unchanged(keys.joinToken(id), found.revision)],
+          compare: [this.options.fence(), unchanged(keys.joinToken(id), found.revision)],
           success: [putToken(record, isStanding ? undefined : found.lease)],
         },
         { context },
@@ -170,7 +166,7 @@ export class JoinService {
       this.#token(id, context),
       this.#identity(host, context),
     ]);
-    judgeJoin(request, found?.record, identity?.record, this.#options.time.wallMs());
+    judgeJoin(request, found?.record, identity?.record, this.options.time.wallMs());
     if (manager !== true || found?.record.manager === true) return;
     const hint = "Create one with 'skein host token create --manager', or join without --manager.";
     throw new SkeinError('forbidden', 'This join token is only for workers', { facts: { hint } });
@@ -190,7 +186,7 @@ export class JoinService {
         this.#token(id, context),
         this.#identity(host, context),
       ]);
-      const now = this.#options.time.wallMs();
+      const now = this.options.time.wallMs();
       const verdict = judgeJoin(request, found?.record, identity?.record, now);
       if (verdict === 'repeat' || found === undefined) return credential;
       const { author } = found.record.created;
@@ -216,13 +212,13 @@ export class JoinService {
     const signer = this.#signer();
     const identity = await this.#identity(host, context);
     if (identity?.record.publicKey !== publicKey)
-      throw await unknownKeyRefusal(this.#options.store, { host, publicKey }, context);
+      throw await unknownKeyRefusal(this.options.store, { host, publicKey }, context);
     return signer.sign({ id: host, publicKey });
   }
 
   /** Condition for the registration of a host: it must have an identity. Throws `host_not_joined`. */
   async admit(host: string, context: RequestContext): Promise<Admission | undefined> {
-    if (this.#options.signer === undefined) return undefined;
+    if (this.options.signer === undefined) return undefined;
     const identity = await this.#identity(host, context);
     if (identity === undefined) throw notJoined(host);
     const key = keys.hostIdentity(host);
@@ -235,7 +231,7 @@ export class JoinService {
 
   /** Throws `forbidden` if the host's token did not permit its engine to create networks. */
   async demandDeclares(host: string, context: RequestContext): Promise<void> {
-    if (this.#options.signer === undefined) return;
+    if (this.options.signer === undefined) return;
     const identity = await this.#identity(host, context);
     if (identity?.record.declares === true) return;
     const message = `The Docker engine of host ${host} is not allowed to create networks: run 'skein network create NAME' with the declared subnets and options, or let the host join with a token created with --declares-networks`;
@@ -247,7 +243,7 @@ export class JoinService {
     identity: Found<HostIdentityRecord>,
     context: RequestContext,
   ): Promise<boolean> {
-    const { store, fence } = this.#options;
+    const { store, fence } = this.options;
     const { id, usesLeft } = token.record;
     const identityKey = keys.hostIdentity(identity.record.host);
     const lease =
@@ -270,7 +266,7 @@ export class JoinService {
   }
 
   #signer(): HostSigner {
-    const { signer } = this.#options;
+    const { signer } = this.options;
     if (signer !== undefined) return signer;
     throw new SkeinError(
       'joining_disabled',
@@ -279,11 +275,11 @@ export class JoinService {
   }
 
   async #token(id: string, context: RequestContext): Promise<Found<JoinTokenRecord> | undefined> {
-    const kv = await this.#options.store.get(keys.joinToken(id), { context });
+    const kv = await this.options.store.get(keys.joinToken(id), { context });
     if (kv !== undefined) return found(kv, tokenOf(kv.value));
-    const standing = this.#options.standing?.find((each) => each.id === id);
+    const standing = this.options.standing?.find((each) => each.id === id);
     if (standing === undefined) return undefined;
-    const now = this.#options.time.wallMs();
+    const now = this.options.time.wallMs();
     const created = { request: 'configuration', at: now };
     const { digest, host, uses = 1, declares } = standing;
     // When the record of a token without a host expires, all its uses are available again.
@@ -300,14 +296,14 @@ export class JoinService {
     host: string,
     context: RequestContext,
   ): Promise<Found<HostIdentityRecord> | undefined> {
-    const kv = await this.#options.store.get(keys.hostIdentity(host), { context });
+    const kv = await this.options.store.get(keys.hostIdentity(host), { context });
     return kv && found(kv, hostIdentityRecordSchema.parse(JSON.parse(kv.value)));
   }
 
   /** Returns the lease with which the token's record expires. */
   async #remember(id: string, ttlMs: number, context: RequestContext): Promise<string> {
     const lease = ownLeases.joinToken(id);
-    await this.#options.store.grantLease({ ttlMs, lease }, { context }).catch((thrown: unknown) => {
+    await this.options.store.grantLease({ ttlMs, lease }, { context }).catch((thrown: unknown) => {
       if (SkeinError.from(thrown).code !== 'lease_exists') throw thrown;
     });
     return lease;

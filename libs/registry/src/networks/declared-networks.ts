@@ -40,19 +40,16 @@ const intervalMs = 5_000;
 const viewTimeoutMs = 2_000;
 
 export class DeclaredNetworks {
-  readonly #options: DeclaredNetworksOptions;
   /** A network is never deleted between its declaration and the write of the host's list. */
   readonly #mutex = new Mutex();
   #cancel: (() => void) | undefined;
   /** The view's revision when no network was left to delete. */
   #settledRevision: number | undefined;
 
-  constructor(options: DeclaredNetworksOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: DeclaredNetworksOptions) {}
 
   start(): void {
-    this.#cancel = every(this.#options.time, intervalMs, () => void this.deleteUnused());
+    this.#cancel = every(this.options.time, intervalMs, () => void this.deleteUnused());
   }
 
   stop(): void {
@@ -64,7 +61,7 @@ export class DeclaredNetworks {
     { host: hostId, engine, network: spec }: ParsedRequestOf<typeof declareNetworkContract>,
     context: RequestContext,
   ): Promise<{ network: NetworkRecord }> {
-    const { view, store } = this.#options;
+    const { view, store } = this.options;
     const host = await view.findHost(hostId, context.deadline);
     return this.#mutex.pass(async () => {
       if (view.network(spec.name) === undefined) await this.#create(host.id, spec, context);
@@ -86,7 +83,7 @@ export class DeclaredNetworks {
    * containers in the network. The project could then not be created again.
    */
   async demandAgrees(reference: string, change: NetworkChange, context: RequestContext) {
-    const { view, store } = this.#options;
+    const { view, store } = this.options;
     const { id, name } = await view.findNetwork(reference, context.deadline);
     for (const host of view.state.hostsOf(id).ids(['containers', 'stopped'])) {
       const stored = await store.get(keys.declaredOptions(host), { context });
@@ -108,13 +105,13 @@ export class DeclaredNetworks {
     await this.#mutex.pass(() => this.#write(keys.usedNetworks(host, engine), networks, context));
     this.#settledRevision = undefined;
     await this.deleteUnused();
-    this.#options.onList?.();
+    this.options.onList?.();
     return {};
   }
 
   /** Never rejects. */
   deleteUnused(): Promise<void> {
-    const { view, logger } = this.#options;
+    const { view, logger } = this.options;
     return this.#mutex.pass(async () => {
       if (view.isRestored || view.revision === this.#settledRevision) return;
       this.#settledRevision = view.revision;
@@ -128,7 +125,7 @@ export class DeclaredNetworks {
   }
 
   async #create(host: string, spec: NetworkSpec, context: RequestContext): Promise<void> {
-    const { view, messenger, demandDeclares } = this.#options;
+    const { view, messenger, demandDeclares } = this.options;
     await demandDeclares?.(host, context);
     try {
       const { revision } = await messenger.request(createNetworkContract, spec, {
@@ -146,7 +143,7 @@ export class DeclaredNetworks {
     spec: NetworkSpec,
     context: RequestContext,
   ): Promise<void> {
-    const { store, view } = this.#options;
+    const { store, view } = this.options;
     const key = keys.declaredOptions(host);
     const stored = await store.get(key, { context });
     const before = declaredOptionsSchema.parse(stored === undefined ? {} : parseValue(stored));
@@ -164,7 +161,7 @@ export class DeclaredNetworks {
 
   /** Deletes the key if the value is empty. */
   async #write(key: string, value: object, context: RequestContext): Promise<void> {
-    const { store, fence } = this.#options;
+    const { store, fence } = this.options;
     const change =
       Object.keys(value).length === 0
         ? ({ type: 'delete', key } as const)
@@ -174,7 +171,7 @@ export class DeclaredNetworks {
   }
 
   async #unused(): Promise<NetworkEntry[]> {
-    const { view, store } = this.#options;
+    const { view, store } = this.options;
     const empty = view.state
       .networks()
       .filter((each) => goesWithLastUser(each) && view.state.endpointsOf(each.id).size === 0);
@@ -191,7 +188,7 @@ export class DeclaredNetworks {
   }
 
   async #delete({ id, name, labels, revision: readAt }: NetworkEntry): Promise<void> {
-    const { view, messenger, logger } = this.#options;
+    const { view, messenger, logger } = this.options;
     try {
       const { revision } = await messenger.request(deleteNetworkContract, {
         network: id,

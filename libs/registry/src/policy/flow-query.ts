@@ -40,17 +40,14 @@ const agentTimeoutMs = 5_000;
 const maxBesideRules = 200;
 
 export class FlowQuery {
-  readonly #options: FlowQueryOptions;
   /** By network: the hosts that have joined or left it while it was collecting. A host keeps its flows when its last container ends. */
   readonly #met = new Map<string, Set<string>>();
 
-  constructor(options: FlowQueryOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: FlowQueryOptions) {}
 
   /** Returns what stops it. */
   start(): () => void {
-    const { view } = this.#options;
+    const { view } = this.options;
     return view.onChange(({ touched }) => {
       for (const [host, { networks }] of touched) {
         for (const id of networks) {
@@ -62,12 +59,12 @@ export class FlowQuery {
   }
 
   async list(asked: ParsedRequestOf<typeof flowsContract>, context: RequestContext) {
-    const network = await this.#options.view.findNetwork(asked.network, context.deadline);
+    const network = await this.options.view.findNetwork(asked.network, context.deadline);
     const { flows, coverage } = await this.#gather(network, context);
     const judged = this.#judged(network, flows, this.#rulesOf(network), hasPolicy(network));
     const wanted = judged
       .filter(({ verdict }) => asked.denied !== true || verdict !== 'allowed')
-      .map((flow) => withViaHosts(this.#options.view, network, flow));
+      .map((flow) => withViaHosts(this.options.view, network, flow));
     return listOf(asked.endpoints === true ? wanted : flowsByService(wanted), coverage);
   }
 
@@ -84,7 +81,7 @@ export class FlowQuery {
     asked: ParsedRequestOf<typeof suggestPolicyContract>,
     context: RequestContext,
   ): Promise<ReplyOf<typeof suggestPolicyContract>> {
-    const { view } = this.#options;
+    const { view } = this.options;
     const network = await view.findNetwork(asked.network, context.deadline);
     if (collectedFlows(network) === undefined) {
       const remedy = `run \`skein network update ${network.name} --policy audit\`, and use the application for a while`;
@@ -124,7 +121,7 @@ export class FlowQuery {
   }
 
   #rulesOf({ id }: NetworkEntry): readonly PolicyRule[] {
-    return this.#options.view.state.policyOf(id)?.rules ?? [];
+    return this.options.view.state.policyOf(id)?.rules ?? [];
   }
 
   #judged(
@@ -133,7 +130,7 @@ export class FlowQuery {
     rules: readonly PolicyRule[],
     isChecked: boolean,
   ): Flow[] {
-    const judge = new FlowJudge(rules, this.#options.view.state.endpointsOf(id).values());
+    const judge = new FlowJudge(rules, this.options.view.state.endpointsOf(id).values());
     return flows.map((flow) => {
       const rule = judge.ruleOf(flow)?.name;
       if (rule !== undefined) return { ...flow, rule };
@@ -147,7 +144,7 @@ export class FlowQuery {
     { requestId }: RequestContext,
     others: readonly string[] = [],
   ): Promise<{ flows: Flow[]; called: Flow[]; coverage: FlowCoverage }> {
-    const { view, messenger } = this.#options;
+    const { view, messenger } = this.options;
     const { id: networkId } = network;
     const collected = collectedFlows(network) ?? 'none';
     const silent: string[] = [];

@@ -54,19 +54,16 @@ const maxNamedHosts = 10;
 const batchSize = 16;
 
 export class RestoreMerge {
-  readonly #options: RestoreMergeOptions;
   readonly #reports = new Map<string, HostReport>();
   /** Undefined if no merge is running. */
   #merging: Promise<void> | undefined;
   /** Undefined while this is stopped. */
   #unsubscribe: (() => void) | undefined;
 
-  constructor(options: RestoreMergeOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: RestoreMergeOptions) {}
 
   start(): void {
-    const { view } = this.#options;
+    const { view } = this.options;
     const mergeIfDue = (): void => {
       if (!view.isRestored) return;
       this.#merging ??= this.#merge().finally(() => (this.#merging = undefined));
@@ -82,7 +79,7 @@ export class RestoreMerge {
 
   /** Waits briefly for a running merge. Throws `unavailable` if it has not ended. */
   async demandMerged(context: RequestContext): Promise<void> {
-    const { view, time } = this.#options;
+    const { view, time } = this.options;
     if (this.#merging !== undefined) {
       await atMost(time, waitOf({ waitMs: attachWaitMs }, context), this.#merging);
     }
@@ -97,12 +94,12 @@ export class RestoreMerge {
   }
 
   faultsOf({ id, name, bootId }: HostEntry): AgentFault[] {
-    if (!this.#options.view.isRestored || this.#reports.get(id)?.bootId === bootId) return [];
+    if (!this.options.view.isRestored || this.#reports.get(id)?.bootId === bootId) return [];
     return [fault('report_missing', { name }, {})];
   }
 
   async #merge(): Promise<void> {
-    const { view, time, logger } = this.#options;
+    const { view, time, logger } = this.options;
     logger.warn({}, 'the store was restored: asking all hosts for their endpoints');
     while (view.isRestored && this.#unsubscribe !== undefined) {
       await this.#tryMerge().catch((thrown: unknown) => {
@@ -115,14 +112,14 @@ export class RestoreMerge {
 
   /** Changes nothing while a report is missing. */
   async #tryMerge(): Promise<void> {
-    const { store, view, messenger, fence, onReplaced, time, logger } = this.#options;
+    const { store, view, messenger, fence, onReplaced, time, logger } = this.options;
     const within = (ms: number): Deadline => Deadline.after(ms, () => time.monotonicMs());
     // After a quick restore, the lease of the activation still exists, so nothing else shows that its key is gone.
     if (!(await store.txn({ compare: [fence()] })).succeeded) {
       return onReplaced?.('the store was restored');
     }
     const deadline = within(removalMs);
-    await this.#options.removal.removeAgain({ requestId: 'restore', subject: 'restore', deadline });
+    await this.options.removal.removeAgain({ requestId: 'restore', subject: 'restore', deadline });
     await Promise.allSettled(
       this.#awaited().map(async ({ id }) => this.#reports.set(id, await askHost(messenger, id))),
     );
@@ -169,7 +166,7 @@ export class RestoreMerge {
   }
 
   async #believedReports(): Promise<ReadonlyMap<string, HostReport>> {
-    const { store, view, logger } = this.#options;
+    const { store, view, logger } = this.options;
     const { kvs } = await readAll(store, { prefix: keys.allVouched });
     const vouched = kvs.map(
       ({ key, value }) =>
@@ -183,12 +180,12 @@ export class RestoreMerge {
 
   /** Hosts without a report of their registered boot. */
   #awaited(): HostEntry[] {
-    const hosts = this.#options.view.state.hosts();
+    const hosts = this.options.view.state.hosts();
     return hosts.filter(({ id, bootId }) => this.#reports.get(id)?.bootId !== bootId);
   }
 
   async #narrow(endpointId: string, allowedAddresses: string[]): Promise<void> {
-    const known = this.#options.view.state.endpoint(endpointId);
+    const known = this.options.view.state.endpoint(endpointId);
     if (known === undefined) return;
     const { revision: ifRevision, allowedAddresses: _, ...rest } = known;
     const record = allowedAddresses.length === 0 ? rest : { ...rest, allowedAddresses };
@@ -199,7 +196,7 @@ export class RestoreMerge {
 
   /** One by one, so that a refused address costs the endpoint no other. The next share closes the host's filter for it. */
   async #widen(endpointId: string, added: readonly string[]): Promise<void> {
-    const known = this.#options.view.state.endpoint(endpointId);
+    const known = this.options.view.state.endpoint(endpointId);
     if (known === undefined) return;
     const { revision, allowedAddresses = [], ...rest } = known;
     let [ifRevision, allowed] = [revision, allowedAddresses];
@@ -212,7 +209,7 @@ export class RestoreMerge {
         const { code, message: reason } = SkeinError.from(thrown);
         if (!isRefusal(thrown) || code === 'precondition_failed') throw thrown;
         const facts = { endpoint: known.name, address, code, reason };
-        this.#options.logger.error(facts, 'an allowed address of an endpoint cannot be kept');
+        this.options.logger.error(facts, 'an allowed address of an endpoint cannot be kept');
       }
     }
   }
@@ -222,22 +219,22 @@ export class RestoreMerge {
     const tunnels = [...this.#reports].flatMap(([id, { tunnel }]) =>
       tunnel !== undefined && tunnel.keys.length > 0 ? [[id, tunnel] as const] : [],
     );
-    await this.#options.stages.restore(tunnels.flatMap(([, { encrypted }]) => encrypted));
-    await this.#options.hostKeys.restore(new Map(tunnels));
+    await this.options.stages.restore(tunnels.flatMap(([, { encrypted }]) => encrypted));
+    await this.options.hostKeys.restore(new Map(tunnels));
   }
 
   async #restoreServices(services: readonly PlannedService[]): Promise<void> {
     for (const [networkId, batch] of batchesOf(services, maxBatch)) {
-      if (!hasServiceAddresses(this.#options.view.state.network(networkId) ?? {})) continue;
+      if (!hasServiceAddresses(this.options.view.state.network(networkId) ?? {})) continue;
       const wanted = batch.map(({ name, addresses }) => ({ name, addresses }));
       const command = { kind: 'restoreServices', services: wanted, cause: this.#cause() } as const;
-      await sendInParts(command, (part) => this.#options.send(networkId, part));
+      await sendInParts(command, (part) => this.options.send(networkId, part));
     }
   }
 
   /** Frees the addresses of endpoints that were being detached at the time of the backup, unless a host still has them. */
   async #releaseUnplugged(plugged: ReadonlySet<string>): Promise<void> {
-    const unplugged = [...this.#options.view.detachments.values()].filter(
+    const unplugged = [...this.options.view.detachments.values()].filter(
       ({ endpointId, host }) =>
         !plugged.has(endpointId) && this.#reports.get(host ?? '')?.endpoints !== undefined,
     );
@@ -260,13 +257,13 @@ export class RestoreMerge {
         await this.#keep(networkId, batch.map(sharing));
       } else {
         const facts = { endpoints: batch.map(({ name }) => name), code, reason: message };
-        this.#options.logger.error(facts, 'endpoints of a host cannot be kept');
+        this.options.logger.error(facts, 'endpoints of a host cannot be kept');
       }
     }
   }
 
   async #attach(networkId: string, batch: readonly Kept[]): Promise<void> {
-    const { view } = this.#options;
+    const { view } = this.options;
     const hosts = new Map<string, HostEntry>();
     const endpoints = batch.flatMap((endpoint) => {
       const { addresses, mac, allowedAddresses: _, ...record } = endpoint;
@@ -303,11 +300,11 @@ export class RestoreMerge {
     networkId: string,
     command: WithoutCause<Parameters<SendCommand>[1]>,
   ): Promise<number> {
-    return (await this.#options.send(networkId, { ...command, cause: this.#cause() })).revision;
+    return (await this.options.send(networkId, { ...command, cause: this.#cause() })).revision;
   }
 
   #cause(): { request: string; at: number } {
-    return { request: 'restore', at: this.#options.time.wallMs() };
+    return { request: 'restore', at: this.options.time.wallMs() };
   }
 }
 

@@ -16,12 +16,9 @@ export interface PortRecordsOptions extends Needs<'store' | 'view' | 'fence'> {
 const maxAttempts = 3;
 
 export class PortRecords {
-  readonly #options: PortRecordsOptions;
   readonly #mutex = new Mutex();
 
-  constructor(options: PortRecordsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: PortRecordsOptions) {}
 
   /** Returns the revision of the change, or the view's if there was nothing to change. `plan` may be called more than once. */
   change(plan: () => readonly PortsChange[], context: RequestContext): Promise<number> {
@@ -29,7 +26,7 @@ export class PortRecords {
   }
 
   async #change(plan: () => readonly PortsChange[], context: RequestContext): Promise<number> {
-    const { store, view, fence } = this.#options;
+    const { store, view, fence } = this.options;
     return withAttempts(maxAttempts, async () => {
       const success = plan().flatMap((change) => this.#operationFor(change, context) ?? []);
       if (success.length === 0) return view.revision;
@@ -53,7 +50,7 @@ export class PortRecords {
     { networkId, name, ports, idleSince }: PortsChange,
     context: RequestContext,
   ): Operation | undefined {
-    const { view, time } = this.#options;
+    const { view, time } = this.options;
     const key = keys.ports(networkId, name);
     const known = view.state.servicesOf(networkId).get(name)?.published;
     if (ports.length === 0) return known && { type: 'delete', key };

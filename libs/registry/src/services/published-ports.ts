@@ -44,11 +44,7 @@ type Changed = ReplyOf<typeof publishPortsContract>;
 const nothing = { hostCount: 0, unsupportedHosts: [], masqueraded: [], hostFaults: [] };
 
 export class PublishedPorts {
-  readonly #options: PublishedPortsOptions;
-
-  constructor(options: PublishedPortsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: PublishedPortsOptions) {}
 
   async publish(
     request: ParsedRequestOf<typeof publishPortsContract>,
@@ -61,7 +57,7 @@ export class PublishedPorts {
       .map((port) => ({ ...port, ...selector }));
     return this.#change(request, context, (network, known) => {
       const changes = planPorts(
-        this.#options.view.state,
+        this.options.view.state,
         network,
         name,
         withPublished(known, added),
@@ -83,7 +79,7 @@ export class PublishedPorts {
     const given = ports === 'all' ? undefined : ports.flatMap((text) => parsePorts(text));
     return this.#change(request, context, ({ id: networkId }, known) => {
       const removed = given === undefined ? known : namedPorts(name, known, given);
-      const asking = this.#options.labels.asking().get(serviceId(networkId, name)) ?? [];
+      const asking = this.options.labels.asking().get(serviceId(networkId, name)) ?? [];
       const labeled = portsOfLabels(asking);
       const held = removed.find(
         (port) => port.fromLabel && labeled.some((each) => portsOverlap(each, port)),
@@ -98,12 +94,12 @@ export class PublishedPorts {
 
   /** For a service that is deleted. Returns the revision. */
   clear(networkId: string, name: string, context: RequestContext): Promise<number> {
-    return this.#options.records.change(() => [{ networkId, name, ports: [] }], context);
+    return this.options.records.change(() => [{ networkId, name, ports: [] }], context);
   }
 
   /** Undefined if the service has no ports, and no label asks for any in vain. */
   describe(network: NetworkEntry, name: string): Publishing | undefined {
-    const { view, feeds, labels } = this.#options;
+    const { view, feeds, labels } = this.options;
     const id = serviceId(network.id, name);
     const service = view.state.servicesOf(network.id).get(name);
     const labelFaults = labels.faultsOf(id).slice(0, maxListedFaults);
@@ -152,7 +148,7 @@ export class PublishedPorts {
     context: RequestContext,
     plan: (network: NetworkEntry, known: readonly PublishedPort[]) => readonly PortsChange[],
   ): Promise<Changed> {
-    const { view, handshakes, records, restore } = this.#options;
+    const { view, handshakes, records, restore } = this.options;
     const { state } = view;
     if (view.isRestored) await restore.demandMerged(context);
     const network = await view.findNetwork(reference, context.deadline);
@@ -188,7 +184,7 @@ export class PublishedPorts {
   }
 
   #chosenHosts(ports: readonly PublishedPort[]) {
-    return this.#options.view.state
+    return this.options.view.state
       .hosts()
       .filter((host) => ports.some((port) => selects(port, host)));
   }

@@ -43,17 +43,13 @@ const maxAttempts = 5;
 const catchUpMs = 2_000;
 
 export class ServiceCatalog {
-  readonly #options: ServiceCatalogOptions;
-
-  constructor(options: ServiceCatalogOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: ServiceCatalogOptions) {}
 
   async list(
     { network: reference, ...page }: ParsedRequestOf<typeof listServicesContract>,
     { deadline }: RequestContext,
   ): Promise<ReplyOf<typeof listServicesContract>> {
-    const { view } = this.#options;
+    const { view } = this.options;
     const network = await view.findNetwork(reference, deadline);
     if (page.cursor === undefined) await view.refresh(keys.services(network.id), deadline);
     const all = view.state.servicesOf(network.id).values();
@@ -66,7 +62,7 @@ export class ServiceCatalog {
     { network: reference, service }: ParsedRequestOf<typeof getServiceContract>,
     context: RequestContext,
   ): Promise<ServiceView> {
-    const network = await this.#options.view.findNetwork(reference, context.deadline);
+    const network = await this.options.view.findNetwork(reference, context.deadline);
     return this.viewOf(network, await this.#find(network, service, context));
   }
 
@@ -74,7 +70,7 @@ export class ServiceCatalog {
     { network: reference, command, ...wanted }: ParsedRequestOf<typeof declareServiceContract>,
     context: RequestContext,
   ): Promise<ServiceView> {
-    const network = await this.#options.view.findNetwork(reference, context.deadline);
+    const network = await this.options.view.findNetwork(reference, context.deadline);
     const created = { ...this.#cause(context), ...(command === undefined ? {} : { command }) };
     const asked = network.services === 'auto' && { hasAddress: true };
     const options = patched<ServiceOptions>({ ...asked }, wanted.options);
@@ -87,7 +83,7 @@ export class ServiceCatalog {
     context: RequestContext,
   ): Promise<ServiceView> {
     const { service: name, change, ifRevisions } = request;
-    const network = await this.#options.view.findNetwork(request.network, context.deadline);
+    const network = await this.options.view.findNetwork(request.network, context.deadline);
     return withAttempts(maxAttempts, async (attempt) => {
       const service = await this.#find(network, name, context);
       const shown = this.viewOf(network, service);
@@ -116,7 +112,7 @@ export class ServiceCatalog {
     request: ParsedRequestOf<typeof withdrawServiceContract>,
     context: RequestContext,
   ): Promise<{ revision: number }> {
-    const { view, store, send, ports } = this.#options;
+    const { view, store, send, ports } = this.options;
     const network = await view.findNetwork(request.network, context.deadline);
     const service = await this.#find(network, request.service, context);
     const { name, record, published } = service;
@@ -148,7 +144,7 @@ export class ServiceCatalog {
     { networkId, name, record }: KnownService,
     context: RequestContext,
   ): Promise<{ revision: number }> {
-    const { view, send } = this.#options;
+    const { view, send } = this.options;
     if (record === undefined || record.isImplied) return { revision: view.revision };
     const cause = this.#cause(context);
     const implied = { networkId, name, labels: {}, isImplied: true, created: cause } as const;
@@ -173,14 +169,14 @@ export class ServiceCatalog {
       ifRevision === undefined
         ? { cause: record.created }
         : { ifRevision, cause: this.#cause(context) };
-    await this.#options.send(network.id, { kind: 'declareService', record, ...compared }, context);
+    await this.options.send(network.id, { kind: 'declareService', record, ...compared }, context);
     const service = await this.#find(network, record.name, context).catch(unknownOutcome);
     return this.viewOf(network, service);
   }
 
   /** With the record that the store has now. */
   async #find(network: NetworkEntry, name: string, context: RequestContext): Promise<KnownService> {
-    const { store, view, ports } = this.#options;
+    const { store, view, ports } = this.options;
     const known = () => view.state.servicesOf(network.id).get(name);
     const key = keys.service(network.id, name);
     const { kvs, revision } = await store.range({ key, keysOnly: true }, { context });
@@ -192,14 +188,14 @@ export class ServiceCatalog {
   }
 
   viewOf(network: NetworkEntry, service: KnownService): ServiceView {
-    const { time, keepMs, ports, durations } = this.#options;
+    const { time, keepMs, ports, durations } = this.options;
     const publishing = ports.describe(network, service.name);
     const view = serviceView(network, service, { nowMs: time.wallMs(), keepMs });
     return { ...view, ...(publishing && { publishing }), ...durations.durationsOf(service) };
   }
 
   #cause(context: RequestContext): ServiceRecord['created'] {
-    return causeOf(context, this.#options.time);
+    return causeOf(context, this.options.time);
   }
 }
 

@@ -5,23 +5,20 @@ import type { Roster } from '../hosts/roster';
 import type { FreshView } from '../state/fresh-view';
 
 export class ReachabilityMatrix {
-  readonly #view: FreshView;
-  readonly #roster: Roster;
-
-  constructor(view: FreshView, roster: Roster) {
-    this.#view = view;
-    this.#roster = roster;
-  }
+  constructor(
+    private readonly view: FreshView,
+    private readonly roster: Roster,
+  ) {}
 
   /** Contains only pairs of hosts that are both up, on existing networks. */
   pairs(): ReplyOf<typeof reachabilityContract> {
-    const { state, revision } = this.#view;
+    const { state, revision } = this.view;
     const hosts = [...state.hosts()]
       .map(({ id, name, state: hostState }) => ({ id, name, state: hostState }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
     const up = new Set(hosts.filter((host) => host.state === 'up').map(({ id }) => id));
     const pairs = [...up].flatMap((from) =>
-      this.#roster.pathsFrom(from).flatMap(({ host: to, network, ...found }) => {
+      this.roster.pathsFrom(from).flatMap(({ host: to, network, ...found }) => {
         const name = state.network(network)?.name;
         // Agents keep the time of the last answer.
         if (found.state === 'none') delete found.rttMs;

@@ -13,14 +13,10 @@ export interface TrafficQueryOptions extends Needs<'view' | 'messenger'> {
 const agentTimeoutMs = 1_500;
 
 export class TrafficQuery {
-  readonly #options: TrafficQueryOptions;
-
-  constructor(options: TrafficQueryOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: TrafficQueryOptions) {}
 
   async traffic({ requestId }: RequestContext): Promise<Traffic> {
-    const { state, revision } = this.#options.view;
+    const { state, revision } = this.options.view;
     const asked = [...state.hosts()].filter(
       (host) => host.state === 'up' && state.networksOf(host.id).size > 0,
     );
@@ -36,7 +32,7 @@ export class TrafficQuery {
   }
 
   async #ask(to: string, requestId: string): Promise<Traffic['ways']> {
-    const { messenger, time } = this.#options;
+    const { messenger, time } = this.options;
     const options = { instance: to, timeoutMs: agentTimeoutMs, requestId };
     const { from } = await messenger.request(agentTrafficContract, {}, options);
     const at = time.monotonicMs();

@@ -21,14 +21,11 @@ interface Written {
 }
 
 export class LeaseGuard {
-  readonly #options: LeaseGuardOptions;
   readonly #lease = new HostLease();
   readonly #written = new Map<string, Written>();
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(options: LeaseGuardOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: LeaseGuardOptions) {}
 
   granted(sentAt: Moment, leaseMs: number): Promise<void> {
     if (!this.#lease.granted(sentAt, leaseMs)) return Promise.resolve();
@@ -39,7 +36,7 @@ export class LeaseGuard {
   refresh(): Promise<void> {
     const writing = this.#writing.then(() => this.#renewAll());
     this.#writing = writing.catch((thrown: unknown) =>
-      this.#options.logger.failed('renew the guard', { fault: String(thrown) }),
+      this.options.logger.failed('renew the guard', { fault: String(thrown) }),
     );
     return writing;
   }
@@ -51,7 +48,7 @@ export class LeaseGuard {
   }
 
   async #renewAll(): Promise<void> {
-    const networks = this.#options.guarded();
+    const networks = this.options.guarded();
     const known = new Set(networks.map(({ netns }) => netns));
     for (const netns of this.#written.keys()) if (!known.has(netns)) this.#written.delete(netns);
     await Promise.all(networks.map((network) => this.#renew(network)));
@@ -59,7 +56,7 @@ export class LeaseGuard {
 
   async #renew(network: GuardedNetwork): Promise<void> {
     const { netns, ports } = network;
-    const { kernel, time, logger } = this.#options;
+    const { kernel, time, logger } = this.options;
     const { end } = this.#lease;
     const leftMs = this.#lease.leftMs(time.monotonicMs());
     if (end === null || leftMs === 0) return;

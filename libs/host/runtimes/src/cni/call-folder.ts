@@ -55,17 +55,14 @@ export interface CallFolderOptions extends Needs<'time' | 'logger'> {
 }
 
 export class CallFolder {
-  readonly #options: CallFolderOptions;
   readonly #inProgress = new Set<string>();
   #watcher: FSWatcher | undefined;
   #cancelLooking: (() => void) | undefined;
 
-  constructor(options: CallFolderOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: CallFolderOptions) {}
 
   start(): void {
-    const { path, time } = this.#options;
+    const { path, time } = this.options;
     mkdirSync(path, { recursive: true, mode: 0o700 });
     try {
       this.#watcher = watch(path, () => this.#look());
@@ -85,7 +82,7 @@ export class CallFolder {
   }
 
   #removeUnfinished(): void {
-    const { path, time } = this.#options;
+    const { path, time } = this.options;
     for (const file of filesIn(path).map((name) => join(path, name))) {
       const id = file.replace(/\.\w+$/, '');
       const { mtimeMs = Infinity } = statSync(file, { throwIfNoEntry: false }) ?? {};
@@ -97,14 +94,14 @@ export class CallFolder {
   }
 
   #warnUnwatched(thrown: unknown): void {
-    const { path, logger } = this.#options;
+    const { path, logger } = this.options;
     const facts = { path, fault: String(thrown) };
     logger.warn(facts, 'cannot watch for calls of the CNI plugin: answering them later');
   }
 
   /** Takes new calls in the order in which they were made. Several wait for an agent that was down. */
   #look(): void {
-    const { path } = this.#options;
+    const { path } = this.options;
     const calls = filesIn(path)
       .filter((file) => file.endsWith(suffix) && !this.#inProgress.has(file))
       .map((file) => {
@@ -119,7 +116,7 @@ export class CallFolder {
   }
 
   async #take(file: string): Promise<void> {
-    const { path, answer: answerCall, time, logger } = this.#options;
+    const { path, answer: answerCall, time, logger } = this.options;
     const id = file.slice(0, -suffix.length);
     const call = join(path, file);
     const answerPipe = join(path, `${id}.answer`);

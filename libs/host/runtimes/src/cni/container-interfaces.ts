@@ -79,13 +79,10 @@ const programWaitMs = 5_000;
 const maxAliases = 16;
 
 export class ContainerInterfaces {
-  readonly #options: ContainerInterfacesOptions;
   /** The last call for each interface, by the start of the endpoint's id. The next call for the interface waits for it. */
   readonly #lastCalls = new Map<string, Promise<unknown>>();
 
-  constructor(options: ContainerInterfacesOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: ContainerInterfacesOptions) {}
 
   /**
    * Repeating it with the same `callId` returns the same interface. Undefined if `isWanted` says that the caller has ended. Then nothing
@@ -104,7 +101,7 @@ export class ContainerInterfaces {
    * outcome. The store may have another address for its id, so other hosts would refuse a spare.
    */
   async demandRepeatable(spec: InterfaceSpec): Promise<void> {
-    const { endpoints } = this.#options;
+    const { endpoints } = this.options;
     if ((await this.endpointsOf(spec)).length > 0 || endpoints.cluster.hasManager) return;
     const networkId = endpoints.network(spec.network)?.id ?? '';
     if (endpoints.hasRun(networkId, [this.containerOf(spec)])) return;
@@ -117,7 +114,7 @@ export class ContainerInterfaces {
    * manager.
    */
   detach(key: InterfaceKey, callId = ''): Promise<void> {
-    const { endpoints } = this.#options;
+    const { endpoints } = this.options;
     return this.#inOrder(key, async () => {
       // A host without a share detaches nothing now. `LeftoverSweep` finds the endpoint later.
       await endpoints.cluster.demandConnected().catch(() => undefined);
@@ -142,12 +139,12 @@ export class ContainerInterfaces {
 
   /** The identity by which the host recognizes the container when it starts again. Podman names the interface of a pod after the pod. */
   containerOf({ name, containerId: id, runtime }: InterfaceSpec): KnownContainer {
-    const isListed = runtime === 'podman' && existsSync(this.#options.podmanSocket ?? '');
+    const isListed = runtime === 'podman' && existsSync(this.options.podmanSocket ?? '');
     return { name: name ?? id, id, ...(isListed && { isListed }) };
   }
 
   endpointsOf(key: InterfaceKey): Promise<ShareEndpoint[]> {
-    return this.#options.endpoints.list(idPrefixes(key).ofInterface);
+    return this.options.endpoints.list(idPrefixes(key).ofInterface);
   }
 
   /** Detaches all other interfaces of the configuration. The list is valid only while `isCurrent`: afterwards, the runtime starts containers again. */
@@ -158,7 +155,7 @@ export class ContainerInterfaces {
   ): Promise<void> {
     const prefixes = new Set(kept.map((key) => idPrefixes(key).ofInterface));
     const { ofConfig } = idPrefixes({ configName, containerId: '', ifname: '' });
-    const attached = await this.#options.endpoints.list(ofConfig);
+    const attached = await this.options.endpoints.list(ofConfig);
     if (!isCurrent()) return;
     for (const { id, networkId } of attached) {
       const prefix = id.slice(0, id.lastIndexOf('-') + 1);
@@ -182,7 +179,7 @@ export class ContainerInterfaces {
       await detachOwn();
       return undefined;
     }
-    await this.#options.endpoints.cluster.demandConnected();
+    await this.options.endpoints.cluster.demandConnected();
     const known = await this.endpointsOf(spec);
     const others = known.filter(({ id }) => !Object.values(ids).includes(id));
     if (others.some(({ sandbox }) => sandbox?.netns === netns)) {
@@ -219,7 +216,7 @@ export class ContainerInterfaces {
           }));
       if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed);
       await this.#introduce(endpoint, spec, request.labels, isWanted);
-      await reportWayOut(this.#options, endpoint, spec);
+      await reportWayOut(this.options, endpoint, spec);
       return this.#describe(endpoint, runtime);
     } catch (thrown) {
       await detachOwn().catch(() => undefined);
@@ -234,7 +231,7 @@ export class ContainerInterfaces {
     given: Readonly<Record<string, string>>,
     isWanted: () => boolean,
   ): Promise<void> {
-    const { endpoints, podmanSocket } = this.#options;
+    const { endpoints, podmanSocket } = this.options;
     if (service !== undefined)
       return endpoints.introduce(endpoint, async () => ({ service }), this.#withinLimit(isWanted));
     const network = endpoints.network(endpoint.networkId) ?? {};
@@ -249,7 +246,7 @@ export class ContainerInterfaces {
 
   /** An attach is refused if another endpoint has one of its names. A description shares them with that endpoint. */
   async #shareNames(spec: InterfaceSpec, endpointId: string): Promise<void> {
-    const { hostId: host, endpoints, logger } = this.#options;
+    const { hostId: host, endpoints, logger } = this.options;
     const request = { host, network: spec.network, endpointId, ...usableNames(spec) };
     const taken = await endpoints.describe(request);
     if (!taken.some(({ name }) => name === request.name)) return;
@@ -261,7 +258,7 @@ export class ContainerInterfaces {
     { networkId, addresses, mac }: CommittedEndpoint,
     runtime: InterfaceSpec['runtime'],
   ): AttachedInterface {
-    const network = this.#options.endpoints.network(networkId);
+    const network = this.options.endpoints.network(networkId);
     const subnets = network?.subnets ?? [];
     const gateways = addresses.map((prefixed) => {
       const own = address(withoutPrefix(prefixed));
@@ -270,14 +267,14 @@ export class ContainerInterfaces {
     const own = gateways.filter((each) => each !== undefined);
     const gateway = own.find((each) => !each.includes(':')) ?? own[0] ?? resolverAddress;
     // With netavark, Podman leaves out the host's search domains if a network has one.
-    const ofHost = runtime === 'podman' ? (this.#options.searchDomains?.() ?? []) : [];
+    const ofHost = runtime === 'podman' ? (this.options.searchDomains?.() ?? []) : [];
     const dns = { nameservers: nameserversFor(gateway), search: [searchDomain, ...ofHost] };
     const defaultGateways = network?.outbound === true && !network.internal ? own : [];
     return { addresses, gateways, defaultGateways, mac, mtu: network?.mtu ?? 0, dns };
   }
 
   async #plug(request: AttachRequest, isWanted: () => boolean): Promise<CommittedEndpoint> {
-    const { endpoints } = this.#options;
+    const { endpoints } = this.options;
     const limit = this.#withinLimit(isWanted);
     const endpoint = await endpoints.attach(request, limit);
     await endpoints.waitUntilPlugged(request, limit);
@@ -289,11 +286,11 @@ export class ContainerInterfaces {
     network: string,
     limit: TimeLimit = this.#withinLimit(() => true),
   ): Promise<void> {
-    return this.#options.endpoints.detach({ endpointId, network, waitMs: programWaitMs }, limit);
+    return this.options.endpoints.detach({ endpointId, network, waitMs: programWaitMs }, limit);
   }
 
   #withinLimit(isWanted: () => boolean): TimeLimit {
-    const { time } = this.#options;
+    const { time } = this.options;
     const endMs = time.monotonicMs() + callLimitMs;
     return { remainingMs: () => (isWanted() ? endMs - time.monotonicMs() : 0) };
   }

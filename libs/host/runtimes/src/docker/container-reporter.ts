@@ -66,7 +66,6 @@ const retryMs = 1_000;
 const changingActions = /^(start|rename|pause|unpause|kill|die|health_status.*)$/;
 
 export class ContainerReporter {
-  readonly #options: ContainerReporterOptions;
   readonly #signals = new StopSignals();
   /** The last description that was sent of an endpoint. */
   readonly #sent = new Map<string, string>();
@@ -86,9 +85,7 @@ export class ContainerReporter {
   readonly #timers = new Map<string, () => void>();
   #isStopped = false;
 
-  constructor(options: ContainerReporterOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: ContainerReporterOptions) {}
 
   stop(): void {
     this.#isStopped = true;
@@ -96,7 +93,7 @@ export class ContainerReporter {
   }
 
   get problems(): Report[] {
-    const { holds } = this.#options.pluginState;
+    const { holds } = this.options.pluginState;
     return [...this.#problems, ...this.#leftGuests].flatMap(([id, problems]) =>
       holds.has(id) ? problems : [],
     );
@@ -114,7 +111,7 @@ export class ContainerReporter {
     }
     if (type !== 'container' || !changingActions.test(action)) return;
     if (action === 'die' && !this.#guests.has(actor.ID)) return;
-    const { time } = this.#options;
+    const { time } = this.options;
     // The engine repeats its old events. Their age only bounds the wait for an ignored signal.
     const ageMs = Math.max(0, time.wallMs() - timeNano / 1e6);
     if (action === 'kill') this.#signals.note(actor.ID, Number(signal), time.monotonicMs() - ageMs);
@@ -126,11 +123,11 @@ export class ContainerReporter {
 
   /** A container that cannot be reported does not keep the others from it. */
   async reportAll(containers: readonly ContainerSummary[]): Promise<void> {
-    const { pluginState, onFault } = this.#options;
+    const { pluginState, onFault } = this.options;
     for (const known of [this.#sent, this.#warnings, this.#problems, this.#leftGuests]) {
       for (const id of known.keys()) if (!pluginState.holds.has(id)) known.delete(id);
     }
-    this.#signals.forgetOld(this.#options.time.monotonicMs());
+    this.#signals.forgetOld(this.options.time.monotonicMs());
     this.#paused = new Set(containers.filter(isPaused).map(({ Id }) => Id));
     this.#guests = new Map(
       containers.flatMap(({ Id, HostConfig: { networkOwner } }) =>
@@ -150,8 +147,8 @@ export class ContainerReporter {
       (each) => isRunning(each) && engineIdsOf(each).some((id) => this.#holdOf(id)),
     );
     for (const { Id } of attached)
-      this.#signals.note(Id, constants.signals.SIGTERM, this.#options.time.monotonicMs());
-    await Promise.all(attached.map(({ Id }) => this.#report(Id).catch(this.#options.onFault)));
+      this.#signals.note(Id, constants.signals.SIGTERM, this.options.time.monotonicMs());
+    await Promise.all(attached.map(({ Id }) => this.#report(Id).catch(this.options.onFault)));
   }
 
   #reportAfter(delayMs: number, containerId: string): void {
@@ -160,11 +157,11 @@ export class ContainerReporter {
     const report = (): void => {
       this.#timers.delete(containerId);
       this.#report(containerId).catch((thrown: unknown) => {
-        this.#options.onFault(thrown);
+        this.options.onFault(thrown);
         if (asksForRetry(SkeinError.from(thrown))) this.#reportAfter(retryMs, containerId);
       });
     };
-    this.#timers.set(containerId, this.#options.time.after(delayMs, report));
+    this.#timers.set(containerId, this.options.time.after(delayMs, report));
   }
 
   #report(containerId: string): Promise<void> {
@@ -185,7 +182,7 @@ export class ContainerReporter {
 
   /** Only for running containers: before that, the engine is still setting up the sandbox. */
   async #inspect(containerId: string): Promise<void> {
-    const { api, onRunning } = this.#options;
+    const { api, onRunning } = this.options;
     if (this.#paused.has(containerId) && (await this.#reportPaused(containerId))) return;
     const container = await api.container(containerId);
     const owner = container?.HostConfig.networkOwner ?? this.#guests.get(containerId);
@@ -212,7 +209,7 @@ export class ContainerReporter {
 
   /** Last, since the inspection of a guest waits while that one starts. */
   async #noteLeftGuests(owner: Container): Promise<void> {
-    const { hostId, share } = this.#options;
+    const { hostId, share } = this.options;
     const [hold] = owner.NetworkSettings.Networks.flatMap(
       ({ EndpointID }) => this.#holdOf(EndpointID) ?? [],
     );
@@ -240,12 +237,12 @@ export class ContainerReporter {
       IPAMConfig: asked,
     } of settings.Networks) {
       const hold = this.#holdOf(engineId);
-      const hasOtherIpam = this.#options.pluginState.bindings.get(objectId)?.claims;
+      const hasOtherIpam = this.options.pluginState.bindings.get(objectId)?.claims;
       const isFixed = Boolean(
         asked?.IPv4Address || asked?.IPv6Address || (hasOtherIpam ?? hold?.isClaimed),
       );
       if (hold)
-        this.#options.endpoints.name(hold.id, {
+        this.options.endpoints.name(hold.id, {
           name: name.replace(/^\//, ''),
           id,
           isFixed,
@@ -255,7 +252,7 @@ export class ContainerReporter {
   }
 
   #noteSettings({ NetworkSettings: { Networks }, HostConfig }: Container): void {
-    const { pluginState, save } = this.#options;
+    const { pluginState, save } = this.options;
     const others = Networks.filter(({ EndpointID }) => this.#holdOf(EndpointID) === undefined);
     const settings = {
       dns: HostConfig.dns ?? [],
@@ -284,7 +281,7 @@ export class ContainerReporter {
    * false if the container must be inspected: it runs again, or its names were never sent.
    */
   async #reportPaused(containerId: string): Promise<boolean> {
-    const { hostId: host, api, describe, committed } = this.#options;
+    const { hostId: host, api, describe, committed } = this.options;
     const [listed] = await api.containers(containerId);
     if (listed === undefined || !isPaused(listed)) return false;
     const holds = engineIdsOf(listed).flatMap((id) => this.#holdOf(id) ?? []);
@@ -299,7 +296,7 @@ export class ContainerReporter {
   }
 
   async #describe(hold: Hold, container: Container, attachment: Attachment): Promise<void> {
-    const { hostId: host, describe, committed, share, sandboxes } = this.#options;
+    const { hostId: host, describe, committed, share, sandboxes } = this.options;
     const { Id: id, Name: name, Config: config } = container;
     const aliases = [...(attachment.Aliases ?? []), ...(attachment.DNSNames ?? [])];
     const { names, refused } = endpointNames({ name, aliases, labels: config.Labels });
@@ -316,7 +313,7 @@ export class ContainerReporter {
     const guests = network?.discovery === true ? await this.#readyGuestsOf(container) : [];
     const ignored = attachment.IPAMConfig?.LinkLocalIPs?.length ? ['--link-local-ip'] : [];
     if (network && !network.internal && !hold.isInternal)
-      ignored.push(...faultsOfPorts(container, network, this.#options.bridge?.()));
+      ignored.push(...faultsOfPorts(container, network, this.options.bridge?.()));
     const description: Description = {
       host,
       network: hold.network,
@@ -365,14 +362,14 @@ export class ContainerReporter {
     const ids = [...this.#guests].flatMap(([guest, id]) =>
       id === owner.Id && !this.#paused.has(guest) ? guest : [],
     );
-    const guests = await Promise.all(ids.toSorted().map((id) => this.#options.api.container(id)));
+    const guests = await Promise.all(ids.toSorted().map((id) => this.options.api.container(id)));
     return guests.filter((guest) => guest !== null).filter((guest) => guest.State.Running);
   }
 
   #readinessOf(container: Container, hold?: Hold): Readiness {
     const { Id: id, State: state, Config: config } = container;
-    const nowMs = this.#options.time.monotonicMs();
-    if (hold && this.#options.committed(hold.id)?.unready === 'stopping')
+    const nowMs = this.options.time.monotonicMs();
+    if (hold && this.options.committed(hold.id)?.unready === 'stopping')
       this.#signals.resume(id, nowMs);
     return containerReadiness({
       isPaused: state.Paused,
@@ -387,7 +384,7 @@ export class ContainerReporter {
    * networks list them.
    */
   async #reportStopped(containers: readonly ContainerSummary[]): Promise<void> {
-    const { hostId: host, api, describe, pluginState, committed } = this.#options;
+    const { hostId: host, api, describe, pluginState, committed } = this.options;
     const described = [...pluginState.holds.values()].filter(({ id }) => {
       const endpoint = committed(id);
       return endpoint?.sandbox !== undefined && endpoint.unready !== 'stopped';
@@ -406,7 +403,7 @@ export class ContainerReporter {
     container: string,
     { taken, refused }: { readonly taken: readonly object[]; readonly refused: readonly string[] },
   ): void {
-    const { logger } = this.#options;
+    const { logger } = this.options;
     const warning = JSON.stringify({ taken, refused });
     if (this.#warnings.get(id) === warning) return;
     this.#warnings.set(id, warning);
@@ -419,7 +416,7 @@ export class ContainerReporter {
   }
 
   #holdOf(engineId: string): Hold | undefined {
-    return engineId === '' ? undefined : this.#options.pluginState.byEngineId(engineId);
+    return engineId === '' ? undefined : this.options.pluginState.byEngineId(engineId);
   }
 }
 

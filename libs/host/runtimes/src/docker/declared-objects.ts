@@ -28,7 +28,6 @@ const listLimitMs = 15_000;
 
 export class DeclaredObjects {
   engine: EngineInfo | undefined;
-  readonly #options: DeclaredObjectsOptions;
   /** A report that began before a declaration would take the network away again. */
   readonly #mutex = new Mutex();
   /** The networks that were declared for placeholders, by the ids of those. */
@@ -36,14 +35,12 @@ export class DeclaredObjects {
   /** The ids of the objects that are older than this agent. */
   #found: ReadonlySet<string> | undefined;
 
-  constructor(options: DeclaredObjectsOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: DeclaredObjectsOptions) {}
 
   report(objects: readonly EngineNetwork[], deadline?: TimeLimit): Promise<void> {
     return this.#mutex.pass(() => {
       const { ids, names } = this.#used(objects);
-      return this.#options.usedNetworks.report(
+      return this.options.usedNetworks.report(
         ({ id, engineName }) => ids.has(id) || names.has(engineName),
         deadline,
       );
@@ -51,7 +48,7 @@ export class DeclaredObjects {
   }
 
   async declarePlaceholder(object: EngineNetwork, deadline: TimeLimit): Promise<WantedNetwork> {
-    const users = await this.#options.api.listed({ network: [object.name] }, listLimitMs);
+    const users = await this.options.api.listed({ network: [object.name] }, listLimitMs);
     return this.#mutex.pass(async () => {
       const network = await this.#declare(object, fixedAddressesOf(users), deadline);
       this.#ofPlaceholders.set(object.id, network.id);
@@ -61,7 +58,7 @@ export class DeclaredObjects {
 
   /** Binds a late-bound object to its network, unless it is bound to one that exists. `poolIds` are noted as its pools. */
   bind(object: EngineNetwork, deadline: TimeLimit, ...poolIds: string[]): Promise<void> {
-    const { enrolment, pluginState } = this.#options;
+    const { enrolment, pluginState } = this.options;
     return this.#mutex.pass(async () => {
       const bound = pluginState.bindings.get(object.id);
       const known = bound && enrolment.find(bound.network);
@@ -77,7 +74,7 @@ export class DeclaredObjects {
 
   /** For a container that asks for an address of a pool that stands for no network yet. Rejects with the reason. */
   async bindPool(poolId: string, deadline: TimeLimit): Promise<void> {
-    const { api, pluginState } = this.#options;
+    const { api, pluginState } = this.options;
     // A starting engine answers only after its containers have had their answers. They are then started again.
     const objects = await api.networks(driverName).catch((thrown: unknown) => {
       throw new SkeinError('unavailable', `Docker does not list its networks: ${String(thrown)}`);
@@ -98,7 +95,7 @@ export class DeclaredObjects {
    * that is named after it.
    */
   #used(objects: readonly EngineNetwork[]): Record<'ids' | 'names', Set<string | undefined>> {
-    const { bindings, replacements, placeholders } = this.#options.pluginState;
+    const { bindings, replacements, placeholders } = this.options.pluginState;
     for (const id of this.#ofPlaceholders.keys())
       if (!placeholders.has(id)) this.#ofPlaceholders.delete(id);
     const found = (this.#found ??= new Set(objects.map(({ id }) => id)));
@@ -116,7 +113,7 @@ export class DeclaredObjects {
     fixedAddresses: readonly string[],
     deadline: TimeLimit,
   ): Promise<WantedNetwork> {
-    const { api, enrolment, usedNetworks } = this.#options;
+    const { api, enrolment, usedNetworks } = this.options;
     this.engine ??= await api.info();
     const declaration = declarationFor(object, this.engine, fixedAddresses);
     if ('kind' in declaration) throw new SkeinError(declaration.code, declaration.message);

@@ -19,20 +19,17 @@ const startLimitMs = 5_000;
 const nodeFlags = ['--no-warnings', '--v8-pool-size=1', '--max-semi-space-size=1'];
 
 export class ProxyKeeper {
-  readonly #options: ProxyKeeperOptions;
   /** An idle connection, which closes when the proxy ends. */
   #connection: Socket | null = null;
   #isStopped = false;
 
-  constructor(options: ProxyKeeperOptions) {
-    this.#options = options;
-  }
+  constructor(private readonly options: ProxyKeeperOptions) {}
 
   /** Resolves when the proxy accepts calls. */
   async start(): Promise<void> {
     let startedAt = -startLimitMs;
     while (!this.#isStopped) {
-      this.#connection = await connected(this.#options.engineSocket);
+      this.#connection = await connected(this.options.engineSocket);
       if (this.#connection !== null) break;
       if (performance.now() - startedAt >= startLimitMs) {
         startedAt = performance.now();
@@ -50,7 +47,7 @@ export class ProxyKeeper {
   }
 
   #startProxy(): void {
-    const { engineSocket, agentSocket, logger } = this.#options;
+    const { engineSocket, agentSocket, logger } = this.options;
     const program = fileURLToPath(builtFile('plugin-proxy.js'));
     const args = [...nodeFlags, program, engineSocket, agentSocket];
     const proxy = spawn(process.execPath, args, {

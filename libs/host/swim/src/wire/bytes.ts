@@ -99,20 +99,17 @@ export type ReadFault =
 
 /** After the first error it returns zeros and empty texts, and `fault` has the reason. */
 export class WireReader {
-  readonly #bytes: Uint8Array;
   #offset = 0;
   fault: ReadFault | null = null;
 
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-  }
+  constructor(private readonly bytes: Uint8Array) {}
 
   get offset(): number {
     return this.#offset;
   }
 
   get left(): number {
-    return this.#bytes.length - this.#offset;
+    return this.bytes.length - this.#offset;
   }
 
   fail(fault: ReadFault): void {
@@ -121,7 +118,7 @@ export class WireReader {
 
   u8(): number {
     if (this.fault !== null) return 0;
-    const value = this.#bytes[this.#offset];
+    const value = this.bytes[this.#offset];
     if (value === undefined) {
       this.fail('truncated');
       return 0;
@@ -154,7 +151,7 @@ export class WireReader {
     if (this.fault === null && length > this.left) this.fail('truncated');
     if (this.fault !== null) return new Uint8Array(0);
     this.#offset += length;
-    return this.#bytes.subarray(this.#offset - length, this.#offset);
+    return this.bytes.subarray(this.#offset - length, this.#offset);
   }
 
   text(maxBytes: number): string {

@@ -6,18 +6,15 @@ import type { Labels, Meter } from './meter';
 type Reader = Parameters<Meter['gauge']>[1];
 
 export class DeferredMeter<Opened extends Meter> implements Meter {
-  readonly #create: () => Promise<Opened>;
   readonly #gauges: [Metric, Reader][] = [];
   #opening: Promise<Opened> | undefined;
   #opened: Opened | undefined;
 
-  constructor(create: () => Promise<Opened>) {
-    this.#create = create;
-  }
+  constructor(private readonly create: () => Promise<Opened>) {}
 
   /** Creates the real meter at the first call. If that fails, the next call tries again. */
   open(): Promise<Opened> {
-    this.#opening ??= this.#create().then(
+    this.#opening ??= this.create().then(
       (opened) => {
         this.#opened = opened;
         for (const [metric, read] of this.#gauges) opened.gauge(metric, read);
