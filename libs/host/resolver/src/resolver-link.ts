@@ -173,7 +173,7 @@ export class ResolverLink {
     if (message.kind === 'failure') this.#options.logger.failed(message.task, message.facts);
     else if (message.kind === 'answer') this.#asking.get(message.id)?.(message.value);
     else if (message.kind === 'limited') this.limited = message.endpointIds;
-    else this.#unanswered.shift()?.();
+    else if (message.kind === 'applied') this.#unanswered.shift()?.();
   }
 
   #flush(): void {
