@@ -183,14 +183,14 @@ it.each<Refusal>([
   await expectEcho(to(7), () => (failing = 0));
 });
 
-it('sends bytes, and goes on in base64 through a gateway of an earlier release', async () => {
+it('sends bytes, and goes on in base64 when the gateway refuses their size', async () => {
   const verbs = new Set<string | undefined>();
-  let isOlder = false;
+  let isLimited = false;
   const url = await startProxy((path) => {
-    if (!isOlder) verbs.add(/:([\w-]+)/.exec(path)?.[1]);
-    return isOlder && path.includes('-bytes') ? [404, '{"code":"route_not_found"}'] : undefined;
+    if (!isLimited) verbs.add(/:([\w-]+)/.exec(path)?.[1]);
+    return isLimited && path.includes('-bytes') ? [413, '{"code":"payload_too_large"}'] : undefined;
   });
-  await expectEcho((await forward('db', [7], { SKEIN_URL: url })).to(7), () => (isOlder = true));
+  await expectEcho((await forward('db', [7], { SKEIN_URL: url })).to(7), () => (isLimited = true));
   expect(verbs).toEqual(new Set([undefined, 'read-bytes', 'write-bytes']));
 });
 

@@ -62,7 +62,6 @@ export class ReconciledHost {
       parts,
       ...ports,
     });
-    // With a lease, the reconciler opens the guards that it takes over from an earlier release.
     const now = { monotonicMs: systemTime.monotonicMs(), wallMs: systemTime.wallMs() };
     if (hasLease) void this.reconciler.guard.granted(now, 600_000);
   }

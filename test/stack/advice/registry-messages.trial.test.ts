@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { dockerNetworkLabel, networkSpecSchema, restoredMark, SkeinError } from '@skein/contracts';
+import { tunnelStatusContract } from '@skein/contracts';
 import { builtProgram, CommandHost, inherited } from '@skein/harness';
 import { systemTime } from '@skein/machine';
 import { eventually } from '@skein/waiting';
@@ -17,11 +18,10 @@ import { JoinService } from '../../../libs/registry/src/joining/join-service';
 import { DeclaredNetworks } from '../../../libs/registry/src/networks/declared-networks';
 import { settled } from '../../../libs/registry/test/records';
 import { refusalOf } from '../../../libs/registry/test/refusal';
-import { context, features as usual, newId, World } from '../../../libs/registry/test/world';
+import { context, features, newId, World } from '../../../libs/registry/test/world';
 import { silence, threeHosts } from '../../../libs/registry/test/world-of-three';
 import { TypingUser } from './typing-user';
 
-const features = [...usual, 'resume', 'spares'];
 let folder: string;
 let world: World;
 let gateway: GatewayInProcess;
@@ -73,7 +73,8 @@ async function start(host: string, more: object = {}) {
   const { ownEndpoints } = world.domain;
   const request = { host, network: 'web', endpointId: newId(), waitMs: 300 };
   await ownEndpoints.attach({ ...request, engine: 'docker', ...more }, context());
-  return (keeps = false) => ownEndpoints.detach({ ...request, ...(keeps && { keeps }) }, context());
+  return (keepsAddress = false) =>
+    keepsAddress ? world.stop(request.endpointId) : ownEndpoints.detach(request, context());
 }
 
 async function loseH3(): Promise<void> {
@@ -112,8 +113,9 @@ describe('after a lost host is removed', () => {
     await loseH3();
     world.askAgent = async ({ verb }, _body, { instance = '' } = {}) => {
       const agent = world.agent(instance);
-      // An agent that has a status but no report counts as one of an older release.
-      if (agent.isSilent || verb !== 'status') throw new SkeinError('unavailable', 'no receiver');
+      if (agent.isSilent) throw new SkeinError('unavailable', 'no receiver');
+      if (verb === tunnelStatusContract.verb) return { keys: [], encrypted: [] } as never;
+      // The other agents have no share since their boot, so they report no endpoints.
       return { bootId: agent.bootId } as never;
     };
     await world.store.txn({ success: [...restoredMark.failure] });

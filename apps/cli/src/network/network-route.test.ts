@@ -115,7 +115,7 @@ it('a removed egress host is a problem, and its route stays (P13)', async () => 
   expect(stored()).toEqual({ [all]: { hosts: ['h1', 'h2'] } });
 });
 
-describe('a host of release 0.6.0', () => {
+describe('a host without the feature', () => {
   const lacking = 'Host h2 lacks the feature egress';
   beforeEach(() => world.host('h2', { features: features.filter((name) => name !== 'egress') }));
 
