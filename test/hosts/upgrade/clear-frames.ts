@@ -1,44 +1,40 @@
 // Captures the link between the hosts, and counts the VXLAN frames that anybody there can read.
 
-import { createInterface } from 'node:readline';
+import { once } from 'node:events';
+import { expect } from '@jest/globals';
 import type { Hosts } from '@skein/application';
+import { eventually } from '@skein/waiting';
+
+interface Captured {
+  readonly count: number;
+  /** What tcpdump has printed: each frame with its time and its addresses. */
+  readonly output: string;
+}
 
 /** Enough to show that a network is clear. A capture of all its frames would slow the trial. */
 const maxFrames = 1_000;
 
-/** Resolves when the capture runs. The function ends it, and returns the counts by network. */
-export async function countClearFrames(
+/** Resolves when the capture runs. The function ends it. */
+export async function captureClearFrames(
   hosts: Hosts,
-  networks: readonly string[],
-): Promise<() => Promise<Record<string, number>>> {
-  const stops = new Map<string, () => Promise<number>>();
-  for (const network of networks) {
-    const { vni } = JSON.parse(await hosts.on('h1', `skein network show ${network} --json`));
-    stops.set(network, await capture(hosts, vni));
-  }
-  return async () => {
-    const counts: Record<string, number> = {};
-    for (const [network, stop] of stops) counts[network] = await stop();
-    return counts;
-  };
-}
-
-async function capture(hosts: Hosts, vni: number): Promise<() => Promise<number>> {
+  network: string,
+): Promise<() => Promise<Captured>> {
+  const { vni } = JSON.parse(await hosts.on('h1', `skein network show ${network} --json`));
   // A VXLAN header on any port: its flag for a valid VNI, and the VNI.
   const filter = `udp[8] & 8 != 0 and udp[12:4] >> 8 == ${vni}`;
-  const script = `tcpdump -Z root --immediate-mode -ni br0 -c ${maxFrames} -w /dev/null "$0" 2>&1 &
+  const script = `tcpdump -Z root --immediate-mode -lni br0 -c ${maxFrames} "$0" 2>&1 &
     cat; kill $! 2>/dev/null; wait`;
   const child = hosts.startOutside(['sh', '-c', script, filter]);
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const untilLine = async (pattern: RegExp): Promise<string> => {
-    const { done, value } = await lines.next();
-    if (done === true || /^tcpdump: (?!listening)/.test(value))
-      throw new Error(`the capture has failed: ${value}`);
-    return pattern.test(value) ? value : untilLine(pattern);
-  };
-  await untilLine(/listening on/);
+  let output = '';
+  child.stdout.on('data', (part: Buffer) => (output += part.toString()));
+  const closed = once(child, 'close');
+  await eventually(() => expect(output).toContain('listening on'));
   return async () => {
     child.stdin.end();
-    return Number.parseInt(await untilLine(/ received by filter/));
+    await closed;
+    // The count "received by filter" includes frames that came before tcpdump had set its filter.
+    const [, count] = /^(\d+) packets? captured/m.exec(output) ?? [];
+    if (count === undefined) throw new Error(`the capture has failed: ${output}`);
+    return { count: Number(count), output };
   };
 }

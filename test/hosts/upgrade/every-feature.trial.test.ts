@@ -14,7 +14,7 @@ import { home } from '../../support/skein-command';
 import { describeWherePossible, lackingProgram } from '../../support/where-possible';
 import { lackingWireguard } from '../../support/wireguard';
 import { BootedHosts, lacking, prepareMs, signal, soon } from '../booted-hosts';
-import { countClearFrames } from './clear-frames';
+import { captureClearFrames } from './clear-frames';
 import { allHosts, edgeHosts, edgePort, EveryFeature, mutedCode } from './every-feature';
 import { probeDuring, type Failure } from './probes';
 
@@ -54,14 +54,17 @@ describeWherePossible(
     /** Runs the steps under traffic, and prints the figures. Returns what has failed. */
     async function failuresOf(title: string, steps: Steps): Promise<Failure[]> {
       const begun: { name: string; fromMs: number }[] = [{ name: 'before', fromMs: 0 }];
-      const stopCapture = await countClearFrames(world.hosts, ['secret', 'shop']);
+      const stopEncrypted = await captureClearFrames(world.hosts, 'secret');
+      const stopClear = await captureClearFrames(world.hosts, 'shop');
       const { sent, failures } = await probeDuring(world.hosts, features.clients, async () => {
         for (const [name, step] of steps) {
           begun.push({ name, fromMs: Date.now() });
           await step();
         }
       });
-      const clearFrames = await stopCapture();
+      const encrypted = await stopEncrypted();
+      const clear = await stopClear();
+      const clearFrames = { secret: encrypted.count, shop: clear.count };
       const counts: Record<string, number> = {};
       for (const { client, target, kind, reason, atMs } of failures) {
         const step = begun.findLast(({ fromMs }) => fromMs <= atMs)?.name;
@@ -71,8 +74,8 @@ describeWherePossible(
       const figures = JSON.stringify({ sent, clearFrames, failed: counts }, null, 2);
       process.stderr.write(`${title}: ${figures}\n`);
       // The frames of the clear network show that the capture would see those of the other one.
-      expect(clearFrames['shop']).toBeGreaterThan(0);
-      expect(clearFrames['secret']).toBe(0);
+      expect(clear.count).toBeGreaterThan(0);
+      expect(encrypted.output).toMatch(/^0 packets captured$[^]*^0 packets dropped by kernel$/m);
       // A fenced network pauses if an agent takes longer to restart than its lease lasts.
       return failures.filter(({ client, kind }) => client !== 'tenant' || kind !== 'udp');
     }
