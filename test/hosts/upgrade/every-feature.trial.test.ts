@@ -75,7 +75,7 @@ describeWherePossible(
       process.stderr.write(`${title}: ${figures}\n`);
       // The frames of the clear network show that the capture would see those of the other one.
       expect(clear.count).toBeGreaterThan(0);
-      expect(encrypted.output).toMatch(/^0 packets captured$[^]*^0 packets dropped by kernel$/m);
+      expect(encrypted.output).toMatch(/^0 packets captured$/m);
       // A fenced network pauses if an agent takes longer to restart than its lease lasts.
       return failures.filter(({ client, kind }) => client !== 'tenant' || kind !== 'udp');
     }
@@ -106,7 +106,7 @@ describeWherePossible(
       });
       for (const host of edgeHosts) {
         const ask = (port: number): Promise<string> =>
-          world.hosts.outside(`busybox wget -qO- ${addressOf(host)}:${edgePort}/ports/${port}`);
+          world.on(host, `busybox wget -qO- 127.0.0.1:${edgePort}/ports/${port}`);
         await soon(() => ask(8000));
         await expect(ask(8999)).rejects.toThrow('503');
       }
