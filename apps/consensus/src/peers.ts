@@ -1,6 +1,7 @@
 // Sends and receives frames between replicas over NATS. Each replica listens on its own subject. Frames from another epoch of the
 // cluster are dropped. Delivery is best effort, which is enough for Raft.
 
+import { append } from '@skein/basics';
 import { replicaStatusContract, SkeinError, subjectPrefix } from '@skein/contracts';
 import type { Messenger, Subscription } from '@skein/messaging';
 import type { Envelope, NodeId, RaftMessage } from '@skein/raft';
@@ -71,9 +72,7 @@ export class Peers {
 
   private enqueue(to: NodeId, part: RaftMessage | Uint8Array): void {
     if (this.outgoing.size === 0) queueMicrotask(() => this.flush());
-    const waiting = this.outgoing.get(to);
-    if (waiting === undefined) this.outgoing.set(to, [part]);
-    else waiting.push(part);
+    append(this.outgoing, to, part);
   }
 
   private flush(): void {

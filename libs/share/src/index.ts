@@ -54,7 +54,6 @@ export {
 export * from './mtu';
 export * from './policy/policy';
 export {
-  append,
   groupsOf,
   matches,
   SelectorIndex,

@@ -3,6 +3,7 @@
 
 import { isIP, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { append } from '@skein/basics';
 import { defaultPorts, gossipPortOf, readAgentSettings, readDescription } from '@skein/install';
 import { address as addressOf, cidrAround, cidrText } from '@skein/ip';
 import { defaultTunnelPort } from '@skein/share';
@@ -81,7 +82,7 @@ async function linksToCluster({ address, peers }: ClusterPlace): Promise<Link[]>
   for (const peer of peers.filter((text) => isIP(text) === isIP(address))) {
     const routes = await outputOf('ip', '-json', 'route', 'get', peer, 'from', address);
     const [{ dev = own.device } = {}] = JSON.parse(routes ?? '[]') as { dev?: string }[];
-    peersByDevice.set(dev, [...(peersByDevice.get(dev) ?? []), peer]);
+    append(peersByDevice, dev, peer);
   }
   return [...peersByDevice].map(([device, known]) => ({ ...own, device, peers: known }));
 }

@@ -1,5 +1,6 @@
 // Reads rules in the format of `iptables -S`, and writes the commands that open ports there. Pure.
 
+import { groupBy } from '@skein/basics';
 import type { Command, Wanted } from './clients';
 import { all, any, gapsFor, isWithin, not } from './rules';
 import type { Answer, Packet, Rule, Ruleset, Verdict } from './rules';
@@ -76,11 +77,8 @@ export function iptablesRule(line: string): IptablesRule {
 
 export function iptablesRuleset(listing: string): Ruleset<IptablesRule> {
   const lines = listing.split('\n');
-  const chains = new Map<string, IptablesRule[]>();
-  for (const rule of lines.filter((line) => line.startsWith('-A ')).map(iptablesRule)) {
-    if (!chains.has(rule.chain)) chains.set(rule.chain, []);
-    chains.get(rule.chain)?.push(rule);
-  }
+  const rules = lines.filter((line) => line.startsWith('-A ')).map(iptablesRule);
+  const chains = groupBy(rules, ({ chain }) => chain);
   return { chains, entry: 'INPUT', dropsByDefault: lines.includes('-P INPUT DROP') };
 }
 

@@ -1,5 +1,6 @@
 // Test containers of the local cluster: empty network namespaces that can be attached, and in which programs can be run.
 
+import { append } from '@skein/basics';
 import type { EndpointView } from '@skein/contracts';
 import { errorCodes, SkeinError } from '@skein/errors';
 import {
@@ -107,7 +108,7 @@ async function attachedBySandbox(cluster: LocalCluster): Promise<Map<string, Att
       const { name, host, addresses, sandbox } = endpoint;
       if (sandbox?.netns === undefined) continue;
       const view = { network: network.name, name, host, addresses };
-      bySandbox.set(sandbox.netns, [...(bySandbox.get(sandbox.netns) ?? []), view]);
+      append(bySandbox, sandbox.netns, view);
     }
   }
   return bySandbox;

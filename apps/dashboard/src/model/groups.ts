@@ -1,5 +1,6 @@
 // Groups the endpoints of each host by their service, so that the topology names a service once instead of each container. Pure.
 
+import { groupBy } from '@skein/basics';
 import { byName, containerName, type Endpoint, type World } from './world';
 
 export interface Group {
@@ -12,12 +13,8 @@ export interface Group {
 
 /** Sorted by name. A container in two networks has two endpoints in its group. */
 export function groupsOf({ endpoints }: World): Group[] {
-  const members = new Map<string, Endpoint[]>();
-  for (const endpoint of byName(endpoints.values())) {
-    const id = `group ${endpoint.host} ${serviceOf(endpoint)}`;
-    if (members.has(id)) members.get(id)?.push(endpoint);
-    else members.set(id, [endpoint]);
-  }
+  const idOf = (endpoint: Endpoint): string => `group ${endpoint.host} ${serviceOf(endpoint)}`;
+  const members = groupBy(byName(endpoints.values()), idOf);
   return byName(
     [...members].flatMap(([id, all]) => {
       const [first] = all;

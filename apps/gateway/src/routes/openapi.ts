@@ -1,5 +1,6 @@
 // Generates the OpenAPI 3.1 document from the schemas that validate requests. zod-openapi is loaded only when it is needed.
 
+import { groupBy } from '@skein/basics';
 import { errorCodes, type ErrorCode } from '@skein/contracts';
 import * as z from 'zod';
 import type { oas31, ZodOpenApiOperationObject, ZodOpenApiResponsesObject } from 'zod-openapi';
@@ -134,11 +135,7 @@ export function errorsOf(route: TaggedRoute): ErrorCode[] {
 }
 
 function problemReplies(codes: readonly ErrorCode[]): ZodOpenApiResponsesObject {
-  const byStatus = new Map<string, ErrorCode[]>();
-  for (const code of codes) {
-    const status = String(errorCodes[code].status);
-    byStatus.set(status, [...(byStatus.get(status) ?? []), code]);
-  }
+  const byStatus = groupBy(codes, (code) => String(errorCodes[code].status));
   const replies = [...byStatus].map(([status, some]) => [
     status,
     {

@@ -1,12 +1,12 @@
 // Finds the containers that do not listen where their clients arrive, and those that get no answer
 // from a server. It reads their sockets and their kernel's counters, a few containers at a time.
 
-import type { Time } from '@skein/basics';
+import { append, type Time } from '@skein/basics';
 import type { Share } from '@skein/contracts';
 import { address as ipAddress, cidr, contains, withoutPrefix } from '@skein/ip';
 import { tcpStateOf, type TcpState } from '@skein/netlink';
 import { report, type Report, type ReportId } from '@skein/problems';
-import { givenNames, append } from '@skein/share';
+import { givenNames } from '@skein/share';
 import type { OwnContainer } from './own-containers';
 
 interface Seen {

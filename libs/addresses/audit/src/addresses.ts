@@ -1,6 +1,7 @@
 // Compares the addresses and MACs of a network with its endpoints: each held address must be used by its endpoint,
 // each used one must be held, and none may be used twice (P1). Pure functions.
 
+import { append } from '@skein/basics';
 import { keys, type AddressRecord, type EndpointRecord, type HostRecord } from '@skein/contracts';
 import {
   address,
@@ -47,12 +48,7 @@ export function addressFindings(
 function usersOf(network: AuditedNetwork): Map<string, Row<EndpointRecord>[]> {
   const users = new Map<string, Row<EndpointRecord>[]>();
   for (const endpoint of network.endpoints.values()) {
-    for (const one of addressesOf(endpoint.record)) {
-      const sortable = sortableAddress(one);
-      const others = users.get(sortable);
-      if (others === undefined) users.set(sortable, [endpoint]);
-      else others.push(endpoint);
-    }
+    for (const one of addressesOf(endpoint.record)) append(users, sortableAddress(one), endpoint);
   }
   return users;
 }

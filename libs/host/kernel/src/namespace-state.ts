@@ -1,5 +1,6 @@
 // What one namespace should have, and where the kernel may differ from that.
 
+import { append } from '@skein/basics';
 import { diff, type ObjectsByKey } from './diff';
 import { differenceOf } from './difference';
 import type { Change } from './kernel';
@@ -27,11 +28,7 @@ export class NamespaceState {
   want(object: KernelObject): void {
     const key = keyOf(object);
     const before = this.#touch(key);
-    if (before !== undefined) {
-      const earlier = this.#earlier.get(key);
-      if (earlier === undefined) this.#earlier.set(key, [before]);
-      else earlier.push(before);
-    }
+    if (before !== undefined) append(this.#earlier, key, before);
     this.#wanted.set(key, object);
   }
 

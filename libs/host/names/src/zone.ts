@@ -7,6 +7,7 @@
 // - Balancing is for clients. A container that has such a name itself gets its own address first,
 //   so that it can listen on the name, and then all its peers, so that they can form a cluster.
 
+import { append } from '@skein/basics';
 import {
   cidr,
   contains,
@@ -153,7 +154,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     if (this.#endpoints.has(endpoint)) return;
     this.#endpoints.add(endpoint);
     this.#forget();
-    for (const [names, name] of this.#entriesOf(endpoint)) add(names, name, endpoint);
+    for (const [names, name] of this.#entriesOf(endpoint)) append(names, name, endpoint);
   }
 
   remove(endpoint: Endpoint): void {
@@ -325,12 +326,6 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const asked = addressOfReverseName(name);
     return { code: asked !== null && this.contains(asked) ? 'nameUnknown' : 'foreign' };
   }
-}
-
-function add<Endpoint>(names: Map<string, Endpoint[]>, name: string, endpoint: Endpoint): void {
-  const known = names.get(name);
-  if (known === undefined) names.set(name, [endpoint]);
-  else known.push(endpoint);
 }
 
 function remove<Endpoint>(names: Map<string, Endpoint[]>, name: string, endpoint: Endpoint): void {

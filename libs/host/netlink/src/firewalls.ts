@@ -1,5 +1,6 @@
 // Reads and writes the nftables objects of namespaces, and remembers the rules of each chain, to tell later whether it has changed.
 
+import { append } from '@skein/basics';
 import {
   keyOf,
   nftTransactions,
@@ -207,7 +208,7 @@ const byIndependence: Split = (changes) => {
     else if (object.kind === 'table' || (object.kind === 'set' && change.replaces))
       first.push(change);
     else if (isLeaf) leaves.push(change);
-    else shared.set(object.table, [...(shared.get(object.table) ?? []), change]);
+    else append(shared, object.table, change);
   }
   const ofTables = [...shared.values()].map((part) => [part, never] as const);
   return [[first, inHalves], ...ofTables, [leaves, inHalves], [removals, inHalves]];

@@ -4,6 +4,7 @@
 // A caller waits only for the first connections of a namespace. The others are checked beside the
 // next changes, since the traffic of one container must not delay those.
 
+import { append } from '@skein/basics';
 import { withoutPrefix } from '@skein/ip';
 import { keyOf, type Change, type Translation } from '@skein/kernel';
 import { getAddresses, parseAddress } from './address-messages';
@@ -226,9 +227,7 @@ async function byDestination(
     if (isAny) own ??= await ownAddresses(namespace);
     const ofFamily = (each: string): boolean => each.includes(':') === address.includes(':');
     for (const destination of (isAny && own?.filter(ofFamily)) || [address]) {
-      const others = found.get(destination);
-      if (others === undefined) found.set(destination, [keyed]);
-      else others.push(keyed);
+      append(found, destination, keyed);
     }
   }
   return found;

@@ -1,8 +1,9 @@
 // Knows which DNS records of one network the resolver process has, and says what to send to it.
 
+import { groupBy } from '@skein/basics';
 import type { RecordChange } from '@skein/agent';
 import type { ShareRecord } from '@skein/contracts';
-import { append, splitServiceId } from '@skein/share';
+import { splitServiceId } from '@skein/share';
 import type { ResolverChange } from './resolver-protocol';
 
 const nameOf = ({ id }: ShareRecord): string => splitServiceId(id)[1];
@@ -15,9 +16,7 @@ export class RecordFeed {
   constructor(private readonly netns: string) {}
 
   static byNetwork(records: readonly ShareRecord[]): Map<string, ShareRecord[]> {
-    const lists = new Map<string, ShareRecord[]>();
-    for (const record of records) append(lists, networkOf(record), record);
-    return lists;
+    return groupBy(records, networkOf);
   }
 
   get whole(): ResolverChange {

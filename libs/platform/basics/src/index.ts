@@ -2,6 +2,7 @@
 
 export * from './compares';
 export * from './crc32';
+export * from './groups';
 export * from './listed';
 export * from './mutex';
 export * from './rounds';

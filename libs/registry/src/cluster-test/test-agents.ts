@@ -1,5 +1,6 @@
 // The agents during one test of the cluster: opens their sandboxes, sends them probes, and remembers which have dropped out.
 
+import { groupBy } from '@skein/basics';
 import {
   openTestContract,
   probeTestContract,
@@ -25,7 +26,7 @@ export class TestAgents {
 
   async open(members: readonly Member[]): Promise<void> {
     const { test } = this;
-    const opening = [...byHost(members)].map(async ([instance, own]) => {
+    const opening = [...groupBy(members, ({ host }) => host.id)].map(async ([instance, own]) => {
       const request = { test, sandboxes: own.map(({ name }) => name) };
       try {
         this.opened.set(
@@ -44,7 +45,7 @@ export class TestAgents {
     items: readonly Item[],
   ): Promise<(Item & ProbeResult)[]> {
     const { test } = this;
-    const asking = [...byHost(items)].map(async ([instance, own]) => {
+    const asking = [...groupBy(items, ({ host }) => host.id)].map(async ([instance, own]) => {
       if (this.lost.has(instance)) return [];
       const request = { test, probes: own.map(({ probe }) => probe) };
       try {
@@ -67,10 +68,4 @@ export class TestAgents {
 
 function isSilence(thrown: unknown): boolean {
   return ['unavailable', 'deadline_exceeded'].includes(SkeinError.from(thrown).code);
-}
-
-function byHost<Item extends { readonly host: TestHost }>(items: readonly Item[]) {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) groups.set(item.host.id, [...(groups.get(item.host.id) ?? []), item]);
-  return groups;
 }

@@ -3,7 +3,7 @@
 
 import { maxBatch, SkeinError, type DetachmentRecord } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import { Rounds } from '@skein/basics';
+import { append, Rounds } from '@skein/basics';
 import type { Needs } from '../needs';
 import type { DetachmentEntry } from '../state/fresh-view';
 import type { LastHolder } from './last-holder';
@@ -47,7 +47,7 @@ export class AddressRelease {
       const { networkId, endpointId, revision } = detachment;
       if (this.#isKept(detachment) || this.#isRecent(detachment)) continue;
       if (!lastHolder.isSilent(detachment, revision)) continue;
-      due.set(networkId, [...(due.get(networkId) ?? []), endpointId]);
+      append(due, networkId, endpointId);
     }
     let released = 0;
     for (const [networkId, ids] of due) {

@@ -1,7 +1,8 @@
 // A flow names the backend that got a connection. A rule must name the service that the client has
 // called, or it breaks when another backend takes over. Pure.
 
-import { append, type Flow, type PublishedPort } from '@skein/share';
+import { append } from '@skein/basics';
+import type { Flow, PublishedPort } from '@skein/share';
 import { FlowJudge, type JudgedEndpoint } from './flow-judge';
 
 export interface Calls {

@@ -1,9 +1,10 @@
 // Finds the containers that leave past the egress hosts of their network, because their route to a
 // prefix uses another of their networks.
 
+import { append } from '@skein/basics';
 import { hostNames, type InspectedContainer } from '@skein/contracts';
 import { cidr, formatAddress, lastAddress } from '@skein/ip';
-import { append, containerNameOf, isRouteFor, orderedEgressRoutes } from '@skein/share';
+import { containerNameOf, isRouteFor, orderedEgressRoutes } from '@skein/share';
 import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
 
 type Inspect = (

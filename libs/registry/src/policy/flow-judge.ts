@@ -1,14 +1,8 @@
 // Which rules allow flows that hosts have seen. A flow has only names, and its endpoints may be gone: a replica then counts as one of those
 // that its service has now, since rules are for the next connection.
 
-import {
-  append,
-  floatingAddressesOf,
-  matches,
-  openingDomainOf,
-  patternsOf,
-  peerKey,
-} from '@skein/share';
+import { append } from '@skein/basics';
+import { floatingAddressesOf, matches, openingDomainOf, patternsOf, peerKey } from '@skein/share';
 import { deviceSelector, RuleIndex, selectorOfPeer } from '@skein/share';
 import type { Connection, EndpointFact, Flow, FlowPeer, Peer, PolicyRule } from '@skein/share';
 import type { SelectedFacts, Selector } from '@skein/share';

@@ -1,7 +1,8 @@
 // Finds containers that look like the members of one cluster, such as `db1` and `db2`, and that the
 // rules treat differently. An audit without a failover sees only one of them as the leader. Pure.
 
-import { append, containerNameOf, matches, selectorKey, type PolicyRule } from '@skein/share';
+import { append } from '@skein/basics';
+import { containerNameOf, matches, selectorKey, type PolicyRule } from '@skein/share';
 import type { JudgedEndpoint } from './flow-judge';
 
 /** Returns the groups, each as its sorted names. */

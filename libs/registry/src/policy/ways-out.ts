@@ -1,5 +1,6 @@
 // The ways by which containers get past the policy of their network. Their hosts list their links.
 
+import { append } from '@skein/basics';
 import {
   hostNames,
   inspectLinksContract,
@@ -12,7 +13,7 @@ import {
 } from '@skein/contracts';
 import { dockerBridge } from '@skein/dataplane';
 import type { RequestContext } from '@skein/messaging';
-import { append, containerNameOf } from '@skein/share';
+import { containerNameOf } from '@skein/share';
 import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import { egressBypasses } from './egress-bypasses';

@@ -1,11 +1,10 @@
 // The problems in what containers and their Compose files ask for, and do not get. Pure.
 
-import { listed } from '@skein/basics';
+import { append, listed } from '@skein/basics';
 import { inNetwork, ofNetwork, raise } from '@skein/problems';
 import type { RaisedProblem, Subject } from '@skein/problems';
 import {
   allNamesOf,
-  append,
   composeWarnings,
   containerNameOf,
   dependenciesOf,

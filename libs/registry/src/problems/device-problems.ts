@@ -1,10 +1,10 @@
 // The problems of laptops and phones: their expiry, and the hosts through which they enter.
 
-import { listed } from '@skein/basics';
+import { append, listed } from '@skein/basics';
 import type { RequestContext } from '@skein/messaging';
 import { timeText, inNetwork, ofNetwork, raise, rebootMs } from '@skein/problems';
 import type { RaisedProblem } from '@skein/problems';
-import { append, hasExpired } from '@skein/share';
+import { hasExpired } from '@skein/share';
 import { devicesIn, type DeviceEntry } from '../devices/device-plan';
 import type { Domain } from '../domain';
 import { entryAddressOf } from '../hosts/moved-devices';

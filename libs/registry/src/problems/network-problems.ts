@@ -1,14 +1,14 @@
 // The problems of a network as a whole: its addresses, routes and records, and the links that lead
 // past its policy.
 
-import { listed } from '@skein/basics';
+import { append, listed } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import type { HostView, NetworkView, ReplyOf, usageContract } from '@skein/contracts';
 import { cidr, overlaps } from '@skein/ip';
 import type { RequestContext } from '@skein/messaging';
 import { ofNetwork, raise, rebootMs, wayOutTexts } from '@skein/problems';
 import type { RaisedProblem } from '@skein/problems';
-import { append, heldText, isAddress, recordFor, shortNameIn, withAddresses } from '@skein/share';
+import { heldText, isAddress, recordFor, shortNameIn, withAddresses } from '@skein/share';
 import { lackedForEgress, openFamilyTexts } from '@skein/share';
 import type { Domain } from '../domain';
 import type { EntryState, NetworkEntry } from '../state/entries';

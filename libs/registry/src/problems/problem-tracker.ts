@@ -1,10 +1,9 @@
 // Follows problems over time, so that the list does not flap: a problem is listed when it has
 // lasted, and stays until it has been gone for a moment. Time decides only what is shown.
 
-import type { Time } from '@skein/basics';
+import { groupBy, type Time } from '@skein/basics';
 import type { Mute, Problem } from '@skein/contracts';
 import { groupByCause, keyOf, kindOf, usualPatienceMs, type RaisedProblem } from '@skein/problems';
-import { append } from '@skein/share';
 
 /** The problems with one code and one subject. */
 interface Tracked {
@@ -51,8 +50,7 @@ export class ProblemTracker {
   update(found: readonly RaisedProblem[], mutes: readonly Mute[]): void {
     const nowMs = this.time.monotonicMs();
     this.#muted = new Set(mutes.map(keyOf));
-    const byKey = new Map<string, RaisedProblem[]>();
-    for (const problem of merged(found)) append(byKey, keyOf(problem), problem);
+    const byKey = groupBy(merged(found), keyOf);
     for (const [key, tracked] of this.#tracked) {
       tracked.isPresent = byKey.has(key);
       if (!tracked.isPresent && nowMs > (tracked.listed?.untilMs ?? -Infinity))
@@ -128,8 +126,7 @@ const grouped = (problems: readonly RaisedProblem[]) => groupByCause(problems, (
 
 /** Several hosts may report the same problem of a network or a service. */
 function merged(problems: readonly RaisedProblem[]): RaisedProblem[] {
-  const same = new Map<string, RaisedProblem[]>();
-  for (const problem of problems) append(same, `${keyOf(problem)} ${problem.detail}`, problem);
+  const same = groupBy(problems, (problem) => `${keyOf(problem)} ${problem.detail}`);
   return [...same.values()].flatMap((copies) => {
     const [first] = copies.toSorted((a, b) => Math.sign(patienceOf(a) - patienceOf(b)) || 0);
     if (first === undefined || copies.length === 1) return first ?? [];

@@ -1,8 +1,7 @@
 // Keeps a list of problems short, whatever the size of the cluster. Pure.
 
-import { listed } from '@skein/basics';
+import { append, listed } from '@skein/basics';
 import type { Problem } from '@skein/contracts';
-import { append } from '@skein/share';
 
 const maxOfCode = 10;
 /** Of the hosts of one problem, and of the steps of its remedy. */

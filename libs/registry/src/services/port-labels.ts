@@ -6,7 +6,6 @@
 import { SkeinError } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
 import {
-  append,
   chosenAliasesOf,
   formatPort,
   isOneOff,
@@ -20,7 +19,7 @@ import {
   splitServiceId,
   type PublishedPort,
 } from '@skein/share';
-import { every, Rounds } from '@skein/basics';
+import { append, every, Rounds } from '@skein/basics';
 import type { Needs } from '../needs';
 import type { EndpointEntry, KnownService, NetworkEntry } from '../state/entries';
 import type { PortRecords } from './port-records';

@@ -2,10 +2,10 @@
 // then flows.
 
 import * as z from 'zod';
+import { groupBy } from '@skein/basics';
 import { cidr, cidrAround, cidrText, containsCidr, networkAddress, withPrefix } from '@skein/ip';
 import { isDomainPattern, isPublicAddress } from './domains';
 import { domainSelector, type Selector } from './policy';
-import { append } from './policy-match';
 
 export const flowPeerSchema = z.object({
   /** `service`: some of its endpoints. `unknown`: a link-local address, or one of the network that no endpoint held. `multicast` includes broadcast. */
@@ -155,8 +155,7 @@ function around(one: FlowPeer, other: FlowPeer): FlowPeer {
 
 /** Makes one flow of those to the addresses of one domain name, for each family. */
 function flowsByDomain(flows: readonly Flow[]): Flow[] {
-  const byDomain = new Map<string, Flow[]>();
-  for (const flow of flows) append(byDomain, openingDomainOf(flow.to) ?? '', flow);
+  const byDomain = groupBy(flows, (flow) => openingDomainOf(flow.to) ?? '');
   return [...byDomain].flatMap(([domain, own]) =>
     domain === '' ? own : mergeFlows(own, 'to', { keepsDomains: true }),
   );

@@ -1,5 +1,6 @@
 // Which selectors match an endpoint. The registry decides that for all hosts, so they get the keys of selectors and no labels.
 
+import { append } from '@skein/basics';
 import type { EndpointFact } from '../facts';
 import {
   deviceSelector,
@@ -111,10 +112,4 @@ export class SelectorIndex {
     }
     return [...found].sort();
   }
-}
-
-export function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [item]);
-  else list.push(item);
 }

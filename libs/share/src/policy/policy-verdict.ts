@@ -1,5 +1,6 @@
 // Decides which rule allows a connection. `explain`, dry runs, suggestions and the agents that end connections all ask here.
 
+import { append } from '@skein/basics';
 import { cidr, containsCidr, parseCidr } from '@skein/ip';
 import { prefixOfPeer } from './flows';
 import {
@@ -13,7 +14,7 @@ import {
   type RulePort,
   type Selector,
 } from './policy';
-import { append, groupsOf, SelectorIndex, type SelectedFacts } from './policy-match';
+import { groupsOf, SelectorIndex, type SelectedFacts } from './policy-match';
 
 /** One end of a connection. An endpoint or a backend of a share is one as it is. */
 export type Peer =

@@ -1,5 +1,6 @@
 // What the labels of Compose say about the containers of a service.
 
+import { append } from '@skein/basics';
 import type { EndpointFact } from '../facts';
 import { differsLabel, parseSwitch } from './service-labels';
 
@@ -68,7 +69,7 @@ function differingDefinitions(endpoints: readonly Backend[]): string[] {
     const project = composeLabel(endpoint, 'project');
     if (!project || !endpoint.service || !hashOf(endpoint) || isOneOff(endpoint)) continue;
     const subject = `service ${endpoint.service} of the Compose project ${project}`;
-    if (!services.get(subject)?.push(endpoint)) services.set(subject, [endpoint]);
+    append(services, subject, endpoint);
   }
   return [...services].flatMap(([subject, backends]) => {
     if (backends.some(isMeantToDiffer)) return [];

@@ -2,10 +2,10 @@
 // While a manager answers, the store has a use after a few milliseconds. Without one, a use stays
 // newer until a manager is back (P12).
 
+import { append } from '@skein/basics';
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import type { Member } from '@skein/dataplane';
 import { withoutPrefix } from '@skein/ip';
-import { append } from '@skein/share';
 import { withNewerBackends, withNewerRoutes, type NewerUse } from './newer-uses';
 import type { ItemChange, ShareChanges, ShareIntake } from './share-intake';
 

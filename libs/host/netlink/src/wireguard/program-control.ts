@@ -2,6 +2,7 @@
 
 import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { connect } from 'node:net';
+import { append } from '@skein/basics';
 import type { Libc } from '../libc';
 import {
   endpointText,
@@ -84,7 +85,7 @@ function linesOf(peer: PeerSettings): string[] {
 function valuesIn(lines: string): Map<string, string[]> {
   const values = new Map<string, string[]>();
   for (const [, name = '', value = ''] of lines.matchAll(/^(\w+)=(.*)$/gm)) {
-    if (values.get(name)?.push(value) === undefined) values.set(name, [value]);
+    append(values, name, value);
   }
   return values;
 }

@@ -4,8 +4,9 @@
 // A TTL does not say how long a program uses an address: nginx keeps one until it is reloaded. So
 // the latest answer for a name stays while there is room, and only replaced facts expire.
 
+import { append } from '@skein/basics';
 import { isAddressTarget, type Lookup, type NamesOfAddress } from '@skein/names';
-import { append, policyLimits } from '@skein/share';
+import { policyLimits } from '@skein/share';
 
 export interface Fact {
   readonly name: string;

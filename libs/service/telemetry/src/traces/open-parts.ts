@@ -2,16 +2,14 @@
 // identified by their ids, because several can share a message, a batch or a transaction, where the call stack would
 // belong to only one of them. `AsyncLocalStorage` has that fault too, and slows down every promise.
 
+import { append } from '@skein/basics';
+
 export class OpenParts<Place> {
   readonly #places = new Map<string, Place[]>();
 
   /** Until the returned function is called, further work for these requests belongs to this part. */
   enter(requestIds: readonly string[], place: Place): () => void {
-    for (const id of requestIds) {
-      const entered = this.#places.get(id);
-      if (entered === undefined) this.#places.set(id, [place]);
-      else entered.push(place);
-    }
+    for (const id of requestIds) append(this.#places, id, place);
     return () => this.#leave(requestIds, place);
   }
 
