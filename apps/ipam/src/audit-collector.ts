@@ -10,9 +10,10 @@ import {
   registryViewContract,
   reloadViewContract,
   SkeinError,
+  undefinedIf,
+  type auditContract,
   type ParsedRequestOf,
   type ReplyOf,
-  type auditContract,
 } from '@skein/contracts';
 import { Auditor, type KernelBelief } from '@skein/audit';
 import { Messenger, type Logger, type RequestContext } from '@skein/messaging';
@@ -106,11 +107,5 @@ function kernelBelief(
 }
 
 async function nullIfUnavailable<Reply>(asked: Promise<Reply>): Promise<Reply | null> {
-  try {
-    return await asked;
-  } catch (thrown) {
-    const { code } = SkeinError.from(thrown);
-    if (code === 'unavailable' || code === 'deadline_exceeded') return null;
-    throw thrown;
-  }
+  return (await asked.catch(undefinedIf('unavailable', 'deadline_exceeded'))) ?? null;
 }

@@ -1,7 +1,7 @@
 // skein cluster add, promote, demote, remove: changes the managers one at a time, and waits for the end of each step.
 
 import type { changeMembersContract, MemberStatus, ReplyOf } from '@skein/contracts';
-import { SkeinError } from '@skein/errors';
+import { SkeinError, undefinedIf } from '@skein/errors';
 import { counted } from '@skein/cli-output';
 import { NotYet, poll, within } from '../client/poll';
 import { dropManager, localCluster, startManager } from '../local/managers';
@@ -116,14 +116,10 @@ async function promoteWhenReady(
   }
 }
 
-async function tryPromote({ api }: Session, id: string): Promise<Changed | undefined> {
-  try {
-    return await api.post('/v1/cluster/members/{member}:promote', {}, { member: id });
-  } catch (thrown) {
-    const temporary = ['learner_behind', 'change_in_progress', 'term_not_opened'];
-    if (temporary.includes(SkeinError.from(thrown).code)) return undefined;
-    throw thrown;
-  }
+function tryPromote({ api }: Session, id: string): Promise<Changed | undefined> {
+  return api
+    .post('/v1/cluster/members/{member}:promote', {}, { member: id })
+    .catch(undefinedIf('learner_behind', 'change_in_progress', 'term_not_opened'));
 }
 
 function demandMember(members: readonly MemberStatus[], id: string): MemberStatus {

@@ -1,7 +1,7 @@
 // Reads the store's history for HTTP clients, which accept answers of any size. A revision that is too large for one message
 // arrives in parts, which are joined here.
 
-import { SkeinError, type historyContract, type ReplyOf, type RequestOf } from '@skein/contracts';
+import { undefinedIf, type historyContract, type ReplyOf, type RequestOf } from '@skein/contracts';
 
 type HistoryRequest = RequestOf<typeof historyContract>;
 type HistoryReply = ReplyOf<typeof historyContract>;
@@ -10,11 +10,8 @@ export async function wholeHistory(
   ask: (request: HistoryRequest) => Promise<HistoryReply>,
   request: HistoryRequest,
 ): Promise<HistoryReply> {
-  try {
-    return await ask(request);
-  } catch (thrown) {
-    if (SkeinError.from(thrown).code !== 'payload_too_large') throw thrown;
-  }
+  const whole = await ask(request).catch(undefinedIf('payload_too_large'));
+  if (whole !== undefined) return whole;
   const first = await ask({ ...request, fromEvent: 0 });
   let page = first;
   while (page.nextEvent !== undefined) {

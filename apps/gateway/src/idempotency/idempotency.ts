@@ -10,6 +10,7 @@ import {
   keys,
   ownLeases,
   SkeinError,
+  undefinedIf,
   type IdempotencyRecord,
   type KeyValue,
   type Operation,
@@ -151,9 +152,11 @@ export class Idempotency {
     answer: (execution?: Execution) => Promise<StoredAnswer>,
     canResume = false,
   ): Promise<{ stored: StoredAnswer; replayed: boolean }> {
+    // A full store cannot take a key, but must still take deletes. It refuses any request that
+    // needs space by itself.
     const claim = await this.committing(request, (once) =>
       this.#claim(once, request.requestId, canResume),
-    ).catch(undefinedIfFull);
+    ).catch(undefinedIf('no_space'));
     if (claim === undefined) return { stored: await answer(), replayed: false };
     if ('record' in claim) return { stored: claim.record.answer, replayed: true };
     let made: StoredAnswer;
@@ -273,11 +276,6 @@ function recordIn(reply: TransactionReply | undefined): {
   return kv === undefined
     ? {}
     : { kv, record: idempotencyRecordSchema.parse(JSON.parse(kv.value)) };
-}
-
-/** A full store cannot take a key, but must still take deletes. It refuses any request that needs space by itself. */
-function undefinedIfFull(thrown: unknown): undefined {
-  if (SkeinError.from(thrown).code !== 'no_space') throw thrown;
 }
 
 export function leaseName(at: number): string {

@@ -64,3 +64,10 @@ export class SkeinError extends Error {
     return new SkeinError('internal', message, { cause: thrown });
   }
 }
+
+/** For `catch`: an error with one of these codes becomes `undefined`, and any other is thrown. */
+export function undefinedIf(...codes: readonly ErrorCode[]): (thrown: unknown) => undefined {
+  return (thrown) => {
+    if (!codes.includes(SkeinError.from(thrown).code)) throw thrown;
+  };
+}

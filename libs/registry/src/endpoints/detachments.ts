@@ -7,6 +7,7 @@ import {
   idSchema,
   keys,
   SkeinError,
+  undefinedIf,
   type deleteEndpointContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -43,7 +44,8 @@ export class Detachments {
     const known = view.endpoint(network.id, request.endpoint);
     if (known !== undefined) this.#demandSilent(network, known);
     // Invariant (P7): after `endpoint_not_found`, an attach with an unknown outcome must not create the endpoint.
-    else await commands.expireUnanswered(context).catch(ignoreFullStore);
+    // A full store refuses the attach too, but must still take detaches.
+    else await commands.expireUnanswered(context).catch(undefinedIf('no_space'));
     const expected = await this.#expected(network, request, context).catch(SkeinError.from);
     const isRefused = expected instanceof SkeinError;
     if (isRefused && request.command === undefined) throw expected;
@@ -118,11 +120,6 @@ function possibleReferences(reference: string): { endpointIds: string[]; name?: 
     endpointIds: idSchema.safeParse(reference).success ? [reference] : [],
     ...(name === undefined ? {} : { name }),
   };
-}
-
-/** A full store refuses the attach too, but must still take detaches. */
-function ignoreFullStore(thrown: unknown): void {
-  if (SkeinError.from(thrown).code !== 'no_space') throw thrown;
 }
 
 function notFound(network: NetworkEntry, reference: string): SkeinError {

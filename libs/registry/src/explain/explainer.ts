@@ -6,10 +6,11 @@ import {
   agentStatusContract,
   keys,
   SkeinError,
+  undefinedIf,
+  type explainContract,
   type ParsedRequestOf,
   type ReplyOf,
   type ServiceView,
-  type explainContract,
 } from '@skein/contracts';
 import {
   cidr,
@@ -295,10 +296,7 @@ export class Explainer {
     const service =
       isEndpoint && !prefersService && record?.service === undefined
         ? undefined
-        : await services.get(asked, context).catch((thrown: unknown) => {
-            if (SkeinError.from(thrown).code !== 'service_not_found') throw thrown;
-            return undefined;
-          });
+        : await services.get(asked, context).catch(undefinedIf('service_not_found'));
     if (service === undefined) {
       return { endpoints: [await this.#endpoint(networkId, field, reference, context)] };
     }

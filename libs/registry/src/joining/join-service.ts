@@ -8,17 +8,18 @@ import {
   ownLeases,
   partOfList,
   SkeinError,
-  type LongListPart,
-  type HostIdentityRecord,
-  type JoinTokenRecord,
-  type KeyValue,
-  type ParsedRequestOf,
-  type ReplyOf,
+  undefinedIf,
   type checkJoinContract,
   type createJoinTokenContract,
+  type HostIdentityRecord,
   type joinContract,
+  type JoinTokenRecord,
+  type KeyValue,
   type listJoinTokensContract,
+  type LongListPart,
+  type ParsedRequestOf,
   type renewCredentialContract,
+  type ReplyOf,
 } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { commitAuthored, readAll } from '@skein/store-client';
@@ -303,9 +304,9 @@ export class JoinService {
   /** Returns the lease with which the token's record expires. */
   async #remember(id: string, ttlMs: number, context: RequestContext): Promise<string> {
     const lease = ownLeases.joinToken(id);
-    await this.options.store.grantLease({ ttlMs, lease }, { context }).catch((thrown: unknown) => {
-      if (SkeinError.from(thrown).code !== 'lease_exists') throw thrown;
-    });
+    await this.options.store
+      .grantLease({ ttlMs, lease }, { context })
+      .catch(undefinedIf('lease_exists'));
     return lease;
   }
 }

@@ -2,7 +2,7 @@
 
 import {
   leaseTimeToLiveContract,
-  SkeinError,
+  undefinedIf,
   type leasesContract,
   type ReplyOf,
 } from '@skein/contracts';
@@ -55,7 +55,7 @@ export class LeaseHandlers {
     { ID }: LeaseKeepAliveRequest,
     options: CallOptions,
   ): Promise<LeaseKeepAliveResponse> {
-    const kept = await found(this.store.keepAlive(leaseName(ID), options));
+    const kept = await this.store.keepAlive(leaseName(ID), options).catch(undefinedIfMissing);
     const TTL = kept === undefined ? 0n : secondsOf(kept.ttlMs);
     return { header: this.headers.now(), ID, TTL };
   }
@@ -66,7 +66,8 @@ export class LeaseHandlers {
   ): Promise<LeaseTimeToLiveResponse> {
     const lease = leaseName(ID);
     const request = { lease, ...(keys ? { keys } : {}) };
-    const record = await found(this.store.ask(leaseTimeToLiveContract, request, options));
+    const asked = this.store.ask(leaseTimeToLiveContract, request, options);
+    const record = await asked.catch(undefinedIfMissing);
     const header = this.headers.now();
     if (record === undefined) return { header, ID, TTL: -1n, grantedTTL: 0n, keys: [] };
     return {
@@ -91,11 +92,4 @@ export class LeaseHandlers {
 
 const secondsOf = (ms: number): bigint => BigInt(Math.ceil(ms / 1_000));
 
-async function found<Reply>(reply: Promise<Reply>): Promise<Reply | undefined> {
-  try {
-    return await reply;
-  } catch (thrown) {
-    if (SkeinError.from(thrown).code === 'lease_not_found') return undefined;
-    throw thrown;
-  }
-}
+const undefinedIfMissing = undefinedIf('lease_not_found');

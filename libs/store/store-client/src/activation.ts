@@ -1,7 +1,7 @@
 // Activation of an actor on one replica: holds the actor's key under a lease and renews the lease. The fencing token is the revision that
 // created the key. Each transaction of the activation compares it, so a replaced replica commits nothing.
 
-import { keys, SkeinError, type Compare, type KeyValue } from '@skein/contracts';
+import { keys, SkeinError, undefinedIf, type Compare, type KeyValue } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { tryOr, type Time } from '@skein/basics';
 import type { Store } from './store';
@@ -149,9 +149,7 @@ export class Activation {
 }
 
 async function revoke(store: Store, lease: string): Promise<void> {
-  await store.revokeLease(lease).catch((thrown: unknown) => {
-    if (SkeinError.from(thrown).code !== 'lease_not_found') throw thrown;
-  });
+  await store.revokeLease(lease).catch(undefinedIf('lease_not_found'));
 }
 
 /** The current holder, if the transaction did not create the key. */
