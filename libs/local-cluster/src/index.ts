@@ -20,14 +20,7 @@ export {
   placesOf,
   underlayAddress,
 } from './layout';
-export {
-  fixedStore,
-  keepLogs,
-  LocalCluster,
-  type StartOptions,
-  sweep,
-  usualPorts,
-} from './local-cluster';
+export * from './local-cluster';
 export { outerPids } from './outer-pids';
 export { memoryOf } from './memory';
 export { netnsOfContainer, underlayPort } from './network';

@@ -33,17 +33,7 @@ export * from './policy/domains';
 export * from './policy/flows';
 export type { ServiceState } from './services/service-state';
 export { givenNames, withGivenNames } from './overlay/given-names';
-export {
-  hostOptionsSchema,
-  optionsOff,
-  updateFlagOf,
-  sharedOptionsOf,
-  sharedOptionsShape,
-  withOptions,
-  hasPolicy,
-  hasServiceAddresses,
-  type HostOptions,
-} from './host-options';
+export * from './host-options';
 export {
   containerNameOf,
   sharedEndpoint,
@@ -53,13 +43,7 @@ export {
 } from './items';
 export * from './mtu';
 export * from './policy/policy';
-export {
-  groupsOf,
-  matches,
-  SelectorIndex,
-  unmatchedSelectors,
-  type SelectedFacts,
-} from './policy/policy-match';
+export * from './policy/policy-match';
 export * from './policy/policy-text';
 export * from './policy/policy-verdict';
 export * from './services/port-text';

@@ -6,16 +6,7 @@ export { defaultRoutesOf } from './default-routes';
 export { cardRefusal, type CardSetting } from './fast-path/card';
 export type { FastPathSettings } from './fast-path/fast-path';
 export { detoursOf, hostRoutes } from './host-routes';
-export {
-  acceptedConnections,
-  changeLoopbackAddress,
-  connectedAmong,
-  forwardChains,
-  inspect,
-  interfacesOf,
-  tcpSocketIn,
-  type SandboxInterface,
-} from './inspect';
+export * from './inspect';
 export {
   check,
   enableOption,
@@ -37,14 +28,7 @@ export { tcpStateOf, type TcpState } from './tcp-state';
 export type { TraceTarget } from './trace-rules';
 export { listenersOf, tracedSocket, type TracedSocket } from './traced-socket';
 export { OpenNamespace } from './open-namespace';
-export {
-  bridgePortsOf,
-  hostBridges,
-  linksOfSandbox,
-  outgoingLinkOf,
-  type BridgePort,
-  type HostBridge,
-} from './sandbox-links';
+export * from './sandbox-links';
 export { BridgedSandbox, forgetNeighbors, type Exit } from './bridged-sandbox';
 export { wireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

@@ -7,17 +7,7 @@
 // choice.ts         which addresses a container gets when it starts
 // readers.ts        what the registry and the other hosts do with a use
 
-export {
-  isAhead,
-  isRunning,
-  mayRevoke,
-  step,
-  type Effect,
-  type Grant,
-  type AddressState,
-  type Input,
-  type Use,
-} from './address-state';
+export * from './address-state';
 export { chooseAddresses, hasRun, idleUses } from './choice';
 export type { Choice, Situation, Starting } from './choice';
 export { isGivenUp, isGuessed, isOfOne, keptAs } from './container-use';

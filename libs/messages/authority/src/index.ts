@@ -27,13 +27,4 @@ export {
   type Permissions,
   type UserName,
 } from './permissions';
-export {
-  accountIdOf,
-  hostSigningOf,
-  listsHosts,
-  replacedConfiguration,
-  serverConfiguration,
-  signHost,
-  userCredentials,
-  viewerCredentials,
-} from './sign';
+export * from './sign';

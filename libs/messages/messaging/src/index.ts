@@ -1,18 +1,8 @@
 // Public API: typed requests and events over NATS.
 
 export type { ConnectionStatus } from './connection';
-export {
-  Conversations,
-  type BytesHandler,
-  type ConversationOptions,
-  type EventHandler,
-} from './conversations';
-export {
-  parseCredentials,
-  readCredentials,
-  readCredentialsText,
-  type NatsCredentials,
-} from './credentials';
+export * from './conversations';
+export * from './credentials';
 export { Deadline } from './deadline';
 export { FailingTasks } from './failing-tasks';
 export { logFailure, silentLogger, type Failure, type Logger } from './logger';

@@ -9,12 +9,7 @@ export { addressSpace, fixedReply } from './fixed-replies';
 export type { FindNetwork, KnownNetwork } from './networks';
 export { errorBody, isMethod, readCall, type Call, type Method, type ReadCall } from './protocol';
 export { isLateBound, objectsOfPool } from './late-binding';
-export {
-  endpointNames,
-  localNames,
-  type ContainerAttachment,
-  type EndpointNames,
-} from './container-names';
+export * from './container-names';
 export {
   driverName,
   keptLabel,
