@@ -134,7 +134,6 @@ export const shareEndpointSchema = z.object({
   use: stampSchema.optional(),
 });
 export type SharedEndpoint = z.output<typeof shareEndpointSchema>;
-export type GivenNames = NonNullable<SharedEndpoint['given']>;
 
 /**
  * Checks most endpoints without the schema, which would copy each of them: a share can have ten

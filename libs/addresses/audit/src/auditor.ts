@@ -6,6 +6,7 @@ import {
   maxBatch,
   SkeinError,
   stateRoot,
+  type auditContract,
   type AuditFinding,
   type commandContract,
   type ErrorCode,
@@ -67,16 +68,7 @@ export interface AuditWish {
   readonly limit: number;
 }
 
-export interface AuditReport {
-  readonly ok: boolean;
-  readonly revision: number;
-  readonly looks: number;
-  readonly examined: Record<string, number>;
-  readonly silent: string[];
-  readonly counts: Record<string, number>;
-  readonly repaired: number;
-  readonly findings: AuditFinding[];
-}
+export type AuditReport = ReplyOf<typeof auditContract>;
 
 interface Look {
   readonly state: AuditState;

@@ -43,7 +43,6 @@ const droppingRuleSchema = z.object({
   /** The request has passed, and the rule has dropped the reply. */
   isReply: z.boolean(),
 });
-export type DroppingRule = z.output<typeof droppingRuleSchema>;
 
 const sightingSchema = z.object({
   /** `delivered`: it has passed all rules on its way to a socket of this namespace. */
@@ -56,7 +55,6 @@ const sightingSchema = z.object({
   /** It was inside a VXLAN packet, to which address and port belong. */
   isInVxlan: z.boolean(),
 });
-export type Sighting = z.output<typeof sightingSchema>;
 
 const tracedPlaceSchema = z.object({
   ...place,

@@ -42,7 +42,6 @@ export const removedManagerSchema = z.object({
   /** The host's key at its removal. */
   publicKey: z.string().optional(),
 });
-export type RemovedManager = z.output<typeof removedManagerSchema>;
 
 export const managersRecordSchema = z.object({
   managers: z.array(managerEntrySchema),

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { compareVersions, newestVersion } from './versions';
+import { compareVersions } from './versions';
 
 const inOrder = [
   '0.1.0',
@@ -17,7 +17,6 @@ it('sorts a build between the releases before and after it', () => {
     const signs = inOrder.map((other) => Math.sign(compareVersions(one, other)));
     expect(signs).toEqual(inOrder.map((_, otherAt) => Math.sign(at - otherAt)));
   }
-  expect(newestVersion(inOrder.toReversed())).toBe('1.0.0');
 });
 
 it.each([

@@ -12,9 +12,6 @@ export function compareVersions(one: string, other: string): number {
   return compare(semantic(one), semantic(other));
 }
 
-export const newestVersion = (versions: readonly string[]): string | undefined =>
-  versions.toSorted(compareVersions).at(-1);
-
 /** The version of a host. Agents of 0.1.0 report none. */
 export const versionOf = (host: { readonly version?: string | undefined }): string =>
   host.version ?? '0.1.0';
