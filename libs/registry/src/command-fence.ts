@@ -18,7 +18,6 @@ export interface CommandFenceOptions extends Needs<'send' | 'fence' | 'logger'> 
 const expireAfterMs = 5_000;
 
 export class CommandFence {
-  readonly #options: CommandFenceOptions;
   /** The last known write of the key. Lease renewals do not write it. */
   #revision: number;
   /** The highest revision that an unanswered command requires. */
@@ -26,13 +25,12 @@ export class CommandFence {
   #cancel: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(options: CommandFenceOptions) {
-    this.#options = options;
+  constructor(private readonly options: CommandFenceOptions) {
     this.#revision = Number(options.fence().value);
   }
 
   readonly send: SendCommand = async (network, command, context) => {
-    const { send, fence } = this.#options;
+    const { send, fence } = this.options;
     const activation = { key: fence().key, revision: this.#revision };
     const conditions = [activation, ...(command.conditions ?? [])];
     const onRepeat = (): void => {
@@ -64,7 +62,7 @@ export class CommandFence {
     const held = await this.#read(context);
     if (held === undefined || unanswered < held.modRevision) return;
     const { key, value, lease, modRevision } = held;
-    const { succeeded, revision } = await this.#options.store.txn(
+    const { succeeded, revision } = await this.options.store.txn(
       {
         compare: [unchanged(key, modRevision)],
         success: [{ type: 'put', key, value, lease }],
@@ -81,7 +79,7 @@ export class CommandFence {
   }
 
   #expireLater(revision: number): void {
-    const { time, logger } = this.#options;
+    const { time, logger } = this.options;
     this.#unanswered = Math.max(this.#unanswered, revision);
     if (this.#isStopped) return;
     this.#cancel ??= time.after(expireAfterMs, () => {
@@ -95,8 +93,8 @@ export class CommandFence {
 
   /** Reads the key and notes its revision. Undefined if this replica was replaced. */
   async #read(context: RequestContext | undefined): Promise<KeyValue | undefined> {
-    const { key, value: fencing } = this.#options.fence();
-    const held = await this.#options.store.get(key, context && { context });
+    const { key, value: fencing } = this.options.fence();
+    const held = await this.options.store.get(key, context && { context });
     if (held === undefined || held.createRevision !== fencing) return undefined;
     this.#revision = Math.max(this.#revision, held.modRevision);
     return held;

@@ -36,14 +36,12 @@ class ConfirmingFeeds extends Feeds {
 
 export class Rehearsal {
   readonly store: Store = createMemoryStore();
-  readonly #options: RehearsalOptions;
   readonly #handlers = new Map<Contract, (request: never) => Promise<unknown>>();
   readonly #follower: StoreFollower;
   readonly #router: AddressRouter;
   readonly #domain: Domain;
 
-  constructor(options: RehearsalOptions) {
-    this.#options = options;
+  constructor(private readonly options: RehearsalOptions) {
     const { store } = this;
     const { poolSettings, time, randomHex, context } = options;
     const messenger = { request: this.request };
@@ -102,11 +100,7 @@ export class Rehearsal {
 
   /** Copies the state at one revision. Keys with a lease belong to the real processes. */
   async load(source: Pick<Store, 'range'>): Promise<void> {
-    const { kvs } = await readAll(
-      source,
-      { prefix: stateRoot },
-      { context: this.#options.context },
-    );
+    const { kvs } = await readAll(source, { prefix: stateRoot }, { context: this.options.context });
     const lasting = kvs.filter(({ lease }) => lease === undefined);
     // The view gets networks and hosts before the records that name them, as from the real store.
     const isFirst = ({ key }: KeyValue) =>
@@ -150,7 +144,7 @@ export class Rehearsal {
 
   /** The copy answers without any I/O, so other work would wait until the rehearsal is over. */
   async #endTurn(): Promise<void> {
-    const { time, context } = this.#options;
+    const { time, context } = this.options;
     await new Promise<void>((resolve) => time.soon(resolve));
     if (context.deadline.remainingMs() > 0) return;
     throw new SkeinError('deadline_exceeded', 'Timed out while checking the plan');
@@ -160,7 +154,7 @@ export class Rehearsal {
     contract: C,
     handler: (request: ParsedRequestOf<C>, context: RequestContext) => Promise<unknown>,
   ): void {
-    this.#handlers.set(contract, (request) => handler(request, this.#options.context));
+    this.#handlers.set(contract, (request) => handler(request, this.options.context));
   }
 
   #serveIpam(catalog: NetworkCatalog): void {
@@ -204,7 +198,7 @@ export class Rehearsal {
     this.#serve(contracts.releaseKeptContract, async ({ endpointId }, context) => {
       const network = view.state.kept(endpointId)?.networkId;
       if (network === undefined) return { isReleased: true };
-      const cause = { request: context.requestId, at: this.#options.time.wallMs() };
+      const cause = { request: context.requestId, at: this.options.time.wallMs() };
       const detach = { kind: 'detach', isSilent: true, isFinal: true, cause } as const;
       const command = { ...detach, endpointIds: [endpointId] };
       await this.#router.command({ network, command }, context);

@@ -36,7 +36,6 @@ export interface TokenCacheParts {
 }
 
 export class TokenCache {
-  readonly #parts: TokenCacheParts;
   readonly #now: () => number;
   readonly #records = new Map<string, AccessRecord>();
   /** Time of the last use, and of the last saved use, by token id. */
@@ -50,8 +49,7 @@ export class TokenCache {
   #isClosed = false;
   #wake: (() => void)[] = [];
 
-  constructor(parts: TokenCacheParts) {
-    this.#parts = parts;
+  constructor(private readonly parts: TokenCacheParts) {
     this.#now = parts.now ?? Date.now;
   }
 
@@ -139,7 +137,7 @@ export class TokenCache {
     if (by.id !== undefined && by.isConfigured !== true)
       compare.push({ key: keys.accessToken(by.id), target: 'version', operator: '>', value: 0 });
     const success = [{ type: 'put', key, value: JSON.stringify(record) } as const];
-    const { store } = this.#parts;
+    const { store } = this.parts;
     const { succeeded, revision } = await commitAuthored(
       store,
       { compare, success },
@@ -152,7 +150,7 @@ export class TokenCache {
   }
 
   async list(): Promise<{ tokens: AccessView[]; revision: number }> {
-    const { store } = this.#parts;
+    const { store } = this.parts;
     const span = { prefix: true, limit: maxStoredTokens };
     const { kvs, revision } = await store.range({ key: keys.accessTokens, ...span });
     const uses = await store.range({ key: keys.accessUses, ...span });
@@ -172,7 +170,7 @@ export class TokenCache {
   async revoke(id: string, author?: Author): Promise<{ revision: number }> {
     const key = keys.accessToken(id);
     const { succeeded, revision } = await commitAuthored(
-      this.#parts.store,
+      this.parts.store,
       {
         compare: [{ key, target: 'version', operator: '>', value: 0 }],
         success: [
@@ -207,10 +205,10 @@ export class TokenCache {
       const put = { type: 'put' as const, key: keys.accessUse(id), value: JSON.stringify({ at }) };
       const compare = [{ key, target: 'version' as const, operator: '>' as const, value: 0 }];
       try {
-        await this.#parts.store.txn({ compare, success: [put], failure: [] });
+        await this.parts.store.txn({ compare, success: [put], failure: [] });
         this.#written.set(id, at);
       } catch (thrown) {
-        this.#parts.warn(
+        this.parts.warn(
           { code: SkeinError.from(thrown).code },
           'failed to save the last use of a token',
         );
@@ -222,7 +220,7 @@ export class TokenCache {
   async #load(): Promise<void> {
     try {
       const span = { key: keys.accessTokens, prefix: true, limit: maxStoredTokens };
-      const { kvs, revision } = await this.#parts.store.range(span);
+      const { kvs, revision } = await this.parts.store.range(span);
       if (this.#isClosed) return;
       this.#records.clear();
       for (const kv of kvs) this.#put(kv);
@@ -230,13 +228,13 @@ export class TokenCache {
       this.#follow(revision + 1);
     } catch (thrown) {
       if (this.#isClosed) return;
-      this.#parts.warn({ code: SkeinError.from(thrown).code }, 'tokens are not loaded yet');
+      this.parts.warn({ code: SkeinError.from(thrown).code }, 'tokens are not loaded yet');
       this.#retry = setTimeout(() => void this.#load(), retryMs);
     }
   }
 
   #follow(fromRevision: number): void {
-    this.#watch = this.#parts.store.watch({
+    this.#watch = this.parts.store.watch({
       prefix: keys.accessTokens,
       fromRevision,
       onEvents: (revisions) => {
@@ -258,7 +256,7 @@ export class TokenCache {
       const record = recordOf(kv);
       this.#records.set(record.id, record);
     } catch (thrown) {
-      this.#parts.warn({ key: kv.key, error: String(thrown) }, 'a token is malformed');
+      this.parts.warn({ key: kv.key, error: String(thrown) }, 'a token is malformed');
     }
   }
 

@@ -37,7 +37,6 @@ const search = { everyMs: 5_000, hosts: 8 };
 export class Gossip {
   readonly cutOff: CutOff;
   readonly networkAnswers: (host: string) => Promise<boolean>;
-  readonly #options: GossipOptions;
   readonly #lostHosts: LostHosts;
   #swim: SwimUdp | null = null;
   #keyFile: GossipKeyFile | undefined;
@@ -50,10 +49,9 @@ export class Gossip {
   #cancelSearch: (() => void) | undefined;
   #searched = 0;
 
-  constructor(options: GossipOptions) {
+  constructor(private readonly options: GossipOptions) {
     const { config, current, mailbox, detour, time, logger } = options;
     const answerMs = Math.max(minAnswerMs, swimConfig(config.gossipPreset).probeTimeoutMs);
-    this.#options = options;
     const answers = (address: string) => kernelAnswers(address, answerMs, detour);
     this.networkAnswers = (host) => networkAnswers(host, answerMs, options);
     this.cutOff = new CutOff({
@@ -77,12 +75,12 @@ export class Gossip {
 
   /** Whether the host runs from its saved state. */
   get #isAlone(): boolean {
-    return this.#options.link.aloneSince !== undefined;
+    return this.options.link.aloneSince !== undefined;
   }
 
   /** The address at which other hosts reach this one. */
   get address(): string {
-    const { config, port } = this.#options;
+    const { config, port } = this.options;
     return formatAddress({ host: config.vtep, port: port.current });
   }
 
@@ -93,10 +91,10 @@ export class Gossip {
 
   /** Reads the keys, and throws if there are none in their file. */
   prepare(): void {
-    this.#keys = bytesOf(this.#startKeyFile() ?? this.#options.config.gossipKeys);
-    this.#cancelSearch = every(this.#options.time, search.everyMs, () => {
+    this.#keys = bytesOf(this.#startKeyFile() ?? this.options.config.gossipKeys);
+    this.#cancelSearch = every(this.options.time, search.everyMs, () => {
       // A failure of the sockets shows as a lost port.
-      if (this.#options.port.isLost) void this.start().catch(() => undefined);
+      if (this.options.port.isLost) void this.start().catch(() => undefined);
       void this.search();
     });
   }
@@ -111,7 +109,7 @@ export class Gossip {
 
   /** Never rejects. */
   leavePortToSwarm(): Promise<void> {
-    const { port, logger } = this.#options;
+    const { port, logger } = this.options;
     const move = async (): Promise<void> => {
       if (!port.isWantedBySwarm) return;
       await this.#close();
@@ -126,7 +124,7 @@ export class Gossip {
 
   /** Joins the hosts of the share while this one has no manager. Never rejects: its own address may come up late after a boot. */
   async search(): Promise<void> {
-    const { current, port, config, logger } = this.#options;
+    const { current, port, config, logger } = this.options;
     if (!this.#isAlone || current.share.hosts.length === 0) return;
     await this.start().catch((thrown: unknown) => {
       logger.failed('start gossip', { fault: String(thrown) });
@@ -141,8 +139,8 @@ export class Gossip {
 
   async #open(): Promise<void> {
     if (this.#swim !== null || this.#state === 'stopped') return;
-    const { hostId: name, port, detour, logger } = this.#options;
-    const { bootId, vtep: host, gossipPreset } = this.#options.config;
+    const { hostId: name, port, detour, logger } = this.options;
+    const { bootId, vtep: host, gossipPreset } = this.options.config;
     const config = swimConfig(gossipPreset);
     const bind = { host, port: port.current };
     try {
@@ -173,7 +171,7 @@ export class Gossip {
   }
 
   #startKeyFile(): readonly string[] | undefined {
-    const { config, time, logger } = this.#options;
+    const { config, time, logger } = this.options;
     const path = config.gossipKeysFile;
     if (path === undefined) return undefined;
     const onKeys = (keys: readonly string[]): void => {
@@ -215,11 +213,11 @@ export class Gossip {
   }
 
   #others(): Peer[] {
-    return this.members().filter(({ name }) => name !== this.#options.hostId);
+    return this.members().filter(({ name }) => name !== this.options.hostId);
   }
 
   #suspects(): Map<string, string> {
-    const { hostId, config, current } = this.#options;
+    const { hostId, config, current } = this.options;
     const port = config.gossipPort;
     const suspects = new Map<string, string>();
     // Gossip forgets dead members, and a restarted agent has never known them.

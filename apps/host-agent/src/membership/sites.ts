@@ -14,20 +14,18 @@ export interface SitesOptions extends TunnelSocketsOptions {
 
 export class Sites {
   readonly sockets: TunnelSockets;
-  readonly #options: SitesOptions;
   #pingedAt = -Infinity;
   /** By gossip address: whether the path that works is direct. */
   #working = new Map<string, boolean>();
   #publicPorts = new Map<string, NonNullable<Opinion['publicPorts']>>();
 
-  constructor(options: SitesOptions) {
-    this.#options = options;
+  constructor(private readonly options: SitesOptions) {
     this.sockets = new TunnelSockets(options);
   }
 
   /** Returns the gossip addresses of the hosts to which a path has begun to work. Never rejects. */
   async follow(): Promise<string[]> {
-    const { tunnel, time } = this.#options;
+    const { tunnel, time } = this.options;
     const { plan, reached, paths } = tunnel;
     const peers = tunnel.peers.filter(({ isIndirect }) => isIndirect);
     await this.sockets.follow(peers, plan);

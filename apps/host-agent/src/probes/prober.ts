@@ -103,20 +103,18 @@ interface Place {
 export class Prober {
   readonly narrowPaths: NarrowPaths;
   readonly cardTrials: CardTrials;
-  readonly #options: ProberOptions;
   /** By network id. */
   readonly #places = new Map<string, Place>();
   #sequence = 0;
   #cancel: (() => void) | undefined;
 
-  constructor(options: ProberOptions) {
-    this.#options = options;
+  constructor(private readonly options: ProberOptions) {
     this.narrowPaths = new NarrowPaths(options, (host) => this.#routesTo(host));
     this.cardTrials = new CardTrials(options);
   }
 
   start(): void {
-    this.#cancel = every(this.#options.time, probeEveryMs, () => this.#round());
+    this.#cancel = every(this.options.time, probeEveryMs, () => this.#round());
   }
 
   stop(): void {
@@ -128,7 +126,7 @@ export class Prober {
 
   /** Call with each whole share: determines the networks and hosts to probe. */
   follow(share: HostShare): void {
-    const { self, netnsPrefix } = this.#options;
+    const { self, netnsPrefix } = this.options;
     const live = new Map(share.hosts.filter((host) => host.live).map((host) => [host.id, host]));
     const met = new Map<string, Set<string>>();
     for (const { networkId, host } of share.members ?? share.endpoints) {
@@ -194,7 +192,7 @@ export class Prober {
         if (state === null) continue;
         const { host, networkId: network, rttMs } = path;
         const known = worst.get(host);
-        const facts = this.#options.pathTo?.(host, shared);
+        const facts = this.options.pathTo?.(host, shared);
         const rank = (each: Reachability['state'], isClear: boolean) =>
           2 * badness[each] + Number(isClear);
         if (known && rank(known.state, !known.path) >= rank(state, !facts?.path)) continue;
@@ -214,7 +212,7 @@ export class Prober {
 
   /** All paths in all networks, also those without a result. */
   ways(): TriedWay[] {
-    const now = this.#options.time.monotonicMs();
+    const now = this.options.time.monotonicMs();
     return [...this.#places.values()].flatMap(({ network, paths }) =>
       [...paths.values()].map((path) => {
         const { host, rttMs, answeredAt, tries } = path;
@@ -225,7 +223,7 @@ export class Prober {
           host,
           state: stateOf(path),
           mtu: fullSizeOf(network),
-          ...this.#options.pathTo?.(host, network),
+          ...this.options.pathTo?.(host, network),
           ...(size === undefined ? {} : { carriesMtu: size }),
           ...(rttMs === null ? {} : { rttMs }),
           ...(triedAt === undefined ? {} : { triedAgoMs: round(now - triedAt) }),
@@ -241,7 +239,7 @@ export class Prober {
   }
 
   #isTunneled({ host }: Path, network: ShareNetwork): boolean {
-    return this.#options.pathTo?.(host, network) !== undefined;
+    return this.options.pathTo?.(host, network) !== undefined;
   }
 
   #mayUseCard(path: Path, network: ShareNetwork): boolean {
@@ -270,7 +268,7 @@ export class Prober {
     const open = [...this.#places].filter(([, { hasPeers }]) => hasPeers);
     for (const [id, place] of open) if (place.socket === null) void this.#enter(id, place);
     this.cardTrials.round();
-    const now = this.#options.time.monotonicMs();
+    const now = this.options.time.monotonicMs();
     const due = open.flatMap(([, place]) => {
       if (place.socket === null || place.paths.size === 0) return [];
       const isUsed = place.socket.wasUsed();
@@ -295,7 +293,7 @@ export class Prober {
     const bytes = fullSizeOf(network);
     const large = this.#number();
     const small = this.#number();
-    const sentAt = this.#options.time.monotonicMs();
+    const sentAt = this.options.time.monotonicMs();
     path.tries.push({ bytes, large, small, sentAt, largeCame: 'no', smallCame: false });
     path.dueAt = sentAt + unusedProbeEveryMs;
     if (path.tries.length > judgedTries + 1) path.tries.shift();
@@ -327,7 +325,7 @@ export class Prober {
   }
 
   async #open(networkId: string, place: Place): Promise<void> {
-    const { self, open, logger } = this.#options;
+    const { self, open, logger } = this.options;
     const { netns } = place;
     const gone = (): void => void (place.socket = null);
     try {
@@ -353,7 +351,7 @@ export class Prober {
 
   #heard(place: Place, bytes: Uint8Array, from: string): void {
     const frame = decodeProbe(bytes);
-    if (frame === null) return this.#options.onFrame?.(place.network.id, from, bytes);
+    if (frame === null) return this.options.onFrame?.(place.network.id, from, bytes);
     const { kind, sequence, size, isIntact } = frame;
     if (kind === 'ask') {
       // The sender must learn of damage in this direction too, so the answer to a damaged frame is damaged.
@@ -370,7 +368,7 @@ export class Prober {
       if (tried === undefined) return;
       if (tried.small === sequence) tried.smallCame = isIntact;
       else tried.largeCame = isIntact ? 'intact' : 'damaged';
-      path.answeredAt = this.#options.time.monotonicMs();
+      path.answeredAt = this.options.time.monotonicMs();
       const tookMs = path.answeredAt - tried.sentAt;
       path.rttMs = round(path.rttMs === null ? tookMs : path.rttMs + (tookMs - path.rttMs) / 8);
     }

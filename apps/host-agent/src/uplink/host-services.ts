@@ -32,7 +32,6 @@ const pauseMs = { from: 5_000, to: 5_000 };
 const maxWaitMs = 1_000;
 
 export class HostServices {
-  readonly #options: HostServicesOptions;
   /** Those with an uplink. */
   #networks: readonly ShareNetwork[] = [];
   /** Undefined before the first share. */
@@ -44,8 +43,7 @@ export class HostServices {
   /** The needs for which the firewall was last found in order. */
   #metNeeds: string | undefined;
 
-  constructor(options: HostServicesOptions) {
-    this.#options = options;
+  constructor(private readonly options: HostServicesOptions) {
     this.#checks = new Rounds(() => this.#tryKeep(), { time: options.time, pauseMs });
   }
 
@@ -55,7 +53,7 @@ export class HostServices {
 
   share(changes: ShareChanges | null): void {
     if (changes !== null) return;
-    this.#networks = this.#options.share().networks.filter(hasUplink);
+    this.#networks = this.options.share().networks.filter(hasUplink);
     const text = JSON.stringify(this.#networks);
     this.#isDue ||= text !== this.#text;
     this.#text = text;
@@ -66,7 +64,7 @@ export class HostServices {
     if (!this.#isDue) return;
     this.#isDue = false;
     const checking = this.check();
-    if (this.#networks.length > 0) await atMost(this.#options.time, maxWaitMs, checking);
+    if (this.#networks.length > 0) await atMost(this.options.time, maxWaitMs, checking);
   }
 
   /** Never rejects. */
@@ -82,18 +80,14 @@ export class HostServices {
   async #tryKeep(): Promise<boolean> {
     await this.#keep().catch(({ message: error }: Error) => {
       const level = error === this.#lastFailure ? 'debug' : 'warn';
-      this.#options.logger.failed(
-        "set up the host's firewall or resolver",
-        { fault: error },
-        level,
-      );
+      this.options.logger.failed("set up the host's firewall or resolver", { fault: error }, level);
       this.#lastFailure = error;
     });
     return this.#networks.length > 0;
   }
 
   async #keep(): Promise<void> {
-    const { mayChangeIptables: mayChange, netnsPrefix, logger } = this.#options;
+    const { mayChangeIptables: mayChange, netnsPrefix, logger } = this.options;
     const networks = this.#networks;
     const own = new Set(networks.map(({ vni }) => hostLinkName(vni)));
     // The chain also serves the uplinks of another cluster on this host.
@@ -110,7 +104,7 @@ export class HostServices {
     const hidden = hiddenNetworks(networks);
     const findings = [
       ...(await this.#keepFirewall(needs)),
-      ...(await divertedUplinks(networks, this.#options.vtep)),
+      ...(await divertedUplinks(networks, this.options.vtep)),
       ...[...hidden].map(([{ name }, first]) =>
         fault('host_access_overlaps', { first: first.name, name }),
       ),
@@ -126,7 +120,7 @@ export class HostServices {
   }
 
   async #keepFirewall(needs: FirewallNeeds): Promise<Fault[]> {
-    const { hasFirewallChanged, logger } = this.#options;
+    const { hasFirewallChanged, logger } = this.options;
     const text = JSON.stringify(needs);
     // The legacy variant of iptables announces nothing.
     const mayDiffer = hasFirewallChanged() || hasLegacyTables('ip') || hasLegacyTables('ip6');
@@ -143,7 +137,7 @@ export class HostServices {
     );
     const ids = new Set(networks.map(({ id }) => id));
     const services =
-      this.#options.share().services?.filter(({ networkId }) => ids.has(networkId)) ?? [];
+      this.options.share().services?.filter(({ networkId }) => ids.has(networkId)) ?? [];
     return {
       ports: services.flatMap(({ id: serviceId, name: service, ports = [] }) =>
         ports
@@ -151,7 +145,7 @@ export class HostServices {
           .map((port) => ({ serviceId, service, port })),
       ),
       hasOutbound: networks.some(hasOutbound),
-      hasPorts: networks.some(({ entryHosts }) => entryHosts?.includes(this.#options.hostId)),
+      hasPorts: networks.some(({ entryHosts }) => entryHosts?.includes(this.options.hostId)),
     };
   }
 }

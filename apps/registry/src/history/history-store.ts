@@ -38,17 +38,15 @@ const rowsPerStep = 500;
 const transactionOptions = { timeout: 3_600_000 };
 
 export class HistoryStore {
-  readonly #database: Connection;
   readonly #prisma: PrismaClient;
 
-  constructor(database: Connection) {
-    this.#database = database;
+  constructor(private readonly database: Connection) {
     this.#prisma = new PrismaClient({ adapter: sqliteAdapter(database), transactionOptions });
   }
 
   async close(): Promise<void> {
     await this.#prisma.$disconnect();
-    this.#database.close();
+    this.database.close();
   }
 
   /** Atomic. Writing a batch again changes nothing. Uses SQL, since `createMany` is eight times slower and can't skip duplicates. */
@@ -211,7 +209,7 @@ export class HistoryStore {
       prisma.historyEvent.deleteMany({ where: { revision: { lte: revision } } }),
       this.#insertEvents([gapEvent(1, { revision, at: Math.max(...removed.map(({ at }) => at)) })]),
     ]);
-    this.#database.exec('PRAGMA incremental_vacuum');
+    this.database.exec('PRAGMA incremental_vacuum');
     return true;
   }
 
@@ -243,6 +241,6 @@ export class HistoryStore {
   }
 
   #pragma(name: string): number {
-    return this.#database.pragma(name, { simple: true }) as number;
+    return this.database.pragma(name, { simple: true }) as number;
   }
 }

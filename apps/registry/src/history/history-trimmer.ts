@@ -21,12 +21,10 @@ export interface HistoryTrimmerOptions extends HistoryLimits {
 const intervalMs = 60_000;
 
 export class HistoryTrimmer {
-  readonly #options: HistoryTrimmerOptions;
   readonly #rounds: Rounds;
   #isStopped = false;
 
-  constructor(options: HistoryTrimmerOptions) {
-    this.#options = options;
+  constructor(private readonly options: HistoryTrimmerOptions) {
     this.#rounds = new Rounds(() => this.trim(), options);
   }
 
@@ -41,7 +39,7 @@ export class HistoryTrimmer {
 
   /** Never rejects. */
   async trim(): Promise<void> {
-    const { store, maxAgeMs, maxBytes, clusterMaxAgeMs, time, logger } = this.#options;
+    const { store, maxAgeMs, maxBytes, clusterMaxAgeMs, time, logger } = this.options;
     try {
       // An external etcd has no such setting, and a store without a leader is asked again next time.
       const ofCluster = await clusterMaxAgeMs().catch(() => 0);

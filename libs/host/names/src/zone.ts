@@ -105,7 +105,6 @@ interface Asking {
 }
 
 export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
-  readonly #network: NamedNetwork;
   readonly #endpoints = new Set<Endpoint>();
   /** Names and aliases, without the network's suffix. */
   readonly #names = new Map<string, Endpoint[]>();
@@ -120,19 +119,18 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   readonly #sandboxes = new Map<string, Endpoint[]>();
 
   constructor(
-    network: NamedNetwork,
+    private readonly network: NamedNetwork,
     endpoints: Iterable<Endpoint>,
     services: Iterable<NamedService> = [],
     /** The targets of the network's records, by name. view.ts follows them. */
     readonly records = new Map<string, readonly string[]>(),
   ) {
-    this.#network = network;
     for (const endpoint of endpoints) this.add(endpoint);
     for (const service of services) this.putService(service);
   }
 
   get name(): string {
-    return this.#network.name;
+    return this.network.name;
   }
 
   get services(): Iterable<NamedService> {
@@ -175,7 +173,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   /** Whether the address is in a subnet of this network. */
   contains(own: Address): boolean {
-    return this.#network.subnets.some((subnet) => contains(cidr(subnet.cidr), own));
+    return this.network.subnets.some((subnet) => contains(cidr(subnet.cidr), own));
   }
 
   /** Returns the sandbox's endpoints on this network. */
@@ -189,8 +187,8 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   ): ZoneAnswer {
     const { turn = 0, isOutside = false, local } = asking;
     const name = question.name.toLowerCase().replace(/\.$/, '');
-    const network = local?.network ?? this.#network.name;
-    const suffix = [`.${network}`, `.${this.#network.name}`].find((each) => name.endsWith(each));
+    const network = local?.network ?? this.network.name;
+    const suffix = [`.${network}`, `.${this.network.name}`].find((each) => name.endsWith(each));
     const whole = isOutside ? undefined : this.#resolveFor(name, asking);
     const addresses =
       whole ?? (suffix ? this.#resolveFor(name.slice(0, -suffix.length), asking) : undefined);
@@ -260,7 +258,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   #ownerOf(name: string): Endpoint | undefined {
     const [named, second] = this.#names.get(name) ?? [];
     if (named !== undefined && second === undefined && ownNameOf(named) === name) return named;
-    const isUnbalanced = this.#network.hasAutoServices && !this.#virtual.has(name);
+    const isUnbalanced = this.network.hasAutoServices && !this.#virtual.has(name);
     return soleOwnerOf(name, this.#bearersOf(name), isUnbalanced === true);
   }
 
@@ -307,14 +305,14 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   /** Those of drained hosts stay if they are the last ones. */
   #undrained(endpoints: readonly Endpoint[]): readonly Endpoint[] {
-    const { drainedHosts } = this.#network;
+    const { drainedHosts } = this.network;
     if (drainedHosts === undefined) return endpoints;
     const others = endpoints.filter(({ host = '' }) => !drainedHosts.includes(host));
     return others.length > 0 ? others : endpoints;
   }
 
   #pointer(name: string, type: string, network: string): ZoneAnswer {
-    this.#pointers ??= pointersOf(this.#network, this.#endpoints, this.services);
+    this.#pointers ??= pointersOf(this.network, this.#endpoints, this.services);
     const known = this.#pointers.get(name);
     if (known !== undefined) {
       const isAsked = type === 'PTR' || type === 'ANY';

@@ -64,12 +64,10 @@ export function reserveDescriptors(): void {
 }
 
 export class NftContext {
-  readonly #library: Libnftables;
   readonly #context: Pointer;
 
   /** The library ends the process if it can't open a netfilter socket, so the caller must have opened one before. */
-  constructor(library: Libnftables) {
-    this.#library = library;
+  constructor(private readonly library: Libnftables) {
     for (const descriptor of reserved.splice(0)) closeSync(descriptor);
     this.#context = library.create(0);
     reserveDescriptors();
@@ -85,16 +83,16 @@ export class NftContext {
 
   /** Runs the commands as one transaction, and returns their output. Throws the first error. */
   run(commands: string): string {
-    const hasFailed = this.#library.run(this.#context, commands) !== 0;
-    const output = this.#library.output(this.#context);
-    const errors = this.#library.errors(this.#context);
+    const hasFailed = this.library.run(this.#context, commands) !== 0;
+    const output = this.library.output(this.#context);
+    const errors = this.library.errors(this.#context);
     if (!hasFailed) return output;
     // The lines after it quote a command, but not always the one that has failed.
     throw new Error(`nftables: ${/Error: (.*)/.exec(errors)?.[1] ?? errors.trim()}`);
   }
 
   free(): void {
-    this.#library.free(this.#context);
+    this.library.free(this.#context);
     reserveDescriptors();
   }
 }

@@ -78,7 +78,6 @@ interface Attachment {
 }
 
 export class NameService implements ResolverQuestions {
-  readonly #options: NameServiceOptions;
   /** By namespace. */
   readonly #entries = new Map<string, Entry>();
   /** By key. */
@@ -96,8 +95,7 @@ export class NameService implements ResolverQuestions {
   readonly #beyondResolved: Upstream;
   #hostFirewall: NetlinkSocket | undefined;
 
-  constructor(options: NameServiceOptions) {
-    this.#options = options;
+  constructor(private readonly options: NameServiceOptions) {
     this.#domains = new HostDomains({
       ...options,
       folder: lookupsFolderOf(options.settings),
@@ -191,7 +189,7 @@ export class NameService implements ResolverQuestions {
 
   /** For the host itself, and for containers without a Skein network whose engine has the resolver's address in its settings. */
   openHost(): void {
-    const { settings, libc } = this.#options;
+    const { settings, libc } = this.options;
     if (!settings.hostResolver) return;
     this.#open(this.#host, () => {
       if (this.#host.resolver?.isOpen !== true) {
@@ -214,7 +212,7 @@ export class NameService implements ResolverQuestions {
   close(): void {
     for (const sandbox of this.#sandboxes.values()) sandbox.close();
     if (this.#host.resolver === null) return;
-    changeLoopbackAddress(this.#options.libc, 'remove', resolverPrefix);
+    changeLoopbackAddress(this.options.libc, 'remove', resolverPrefix);
   }
 
   #putNetwork({ netns, path, network }: Extract<ResolverChange, { kind: 'network' }>): void {
@@ -324,13 +322,13 @@ export class NameService implements ResolverQuestions {
     } catch (thrown) {
       const fault = thrown instanceof Error ? thrown.message : String(thrown);
       const { path: netns } = place;
-      if (fault !== place.fault) this.#options.failed('open a resolver', { netns, fault });
+      if (fault !== place.fault) this.options.failed('open a resolver', { netns, fault });
       place.fault = fault;
     }
   }
 
   #resolverAt(place: BindRequest, viewFor: (from: string) => View): Resolver {
-    return new Resolver(this.#options, place, (message, via, from) => {
+    return new Resolver(this.options, place, (message, via, from) => {
       const view = viewFor(from);
       return this.#responder.respond(message, via, view, () =>
         isUplinkAddress(from) ? this.#beyondResolved : this.#upstreamOf(view.asker ?? ''),
@@ -368,7 +366,7 @@ export class NameService implements ResolverQuestions {
     const upstream =
       upstreams.get(netns) ??
       new ContainerUpstream({
-        libc: this.#options.libc,
+        libc: this.options.libc,
         netns,
         ofHost: this.#upstream,
         placeOf: (server) => placeOf(server, this.#attachmentsIn(netns)),
@@ -381,8 +379,8 @@ export class NameService implements ResolverQuestions {
     const resolver: SandboxResolver =
       this.#sandboxes.get(sandbox.key) ??
       new SandboxResolver(sandbox, {
-        ...this.#options,
-        dockerSocket: this.#options.settings.dockerSocket,
+        ...this.options,
+        dockerSocket: this.options.settings.dockerSocket,
         // The agent reports the sandbox together with the names.
         isNamed: () =>
           this.#attachmentsOf(resolver.sandbox).every(
@@ -402,7 +400,7 @@ export class NameService implements ResolverQuestions {
     const engine = this.#formerNames.without(ofEngine);
     const subnets = () => sandbox().settings?.otherSubnets ?? [];
     const own = new ContainerUpstream({
-      libc: this.#options.libc,
+      libc: this.options.libc,
       netns,
       ofHost: this.#upstream,
       placeOf: (server) =>
@@ -410,7 +408,7 @@ export class NameService implements ResolverQuestions {
     });
     const paths = () => {
       const given = own.serversIn('outside');
-      return pathsTo(this.#options.libc, netns, given.length > 0 ? given : this.#servers.servers());
+      return pathsTo(this.options.libc, netns, given.length > 0 ? given : this.#servers.servers());
     };
     const engineNames = new EngineNames({ engine, subnets, time: systemTime });
     return { engine, own, engineNames, paths };

@@ -22,7 +22,6 @@ const refusalSchema = z.object({
 type Refusal = z.output<typeof refusalSchema>;
 
 export class RefusedStarts {
-  readonly #options: RefusedStartsOptions;
   /** By the container's id. They are saved, since a drain lasts through a reboot. */
   readonly #refusals: Map<string, Refusal>;
   /** The runtime tells only some seconds later which container was refused. */
@@ -31,22 +30,21 @@ export class RefusedStarts {
   readonly #unreported = new Set<string>();
   readonly #replicas: KnownReplicas;
 
-  constructor(options: RefusedStartsOptions) {
-    this.#options = options;
+  constructor(private readonly options: RefusedStartsOptions) {
     this.#replicas = new KnownReplicas({ ...options, file: options.replicasFile });
     const saved = z.array(z.tuple([z.string(), refusalSchema])).safeParse(options.file.read());
     this.#refusals = new Map(saved.data);
   }
 
   noteRefusal(): void {
-    this.#shareAtRefusal = this.#options.endpoints.side.share();
+    this.#shareAtRefusal = this.options.endpoints.side.share();
   }
 
   /** Returns why the agent must leave the container alone, or undefined if it may start it. */
   obstacleOf(id: string, name: string, hasRun: boolean): string | undefined {
     // Its user has seen the error, and Docker applies a restart policy only after the first start.
     if (!hasRun) return 'its first start has failed';
-    const { side } = this.#options.endpoints;
+    const { side } = this.options.endpoints;
     if (!side.isShareKnown()) return undefined;
     const known = this.#refusals.get(id);
     const refusal = known ?? this.#newRefusal(name);
@@ -54,7 +52,7 @@ export class RefusedStarts {
     const movedTo = refusal.movedTo ?? hosts.find((host) => !refusal.replicaHosts.includes(host));
     if (known === undefined || movedTo !== known.movedTo) {
       this.#refusals.set(id, { ...refusal, movedTo });
-      this.#options.file.write([...this.#refusals]);
+      this.options.file.write([...this.#refusals]);
     }
     return movedTo && `it was started on ${movedTo} meanwhile`;
   }
@@ -63,11 +61,11 @@ export class RefusedStarts {
   keepOnly(ids: readonly string[]): void {
     const gone = [...this.#refusals.keys()].filter((id) => !ids.includes(id));
     for (const id of gone) this.#refusals.delete(id);
-    if (gone.length > 0) this.#options.file.write([...this.#refusals]);
+    if (gone.length > 0) this.options.file.write([...this.#refusals]);
   }
 
   started(container: string): void {
-    this.#options.logger.info({ container }, 'started a container that had waited for the cluster');
+    this.options.logger.info({ container }, 'started a container that had waited for the cluster');
     this.#unreported.add(container);
     this.#report();
   }
@@ -79,7 +77,7 @@ export class RefusedStarts {
   }
 
   #report(): void {
-    const { hostId: host, endpoints } = this.#options;
+    const { hostId: host, endpoints } = this.options;
     if (!endpoints.cluster.hasManager) return;
     for (const name of this.#unreported) {
       this.#unreported.delete(name);
@@ -90,7 +88,7 @@ export class RefusedStarts {
   }
 
   #newRefusal(name: string): Refusal {
-    const { endpoints } = this.#options;
+    const { endpoints } = this.options;
     const share = this.#shareAtRefusal ?? endpoints.side.share();
     const networkIds = share.networks
       .map(({ id }) => id)
@@ -102,7 +100,7 @@ export class RefusedStarts {
   #hostsWith(name: string, networkIds: readonly string[], { endpoints }: Share): string[] {
     return endpoints.flatMap((endpoint) => {
       const { host, networkId } = endpoint;
-      if (host === this.#options.hostId || !networkIds.includes(networkId)) return [];
+      if (host === this.options.hostId || !networkIds.includes(networkId)) return [];
       return namesOf(endpoint).includes(name.toLowerCase()) ? host : [];
     });
   }

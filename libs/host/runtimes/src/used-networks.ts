@@ -43,14 +43,12 @@ const savedSchema = z.object({
 type Saved = z.output<typeof savedSchema>;
 
 export class UsedNetworks {
-  readonly #options: UsedNetworksOptions;
   #saved: Saved;
   /** The last list that the registry has confirmed. */
   #reported: string | undefined;
 
-  constructor(options: UsedNetworksOptions) {
+  constructor(private readonly options: UsedNetworksOptions) {
     const { bootId, file } = options;
-    this.#options = options;
     const empty: Saved = { bootId, networks: [], used: [], awaited: [] };
     this.#saved = savedSchema.safeParse(file.read()).data ?? empty;
     if (this.#saved.bootId !== bootId) this.#save({ bootId, used: [], awaited: this.#saved.used });
@@ -61,7 +59,7 @@ export class UsedNetworks {
   }
 
   async report(isUsed: (network: ComposeNetwork) => boolean, limit?: TimeLimit): Promise<void> {
-    const { endpoints, enrolment } = this.#options;
+    const { endpoints, enrolment } = this.options;
     // Invariant (P12): a host that shuts down keeps its networks for its next boot.
     if (endpoints.cluster.isHostStopping) return;
     const listed = enrolment.networks?.flatMap(({ id, name, labels }) => {
@@ -97,7 +95,7 @@ export class UsedNetworks {
   }
 
   async #declareAtRegistry(declaration: Declaration, limit: TimeLimit): Promise<WantedNetwork> {
-    const { hostId: host, engine, endpoints, enrolment } = this.#options;
+    const { hostId: host, engine, endpoints, enrolment } = this.options;
     const body = { host, ...(engine && { engine }), network: declaration };
     this.#reported = undefined;
     const { network } = await endpoints.cluster.ask(
@@ -112,7 +110,7 @@ export class UsedNetworks {
   }
 
   #declareInShare(declaration: Declaration): WantedNetwork | undefined {
-    const { endpoints } = this.#options;
+    const { endpoints } = this.options;
     const shared = endpoints.network(declaration.name);
     // A host that only publishes a port does not get all options of the network.
     if (shared === undefined || !endpoints.hasAddressIn(shared.id)) return undefined;
@@ -129,7 +127,7 @@ export class UsedNetworks {
   }
 
   async #send(limit?: TimeLimit): Promise<void> {
-    const { hostId: host, engine, endpoints } = this.#options;
+    const { hostId: host, engine, endpoints } = this.options;
     const networks = [...this.#saved.used, ...this.#saved.awaited].toSorted();
     if (networks.join() === this.#reported) return;
     const body = { host, ...(engine && { engine }), networks };
@@ -142,7 +140,7 @@ export class UsedNetworks {
 
   #save(change: Partial<Saved>): void {
     const next = { ...this.#saved, ...change };
-    if (canonicalJson(next) !== canonicalJson(this.#saved)) this.#options.file.write(next);
+    if (canonicalJson(next) !== canonicalJson(this.#saved)) this.options.file.write(next);
     this.#saved = next;
   }
 }

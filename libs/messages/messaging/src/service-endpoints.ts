@@ -38,7 +38,6 @@ export class ServiceEndpoints implements ReportedService {
   readonly definition: ServiceDefinition;
   readonly id: string;
   readonly started: string;
-  readonly #transport: Transport;
   readonly #logger: Logger;
   readonly #checkReplies: boolean;
   readonly #observed: Observed;
@@ -48,7 +47,7 @@ export class ServiceEndpoints implements ReportedService {
   #stopped: Promise<void> | undefined;
 
   constructor(
-    transport: Transport,
+    private readonly transport: Transport,
     definition: ServiceDefinition,
     options: {
       readonly logger: Logger;
@@ -62,7 +61,6 @@ export class ServiceEndpoints implements ReportedService {
     this.definition = definition;
     this.id = definition.instanceId ?? transport.newId();
     this.started = new Date(transport.time.wallMs()).toISOString();
-    this.#transport = transport;
     this.#logger = options.logger;
     this.#checkReplies = options.checkReplies;
     this.#observed = options.observed ?? { by: undefined };
@@ -76,7 +74,7 @@ export class ServiceEndpoints implements ReportedService {
     const endpoint = this.list(contract, options.queue);
     if (endpoint.subjects.has(subject)) throw new Error(`'${subject}' is already served`);
     const served = new ServedSubject({
-      transport: this.#transport,
+      transport: this.transport,
       logger: this.#logger,
       contract,
       subject,

@@ -70,15 +70,13 @@ export interface ServedSubjectOptions<C extends Contract> {
 }
 
 export class ServedSubject<C extends Contract> implements Serving {
-  readonly #options: ServedSubjectOptions<C>;
   readonly #subscription: Subscription;
   readonly #pendingRequests = new PendingRequests();
   #pending = 0;
   #idle: (() => void) | undefined;
   #stopped: Promise<void> | undefined;
 
-  constructor(options: ServedSubjectOptions<C>) {
-    this.#options = options;
+  constructor(private readonly options: ServedSubjectOptions<C>) {
     this.#subscription = subscribeRequests(
       options.transport,
       options.subject,
@@ -112,10 +110,10 @@ export class ServedSubject<C extends Contract> implements Serving {
   }
 
   async #serve(message: Message): Promise<void> {
-    const { time } = this.#options.transport;
+    const { time } = this.options.transport;
     const startedAt = time.monotonicMs();
     const answered = this.#pendingRequests.add(message);
-    const requestId = requestIdOf(message) ?? this.#options.transport.newId();
+    const requestId = requestIdOf(message) ?? this.options.transport.newId();
     const part = this.#trace(message, requestId);
     this.#pending += 1;
     try {
@@ -144,7 +142,7 @@ export class ServedSubject<C extends Contract> implements Serving {
   }
 
   #answer(message: Message, requestId: string): Promise<ReplyOf<C>> | ReplyOf<C> {
-    const { contract, maxPending, handler } = this.#options;
+    const { contract, maxPending, handler } = this.options;
     if (this.#pending > maxPending) {
       throw new SkeinError('overloaded', 'Too many pending requests', {
         facts: { pending: maxPending },
@@ -157,7 +155,7 @@ export class ServedSubject<C extends Contract> implements Serving {
     const body = decodeBody(contract, message.data);
     const request = parseBody(contract.request, body, 'The request') as ParsedRequestOf<C>;
     checkSender(contract, request, message.subject);
-    const { transport, traced } = this.#options;
+    const { transport, traced } = this.options;
     const deadline = Deadline.after(timeoutMs, () => transport.time.monotonicMs());
     const { subject, reply: replyTo } = message;
     const tracing = traced.by;
@@ -171,7 +169,7 @@ export class ServedSubject<C extends Contract> implements Serving {
 
   /** Traces the request only if the message contains trace headers. Periodic messages such as heartbeats and watches have none. */
   #trace(message: Message, requestId: string): Part | undefined {
-    const { contract, traced } = this.#options;
+    const { contract, traced } = this.options;
     const traceparent = message.headers?.get(traceparentHeader);
     if (traced.by === undefined || traceparent === undefined || traceparent === '') {
       return undefined;
@@ -185,7 +183,7 @@ export class ServedSubject<C extends Contract> implements Serving {
   /** Logs the reply under the id of its request. */
   #logReply(message: Message, requestId: string, elapsedMs: number, error?: SkeinError): void {
     const { subject } = message;
-    const { stats, logger, observed, contract } = this.#options;
+    const { stats, logger, observed, contract } = this.options;
     stats.count(elapsedMs, error && `${error.code}: ${error.message}`);
     observed.by?.answered(`${contract.service}.${contract.verb}`, elapsedMs, error?.code ?? 'ok');
     if (logger.isLevelEnabled?.('debug') === false) return;
@@ -196,20 +194,20 @@ export class ServedSubject<C extends Contract> implements Serving {
   }
 
   #encode(reply: ReplyOf<C>): Uint8Array {
-    const { contract, checkReplies } = this.#options;
+    const { contract, checkReplies } = this.options;
     if (checkReplies) checkReply(contract, reply);
     return encodeBody(contract, reply);
   }
 
   #replyLimit(): number {
-    return this.#options.transport.maxPayloadBytes - headerRoomBytes;
+    return this.options.transport.maxPayloadBytes - headerRoomBytes;
   }
 
   #expected(thrown: unknown, requestId: string): SkeinError {
     if (thrown instanceof SkeinError && thrown.code !== 'internal') return thrown;
     const stack = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
-    this.#options.logger.error(
-      { subject: this.#options.subject, requestId, stack },
+    this.options.logger.error(
+      { subject: this.options.subject, requestId, stack },
       'handler failed',
     );
     return new SkeinError('internal', 'Internal error', { facts: { requestId } });
@@ -220,12 +218,12 @@ export class ServedSubject<C extends Contract> implements Serving {
     data: Uint8Array,
     headers?: ReturnType<typeof errorReply>['headers'],
   ): void {
-    if (this.#options.transport.isClosed()) return;
+    if (this.options.transport.isClosed()) return;
     try {
       message.respond(data, headers === undefined ? undefined : { headers });
     } catch (thrown) {
       const error = thrown instanceof Error ? thrown.message : String(thrown);
-      this.#options.logger.failed('send the reply', { subject: message.subject, error }, 'error');
+      this.options.logger.failed('send the reply', { subject: message.subject, error }, 'error');
     }
   }
 }

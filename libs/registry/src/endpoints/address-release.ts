@@ -19,13 +19,11 @@ export const releaseWithinMs = 15_000;
 const refusalMs = 60_000;
 
 export class AddressRelease {
-  readonly #options: AddressReleaseOptions;
   /** When a detachment without a host was first seen, by endpoint id. */
   readonly #seen = new Map<string, number>();
   readonly #rounds: Rounds;
 
-  constructor(options: AddressReleaseOptions) {
-    this.#options = options;
+  constructor(private readonly options: AddressReleaseOptions) {
     this.#rounds = new Rounds(() => this.releaseDue(), options);
   }
 
@@ -39,7 +37,7 @@ export class AddressRelease {
 
   /** Releases all addresses that are free now. Returns the number of endpoints that had any. */
   async releaseDue(): Promise<number> {
-    const { view, lastHolder } = this.#options;
+    const { view, lastHolder } = this.options;
     if (view.detachments.size === 0) return 0;
     for (const id of this.#seen.keys()) if (!view.detachments.has(id)) this.#seen.delete(id);
     const due = new Map<string, string[]>();
@@ -67,12 +65,12 @@ export class AddressRelease {
     const { networkId, endpointId, host } = detachment;
     // It holds no addresses, but refuses a late attach until `refusalMs` has passed.
     if (host === undefined || this.#isKept(detachment)) return;
-    if (!(await this.#options.lastHolder.becomesSilent(detachment, revision, timeoutMs))) return;
+    if (!(await this.options.lastHolder.becomesSilent(detachment, revision, timeoutMs))) return;
     await this.#release(networkId, [endpointId], context);
   }
 
   async #release(networkId: string, ids: string[], context?: RequestContext): Promise<number> {
-    const { send, time, logger } = this.#options;
+    const { send, time, logger } = this.options;
     const cause = { request: context?.requestId ?? 'address-release', at: time.wallMs() };
     try {
       const { released } = await send(networkId, { kind: 'release', endpointIds: ids, cause });
@@ -88,12 +86,12 @@ export class AddressRelease {
 
   /** The keeping ends when the host is removed. */
   #isKept({ kept, host: hostId = '' }: DetachmentRecord): boolean {
-    return kept !== undefined && this.#options.view.state.host(hostId) !== undefined;
+    return kept !== undefined && this.options.view.state.host(hostId) !== undefined;
   }
 
   #isRecent({ endpointId, host }: DetachmentEntry): boolean {
     if (host !== undefined) return false;
-    const now = this.#options.time.monotonicMs();
+    const now = this.options.time.monotonicMs();
     const seen = this.#seen.get(endpointId) ?? now;
     this.#seen.set(endpointId, seen);
     return now - seen < refusalMs;

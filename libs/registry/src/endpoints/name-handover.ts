@@ -16,11 +16,9 @@ const intervalMs = 1_000;
 const updateTimeoutMs = 5_000;
 
 export class NameHandover {
-  readonly #options: NameHandoverOptions;
   readonly #rounds: Rounds;
 
-  constructor(options: NameHandoverOptions) {
-    this.#options = options;
+  constructor(private readonly options: NameHandoverOptions) {
     this.#rounds = new Rounds(() => this.handOverFree(), options);
   }
 
@@ -34,7 +32,7 @@ export class NameHandover {
 
   /** Never rejects. */
   async handOverFree(): Promise<void> {
-    const { view, ownEndpoints, time, logger } = this.#options;
+    const { view, ownEndpoints, time, logger } = this.options;
     for (const endpoint of view.endpointsWithSharedNames()) {
       const isFree = (name: string): boolean => !view.endpointNamed(endpoint.networkId, name);
       if (!sharedNamesOf(endpoint).some(isFree)) continue;

@@ -76,11 +76,9 @@ const dnsPort = 53;
 const engineResolver = '127.0.0.11';
 
 export class Explainer {
-  readonly #options: ExplainerOptions;
   readonly #links: OtherLinks;
 
-  constructor(options: ExplainerOptions) {
-    this.#options = options;
+  constructor(private readonly options: ExplainerOptions) {
     this.#links = new OtherLinks(options.view, options.waysOut);
   }
 
@@ -88,7 +86,7 @@ export class Explainer {
     request: Request,
     context: RequestContext,
   ): Promise<ReplyOf<typeof explainContract>> {
-    const { view } = this.#options;
+    const { view } = this.options;
     const network = await view.findNetwork(request.network, context.deadline);
     const { to, steps: ofRecords } = followedTarget(view, network, request.to);
     const all = [...ofRecords, ...(await this.#steps(network, { ...request, to }, context))];
@@ -111,7 +109,7 @@ export class Explainer {
       const detail = `${request.to} is the name server of the containers, which needs no rule`;
       return [step('policy', true, detail, { isAllowed: true })];
     }
-    const { state } = this.#options.view;
+    const { state } = this.options.view;
     const home = state.host(own.endpoints[0]?.host ?? '')?.vtep;
     // A container calls the programs of its host at an address outside of the network.
     const isHost = this.#isHost(network, request.to);
@@ -131,7 +129,7 @@ export class Explainer {
 
   /** A connection to a host's published or mapped port enters a network again, from outside. */
   async #entering(question: Question, client: string, address: string): Promise<Step[]> {
-    const { state } = this.#options.view;
+    const { state } = this.options.view;
     const { port: asked } = question;
     const host = state.hosts().find(({ vtep }) => vtep === address);
     if (asked === undefined || host === undefined) return [];
@@ -160,7 +158,7 @@ export class Explainer {
   }
 
   #isHost({ id }: NetworkEntry, text: string): boolean {
-    const { view } = this.#options;
+    const { view } = this.options;
     const isTaken = view.endpoint(id, 'host') ?? view.state.servicesOf(id).get('host');
     return text.toLowerCase() === 'host' && isTaken === undefined;
   }
@@ -168,7 +166,7 @@ export class Explainer {
   /** Includes all backends of a service, not only the traced ones. A service without backends is judged as if it had one. */
   #containers({ endpoints, service }: Side): Containers {
     if (service === undefined) return { party: { endpoints }, endpoints };
-    const { state } = this.#options.view;
+    const { state } = this.options.view;
     const { networkId, name } = service;
     const { backends = [] } = state.servicesOf(networkId).get(name)?.describe() ?? {};
     const all = backends.flatMap(({ endpoint }) => state.endpoint(endpoint.id) ?? []);
@@ -195,12 +193,12 @@ export class Explainer {
       each ? serviceStep(each, adviceFor(network, each)) : [],
     );
     const ends = [...sources.endpoints, ...targets.endpoints];
-    return [...services, ...(await deviceSteps(this.#options.deviceViews, ends)), ...steps.flat()];
+    return [...services, ...(await deviceSteps(this.options.deviceViews, ends)), ...steps.flat()];
   }
 
   async #fromOutside(question: Question, client: string, request: Request): Promise<Step[]> {
     const { network, context } = question;
-    const { state } = this.#options.view;
+    const { state } = this.options.view;
     const side = await this.#side(network.id, 'to', request, context, true);
     const { service, endpoints } = side;
     const targets = this.#containers(side);
@@ -244,7 +242,7 @@ export class Explainer {
 
   /** What the host's kernel should hold for the service's addresses, or for its first ports. */
   #balanced({ networkId, name }: ServiceView, hostId: string, by: 'address' | 'port'): Balanced[] {
-    const { state } = this.#options.view;
+    const { state } = this.options.view;
     const shared = state.servicesOf(networkId).get(name)?.sharedWith(hostId);
     const network = state.sharedNetwork(networkId);
     if (shared === undefined || network === undefined) return [];
@@ -285,7 +283,7 @@ export class Explainer {
     context: RequestContext,
     prefersService = false,
   ): Promise<Side> {
-    const { view, services } = this.#options;
+    const { view, services } = this.options;
     const { record } = await this.#record(networkId, request[field]);
     const holder = record?.state === 'held' ? (record.service ?? record.endpointId) : undefined;
     const reference = holder ?? request[field];
@@ -314,7 +312,7 @@ export class Explainer {
     [source, target]: Pair,
     context: RequestContext,
   ): Promise<Step[]> {
-    const { view } = this.#options;
+    const { view } = this.options;
     const rowKeys = rowKeysOf([source, target]);
     const [from, to] = await Promise.all([
       this.#end(source, rowKeys, context),
@@ -332,7 +330,7 @@ export class Explainer {
     { deadline }: RequestContext,
   ): Promise<EndpointEntry> {
     try {
-      return await this.#options.view.findEndpoint(networkId, reference, deadline);
+      return await this.options.view.findEndpoint(networkId, reference, deadline);
     } catch (thrown) {
       const { code, message, facts } = SkeinError.from(thrown);
       if (code !== 'endpoint_not_found') throw thrown;
@@ -349,7 +347,7 @@ export class Explainer {
   }
 
   async #hostEnd(place: Place, rowKeys: string[], context: RequestContext): Promise<HostEnd> {
-    const { view, feeds } = this.#options;
+    const { view, feeds } = this.options;
     const status = await this.#status(place, rowKeys, context);
     return {
       hostId: place.host,
@@ -366,7 +364,7 @@ export class Explainer {
     const parsed = parseAddress(address);
     if (!parsed.ok) return { address, record: null };
     const key = keys.address(networkId, sortableAddress(parsed.value));
-    const kv = await this.#options.store.get(key);
+    const kv = await this.options.store.get(key);
     if (kv === undefined) return { address, record: null };
     return { address, record: addressRecordSchema.safeParse(JSON.parse(kv.value)).data ?? null };
   }
@@ -379,7 +377,7 @@ export class Explainer {
     const timeoutMs = Math.min(agentTimeoutMs, context.deadline.remainingMs() / 2);
     const { requestId } = context;
     try {
-      return await this.#options.messenger.request(
+      return await this.options.messenger.request(
         agentStatusContract,
         { network, rows: true, keys: rowKeys },
         { instance, timeoutMs, requestId },

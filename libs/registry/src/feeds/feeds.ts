@@ -25,19 +25,17 @@ interface Settled {
 }
 
 export class Feeds {
-  readonly #options: FeedsOptions;
   readonly #feeds = new Map<string, HostFeed>();
   readonly #pacer: PushPacer;
   #unsubscribe: (() => void) | undefined;
   #wasRestored = false;
 
-  constructor(options: FeedsOptions) {
-    this.#options = options;
+  constructor(private readonly options: FeedsOptions) {
     this.#pacer = new PushPacer(options.time);
   }
 
   start(): void {
-    const { view } = this.#options;
+    const { view } = this.options;
     for (const host of view.state.hosts()) this.#updateFeed(host.id);
     this.#wasRestored = view.isRestored;
     this.#unsubscribe = view.onChange((change) => this.#changed(change));
@@ -59,7 +57,7 @@ export class Feeds {
     revision: number,
     waitMs: number,
   ): Promise<Programmed> {
-    const { view, time } = this.#options;
+    const { view, time } = this.options;
     const startedAt = time.monotonicMs();
     const isCurrent = await view.reached(revision, waitMs);
     const leftMs = Math.max(0, waitMs - (time.monotonicMs() - startedAt));
@@ -95,18 +93,18 @@ export class Feeds {
   #changed({ touched, since, hosts }: ViewChange): void {
     for (const hostId of hosts) this.#updateFeed(hostId);
     for (const [hostId, items] of touched) this.#feeds.get(hostId)?.touch(items, since);
-    const { isRestored } = this.#options.view;
+    const { isRestored } = this.options.view;
     if (this.#wasRestored && !isRestored) for (const feed of this.#feeds.values()) feed.resync();
     this.#wasRestored = isRestored;
   }
 
   #isUp(hostId: string): boolean {
-    return this.#options.view.state.host(hostId)?.state === 'up';
+    return this.options.view.state.host(hostId)?.state === 'up';
   }
 
   /** Creates a feed when a host comes up, and removes it when the host goes down. */
   #updateFeed(hostId: string): void {
-    const { view, program, time, logger } = this.#options;
+    const { view, program, time, logger } = this.options;
     const isUp = this.#isUp(hostId);
     const feed = this.#feeds.get(hostId);
     if (isUp && feed === undefined) {

@@ -68,7 +68,6 @@ const disagreementsNeeded = 2;
 export class HostFeed {
   /** At its last answer, the agent was still ending connections that a policy forbids. */
   mayBeEnding = false;
-  readonly #options: FeedOptions;
   readonly #waiting: RevisionWaiters<Outcome>;
   readonly #pushAgain = (): void => this.#push();
   /** The state that the agent acknowledged last. Null: it needs a snapshot. */
@@ -92,8 +91,7 @@ export class HostFeed {
   /** True while waiting for the agent's first heartbeat. */
   #awaitsHeartbeat: boolean;
 
-  constructor(options: FeedOptions) {
-    this.#options = options;
+  constructor(private readonly options: FeedOptions) {
     this.#waiting = new RevisionWaiters(options.time);
     const { hostId, view } = options;
     this.#firstDigest = view.state.digestOf(hostId);
@@ -104,7 +102,7 @@ export class HostFeed {
   get acked(): number {
     if (this.#base === null) return 0;
     const since = this.#sent?.since ?? this.#pendingSince;
-    return since === undefined ? this.#options.view.revision : since - 1;
+    return since === undefined ? this.options.view.revision : since - 1;
   }
 
   /** The revision that the agent has acknowledged last. */
@@ -120,7 +118,7 @@ export class HostFeed {
   /** The faults that the agent reported last, and why the last request to it failed. */
   get faults(): readonly AgentFault[] {
     if (this.#isTooOld) {
-      const { code, message } = hostTooOld(this.#options.hostId);
+      const { code, message } = hostTooOld(this.options.hostId);
       return [{ code, message }];
     }
     return this.#failure === undefined ? this.#faults : [this.#failure, ...this.#faults];
@@ -162,7 +160,7 @@ export class HostFeed {
     if (this.#sent !== undefined) return;
     this.#stopAwaiting();
     if (this.#base === null) {
-      const { hostId, view } = this.#options;
+      const { hostId, view } = this.options;
       const isCurrent = programmed.digest === view.state.digestOf(hostId);
       const isUnchangedSinceStart = programmed.digest === this.#firstDigest;
       // A heartbeat may omit some faults, but an answer does not.
@@ -183,8 +181,8 @@ export class HostFeed {
     this.#disagreements = agrees ? 0 : this.#disagreements + 1;
     if (agrees && faults.length < maxListedFaults) this.#faults = faults;
     if (this.#disagreements < disagreementsNeeded) return;
-    const facts = { host: this.#options.hostId, programmed: programmed.revision, acked: revision };
-    this.#options.logger.warn(facts, 'the state of the agent differs from what it acknowledged');
+    const facts = { host: this.options.hostId, programmed: programmed.revision, acked: revision };
+    this.options.logger.warn(facts, 'the state of the agent differs from what it acknowledged');
     this.resync();
   }
 
@@ -204,7 +202,7 @@ export class HostFeed {
 
   /** Such a host has registered at a registry of the previous release. */
   get #isTooOld(): boolean {
-    const host = this.#options.view.state.host(this.#options.hostId);
+    const host = this.options.view.state.host(this.options.hostId);
     return host !== undefined && isTooOld(host);
   }
 
@@ -215,16 +213,16 @@ export class HostFeed {
   #push(): void {
     if (this.#sent !== undefined || this.#cancelRetry !== undefined || this.#stopped) return;
     // The share may lack running containers (P4).
-    if (this.#options.view.isRestored === true) return;
+    if (this.options.view.isRestored === true) return;
     if (this.#base !== null && isUntouched(this.#pending)) return;
     if (this.#isTooOld) return;
     if (this.#awaitsHeartbeat) {
-      this.#cancelRetry = this.#options.time.after(firstHeartbeatMs, () => this.begin());
+      this.#cancelRetry = this.options.time.after(firstHeartbeatMs, () => this.begin());
       return;
     }
-    if (!this.#options.pacer.admits(this.#pushAgain)) return;
+    if (!this.options.pacer.admits(this.#pushAgain)) return;
     const request = this.#request();
-    this.#options.pacer.count(request);
+    this.options.pacer.count(request);
     this.#sent = {
       request,
       touched: this.#pending,
@@ -233,7 +231,7 @@ export class HostFeed {
     this.#pending = nothingTouched();
     this.#pendingSince = undefined;
     this.#rememberDigest(request);
-    this.#options.program(this.#options.hostId, request, this.#originsOf(request)).then(
+    this.options.program(this.options.hostId, request, this.#originsOf(request)).then(
       (reply) => this.#replied(request, reply),
       (thrown: unknown) => this.#failed(request, SkeinError.from(thrown)),
     );
@@ -247,7 +245,7 @@ export class HostFeed {
   }
 
   #request(): ProgramRequest {
-    const { hostId, view } = this.#options;
+    const { hostId, view } = this.options;
     const { revision, state } = view;
     const digest = state.digestOf(hostId);
     if (this.#base === null) {
@@ -260,7 +258,7 @@ export class HostFeed {
   /** The requests that created the endpoints in this request. For removed endpoints they are unknown. */
   #originsOf(request: ProgramRequest): OnBehalfOf {
     if (request.kind === 'snapshot') return {};
-    const { state } = this.#options.view;
+    const { state } = this.options.view;
     const put = request.delta.put.endpoints.slice(0, maxOriginLookups);
     return onBehalfOf(put.map(({ id }) => state.endpoint(id)?.created.request));
   }
@@ -287,7 +285,7 @@ export class HostFeed {
       this.#push();
       return;
     }
-    const { hostId, logger } = this.#options;
+    const { hostId, logger } = this.options;
     const facts = { host: hostId, revision, digest, programmed: reply.programmed };
     logger.error({ ...facts, theirs: reply.digest }, 'the agent rejected a snapshot');
     this.#retryLater();
@@ -298,7 +296,7 @@ export class HostFeed {
    * released.
    */
   #isOfKnownBoot({ bootId }: ProgramReply): boolean {
-    const { hostId, view } = this.#options;
+    const { hostId, view } = this.options;
     const known = view.state.host(hostId);
     return known === undefined || known.bootId === bootId;
   }
@@ -324,7 +322,7 @@ export class HostFeed {
 
   #failed(request: ProgramRequest, { code, message, retryable }: SkeinError): void {
     if (this.#stopped || this.#sent?.request !== request) return;
-    const { hostId, logger } = this.#options;
+    const { hostId, logger } = this.options;
     const facts = { host: hostId, code, error: message };
     const isSilent = code === 'unavailable' || code === 'deadline_exceeded';
     this.#failure = { code, message: isSilent ? textOf('host_not_following', {}) : message };
@@ -344,7 +342,7 @@ export class HostFeed {
   }
 
   #retryLater(): void {
-    this.#cancelRetry = this.#options.time.after(this.#retryMs, () => {
+    this.#cancelRetry = this.options.time.after(this.#retryMs, () => {
       this.#cancelRetry = undefined;
       this.#push();
     });

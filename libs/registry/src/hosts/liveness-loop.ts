@@ -18,7 +18,6 @@ const stallMs = 1_000;
 const maxDownAtOnce = 100;
 
 export class LivenessLoop {
-  readonly #options: LivenessOptions;
   #holdDownUntil: number;
   #checkedAt: number;
   #cutsAt: number[] = [];
@@ -26,8 +25,7 @@ export class LivenessLoop {
   #postponed = new Set<string>();
   readonly #rounds: Rounds;
 
-  constructor(options: LivenessOptions) {
-    this.#options = options;
+  constructor(private readonly options: LivenessOptions) {
     this.#rounds = new Rounds(() => this.check(), options);
     this.#checkedAt = options.time.monotonicMs();
     this.#holdDownUntil = this.#checkedAt + options.holdDownMs;
@@ -46,16 +44,16 @@ export class LivenessLoop {
     try {
       return await this.#check();
     } catch (thrown) {
-      this.#options.logger.failed('mark hosts as down', { error: String(thrown) });
+      this.options.logger.failed('mark hosts as down', { error: String(thrown) });
       this.#holdDown();
       return [];
     } finally {
-      this.#checkedAt = this.#options.time.monotonicMs();
+      this.#checkedAt = this.options.time.monotonicMs();
     }
   }
 
   async #check(): Promise<string[]> {
-    const { view, roster, registry, time, logger } = this.#options;
+    const { view, roster, registry, time, logger } = this.options;
     const now = time.monotonicMs();
     if (now - this.#checkedAt > stallMs) this.#holdDown();
     this.#cutsAt = this.#cutsAt.filter((at) => now - at < limits.limitWindowMs);
@@ -77,7 +75,7 @@ export class LivenessLoop {
   }
 
   #holdDown(): void {
-    const { time, holdDownMs } = this.#options;
+    const { time, holdDownMs } = this.options;
     this.#holdDownUntil = time.monotonicMs() + holdDownMs;
   }
 }

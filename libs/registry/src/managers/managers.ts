@@ -52,7 +52,6 @@ const isStaying = ({ state }: ManagerEntry): boolean => state === 'joining' || s
 const addressOf = ({ publicAddress, vtep }: HostEntry): string => publicAddress ?? vtep;
 
 export class Managers {
-  readonly #options: ManagersOptions;
   readonly #mutex = new Mutex();
   readonly #reports = new Map<string, Report>();
   readonly #waitsFor = new Map<string, string>();
@@ -64,8 +63,7 @@ export class Managers {
   #isSettled = false;
   readonly #rounds: Rounds;
 
-  constructor(options: ManagersOptions) {
-    this.#options = options;
+  constructor(private readonly options: ManagersOptions) {
     this.#rounds = new Rounds(() => this.step(), options);
     this.#changedAtMs = options.time.monotonicMs();
   }
@@ -94,7 +92,7 @@ export class Managers {
   }
 
   async follow(report: Report): Promise<ManagerList> {
-    const host = this.#options.view.state.host(report.host);
+    const host = this.options.view.state.host(report.host);
     if (report.wantsPromotion === true && host !== undefined) {
       await this.#mutex.pass(() => this.#promote(host, 'token'));
     }
@@ -118,7 +116,7 @@ export class Managers {
       state,
       layout: this.#reports.get(id)?.upkeep?.layout,
       isCurrent: this.#isCurrent(id),
-      isUp: this.#options.view.state.host(id)?.state === 'up',
+      isUp: this.options.view.state.host(id)?.state === 'up',
       waitsFor: this.#waitsFor.get(id),
       fault: this.#upkeepOf(id)?.fault,
       faultCode: this.#upkeepOf(id)?.faultCode,
@@ -142,7 +140,7 @@ export class Managers {
   }
 
   #behind({ generation }: Rollout): RolloutView['behind'] {
-    return this.#options.view.state.hosts().flatMap(({ id }) => {
+    return this.options.view.state.hosts().flatMap(({ id }) => {
       const upkeep = this.#upkeepOf(id);
       if (upkeep?.isDone !== true) return { id, fault: upkeep?.fault };
       if (upkeep.generation === undefined) return { id, fault: 'it sets SKEIN_GOSSIP_KEYS_FILE' };
@@ -159,7 +157,7 @@ export class Managers {
   }
 
   async changeRole(request: ParsedRequestOf<typeof changeRoleContract>, context: RequestContext) {
-    const host = await this.#options.view.findHost(request.host, context.deadline);
+    const host = await this.options.view.findHost(request.host, context.deadline);
     await this.#mutex.pass(() =>
       request.role === 'manager' ? this.#promote(host, 'admin') : this.#demote(host.id),
     );
@@ -168,7 +166,7 @@ export class Managers {
 
   /** The manager's upkeep then restarts its services. The caller waits for that before it changes the next one. */
   async setLayout(request: ParsedRequestOf<typeof setLayoutContract>, context: RequestContext) {
-    const { id, state } = await this.#options.view.findHost(request.host, context.deadline);
+    const { id, state } = await this.options.view.findHost(request.host, context.deadline);
     const { layout } = request;
     await this.#mutex.pass(async () => {
       const managers = await this.#readManaged();
@@ -210,7 +208,7 @@ export class Managers {
       const consensus = await this.#demandSpare(id);
       if (consensus?.leaderId === id) await this.#take(id, { kind: 'transfer' });
       await this.#take(id, { kind: 'member', action: 'remove' });
-      const entry = { id, publicKey, removedAt: this.#options.time.wallMs() };
+      const entry = { id, publicKey, removedAt: this.options.time.wallMs() };
       const others = managers.filter((each) => each.id !== id);
       await this.#write(others, [], { removed: [...removed, entry].slice(-maxRemoved) });
       this.#reports.delete(id);
@@ -224,12 +222,12 @@ export class Managers {
     await this.#mutex
       .pass(() => this.#stepAll())
       .catch((thrown: unknown) => {
-        this.#options.logger.failed('check the managers', { error: String(thrown) });
+        this.options.logger.failed('check the managers', { error: String(thrown) });
       });
   }
 
   async #stepAll(): Promise<void> {
-    const { view, logger } = this.#options;
+    const { view, logger } = this.options;
     const { managers, revision } = await this.#read();
     const consensus = revision === 0 ? undefined : await this.#consensus();
     // After a restore, or `skein cluster add`.
@@ -269,7 +267,7 @@ export class Managers {
   }
 
   async #take(id: string, step: Step): Promise<void> {
-    const { consensus } = this.#options;
+    const { consensus } = this.options;
     if (step.kind === 'transfer') await consensus?.request(transferLeadershipContract, {});
     else if (step.kind === 'member') {
       await consensus?.request(changeMembersContract, { id, action: step.action });
@@ -291,11 +289,11 @@ export class Managers {
     if (entry?.publicKey === undefined || entry.address === address) return;
     if ((await this.#identity(id))?.publicKey !== entry.publicKey) return;
     await this.#write(managers.map((each) => (each === entry ? { ...each, address } : each)));
-    this.#options.logger.info({ manager: id, address }, 'a manager has moved');
+    this.options.logger.info({ manager: id, address }, 'a manager has moved');
   }
 
   async #identity(id: string): Promise<HostIdentityRecord | undefined> {
-    const kv = await this.#options.store.get(keys.hostIdentity(id));
+    const kv = await this.options.store.get(keys.hostIdentity(id));
     return kv && hostIdentityRecordSchema.parse(JSON.parse(kv.value));
   }
 
@@ -303,7 +301,7 @@ export class Managers {
   async #promote(host: HostEntry, by: 'admin' | 'token'): Promise<void> {
     const { id, state } = host;
     const address = addressOf(host);
-    const { view, time } = this.#options;
+    const { view, time } = this.options;
     const key = keys.hostIdentity(id);
     const identity = await this.#identity(id);
     const isAllowed =
@@ -356,7 +354,7 @@ export class Managers {
   async #demandSpare(id: string): Promise<Consensus> {
     const { managers } = await this.#read();
     const others = managers.filter((each) => each.id !== id && each.state === 'active');
-    if (!others.some((each) => this.#options.view.state.host(each.id)?.state === 'up')) {
+    if (!others.some((each) => this.options.view.state.host(each.id)?.state === 'up')) {
       const only = others.length === 0 ? 'the only manager' : 'the only manager that is up';
       throw new SkeinError('invalid_configuration', `Host ${id} is ${only}`, {
         facts: { hint: 'First promote another host: skein host promote HOST' },
@@ -380,13 +378,13 @@ export class Managers {
   }
 
   #haveAgentsMoved(): boolean {
-    const { view, time } = this.#options;
+    const { view, time } = this.options;
     if (time.monotonicMs() - this.#changedAtMs >= moveWithinMs) return true;
     return view.state.hosts().every(({ id, state }) => state !== 'up' || !this.isNewFor(id));
   }
 
   async #consensus(): Promise<Consensus> {
-    return this.#options.consensus?.request(clusterStatusContract, {});
+    return this.options.consensus?.request(clusterStatusContract, {});
   }
 
   async #readManaged(): Promise<ManagerEntry[]> {
@@ -401,7 +399,7 @@ export class Managers {
 
   async #read(): Promise<ManagerList> {
     if (this.#list !== undefined) return this.#list;
-    const kv = await this.#options.store.get(keys.managers);
+    const kv = await this.options.store.get(keys.managers);
     const record = kv ? managersRecordSchema.parse(JSON.parse(kv.value)) : { managers: [] };
     return (this.#list = { ...record, revision: kv?.modRevision ?? 0 });
   }
@@ -411,7 +409,7 @@ export class Managers {
     further: Operation[] = [],
     ofSecrets: Pick<ManagerList, 'rollout' | 'removed'> = {},
   ): Promise<void> {
-    const { store, fence, time } = this.#options;
+    const { store, fence, time } = this.options;
     const key = keys.managers;
     const before = await this.#read();
     const record = { managers, rollout: before.rollout, removed: before.removed, ...ofSecrets };

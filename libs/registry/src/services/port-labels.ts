@@ -53,18 +53,16 @@ const writeTimeoutMs = 5_000;
 const maxPasses = 3;
 
 export class PortLabels {
-  readonly #options: PortLabelsOptions;
   #faults: ReadonlyMap<string, readonly string[]> = new Map();
   #cancels: (() => void)[] = [];
   readonly #rounds: Rounds;
 
-  constructor(options: PortLabelsOptions) {
-    this.#options = options;
+  constructor(private readonly options: PortLabelsOptions) {
     this.#rounds = new Rounds(() => this.settle(), { time: options.time, pauseMs });
   }
 
   start(): void {
-    const { view, time } = this.#options;
+    const { view, time } = this.options;
     this.#cancels = [
       view.onChange(() => this.#schedule()),
       every(time, intervalMs, () => this.#schedule()),
@@ -90,7 +88,7 @@ export class PortLabels {
   /** The endpoints whose labels ask for ports, by the id of their service. `compose run` copies the label, but publishes no ports. */
   asking(): Map<string, Asking> {
     const asking = new Map<string, EndpointEntry[]>();
-    const all = this.#options.view.endpointsWithPublishLabel().filter((each) => !isOneOff(each));
+    const all = this.options.view.endpointsWithPublishLabel().filter((each) => !isOneOff(each));
     all.sort((a, b) => b.created.at - a.created.at || (a.id < b.id ? -1 : 1));
     const ids = new Map<string, string>();
     for (const endpoint of all) {
@@ -107,7 +105,7 @@ export class PortLabels {
 
   /** Brings the records in line with the labels. Never rejects. */
   async settle(): Promise<void> {
-    const { view, refusals, logger } = this.#options;
+    const { view, refusals, logger } = this.options;
     // The store may lack running containers.
     if (view.isRestored) return;
     try {
@@ -131,7 +129,7 @@ export class PortLabels {
   }
 
   async #pass(): Promise<{ hasChanged: boolean; refused: Map<string, Refused> }> {
-    const { view, records, time } = this.#options;
+    const { view, records, time } = this.options;
     let asking = this.asking();
     let hasChanged = false;
     const refusedById = new Map<string, Refused>();
@@ -158,7 +156,7 @@ export class PortLabels {
   }
 
   #schedule(): void {
-    const { view } = this.#options;
+    const { view } = this.options;
     const hasPorts = view.state.publishedServices().size + this.#faults.size > 0;
     if (hasPorts || view.hasPublishLabels || this.#rounds.isRunning) this.#rounds.wake();
   }
@@ -170,7 +168,7 @@ export class PortLabels {
   #serviceOf(endpoint: EndpointEntry): string | undefined {
     const { networkId, service, name, aliases, engine, container } = endpoint;
     if (service !== undefined) return service;
-    const services = this.#options.view.state.servicesOf(networkId);
+    const services = this.options.view.state.servicesOf(networkId);
     const hasPorts = (each: string): boolean =>
       services.get(each)?.published?.ports.some(({ fromLabel }) => fromLabel) === true;
     const held = aliases.filter((alias) => services.get(alias)?.members.size);
@@ -185,7 +183,7 @@ export class PortLabels {
 
   /** A project gets a name of its own when another has the same service. It keeps that, so that its connections are not cut twice. */
   #nameFor(networkId: string, service: string, project: string): string {
-    const services = this.#options.view.state.servicesOf(networkId);
+    const services = this.options.view.state.servicesOf(networkId);
     const own = projectServiceName(service, project);
     const hasMoved = services
       .get(own)
@@ -200,7 +198,7 @@ export class PortLabels {
 
   /** Empty if nothing changes. Adds the ports that the service does not get to `refused`. */
   #plan(id: string, asking: ReadonlyMap<string, Asking>, refused: Refused): PortsChange[] {
-    const { view } = this.#options;
+    const { view } = this.options;
     const [networkId, name] = splitServiceId(id);
     const network = view.state.network(networkId);
     const service = view.state.servicesOf(networkId).get(name);
@@ -244,7 +242,7 @@ export class PortLabels {
 
   /** Plans the ports of a service for which no running container asks. */
   #planUnasked(service: KnownService): PortsChange[] {
-    const { view, time } = this.#options;
+    const { view, time } = this.options;
     const { networkId, name, published: { ports: known = [], idleSince } = {} } = service;
     const requested = known.filter(({ fromLabel }) => !fromLabel);
     const labeled = known.filter(({ fromLabel }) => fromLabel);
@@ -278,7 +276,7 @@ export class PortLabels {
     port: PublishedPort,
     askers: Asking,
   ): Refused | undefined {
-    const { view, refusals } = this.#options;
+    const { view, refusals } = this.options;
     const wishes = askers.map(({ id, container }) => ({ askerId: container?.id ?? id, port }));
     try {
       planPorts(view.state, network, name, ports);
@@ -301,7 +299,7 @@ export class PortLabels {
   /** A container has its labels in each of its networks, and one of them is enough. */
   #isPublishedElsewhere(port: PublishedPort, own: Asking, asking: ReadonlyMap<string, Asking>) {
     const containers = new Set(own.flatMap(({ container }) => container?.id ?? []));
-    return [...this.#options.view.state.publishedServices()].some(
+    return [...this.options.view.state.publishedServices()].some(
       ({ id, published }) =>
         published?.ports.some((held) => formatPort(held) === formatPort(port)) &&
         asking.get(id)?.some(({ container }) => containers.has(container?.id ?? '')),

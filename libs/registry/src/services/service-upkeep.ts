@@ -29,15 +29,13 @@ interface Idle {
 }
 
 export class ServiceUpkeep {
-  readonly #options: ServiceUpkeepOptions;
   readonly #rounds: Rounds;
   /** The view's revision when no service differed, or none could be helped. */
   #settledRevision: number | undefined;
   /** By the service's id. Undefined before the first look. */
   #idle: Map<string, Idle> | undefined;
 
-  constructor(options: ServiceUpkeepOptions) {
-    this.#options = options;
+  constructor(private readonly options: ServiceUpkeepOptions) {
     this.#rounds = new Rounds(() => this.settleDue(), options);
   }
 
@@ -51,7 +49,7 @@ export class ServiceUpkeep {
 
   /** Never rejects. */
   async settleDue(): Promise<void> {
-    const { view, durations, keepMs, time } = this.#options;
+    const { view, durations, keepMs, time } = this.options;
     if (view.isRestored) return;
     if (view.revision !== this.#settledRevision) {
       this.#settledRevision = view.revision;
@@ -68,7 +66,7 @@ export class ServiceUpkeep {
   }
 
   #noteIdle(services: readonly KnownService[]): void {
-    const { keepMs, time } = this.#options;
+    const { keepMs, time } = this.options;
     const before = this.#idle;
     const keptUntilMs = time.monotonicMs() + keepMs * (before === undefined ? gracePart : 1);
     this.#idle = new Map();
@@ -82,7 +80,7 @@ export class ServiceUpkeep {
 
   #differs(service: KnownService): boolean {
     const { networkId, name, record, members } = service;
-    const { view } = this.#options;
+    const { view } = this.options;
     const network = view.state.network(networkId);
     if (network === undefined) return false;
     const families = service.needsAddresses(network.services) ? addressesOfEachService(network) : 0;
@@ -95,7 +93,7 @@ export class ServiceUpkeep {
   }
 
   async #settle(services: readonly KnownService[], expiry?: { idleBefore: number }): Promise<void> {
-    const { send, time, logger } = this.#options;
+    const { send, time, logger } = this.options;
     for (const [networkId, batch] of batchesOf(services, maxBatch)) {
       const names = batch.map(({ name }) => name);
       const cause = { request: 'service-upkeep', at: time.wallMs() };

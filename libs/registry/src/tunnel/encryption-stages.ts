@@ -24,14 +24,12 @@ const roundMs = 1_000;
 const catchUpMs = 2_000;
 
 export class EncryptionStages {
-  readonly #options: EncryptionStagesOptions;
   readonly #rounds: Rounds;
   /** By network id: what its stage waited for in the last round. */
   readonly #awaited = new Map<string, Awaited>();
   #unsubscribe: (() => void) | undefined;
 
-  constructor(options: EncryptionStagesOptions) {
-    this.#options = options;
+  constructor(private readonly options: EncryptionStagesOptions) {
     const retry = (thrown: unknown): boolean => {
       options.logger.failed('change the encryption of networks', { error: String(thrown) });
       return true;
@@ -40,7 +38,7 @@ export class EncryptionStages {
   }
 
   start(): void {
-    const { view } = this.#options;
+    const { view } = this.options;
     let seen: number | undefined;
     const follow = (): void => {
       if (seen === view.networkChanges) return;
@@ -58,7 +56,7 @@ export class EncryptionStages {
 
   /** Waits until the network has passed its stages. Returns the network, and after a timeout also the hosts that are behind. */
   async passed(known: NetworkEntry, waitMs: number): Promise<Awaited & { network: NetworkEntry }> {
-    const { view, time } = this.#options;
+    const { view, time } = this.options;
     const current = (): NetworkEntry => {
       const network = view.state.network(known.id);
       return network !== undefined && network.revision > known.revision ? network : known;
@@ -77,7 +75,7 @@ export class EncryptionStages {
 
   /** Invariant (P9): after a restore, the networks that a host keeps encrypted are encrypted again before any share is sent. */
   async restore(reported: TunnelStatus['encrypted']): Promise<void> {
-    const { view } = this.#options;
+    const { view } = this.options;
     for (const { id, timesDecrypted } of reported) {
       const network = view.state.network(id);
       if (network === undefined || (network.timesDecrypted ?? 0) > (timesDecrypted ?? 0)) continue;
@@ -90,18 +88,18 @@ export class EncryptionStages {
   }
 
   #changing(): NetworkEntry[] {
-    return this.#options.view.state.networks().filter(({ encryptionStage }) => encryptionStage);
+    return this.options.view.state.networks().filter(({ encryptionStage }) => encryptionStage);
   }
 
   /** Moves each network on by one stage if its hosts allow it. Returns whether stages are left. */
   async advanceAll(): Promise<boolean> {
-    if (!this.#options.view.isRestored)
+    if (!this.options.view.isRestored)
       await Promise.all(this.#changing().map((network) => this.#advance(network)));
     return this.#changing().length > 0;
   }
 
   async #advance(network: NetworkEntry): Promise<void> {
-    const { view, feeds, handshakes, time } = this.#options;
+    const { view, feeds, handshakes, time } = this.options;
     const { id, revision, encrypted, encryptionStage: stage } = network;
     const hosts = () => view.state.hostsOf(id).ids();
     const { faults: _, ...programmed } = await (encrypted && stage === 'preparing'
@@ -121,7 +119,7 @@ export class EncryptionStages {
   }
 
   async #commit({ revision: readAt, ...record }: NetworkEntry, change: Partial<NetworkRecord>) {
-    const { store, view, fence, time } = this.#options;
+    const { store, view, fence, time } = this.options;
     const key = keys.network(record.id);
     const { succeeded, revision } = await store.txn({
       compare: [fence(), unchanged(key, readAt)],

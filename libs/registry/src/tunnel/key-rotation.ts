@@ -39,15 +39,13 @@ const inFlightMs = 250;
 const rebootMs = 5 * 60_000;
 
 export class KeyRotation {
-  readonly #options: KeyRotationOptions;
   /** By host id. */
   readonly #rotations = new Map<string, Rotation>();
   readonly #rounds: Rounds;
   #cancelSchedule: (() => void) | undefined;
   #unsubscribe: (() => void) | undefined;
 
-  constructor(options: KeyRotationOptions) {
-    this.#options = options;
+  constructor(private readonly options: KeyRotationOptions) {
     const retry = (thrown: unknown): boolean => {
       options.logger.failed('end rotations of keys', { error: String(thrown) });
       return true;
@@ -56,7 +54,7 @@ export class KeyRotation {
   }
 
   start(): void {
-    const { view } = this.#options;
+    const { view } = this.options;
     this.#unsubscribe = view.onChange(({ hosts }) => hosts.forEach((id) => this.#follow(id)));
     for (const { id } of view.state.hosts()) this.#follow(id);
   }
@@ -69,7 +67,7 @@ export class KeyRotation {
   }
 
   list(page: PageRequest): { keys: HostKey[]; cursor?: string; revision: number } {
-    const { state, revision } = this.#options.view;
+    const { state, revision } = this.options.view;
     const viewOf = ({ id, name, tunnel }: HostEntry): HostKey => {
       const { keys, isRotationDue } = tunnel as HostTunnel;
       const { publicKey, since } = keys.at(-1) as HostTunnel['keys'][number];
@@ -85,7 +83,7 @@ export class KeyRotation {
   }
 
   #follow(id: string): void {
-    const host = this.#options.view.state.host(id);
+    const host = this.options.view.state.host(id);
     const newKey = host?.tunnel?.keys[1]?.publicKey;
     if (host?.tunnel !== undefined) this.#schedule();
     if (host === undefined || newKey === undefined) return void this.#rotations.delete(id);
@@ -95,7 +93,7 @@ export class KeyRotation {
   }
 
   #schedule(): void {
-    const { view, keys, maxKeyAgeMs, time, logger } = this.#options;
+    const { view, keys, maxKeyAgeMs, time, logger } = this.options;
     if (this.#cancelSchedule !== undefined || maxKeyAgeMs === 0) return;
     this.#cancelSchedule = time.after(Math.min(scheduleEveryMs, maxKeyAgeMs / 2), () => {
       this.#cancelSchedule = undefined;
@@ -112,11 +110,11 @@ export class KeyRotation {
 
   /** Invariant (P4): a peer that is down counts while its kernel makes handshakes, since its containers still talk. */
   #awaited(id: string): string[] {
-    const { state } = this.#options.view;
+    const { state } = this.options.view;
     const { confirmed, gone, lagging = [id] } = this.#rotations.get(id) ?? {};
     const unconfirmed = [...state.peers.peersOf(id)].filter((peer) => {
       const { state: life, since = 0, tunnel } = state.host(peer) ?? {};
-      const staysDown = life === 'down' && this.#options.time.wallMs() - since >= rebootMs;
+      const staysDown = life === 'down' && this.options.time.wallMs() - since >= rebootMs;
       const isGone = staysDown && gone?.has(peer) === true;
       return peer !== id && !isGone && tunnel !== undefined && !confirmed?.has(peer);
     });
@@ -125,7 +123,7 @@ export class KeyRotation {
 
   /** Each host is asked once a round, for all rotations. Returns whether any is left. */
   async #endConfirmed(): Promise<boolean> {
-    const { view, keys, time } = this.#options;
+    const { view, keys, time } = this.options;
     if (view.isRestored) return this.#rotations.size > 0;
     const questions = new Map<string, Map<string, Rotation>>();
     for (const [id, rotation] of this.#rotations) {
@@ -148,7 +146,7 @@ export class KeyRotation {
   }
 
   async #ask(asked: string, about: ReadonlyMap<string, Rotation>): Promise<void> {
-    const { view, feeds, messenger } = this.#options;
+    const { view, feeds, messenger } = this.options;
     const acked = feeds.feed(asked)?.acked ?? 0;
     const known = [...about].filter(([, { revision }]) => revision <= acked);
     const all = about.has(asked) ? [...view.state.peers.peersOf(asked)] : [];

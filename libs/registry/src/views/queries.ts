@@ -44,12 +44,10 @@ const opinionMs = 3_000;
 const longSilenceMs = 20_000;
 
 export class Queries {
-  readonly #options: QueriesOptions;
   readonly #view: FreshView;
   readonly #roster: Roster;
 
-  constructor(options: QueriesOptions) {
-    this.#options = options;
+  constructor(private readonly options: QueriesOptions) {
     this.#view = options.view;
     this.#roster = options.roster;
   }
@@ -98,15 +96,15 @@ export class Queries {
     const networks = state.networksWith(host.id);
     let endpoints = 0;
     for (const networkId of networks) endpoints += state.endpointsOn(networkId, host.id);
-    const heldBackMs = this.#options.registry.heldBackMs(host);
-    const nowMs = this.#options.time.monotonicMs();
+    const heldBackMs = this.options.registry.heldBackMs(host);
+    const nowMs = this.options.time.monotonicMs();
     const silentMs = Math.round(nowMs - (this.#roster.silentFrom(host.id) ?? nowMs));
     const thought = opinions.get(host.id);
     const lease = this.#lease(host);
     const udpBlockedFrom = [...(blocked.get(host.id) ?? [])].sort();
     const brokenPathsTo = this.#brokenPathsFrom(host);
     const all = [
-      ...this.#options.restore.faultsOf(host),
+      ...this.options.restore.faultsOf(host),
       ...this.#missingFeatures(host),
       ...this.#faultsOf(host.id),
     ];
@@ -175,7 +173,7 @@ export class Queries {
         endpointId === undefined ? vni === network?.vni : endpointId === endpoint.id,
       )
       .map(({ code, message }) => ({ endpointId: endpoint.id, code, message }));
-    const addressLabelFault = this.#options.allowances.labelFaultOf(endpoint.id);
+    const addressLabelFault = this.options.allowances.labelFaultOf(endpoint.id);
     return {
       ...endpoint,
       ...(addressLabelFault !== undefined && { addressLabelFault }),
@@ -207,7 +205,7 @@ export class Queries {
   }
 
   #faultsOf(hostId: string): readonly AgentFault[] {
-    const feed = this.#options.feeds.feed(hostId);
+    const feed = this.options.feeds.feed(hostId);
     if (feed !== undefined) return feed.faults;
     // A host that is down has no feed. If it is too old, it cannot come back before its upgrade.
     const host = this.#view.state.host(hostId);
@@ -234,16 +232,16 @@ export class Queries {
 
   /** A quiet host only acknowledges its changes. */
   #programmed(hostId: string): number {
-    const feed = this.#options.feeds.feed(hostId);
+    const feed = this.options.feeds.feed(hostId);
     return feed?.agrees === true ? feed.programmed : (this.#roster.heard(hostId)?.programmed ?? 0);
   }
 
   #opinions() {
-    return this.#roster.opinions(this.#options.time.monotonicMs() - opinionMs);
+    return this.#roster.opinions(this.options.time.monotonicMs() - opinionMs);
   }
 
   #lease({ id, epoch, bootId }: HostEntry): HostView['lease'] {
-    const { time, leaseMs: lastsMs, roster } = this.#options;
+    const { time, leaseMs: lastsMs, roster } = this.options;
     const grantedAt = roster.grantedAt(id);
     if (grantedAt === undefined) return undefined;
     const leftMs = Math.max(0, Math.ceil(grantedAt + lastsMs - time.monotonicMs()));

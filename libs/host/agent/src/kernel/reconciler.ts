@@ -99,7 +99,6 @@ export class Reconciler {
   /** The endpoints with port mappings, and by service id the faults that they cause. */
   #mapping: readonly ShareEndpoint[] = [];
   readonly #portFaults = new Map<string, Fault>();
-  readonly #options: ReconcilerOptions;
   readonly #schedule = new DriftSchedule();
   #desired: DesiredState;
   /** False before the first share, and after an exception in the middle of one. */
@@ -109,8 +108,7 @@ export class Reconciler {
   #faults: readonly Fault[] = [];
   readonly #dropped = { spoofed: new Map<string, number>(), strangers: new Map<string, number>() };
 
-  constructor(options: ReconcilerOptions) {
-    this.#options = options;
+  constructor(private readonly options: ReconcilerOptions) {
     this.#desired = new DesiredState(options.settings);
     const { kernel, time, logger } = options;
     const desired = (): DesiredState => this.#desired;
@@ -125,7 +123,7 @@ export class Reconciler {
 
   /** The UDP ports that the kernel could not open, because other programs have them. */
   get lostPorts(): number[] {
-    return lostPortsOf([...this.#failed.values()].flat(), this.#options.settings.vxlanPort);
+    return lostPortsOf([...this.#failed.values()].flat(), this.options.settings.vxlanPort);
   }
 
   /** Whether the kernel has refused to replace a forwarding row, or a route of the tunnel. */
@@ -155,7 +153,7 @@ export class Reconciler {
 
   /** Programs a whole share. A failure affects only its own network or endpoint. */
   async program(share: HostShare): Promise<void> {
-    const { names, settings } = this.#options;
+    const { names, settings } = this.options;
     const wasInStep = this.#isInStep;
     this.#isInStep = false;
     if (!wasInStep) this.#desired = new DesiredState(settings);
@@ -188,7 +186,7 @@ export class Reconciler {
     const mapped = (endpoint?: ShareEndpoint): string => JSON.stringify(mappedPortsOf(endpoint));
     if (!this.#isInStep || changed.some(({ before, after }) => mapped(before) !== mapped(after)))
       return false;
-    const { names } = this.#options;
+    const { names } = this.options;
     for (const { before } of services) if (before !== undefined) this.#portFaults.delete(before.id);
     this.#isInStep = false;
     this.#desired.setTunnel(this.tunnelPlan);
@@ -215,7 +213,7 @@ export class Reconciler {
   /** Reads the namespaces that may have drifted. Changes nothing. Null if there is nothing to read. */
   async look(): Promise<Look | null> {
     if (!this.#isInStep) return null;
-    const { names, watch, time } = this.#options;
+    const { names, watch, time } = this.options;
     const all = this.#namespaces();
     const due = this.#schedule.next(all, watch?.changed(all) ?? all);
     // P1 depends on guards, so they are read whether or not a change was announced.
@@ -229,7 +227,7 @@ export class Reconciler {
 
   /** Returns the differences in a look during which shares were programmed. They may be drift, or only the changes of those shares. */
   suspectsIn(look: Look): Set<string> {
-    const ownership = ownershipOf(this.#options.settings.netnsPrefix);
+    const ownership = ownershipOf(this.options.settings.netnsPrefix);
     const suspects = new Set<string>();
     for (const [netns, found] of look) {
       const before = suspects.size;
@@ -254,7 +252,7 @@ export class Reconciler {
     // Changed settings are applied in a separate pass, since they do not count as repairs.
     if (this.#followSettings()) await this.#pass();
     for (const netns of look.keys()) this.#schedule.done(netns);
-    void this.#options.names.openAll();
+    void this.options.names.openAll();
     const ids = new Map(this.#desired.networks.map(({ netns, network }) => [netns, network.id]));
     const repairs = [...made].flatMap(([netns, own]) => repairsOf(own, ids.get(netns) ?? null));
     if (repairs.some(({ kind }) => kind === 'guard')) await this.guard.reopen();
@@ -263,7 +261,7 @@ export class Reconciler {
 
   /** The time counts as a setting, since devices expire. Returns whether something has changed. */
   #followSettings(): boolean {
-    const { underlay, openBridges, time } = this.#options;
+    const { underlay, openBridges, time } = this.options;
     const hasExpiries = this.#desired.devices.setTime(time.wallMs());
     const hasNewSettings = this.#desired.setSettings({
       ...underlay?.kernelLimits,
@@ -289,7 +287,7 @@ export class Reconciler {
 
   /** What the kernel holds now in one namespace. */
   async read(netns: string): Promise<KernelObject[]> {
-    const { kernel, settings } = this.#options;
+    const { kernel, settings } = this.options;
     const tablePrefix = tablePrefixIn(netns, settings.netnsPrefix);
     const found = await kernel.read(this.#desired.kernel.readRequest(netns, tablePrefix));
     if (netns !== hostNetns) return found;
@@ -303,7 +301,7 @@ export class Reconciler {
   }
 
   #underlays(): string[] {
-    const { netnsPrefix } = this.#options.settings;
+    const { netnsPrefix } = this.options.settings;
     return this.#desired.hasTunnel ? [hostNetns, tunnelNetns(netnsPrefix)] : [hostNetns];
   }
 
@@ -313,7 +311,7 @@ export class Reconciler {
     for (const netns of [...namespaces]) look.set(netns, await this.read(netns));
     if (!look.has(hostNetns)) return look;
     const used = this.#namespaces();
-    for (const netns of await this.#options.kernel.namespaces()) {
+    for (const netns of await this.options.kernel.namespaces()) {
       if (!used.has(netns)) look.set(netns, [{ kind: 'namespace', netns }]);
     }
     return look;
@@ -322,12 +320,12 @@ export class Reconciler {
   /** Reads all that an earlier process has left. */
   async #takeOver(): Promise<Look> {
     const look = await this.#readAll(this.#namespaces());
-    this.#options.dockerBridge?.adopt(bridgeGuardIn(look.get(hostNetns) ?? []));
+    this.options.dockerBridge?.adopt(bridgeGuardIn(look.get(hostNetns) ?? []));
     return look;
   }
 
   #observe(look: Look): void {
-    const ownership = ownershipOf(this.#options.settings.netnsPrefix);
+    const ownership = ownershipOf(this.options.settings.netnsPrefix);
     for (const [netns, found] of look) {
       if (netns === hostNetns) this.#desired.followHost(found);
       this.#desired.kernel.observe(netns, found, ownership);
@@ -347,7 +345,7 @@ export class Reconciler {
    */
   async #converge(): Promise<Change[]> {
     const failing = this.#underlays().filter((netns) => this.#failed.has(netns));
-    const { names, kernel } = this.#options;
+    const { names, kernel } = this.options;
     const { domains } = this.#desired.policies;
     // A failure of these changes shows in the pass, which repeats them.
     const maps = names.addDomains ? this.#desired.policies.mapsToPrepare() : [];
@@ -366,7 +364,7 @@ export class Reconciler {
   }
 
   async #pass(): Promise<Pass> {
-    const { kernel, settings, dockerBridge, parts = [], logger } = this.#options;
+    const { kernel, settings, dockerBridge, parts = [], logger } = this.options;
     for (const part of parts) part.desire?.(this.#desired);
     if (dockerBridge !== undefined) this.#desired.setBridgeGuard(dockerBridge.guard);
     const narrowed = this.#desired.policies.settle();
@@ -418,7 +416,7 @@ export class Reconciler {
 
   /** The ports come up again with the changes that restore their filters. */
   async #closeUnfiltered(): Promise<void> {
-    const { kernel, logger } = this.#options;
+    const { kernel, logger } = this.options;
     const closings = this.#desired.kernel.closings();
     if (closings.length === 0) return;
     const refused = new Set((await kernel.apply(closings)).map(({ at }) => at));
@@ -431,15 +429,15 @@ export class Reconciler {
 
   /** An open socket keeps its namespace and VNI in use, so sockets are closed before their namespace is created again or removed. */
   #release(netns: string): void {
-    this.#options.names.release(netns);
-    this.#options.watch?.release(netns);
-    for (const part of this.#options.parts ?? []) part.release?.(netns);
+    this.options.names.release(netns);
+    this.options.watch?.release(netns);
+    for (const part of this.options.parts ?? []) part.release?.(netns);
     this.#dropped.spoofed.delete(netns);
   }
 
   /** Waits only where a container can use the resolver as soon as the request is answered. Container engines start theirs later. */
   async #openResolvers(made: readonly Change[]): Promise<void> {
-    const { names, time } = this.#options;
+    const { names, time } = this.options;
     const needed = new Set<string>();
     const later = new Set<string>();
     for (const { action, object } of made) {

@@ -31,7 +31,6 @@ export const maxLateRuns = 10_000;
 const retryMs = 2_000;
 
 export class LateRuns {
-  readonly #options: LateRunsOptions;
   /** The containers that run, by key and without times. */
   readonly #running: Map<string, Run>;
   /** The runs whose report is not overdue yet, by endpoint id. */
@@ -41,16 +40,15 @@ export class LateRuns {
   #isSending = false;
   #isStopped = false;
 
-  constructor(options: LateRunsOptions) {
+  constructor(private readonly options: LateRunsOptions) {
     const running = options.saved.filter(({ state }) => state === 'running');
-    this.#options = options;
     this.#running = new Map(running.map((use) => [keyOf(use), runOf(use)]));
     this.#late = options.storage?.read() ?? new Map();
   }
 
   /** To be called after each input for the addresses. */
   stepped(key: string): void {
-    const { own, time } = this.#options;
+    const { own, time } = this.options;
     const { use, grant } = own.at(key) ?? {};
     const before = this.#running.get(key);
     const now = use?.state === 'running' ? runOf(use) : undefined;
@@ -67,7 +65,7 @@ export class LateRuns {
 
   /** To be called when a report has become overdue, or a manager was lost or found. */
   check(): void {
-    const { own, link } = this.#options;
+    const { own, link } = this.options;
     for (const [id, run] of this.#pending) {
       const isAhead = own.aheadKeys.has(keyOf(run));
       if (isAhead && !link.isOverdue(keyOf(run))) continue;
@@ -92,7 +90,7 @@ export class LateRuns {
   }
 
   #keep(run: Run): void {
-    const { storage, logger } = this.#options;
+    const { storage, logger } = this.options;
     this.#late.set(run.endpointId, run);
     storage?.write(this.#late, [run.endpointId]);
     if (this.#late.size <= maxLateRuns) return;
@@ -109,11 +107,11 @@ export class LateRuns {
   #forget(runs: readonly Run[]): void {
     const ids = runs.flatMap((run) => (this.#noted(run) === run ? run.endpointId : []));
     for (const id of ids) this.#late.delete(id);
-    this.#options.storage?.write(this.#late, ids);
+    this.options.storage?.write(this.#late, ids);
   }
 
   async #send(): Promise<void> {
-    const { hostId: host, own, link, messenger, time, logger } = this.#options;
+    const { hostId: host, own, link, messenger, time, logger } = this.options;
     if (this.#isSending || this.#isStopped || !link.isUp) return;
     // A container that still runs waits until the store has it, which will then also get its end.
     const isDue = (run: Run): boolean => run.until !== undefined || !own.aheadKeys.has(keyOf(run));

@@ -40,7 +40,6 @@ export interface EndpointLedgerOptions {
 }
 
 export class EndpointLedger {
-  readonly #options: EndpointLedgerOptions;
   readonly #entries: Map<string, LedgerEntry>;
   readonly #lost = new Set<string>();
   /** Names of the share's networks by id. */
@@ -49,8 +48,7 @@ export class EndpointLedger {
   /** True from a report until the next share. */
   #isReported = false;
 
-  constructor(options: EndpointLedgerOptions) {
-    this.#options = options;
+  constructor(private readonly options: EndpointLedgerOptions) {
     const saved = options.storage?.read();
     this.#isKnown = saved !== undefined;
     this.#entries = saved ?? new Map();
@@ -63,7 +61,7 @@ export class EndpointLedger {
     for (const id of this.#lost) {
       const entry = this.#entries.get(id);
       const netns = entry?.endpoint.sandbox?.netns ?? '';
-      if (entry !== undefined && this.#options.hasSandbox(netns)) faults.push(faultOf(entry));
+      if (entry !== undefined && this.options.hasSandbox(netns)) faults.push(faultOf(entry));
       else this.#save([this.#delete(id)]);
     }
     return faults;
@@ -74,7 +72,7 @@ export class EndpointLedger {
    * first pushed share after a restore.
    */
   follow(changes: readonly EndpointChange[] | null, isPushed = true): boolean {
-    const { hostId } = this.#options;
+    const { hostId } = this.options;
     const changed: string[] = [];
     for (const { before, after } of changes ?? this.#compareAll()) {
       if (after?.host === hostId) changed.push(...this.#put(after));
@@ -115,7 +113,7 @@ export class EndpointLedger {
 
   /** Removals come first, so that a new endpoint in the same sandbox replaces a lost one. */
   #compareAll(): EndpointChange[] {
-    const { hostId, share } = this.#options;
+    const { hostId, share } = this.options;
     const { networks, endpoints } = share();
     this.#networks = new Map(networks.map(({ id, name }) => [id, name]));
     const own = endpoints.filter(({ host }) => host === hostId);
@@ -161,7 +159,7 @@ export class EndpointLedger {
   }
 
   #save(changed: readonly string[]): void {
-    this.#options.storage?.write(this.#entries, changed);
+    this.options.storage?.write(this.#entries, changed);
   }
 }
 

@@ -69,7 +69,6 @@ export function openCniPlugin(
 }
 
 export class CniPlugin implements RuntimePlugin {
-  readonly #options: CniPluginOptions;
   readonly #folder: CallFolder;
   readonly #interfaces: ContainerInterfaces;
   readonly #sweep: LeftoverSweep;
@@ -77,9 +76,8 @@ export class CniPlugin implements RuntimePlugin {
   readonly #refusedStarts: RefusedStarts;
   readonly #restarts: PodmanRestarts;
 
-  constructor(options: CniPluginOptions) {
+  constructor(private readonly options: CniPluginOptions) {
     const { path, endpoints, logger, time } = options;
-    this.#options = options;
     this.#interfaces = new ContainerInterfaces(options);
     this.#sweep = new LeftoverSweep(options);
     this.#networks = new PodmanNetworks(options);
@@ -182,7 +180,7 @@ export class CniPlugin implements RuntimePlugin {
         return this.#interfaces.keepOnly(configName, kept, isRunning);
       }
       case 'STATUS':
-        return demandReady(call, this.#options.endpoints.cluster, this.#lookupLimit());
+        return demandReady(call, this.options.endpoints.cluster, this.#lookupLimit());
     }
   }
 
@@ -197,7 +195,7 @@ export class CniPlugin implements RuntimePlugin {
   }
 
   #lookupLimit(): TimeLimit {
-    return Deadline.after(lookupMs, () => this.#options.time.monotonicMs());
+    return Deadline.after(lookupMs, () => this.options.time.monotonicMs());
   }
 
   async #answerNetavark(asked: FolderCall): Promise<Answered> {
@@ -206,7 +204,7 @@ export class CniPlugin implements RuntimePlugin {
     try {
       if (command === 'create') {
         const find = (name: string): Promise<EnrolledNetwork> =>
-          this.#options.endpoints.cluster.findNetwork(name, this.#lookupLimit());
+          this.options.endpoints.cluster.findNetwork(name, this.#lookupLimit());
         return { exitCode: 0, body: await createdNetwork(text, find) };
       }
       const container = readContainer(text, netns, command === 'setup');
@@ -229,7 +227,7 @@ export class CniPlugin implements RuntimePlugin {
   ): Promise<Answered> {
     const startLater = (): void => void this.#restarts.failed(spec.containerId);
     try {
-      const { endpoints } = this.#options;
+      const { endpoints } = this.options;
       // First, because the host knows its containers only from its share.
       if (isAwaited()) await endpoints.cluster.demandConnected();
       const networkId = endpoints.network(spec.network)?.id ?? '';
@@ -257,7 +255,7 @@ export class CniPlugin implements RuntimePlugin {
 
   /** Does not wait for Podman, which answers only when it has started the container. */
   async #findNameServers({ containerId, netns }: InterfaceSpec): Promise<void> {
-    const { names, podmanSocket = '', logger } = this.#options;
+    const { names, podmanSocket = '', logger } = this.options;
     if (!existsSync(podmanSocket)) return;
     await names.expectServers(netns);
     const client = podmanClient(podmanSocket);
@@ -273,7 +271,7 @@ export class CniPlugin implements RuntimePlugin {
   }
 
   #refused({ id }: FolderCall, fault: string): void {
-    this.#options.logger.warn({ call: id, fault }, 'refused a call of a container runtime');
+    this.options.logger.warn({ call: id, fault }, 'refused a call of a container runtime');
   }
 }
 

@@ -25,7 +25,6 @@ export interface PodmanNetworksOptions extends Needs<
 const passEveryMs = 2_000;
 
 export class PodmanNetworks {
-  readonly #options: PodmanNetworksOptions;
   #cluster:
     | { readonly side: ClusterSide; readonly enrolment: Enrolment; readonly used: UsedNetworks }
     | undefined;
@@ -39,8 +38,7 @@ export class PodmanNetworks {
   #fault: string | undefined;
   problems: readonly Report[] = [];
 
-  constructor(options: PodmanNetworksOptions) {
-    this.#options = options;
+  constructor(private readonly options: PodmanNetworksOptions) {
     this.#passes = new Rounds(() => this.#mutex.pass(() => this.#tryPass()), options);
   }
 
@@ -50,7 +48,7 @@ export class PodmanNetworks {
   }
 
   connect(side: ClusterSide): void {
-    const { hostId, stateDir, logger } = this.#options;
+    const { hostId, stateDir, logger } = this.options;
     const enrolment = new Enrolment({
       hostId,
       logger,
@@ -59,7 +57,7 @@ export class PodmanNetworks {
       onChange: () => undefined,
     });
     const file = noteFile(stateDir, 'podman-networks', logger);
-    const used = new UsedNetworks({ ...this.#options, engine: 'podman', enrolment, file });
+    const used = new UsedNetworks({ ...this.options, engine: 'podman', enrolment, file });
     this.#cluster = { side, enrolment, used };
     this.#passes.every(passEveryMs);
     void this.#passes.run();
@@ -82,10 +80,10 @@ export class PodmanNetworks {
 
   /** Resolves when Podman has the network, or at once if the agent does not keep Podman's networks. */
   async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
-    const setup = readPodmanSetup(this.#options.stateDir);
+    const setup = readPodmanSetup(this.options.stateDir);
     if (setup === undefined) return;
     this.#isOutdated = true;
-    await this.#options.endpoints.cluster.ask(() => this.#mutex.pass(() => this.#pass()), limit);
+    await this.options.endpoints.cluster.ask(() => this.#mutex.pass(() => this.#pass()), limit);
     const network = this.#cluster?.enrolment.networks?.find(({ id }) => id === networkId);
     if (network === undefined || goesWithLastUser(network)) return;
     if (new PodmanFolder(setup).list().some((each) => standsFor(each, network))) return;
@@ -103,18 +101,18 @@ export class PodmanNetworks {
     const fault = await this.#pass().then(() => undefined, String);
     const level = fault === this.#fault ? 'debug' : 'warn';
     if (fault !== undefined)
-      this.#options.logger.failed('update the networks of Podman', { fault }, level);
+      this.options.logger.failed('update the networks of Podman', { fault }, level);
     this.#fault = fault;
   }
 
   async #pass(): Promise<void> {
     if (this.#cluster === undefined) return;
     const { side, enrolment, used } = this.#cluster;
-    const setup = readPodmanSetup(this.#options.stateDir);
+    const setup = readPodmanSetup(this.options.stateDir);
     const folder = new PodmanFolder(setup ?? usualSetup);
-    if (setup === undefined && (this.#options.podmanSocket === undefined || !folder.exists)) return;
+    if (setup === undefined && (this.options.podmanSocket === undefined || !folder.exists)) return;
     this.#watcher ??= folder.watch(() => void this.#passes.run());
-    if (this.#isOutdated && this.#options.endpoints.cluster.untilOutageMs > 0) {
+    if (this.#isOutdated && this.options.endpoints.cluster.untilOutageMs > 0) {
       this.#isOutdated = false;
       await enrolment.refresh().catch((thrown: unknown) => {
         this.#isOutdated = true;
@@ -132,7 +130,7 @@ export class PodmanNetworks {
   }
 
   #update(folder: PodmanFolder, networks: readonly EnrolledNetwork[], side: ClusterSide): void {
-    const { hostId, logger, time } = this.#options;
+    const { hostId, logger, time } = this.options;
     const found = folder.list();
     const foreign = new Set(found.filter(({ network }) => network === undefined).map(nameOf));
     this.problems = hiddenNetworkProblems(networks, foreign, { hostId, runtime: 'podman' });

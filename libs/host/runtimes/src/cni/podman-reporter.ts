@@ -54,7 +54,6 @@ const aliveStates: ReadonlySet<string> = new Set(['running', 'paused', 'stopping
 
 export class PodmanReporter implements RuntimePlugin {
   problems: readonly Report[] = [];
-  readonly #options: PodmanReporterOptions;
   readonly #client: Client;
   readonly #inspections: PodmanInspections;
   #cancel: (() => void) | undefined;
@@ -66,8 +65,7 @@ export class PodmanReporter implements RuntimePlugin {
   /** The last error, to log it only once. */
   #fault: string | undefined;
 
-  constructor(options: PodmanReporterOptions) {
-    this.#options = options;
+  constructor(private readonly options: PodmanReporterOptions) {
     this.#client = podmanClient(options.socket);
     this.#inspections = new PodmanInspections(this.#client);
   }
@@ -76,7 +74,7 @@ export class PodmanReporter implements RuntimePlugin {
     if (this.#client.destroyed) return;
     const pauseMs = Math.max(leastPauseMs, this.#listed * pausePerContainerMs);
     const report = (): void => void this.reportAll(cluster).then(() => this.connect(cluster));
-    this.#cancel = this.#options.time.after(pauseMs, report, pauseMs === leastPauseMs);
+    this.#cancel = this.options.time.after(pauseMs, report, pauseMs === leastPauseMs);
   }
 
   sendAgain(): void {
@@ -90,7 +88,7 @@ export class PodmanReporter implements RuntimePlugin {
 
   /** Never rejects. Does not call Podman without need, since a call starts its service. */
   async reportAll({ describe }: Pick<ClusterSide, 'describe'>): Promise<void> {
-    const { hostId: host, socket, endpoints, time } = this.#options;
+    const { hostId: host, socket, endpoints, time } = this.options;
     if (!existsSync(socket)) return;
     const own = await endpoints.list(cniIdStart);
     const ids = new Set(own.map(({ id }) => id));
@@ -142,7 +140,7 @@ export class PodmanReporter implements RuntimePlugin {
   }
 
   async #nameProblems({ networkId }: ShareEndpoint, container: Container): Promise<Report[]> {
-    const { hostId, endpoints } = this.#options;
+    const { hostId, endpoints } = this.options;
     const { Id: id, Networks: networks } = container;
     if (!networks || networks.length < 2) return [];
     // A network may have been removed since the list.
@@ -160,7 +158,7 @@ export class PodmanReporter implements RuntimePlugin {
     members: readonly Container[],
     all: readonly Container[],
   ): Promise<ReturnType<typeof listingsField>> {
-    const network = this.#options.endpoints.network(endpoint.networkId);
+    const network = this.options.endpoints.network(endpoint.networkId);
     const alive = members.filter(({ State }) => network?.discovery && aliveStates.has(State));
     try {
       if (alive.length > 0) alive.push(...(await this.#readyGuestsOf(members, all)));
@@ -192,7 +190,7 @@ export class PodmanReporter implements RuntimePlugin {
       .nameServersOf(Id)
       .catch((thrown: unknown) => this.#log(thrown));
     if (sandbox !== undefined && servers !== undefined)
-      this.#options.names.useServers(sandbox.netns, servers);
+      this.options.names.useServers(sandbox.netns, servers);
   }
 
   async #containers(): Promise<Container[]> {
@@ -208,7 +206,7 @@ export class PodmanReporter implements RuntimePlugin {
     if (this.#client.destroyed) return;
     const level = fault === this.#fault ? 'debug' : 'warn';
     this.#fault = fault;
-    this.#options.logger.failed('report the containers of Podman', { fault }, level);
+    this.options.logger.failed('report the containers of Podman', { fault }, level);
   }
 }
 

@@ -45,7 +45,6 @@ const calmRounds = 12;
 
 export class PodmanRestarts {
   down: readonly DownContainer[] = [];
-  readonly #options: PodmanRestartsOptions;
   readonly #folder: string;
   /** Ids of the containers that were refused. */
   readonly #waiting: Set<string>;
@@ -56,8 +55,7 @@ export class PodmanRestarts {
   #isStopped = false;
 
   /** Continues with the containers that waited when an earlier agent ended. */
-  constructor(options: PodmanRestartsOptions) {
-    this.#options = options;
+  constructor(private readonly options: PodmanRestartsOptions) {
     this.#folder = join(options.stateDir, 'podman-waiting');
     this.#waiting = new Set(existsSync(this.#folder) ? readdirSync(this.#folder) : []);
     if (this.#waiting.size > 0) this.#retrying = this.#retry();
@@ -72,10 +70,10 @@ export class PodmanRestarts {
    * when no container waits any more.
    */
   async failed(containerId: string): Promise<void> {
-    const { podmanSocket, logger } = this.#options;
+    const { podmanSocket, logger } = this.options;
     if (podmanSocket === undefined || !existsSync(podmanSocket) || !podmanId.test(containerId))
       return;
-    this.#options.refused.noteRefusal();
+    this.options.refused.noteRefusal();
     this.#roundsToSkip = 0;
     this.#errors.delete(containerId);
     this.#waiting.add(containerId);
@@ -90,7 +88,7 @@ export class PodmanRestarts {
   }
 
   async #retry(): Promise<void> {
-    const { podmanSocket, isClusterUp, time, logger } = this.#options;
+    const { podmanSocket, isClusterUp, time, logger } = this.options;
     do {
       await elapsed(time, retryMs);
       if (this.#isStopped || podmanSocket === undefined) return;
@@ -109,7 +107,7 @@ export class PodmanRestarts {
   }
 
   async #startWaiting(client: Client): Promise<void> {
-    const { refused: starts, isDrained, logger } = this.#options;
+    const { refused: starts, isDrained, logger } = this.options;
     const refused = [...this.#waiting];
     const idle = await idleContainers(client);
     const due = new Set<Container>();

@@ -67,7 +67,6 @@ const engineFields = { engine: 'docker', waitMs: programWaitMs } as const;
 const maxRounds = 6;
 
 export class DockerPlugin implements RuntimePlugin {
-  readonly #options: DockerPluginOptions;
   readonly #server: ReturnType<DockerPorts['createServer']>;
   readonly #file: DockerPorts['file'];
   readonly #plugin: PluginCore;
@@ -83,9 +82,8 @@ export class DockerPlugin implements RuntimePlugin {
   /** Attaches in progress, by the endpoint's id. */
   readonly #attaching = new Map<string, Promise<unknown>>();
 
-  constructor(options: DockerPluginOptions) {
+  constructor(private readonly options: DockerPluginOptions) {
     const { logger, connectToEngine, endpoints, time } = options;
-    this.#options = options;
     this.#file = options.file;
     this.#plugin = new PluginCore(this.#file.read(logger));
     this.#plugin.pluginState.enterBoot(options.bootId);
@@ -130,7 +128,7 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   async connect(side: ClusterSide): Promise<void> {
-    const { hostId, logger } = this.#options;
+    const { hostId, logger } = this.options;
     const enrolment = new Enrolment({
       hostId,
       messenger: side.messenger,
@@ -138,8 +136,8 @@ export class DockerPlugin implements RuntimePlugin {
       joined: () => side.share().networks,
       onChange: () => this.#cluster?.engine?.compare(),
     });
-    const file = this.#options.noteFile('docker-networks');
-    const usedNetworks = new UsedNetworks({ ...this.#options, enrolment, file });
+    const file = this.options.noteFile('docker-networks');
+    const usedNetworks = new UsedNetworks({ ...this.options, enrolment, file });
     const engine = this.#linkTo(side, enrolment, usedNetworks);
     this.#cluster = { enrolment, usedNetworks, share: side.share, engine };
     // First, because the waiting calls may request the same addresses.
@@ -175,7 +173,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   async withdraw(): Promise<void> {
     if ((await this.#cluster?.engine?.withdraw()) !== true) return;
-    await this.#options.endpoints.withdraw(({ engine }) => engine === 'docker');
+    await this.options.endpoints.withdraw(({ engine }) => engine === 'docker');
   }
 
   sendAgain(): void {
@@ -191,7 +189,7 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   async stop(): Promise<void> {
-    this.#options.onStop?.();
+    this.options.onStop?.();
     await Promise.all([this.#cluster?.engine?.stop(), this.#failedStarts?.stop()]);
     await this.#server.stop();
     this.#file.close();
@@ -202,7 +200,7 @@ export class DockerPlugin implements RuntimePlugin {
     enrolment: Enrolment,
     usedNetworks: UsedNetworks,
   ) {
-    const { hostId, logger, connectToEngine, sandboxes, time } = this.#options;
+    const { hostId, logger, connectToEngine, sandboxes, time } = this.options;
     if (connectToEngine === undefined) return undefined;
     return new EngineLink({
       hostId,
@@ -214,14 +212,14 @@ export class DockerPlugin implements RuntimePlugin {
       committed,
       pluginState: this.#plugin.pluginState,
       usedNetworks,
-      endpoints: this.#options.endpoints,
+      endpoints: this.options.endpoints,
       share: () => (isShareKnown() ? share() : undefined),
       time,
       isAttaching: (id) => this.#attaching.has(id),
       onContainers: () => this.#failedStarts?.refresh(),
-      hostRoutes: this.#options.hostRoutes,
-      onBridgeDevice: this.#options.onBridgeDevice,
-      onDataRoot: this.#options.onDataRoot,
+      hostRoutes: this.options.hostRoutes,
+      onBridgeDevice: this.options.onBridgeDevice,
+      onDataRoot: this.options.onDataRoot,
       release: (id, network) => this.#detach(id, network),
       save: () => {
         void this.#tellSandboxes();
@@ -232,7 +230,7 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   async #tellSandboxes(): Promise<void> {
-    await this.#options.onSandboxes?.(this.#plugin.pluginState.sandboxes());
+    await this.options.onSandboxes?.(this.#plugin.pluginState.sandboxes());
   }
 
   /** For changes that the engine's own state shows again, so that a full disk does not keep names from being sent. */
@@ -246,7 +244,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** Does not wait during an outage, since a starting engine answers no request until each of its containers has had an answer. */
   async #demandCluster(): Promise<ReachedCluster> {
-    await this.#options.endpoints.cluster.demandConnected();
+    await this.options.endpoints.cluster.demandConnected();
     return this.#reached;
   }
 
@@ -268,7 +266,7 @@ export class DockerPlugin implements RuntimePlugin {
       const told = this.#tellSandboxes();
       this.#file.write(this.#plugin.pluginState);
       await told;
-      if (bridged !== undefined) await this.#options.beforeBridge?.(bridged);
+      if (bridged !== undefined) await this.options.beforeBridge?.(bridged);
       return body;
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);
@@ -285,9 +283,9 @@ export class DockerPlugin implements RuntimePlugin {
     for (let round = 0; round < maxRounds; round += 1) {
       const action = this.#plugin.handle(call, {
         find: (reference) => this.#find(reference),
-        newId: this.#options.newEndpointId(),
+        newId: this.options.newEndpointId(),
         isAttaching: (id) => this.#attaching.has(id),
-        nowMs: this.#options.time.monotonicMs(),
+        nowMs: this.options.time.monotonicMs(),
         isFresh,
       });
       if (action.kind === 'ask') isFresh = await this.#refreshNetworks(deadline);
@@ -303,7 +301,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** Without a manager, a new container must not keep the addresses that a wrong guess has taken from one that has run here. */
   async #refuseUnknown(joining: JoiningEndpoint): Promise<void> {
-    const { endpoints } = this.#options;
+    const { endpoints } = this.options;
     const { id = '', network = '' } = this.#plugin.pluginState.byEngineId(joining.EndpointID) ?? {};
     const { containers } = this.#askers.get(id) ?? {};
     this.#askers.delete(id);
@@ -327,7 +325,7 @@ export class DockerPlugin implements RuntimePlugin {
     const engine = this.#cluster?.engine;
     if (!hold || !engine || !hasPolicy(this.#find(hold.network) ?? {})) return;
     const endpoint = { id: hold.id, networkId: hold.network };
-    await this.#options.endpoints.introduce(
+    await this.options.endpoints.introduce(
       endpoint,
       () => engine.joiningContainer(joining),
       deadline,
@@ -386,7 +384,7 @@ export class DockerPlugin implements RuntimePlugin {
     const wasConnected = this.#cluster !== undefined;
     const { enrolment } = await this.#demandCluster();
     if (!wasConnected) return false;
-    const { cluster, side } = this.#options.endpoints;
+    const { cluster, side } = this.options.endpoints;
     const hadShare = side.isShareKnown();
     try {
       await cluster.ask(() => enrolment.refresh(), deadline);
@@ -421,7 +419,7 @@ export class DockerPlugin implements RuntimePlugin {
     { id, network, mac, name, addresses, ranges, instead, isRepeated }: AttachOrder,
     deadline: TimeLimit,
   ): Promise<Attached> {
-    const { endpoints } = this.#options;
+    const { endpoints } = this.options;
     const { engine } = await this.#demandCluster();
     if (instead !== undefined)
       await endpoints.detach({ endpointId: instead, network, waitMs: programWaitMs }, deadline);
@@ -450,7 +448,7 @@ export class DockerPlugin implements RuntimePlugin {
    * that never got its interface, and its calls about that were lost while the agent was away.
    */
   async #endAbandonedStart(network: string, name: string): Promise<void> {
-    const { endpoints } = this.#options;
+    const { endpoints } = this.options;
     for (const hold of [...this.#plugin.pluginState.holds.values()]) {
       const isOpen = hold.network === network && !hold.isPlugged && !this.#attaching.has(hold.id);
       if (isOpen && endpoints.containerNameOf(hold.id) === name)
@@ -463,7 +461,7 @@ export class DockerPlugin implements RuntimePlugin {
     if (network === undefined) return;
     await this.#demandCluster();
     const request = { ...engineFields, ...this.#askers.get(id), endpointId: id, network };
-    await this.#options.endpoints.waitUntilPlugged(request, deadline).catch((thrown: unknown) => {
+    await this.options.endpoints.waitUntilPlugged(request, deadline).catch((thrown: unknown) => {
       const { code, message } = SkeinError.from(thrown);
       if (code !== 'program_failed') throw thrown;
       throw new SkeinError('unavailable', `failed to create the interface: ${message}`);
@@ -473,7 +471,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** Never fails for the engine: an endpoint that cannot be released now is found later by the search for orphans. */
   async #detach(id: string, network: string): Promise<void> {
-    const { endpoints } = this.#options;
+    const { endpoints } = this.options;
     this.#askers.delete(id);
     if (this.#cluster === undefined) return this.#plugin.postpone(id);
     await endpoints.tryDetach(id, network);

@@ -61,7 +61,6 @@ export class EngineLink {
   readonly starting: StartingContainers;
   readonly orphans: OrphanSearch;
   readonly objects: EngineObjects;
-  readonly #options: EngineLinkOptions;
   readonly #api: EngineApi;
   /** For requests that must not wait for others. */
   readonly #promptApi: EngineApi;
@@ -88,8 +87,7 @@ export class EngineLink {
   /** The names of the engine's networks that are not Skein's. */
   #foreign: ReadonlySet<string> = new Set();
 
-  constructor(options: EngineLinkOptions) {
-    this.#options = options;
+  constructor(private readonly options: EngineLinkOptions) {
     this.#comparisons = new Rounds(() => this.#tryCompare(), options);
     this.#api = new EngineApi(options.connectToEngine());
     this.#promptApi = new EngineApi(options.connectToEngine(null));
@@ -114,7 +112,7 @@ export class EngineLink {
   }
 
   get problems(): Report[] {
-    const { hostId, enrolment } = this.#options;
+    const { hostId, enrolment } = this.options;
     const place = { hostId, runtime: 'docker' } as const;
     const hidden = hiddenNetworkProblems(enrolment.networks ?? [], this.#foreign, place);
     return [...hidden, ...this.#reporter.problems];
@@ -123,17 +121,17 @@ export class EngineLink {
   start(): void {
     void this.#follow();
     this.noteActivity();
-    this.#cancelInterval = every(this.#options.time, compareEveryMs, () => this.#compareIfDue());
+    this.#cancelInterval = every(this.options.time, compareEveryMs, () => this.#compareIfDue());
   }
 
   /** To be called with each call of the engine, and each change of the share. */
   noteActivity(): void {
-    this.#activeAtMs = this.#options.time.monotonicMs();
+    this.#activeAtMs = this.options.time.monotonicMs();
   }
 
   #compareIfDue(): void {
     if (this.#faults.size > 0) this.noteActivity();
-    const nowMs = this.#options.time.monotonicMs();
+    const nowMs = this.options.time.monotonicMs();
     const isCalm = nowMs - this.#activeAtMs > calmMs && nowMs - this.#comparedAtMs < calmMs;
     if (!isCalm && !this.#comparisons.isRunning) this.compare();
   }
@@ -157,7 +155,7 @@ export class EngineLink {
 
   /** Resolves when the engine has the network's objects, or if it does not run: it gets them after its start. */
   async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
-    const { enrolment, time } = this.#options;
+    const { enrolment, time } = this.options;
     const attempt = async (): Promise<void> => {
       const engine = await this.#promptApi.infoIfRunning();
       if (engine === null) return;
@@ -196,7 +194,7 @@ export class EngineLink {
   }
 
   #createBridge(): Promise<void> {
-    const { enrolment, share, hostRoutes = async () => null } = this.#options;
+    const { enrolment, share, hostRoutes = async () => null } = this.options;
     const networks = [...(enrolment.networks ?? []), ...(share()?.networks ?? [])];
     const subnets = networks.flatMap((network) => network.subnets.map(({ cidr }) => cidr));
     const pools = this.objects.declared.engine?.pools ?? [];
@@ -215,13 +213,13 @@ export class EngineLink {
     const foreign = networks.filter(({ driver }) => !objectDrivers.includes(driver));
     this.#foreign = new Set(foreign.map(({ name }) => name));
     this.#bridge = networks.find(({ name }) => name === dockerBridge);
-    this.#options.onBridgeDevice?.(this.#bridge ? deviceOfBridge(this.#bridge) : dockerBridge);
+    this.options.onBridgeDevice?.(this.#bridge ? deviceOfBridge(this.#bridge) : dockerBridge);
     return networks;
   }
 
   /** The inspection of a container tells the ranks too, but only after its program has started. */
   async #noteRanks(joining: JoiningEndpoint, sandbox: string): Promise<void> {
-    const { pluginState, enrolment } = this.#options;
+    const { pluginState, enrolment } = this.options;
     const joined = pluginState.inSandbox(sandbox);
     if (joined.length < 2 || !joined.some(({ network }) => enrolment.find(network)?.confined))
       return;
@@ -248,12 +246,12 @@ export class EngineLink {
   /** Sends the names of all containers again. */
   describeAgain(): void {
     this.#reporter.forgetSent();
-    this.#options.usedNetworks.reportAgain();
+    this.options.usedNetworks.reportAgain();
     this.compare();
   }
 
   async #tryCompare(): Promise<void> {
-    this.#comparedAtMs = this.#options.time.monotonicMs();
+    this.#comparedAtMs = this.options.time.monotonicMs();
     await this.#compareOnce().then(
       () => this.#faults.delete('compare'),
       (thrown: unknown) => this.#fault('compare', thrown),
@@ -275,7 +273,7 @@ export class EngineLink {
           pauseMs = reconnectToStartingMs;
       }
       this.#isEngineUp = false;
-      if (!signal.aborted) await elapsed(this.#options.time, pauseMs);
+      if (!signal.aborted) await elapsed(this.options.time, pauseMs);
     }
   }
 
@@ -284,12 +282,12 @@ export class EngineLink {
     const attributes = event.Actor.Attributes;
     this.noteActivity();
     if (type === 'container' && ['start', 'destroy'].includes(action))
-      this.#options.onContainers?.();
+      this.options.onContainers?.();
     if (this.objects.handle(event)) return;
     if (type === 'plugin') {
       if (attributes['name'] === swarmDriver) this.compare();
     } else if (type === 'network' && (action === 'create' || action === 'destroy')) {
-      const names = this.#options.enrolment.networks?.map(engineNameOf) ?? [];
+      const names = this.options.enrolment.networks?.map(engineNameOf) ?? [];
       if (attributes['type'] === driverName || names.includes(attributes['name'] ?? ''))
         this.compare();
     } else if (action === 'destroy' || action === 'disconnect') this.#removals.wake();
@@ -297,11 +295,11 @@ export class EngineLink {
   }
 
   async #compareOnce(): Promise<void> {
-    const { pluginState, enrolment, save } = this.#options;
+    const { pluginState, enrolment, save } = this.options;
     if (!this.#isSwarmPluginChecked) await this.#checkSwarmPlugin();
     const engine = await this.#api.info();
     this.#isEngineUp = true;
-    this.#options.onDataRoot?.(engine.folder);
+    this.options.onDataRoot?.(engine.folder);
     const before = new Set(pluginState.bindings.keys());
     const all = await this.#listNetworks(this.#api);
     const networks = all.filter(({ driver }) => objectDrivers.includes(driver));
@@ -330,7 +328,7 @@ export class EngineLink {
   }
 
   async #releaseRemoved(): Promise<void> {
-    const { endpoints, pluginState } = this.#options;
+    const { endpoints, pluginState } = this.options;
     // First, so that the list is newer than each stop.
     const { stopped } = endpoints;
     if (!stopped.some(({ engine }) => engine === 'docker')) return;
@@ -344,7 +342,7 @@ export class EngineLink {
 
   async #checkSwarmPlugin(): Promise<void> {
     try {
-      await restoreSwarmPlugin(this.#api, this.#options.logger);
+      await restoreSwarmPlugin(this.#api, this.options.logger);
       this.#isSwarmPluginChecked = true;
     } catch (thrown) {
       this.#fault('plugin for Swarm mode', thrown);
@@ -356,7 +354,7 @@ export class EngineLink {
    * endpoints that the engine has just deleted. Restoring one of those would keep its addresses from being released.
    */
   #adopt(containers: readonly ContainerSummary[]): void {
-    const { pluginState, share, hostId } = this.#options;
+    const { pluginState, share, hostId } = this.options;
     const own = (share()?.endpoints ?? []).filter((each) => each.host === hostId && each.engine);
     const unclaimed = (this.#unclaimed ??= idsOf(containers));
     for (const id of unclaimed) if (id === '' || pluginState.byEngineId(id)) unclaimed.delete(id);
@@ -392,12 +390,12 @@ export class EngineLink {
   #noteRunning({ NetworkSettings: settings }: Container): void {
     const { SandboxKey: sandbox, Networks: attachments } = settings;
     for (const { EndpointID: engineId } of attachments) {
-      const hold = this.#options.pluginState.byEngineId(engineId);
+      const hold = this.options.pluginState.byEngineId(engineId);
       if (hold === undefined) continue;
       // Adopted endpoints lack their sandbox, which the resolver needs.
       if (hold.sandbox !== undefined) continue;
-      this.#options.pluginState.put({ ...hold, sandbox });
-      this.#options.save();
+      this.options.pluginState.put({ ...hold, sandbox });
+      this.options.save();
     }
   }
 
@@ -408,10 +406,10 @@ export class EngineLink {
     const isAbsent =
       thrown instanceof EngineNotRunning || /connect E(NOENT|CONNREFUSED)/.test(fault);
     const isExpected = isAbsent || fault.includes('active endpoints');
-    if (!isExpected) this.#options.logger.failed('synchronize with Docker', { fault }, 'debug');
+    if (!isExpected) this.options.logger.failed('synchronize with Docker', { fault }, 'debug');
     if (this.#faults.get(about) === fault) return;
     this.#faults.set(about, fault);
-    this.#options.logger.warn({ about, fault }, 'the Docker engine is not synchronized');
+    this.options.logger.warn({ about, fault }, 'the Docker engine is not synchronized');
   }
 }
 

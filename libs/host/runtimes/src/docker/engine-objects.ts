@@ -33,12 +33,10 @@ const declareLimitMs = 15_000;
 
 export class EngineObjects {
   readonly declared: DeclaredObjects;
-  readonly #options: EngineObjectsOptions;
   readonly #replacer: PlaceholderReplacer;
   readonly #passes: Rounds;
 
-  constructor(options: EngineObjectsOptions) {
-    this.#options = options;
+  constructor(private readonly options: EngineObjectsOptions) {
     this.declared = new DeclaredObjects(options);
     this.#replacer = new PlaceholderReplacer(options);
     const pass = () => this.#attempt('network objects', () => this.#syncOnce());
@@ -59,7 +57,7 @@ export class EngineObjects {
   /** Makes a pass, and returns the name of an object that the engine still lacks for the network. */
   async missingFor(network: WantedNetwork, engine: EngineInfo): Promise<string | undefined> {
     await this.sync(engine);
-    const objects = await this.#options.api.networks(...objectDrivers);
+    const objects = await this.options.api.networks(...objectDrivers);
     return changesFor([network], objects, engine).find(({ create }) => create)?.create?.Name;
   }
 
@@ -73,7 +71,7 @@ export class EngineObjects {
   /** For a container that starts on a placeholder. Rejects with the reason if the placeholder cannot be replaced. */
   async demandDeclared(objectId: string, deadline: TimeLimit): Promise<void> {
     this.#replacer.noteStart();
-    const objects = await this.#options.api.networks(driverName);
+    const objects = await this.options.api.networks(driverName);
     const object = objects.find(({ id }) => id === objectId);
     if (object !== undefined) await this.declared.declarePlaceholder(object, deadline);
     void this.sync();
@@ -83,7 +81,7 @@ export class EngineObjects {
     const objects = await this.#replacer.whileContainersWait((handled) =>
       this.#replaceAll(handled),
     );
-    const { pluginState, mustSave } = this.#options;
+    const { pluginState, mustSave } = this.options;
     for (const object of objects) {
       if (!isLateBound(object) || pluginState.bindings.has(object.id)) continue;
       await this.#attempt(`object ${object.name}`, async () => {
@@ -97,7 +95,7 @@ export class EngineObjects {
 
   /** Returns the engine's objects afterwards. */
   async #replaceAll(handled: string[]): Promise<EngineNetwork[]> {
-    const { api, pluginState } = this.#options;
+    const { api, pluginState } = this.options;
     const objects = await api.networks(...objectDrivers);
     // First, so that a network that was removed and is now declared otherwise is gone.
     await this.#attempt('used networks', () => this.declared.report(objects));
@@ -113,7 +111,7 @@ export class EngineObjects {
   }
 
   async #replace(object: EngineNetwork): Promise<void> {
-    const { enrolment, pluginState } = this.#options;
+    const { enrolment, pluginState } = this.options;
     const binding = pluginState.bindings.get(object.id);
     if (binding === undefined) pluginState.placeholders.add(object.id);
     const network =
@@ -124,7 +122,7 @@ export class EngineObjects {
   }
 
   async #update(objects: readonly EngineNetwork[]): Promise<void> {
-    const { api, enrolment, logger } = this.#options;
+    const { api, enrolment, logger } = this.options;
     const { engine } = this.declared;
     if (enrolment.networks === null || engine === undefined) return;
     for (const { remove, create, reason } of changesFor(enrolment.networks, objects, engine)) {
@@ -140,7 +138,7 @@ export class EngineObjects {
   }
 
   #attempt(about: string, task: () => Promise<void>): Promise<void> {
-    const { onOutcome } = this.#options;
+    const { onOutcome } = this.options;
     return task().then(
       () => onOutcome(about),
       (thrown: unknown) => onOutcome(about, thrown),

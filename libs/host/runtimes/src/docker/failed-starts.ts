@@ -33,14 +33,12 @@ export class FailedStarts {
   down: readonly DownContainer[] = [];
   /** When a start last failed, by the container's id. */
   readonly #failedAtMs = new Map<string, number>();
-  readonly #options: FailedStartsOptions;
   readonly #api: EngineApi;
   /** Checks continue until one after this time has found nothing. */
   #dueUntil = 0;
   #state: 'new' | 'checking' | 'idle' | 'stopped' = 'new';
 
-  constructor(options: FailedStartsOptions) {
-    this.#options = options;
+  constructor(private readonly options: FailedStartsOptions) {
     this.#api = new EngineApi(options.connectToEngine());
   }
 
@@ -51,15 +49,15 @@ export class FailedStarts {
 
   /** To be called when a call of the engine has failed. */
   expect(): void {
-    this.#options.refused.noteRefusal();
-    this.#dueUntil = this.#options.time.monotonicMs() + savedWithinMs;
+    this.options.refused.noteRefusal();
+    this.#dueUntil = this.options.time.monotonicMs() + savedWithinMs;
     if (this.#state === 'idle') void this.#checkWhileDue();
   }
 
   /** To be called when a container of `down` may have been started or removed. */
   refresh(): void {
     if (this.down.length === 0) return;
-    this.#dueUntil = Math.max(this.#dueUntil, this.#options.time.monotonicMs());
+    this.#dueUntil = Math.max(this.#dueUntil, this.options.time.monotonicMs());
     if (this.#state === 'idle') void this.#checkWhileDue();
   }
 
@@ -69,7 +67,7 @@ export class FailedStarts {
   }
 
   async #checkWhileDue(): Promise<void> {
-    const { time } = this.#options;
+    const { time } = this.options;
     this.#state = 'checking';
     while (this.#state === 'checking') {
       const beganAt = time.monotonicMs();
@@ -83,7 +81,7 @@ export class FailedStarts {
 
   /** Returns the number of containers that it has tried to start, or that must wait. */
   async #startFailed(): Promise<number> {
-    const { endpoints, refused } = this.#options;
+    const { endpoints, refused } = this.options;
     const idle = await this.#idleContainers();
     refused.keepOnly(idle.filter(awaitsCluster).map(({ id }) => id));
     const down: DownContainer[] = [];
@@ -125,13 +123,13 @@ export class FailedStarts {
   }
 
   #isDue(id: string): boolean {
-    const { endpoints, time } = this.#options;
+    const { endpoints, time } = this.options;
     const sinceFailureMs = time.monotonicMs() - (this.#failedAtMs.get(id) ?? -Infinity);
     return endpoints.cluster.untilOutageMs > 0 || sinceFailureMs >= repeatAloneMs;
   }
 
   async #start({ id, name: container, error }: IdleContainer): Promise<boolean> {
-    const { refused, logger, time } = this.#options;
+    const { refused, logger, time } = this.options;
     try {
       // Its user may have started and stopped it while other containers were started.
       if ((await this.#api.lastStart(id))?.error !== error) return false;

@@ -22,18 +22,16 @@ export interface OrphanSearchOptions extends Needs<'hostId' | 'time' | 'logger'>
 const recoveryWaitMs = 2_000;
 
 export class OrphanSearch {
-  readonly #options: OrphanSearchOptions;
   #recovered: Promise<void> | undefined;
   readonly #askedAbout = new WeakSet<Hold>();
 
-  constructor(options: OrphanSearchOptions) {
-    this.#options = options;
+  constructor(private readonly options: OrphanSearchOptions) {
     if (options.pluginState.holds.size === 0) this.#recovered = Promise.resolve();
   }
 
   /** Whether a search may find something. The list may be outdated. */
   isDue(containers: readonly ContainerSummary[]): boolean {
-    const { holds } = this.#options.pluginState;
+    const { holds } = this.options.pluginState;
     return (
       findOrphans({ holds, committed: this.#committed(), ...this.#usedBy(containers) }).length > 0
     );
@@ -41,7 +39,7 @@ export class OrphanSearch {
 
   /** Rejects if the engine does not answer. */
   async run(): Promise<void> {
-    const { api } = this.#options;
+    const { api } = this.options;
     // A stop may be under way too. Its last call would release the next holder of the address.
     const suspects = await this.#find();
     if (suspects.length === 0) return;
@@ -58,14 +56,14 @@ export class OrphanSearch {
    */
   recover(): Promise<void> {
     // A release without a deletion ends a stop that the engine's list did not show before.
-    for (const hold of this.#options.pluginState.holds.values()) {
+    for (const hold of this.options.pluginState.holds.values()) {
       if (!hold.isReleased || this.#askedAbout.has(hold)) continue;
       this.#askedAbout.add(hold);
       this.#recovered = undefined;
     }
     // A failed search is repeated with the next comparison.
     this.#recovered ??= atMost(
-      this.#options.time,
+      this.options.time,
       recoveryWaitMs,
       this.#releaseEnded().catch(() => undefined),
     );
@@ -84,7 +82,7 @@ export class OrphanSearch {
   }
 
   async #find(): Promise<Orphan[]> {
-    const { api, pluginState } = this.#options;
+    const { api, pluginState } = this.options;
     // These come first, so that the engine's lists are newer.
     const holds = new Map(pluginState.holds);
     const committed = this.#committed();
@@ -102,7 +100,7 @@ export class OrphanSearch {
     containers: readonly ContainerSummary[],
   ): Record<'engineIds' | 'unknownMacs', Set<string>> {
     const held = new Set(
-      [...this.#options.pluginState.holds.values()].map(({ engineId }) => engineId),
+      [...this.options.pluginState.holds.values()].map(({ engineId }) => engineId),
     );
     const attachments = containers
       .filter(({ State }) => State === 'running' || State === 'paused')
@@ -121,7 +119,7 @@ export class OrphanSearch {
     unlisted: readonly Hold[],
     containers: readonly ContainerSummary[],
   ): Promise<string[]> {
-    const { api, pluginState } = this.#options;
+    const { api, pluginState } = this.options;
     if (unlisted.length === 0) return [];
     // After an engine was killed, a network may keep an endpoint whose container is gone.
     const names = new Set(
@@ -141,7 +139,7 @@ export class OrphanSearch {
   }
 
   async #release(orphans: readonly Orphan[]): Promise<void> {
-    const { pluginState, isAttaching, release, save, share, logger } = this.#options;
+    const { pluginState, isAttaching, release, save, share, logger } = this.options;
     const committed = new Set(this.#committed().map(({ id }) => id));
     const releases = orphans.map(async ({ id, network, hold, hasEnded }) => {
       // A call of the engine has come since the search began.
@@ -160,7 +158,7 @@ export class OrphanSearch {
   }
 
   #committed(): ShareEndpoint[] {
-    const { share, hostId } = this.#options;
+    const { share, hostId } = this.options;
     return (share()?.endpoints ?? []).filter(({ host, engine }) => host === hostId && engine);
   }
 }

@@ -24,15 +24,13 @@ const newEventMs = 5_000;
 const listLimitMs = 15_000;
 
 export class PlaceholderReplacer {
-  readonly #options: PlaceholderReplacerOptions;
   readonly #barrier: StartBarrier;
   /** Ids of the placeholders for which new containers wait. */
   readonly #awaited = new Set<string>();
   #swapped: Promise<unknown> = Promise.resolve();
   #isStopped = false;
 
-  constructor(options: PlaceholderReplacerOptions) {
-    this.#options = options;
+  constructor(private readonly options: PlaceholderReplacerOptions) {
     this.#barrier = new StartBarrier(options.api);
   }
 
@@ -52,7 +50,7 @@ export class PlaceholderReplacer {
     const { Type: type, Action: action, Actor, timeNano } = event;
     if (action !== 'create' || Date.now() - timeNano / 1e6 > newEventMs) return false;
     if (type === 'container' && this.isAwaited) this.#barrier.created(Actor.ID);
-    const { placeholders, bindings } = this.#options.pluginState;
+    const { placeholders, bindings } = this.options.pluginState;
     if (!placeholders.has(Actor.ID) && bindings.get(Actor.ID)?.claims !== true) return false;
     this.#awaited.add(Actor.ID);
     this.#barrier.expectContainers(engineFolder);
@@ -78,7 +76,7 @@ export class PlaceholderReplacer {
   }
 
   async replace(object: EngineNetwork, network: WantedNetwork): Promise<void> {
-    const { api, pluginState } = this.#options;
+    const { api, pluginState } = this.options;
     // Containers with real endpoints keep them. The object is replaced when they have stopped.
     const isInUse = (): boolean =>
       pluginState.bindings.has(object.id) &&
@@ -104,7 +102,7 @@ export class PlaceholderReplacer {
 
   /** Creates the object if it is missing, and connects the containers to it. Can be repeated. */
   async complete(placeholderId: string): Promise<void> {
-    const { api, pluginState, mustSave } = this.#options;
+    const { api, pluginState, mustSave } = this.options;
     const replacement = pluginState.replacements.get(placeholderId);
     if (replacement === undefined) return;
     const { name, network, create, containers } = replacement;
@@ -124,7 +122,7 @@ export class PlaceholderReplacer {
   }
 
   async #swap(object: EngineNetwork, network: WantedNetwork, started: string[]): Promise<void> {
-    const { api, pluginState, mustSave, logger } = this.#options;
+    const { api, pluginState, mustSave, logger } = this.options;
     const { id, name } = object;
     // An agent that was killed may have disconnected some already.
     const containers = { ...pluginState.replacements.get(id)?.containers };

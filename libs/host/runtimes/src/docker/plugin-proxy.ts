@@ -33,9 +33,6 @@ export function proxyTo(agentSocket: string, presence: AgentPresence): Proxy {
 
 /** Handles one call at a time, as in HTTP/1.1: data that arrives after an answer starts the next call. */
 class EngineConnection {
-  readonly #engine: Socket;
-  readonly #agentSocket: string;
-  readonly #presence: AgentPresence;
   #agent: Socket | undefined;
   #call: Buffer[] = [];
   #isAnswered = true;
@@ -43,10 +40,11 @@ class EngineConnection {
   #endedAgents = 0;
   #nextCheck: NodeJS.Timeout | undefined;
 
-  constructor(engine: Socket, agentSocket: string, presence: AgentPresence) {
-    this.#presence = presence;
-    this.#engine = engine;
-    this.#agentSocket = agentSocket;
+  constructor(
+    private readonly engine: Socket,
+    private readonly agentSocket: string,
+    private readonly presence: AgentPresence,
+  ) {
     engine.on('data', (chunk: Buffer) => this.#receive(chunk));
     engine.on('error', () => engine.destroy());
     engine.on('close', () => this.#agent?.destroy());
@@ -63,7 +61,7 @@ class EngineConnection {
       this.#call = [];
       this.#beganAt = performance.now();
       this.#endedAgents = 0;
-      this.#checkIn(this.#presence.wasAway ? 0 : checkEveryMs);
+      this.#checkIn(this.presence.wasAway ? 0 : checkEveryMs);
     }
     this.#call.push(chunk);
     if (this.#agent === undefined) this.#send();
@@ -71,17 +69,17 @@ class EngineConnection {
   }
 
   #send(): void {
-    if (this.#isAnswered || this.#engine.destroyed || this.#agent !== undefined) return;
+    if (this.#isAnswered || this.engine.destroyed || this.#agent !== undefined) return;
     // A frozen agent would carry out the call long after it was refused.
-    if (this.#presence.wasAway) return;
-    const agent = createConnection(this.#agentSocket, () =>
+    if (this.presence.wasAway) return;
+    const agent = createConnection(this.agentSocket, () =>
       agent.once('close', () => (this.#endedAgents += 1)),
     );
     this.#agent = agent;
     for (const chunk of this.#call) agent.write(chunk);
     // The agent writes an answer in one piece, so none is incomplete.
     agent.on('data', (chunk: Buffer) => {
-      this.#presence.answered();
+      this.presence.answered();
       this.#answer(chunk);
     });
     agent.on('error', () => agent.destroy());
@@ -94,7 +92,7 @@ class EngineConnection {
   #answer(data: Buffer | string): void {
     this.#isAnswered = true;
     clearTimeout(this.#nextCheck);
-    this.#engine.write(data);
+    this.engine.write(data);
   }
 
   #checkIn(ms: number): void {
@@ -103,13 +101,13 @@ class EngineConnection {
 
   async #check(): Promise<void> {
     const call = this.#call;
-    const isAway = await this.#presence.isAway();
-    if (call !== this.#call || this.#isAnswered || this.#engine.destroyed) return;
+    const isAway = await this.presence.isAway();
+    if (call !== this.#call || this.#isAnswered || this.engine.destroyed) return;
     const isOverdue = performance.now() - this.#beganAt > callLimitMs;
     const method = methodOf(Buffer.concat(call));
     if (method !== undefined && (isAway || isOverdue || this.#endedAgents >= maxAgents)) {
       this.#agent?.destroy();
-      this.#presence.refused();
+      this.presence.refused();
       this.#answer(answerWithoutAgent(method));
     } else {
       this.#send();

@@ -17,11 +17,9 @@ export interface PluginServerOptions {
 const maxBodyBytes = 256 * 1_024;
 
 export class PluginServer {
-  readonly #options: PluginServerOptions;
   readonly #server: FastifyInstance;
 
-  constructor(options: PluginServerOptions) {
-    this.#options = options;
+  constructor(private readonly options: PluginServerOptions) {
     this.#server = fastify({
       bodyLimit: maxBodyBytes,
       forceCloseConnections: true,
@@ -43,7 +41,7 @@ export class PluginServer {
   }
 
   async start(): Promise<void> {
-    const { socket, logger } = this.#options;
+    const { socket, logger } = this.options;
     await listenAt(socket, (path) => this.#server.listen({ path }));
     this.#server.server.on('error', ({ message }) =>
       logger.failed('accept a connection of the Docker engine', { fault: message }, 'error'),
@@ -53,6 +51,6 @@ export class PluginServer {
   /** Calls in progress get no answer. The proxy repeats them when the agent has restarted. */
   async stop(): Promise<void> {
     await this.#server.close();
-    rmSync(this.#options.socket, { force: true });
+    rmSync(this.options.socket, { force: true });
   }
 }

@@ -16,12 +16,10 @@ const loopSampleMs = 10;
 
 export class PrometheusMeter implements Meter {
   readonly #registry = new Registry();
-  readonly #service: ServiceName;
   readonly #histograms = new Map<Metric, Histogram>();
   #processMetrics: Promise<void> | undefined;
 
-  constructor(service: ServiceName) {
-    this.#service = service;
+  constructor(private readonly service: ServiceName) {
     for (const metric of Object.keys(catalog) as Metric[]) {
       const entry: MetricEntry = catalog[metric];
       if (entry.type !== 'histogram' || !entry.services.includes(service)) continue;
@@ -57,14 +55,14 @@ export class PrometheusMeter implements Meter {
 
   observe(metric: Metric, seconds: number, labels: Labels = {}): void {
     const histogram = this.#histograms.get(metric);
-    if (histogram === undefined) throw new Error(`${this.#service} has no histogram '${metric}'`);
+    if (histogram === undefined) throw new Error(`${this.service} has no histogram '${metric}'`);
     histogram.observe(labels, seconds);
   }
 
   gauge(metric: Metric, read: () => GaugeReading | Promise<GaugeReading>): void {
     const entry: MetricEntry = catalog[metric];
-    if (entry.type !== 'gauge' || !entry.services.includes(this.#service)) {
-      throw new Error(`${this.#service} has no gauge '${metric}'`);
+    if (entry.type !== 'gauge' || !entry.services.includes(this.service)) {
+      throw new Error(`${this.service} has no gauge '${metric}'`);
     }
     const { name, help, labels } = entry;
     new Gauge({
