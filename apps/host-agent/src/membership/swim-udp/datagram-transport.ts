@@ -1,6 +1,7 @@
 // The UDP socket of a member. A packet that can't be sent counts as lost; the error is reported, never thrown.
 
 import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
 import { formatAddress, type SocketAddress } from './socket-address';
 
@@ -26,14 +27,8 @@ export class DatagramTransport {
   }
 
   async bind({ host, port }: SocketAddress): Promise<void> {
-    await new Promise<void>((resolve, reject) => {
-      this.#socket.once('error', reject);
-      this.#socket.bind({ address: host, port, exclusive: true }, () => {
-        this.#socket.off('error', reject);
-        this.#socket.on('error', (cause) => this.#handlers.failed('receive', cause));
-        resolve();
-      });
-    });
+    await once(this.#socket.bind({ address: host, port, exclusive: true }), 'listening');
+    this.#socket.on('error', (cause) => this.#handlers.failed('receive', cause));
     this.#isOpen = true;
     try {
       this.#socket.setRecvBufferSize(receiveBufferBytes);

@@ -1,6 +1,7 @@
 // The TCP connections of a member, used for push-pull and fallback pings. Each carries one frame and at most one
 // reply. Their number, size and duration are limited.
 
+import { once } from 'node:events';
 import { createServer, connect, type Server, type Socket } from 'node:net';
 import { formatAddress, type SocketAddress } from './socket-address';
 import { FrameCollector, withLength } from './stream-frames';
@@ -31,14 +32,8 @@ export class StreamTransport {
 
   /** Resolves with the port. 0 lets the system choose one. */
   async listen({ host, port }: SocketAddress): Promise<number> {
-    await new Promise<void>((resolve, reject) => {
-      this.#server.once('error', reject);
-      this.#server.listen({ host, port }, () => {
-        this.#server.off('error', reject);
-        this.#server.on('error', (cause) => this.#handlers.failed('listen', cause));
-        resolve();
-      });
-    });
+    await once(this.#server.listen({ host, port }), 'listening');
+    this.#server.on('error', (cause) => this.#handlers.failed('listen', cause));
     const bound = this.#server.address();
     if (bound === null || typeof bound === 'string') throw new Error('not a TCP server');
     return bound.port;
