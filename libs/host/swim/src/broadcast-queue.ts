@@ -33,10 +33,6 @@ export class BroadcastQueue {
     this.#insert(broadcast);
   }
 
-  has(subject: string): boolean {
-    return this.#bySubject.has(subject);
-  }
-
   drop(subject: string): void {
     const broadcast = this.#bySubject.get(subject);
     if (broadcast === undefined) return;

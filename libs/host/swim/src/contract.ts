@@ -28,8 +28,7 @@ export type SwimInput =
       readonly kind: 'updateTags';
       readonly now: number;
       readonly tags: Readonly<Record<string, string>>;
-    }
-  | { readonly kind: 'leave'; readonly now: number };
+    };
 
 /**
  * `datagram`: one packet. `stream`: open a stream, write the messages and pass the response back as `receive`.
@@ -68,9 +67,7 @@ export type SwimEvent =
   | { readonly kind: 'memberStreamOnly'; readonly member: Member }
   /** The member responds to datagrams again. */
   | { readonly kind: 'memberDatagramsPass'; readonly member: Member }
-  | { readonly kind: 'localHealthChanged'; readonly score: number }
-  /** This member's leave was gossiped the required number of times, or there is no other member. */
-  | { readonly kind: 'leaveSent' };
+  | { readonly kind: 'localHealthChanged'; readonly score: number };
 
 export type SwimTrace =
   | { readonly kind: 'probeSent'; readonly target: string; readonly seq: number }

@@ -29,7 +29,6 @@ export interface SwimCore {
   now: number;
   /** When the last message from any member arrived. */
   heardAt: number;
-  leaving: boolean;
   send: SwimSend[];
   events: SwimEvent[];
   trace: SwimTrace[];

@@ -59,7 +59,7 @@ function admit(core: SwimCore, said: AliveMessage): void {
 /** Ignore this member's own message. Refute outdated data of an earlier run or a higher incarnation. */
 function hearAliveOfSelf(core: SwimCore, said: AliveMessage): void {
   const self = core.table.self;
-  if (core.leaving || said.incarnation < self.incarnation) return ignore(core, said, 'stale');
+  if (said.incarnation < self.incarnation) return ignore(core, said, 'stale');
   const isSame = said.address === self.address && sameMeta(said.meta, self.meta);
   if (said.incarnation === self.incarnation && isSame) return;
   refute(core, { incarnation: said.incarnation, accuser: said.name });
@@ -78,10 +78,7 @@ export function hearSuspect(core: SwimCore, said: SuspectMessage): void {
   if (known === undefined) return ignore(core, said, 'unknownMember');
   if (said.incarnation < known.incarnation) return ignore(core, said, 'stale');
   if (!isLive(known)) return ignore(core, said, 'alreadyGone');
-  if (known.name === core.table.selfName) {
-    if (!core.leaving) refute(core, said);
-    return;
-  }
+  if (known.name === core.table.selfName) return refute(core, said);
   const suspicion = core.suspicions.get(said.name);
   if (suspicion !== undefined && said.incarnation === known.incarnation) {
     return confirm(core, said, suspicion);
@@ -128,10 +125,7 @@ export function hearDead(core: SwimCore, said: DeadMessage): void {
   if (known === undefined) return ignore(core, said, 'unknownMember');
   if (said.incarnation < known.incarnation) return ignore(core, said, 'stale');
   if (!isLive(known)) return ignore(core, said, 'alreadyGone');
-  if (known.name === core.table.selfName) {
-    if (!core.leaving) refute(core, said);
-    return;
-  }
+  if (known.name === core.table.selfName) return refute(core, said);
   const left = said.accuser === said.name;
   const state = left ? 'left' : 'dead';
   const member: Member = { ...known, state, incarnation: said.incarnation };

@@ -20,11 +20,6 @@ export class Suspicions {
     if (this.#byName.delete(name)) this.#earliest = null;
   }
 
-  clear(): void {
-    this.#byName.clear();
-    this.#earliest = null;
-  }
-
   /** Returns true if the accuser is new and a confirmation was still needed. */
   confirm(name: string, accuser: string): boolean {
     const isCounted = this.#byName.get(name)?.confirm(accuser) ?? false;

@@ -5,7 +5,7 @@ import { AntiEntropy } from './anti-entropy';
 import { BroadcastQueue } from './broadcast-queue';
 import type { SwimConfig } from './config';
 import type { SwimEffects, SwimInput } from './contract';
-import { changeHealth, emit, gossip, trace, type SwimCore } from './core';
+import { changeHealth, emit, trace, type SwimCore } from './core';
 import { Gossiper } from './gossiper';
 import { LocalHealth } from './local-health';
 import { memberLimits, type Member, type MemberSelf } from './member';
@@ -70,7 +70,6 @@ class SwimMember implements Swim {
   readonly #gossiper: Gossiper;
   readonly #antiEntropy: AntiEntropy;
   #isStarted = false;
-  #isLeaveTold = false;
   wakeAtMs = Infinity;
 
   constructor(
@@ -90,7 +89,6 @@ class SwimMember implements Swim {
       reach: new ReachTable(),
       now: -Infinity,
       heardAt: -Infinity,
-      leaving: false,
       send: [],
       events: [],
       trace: [],
@@ -122,7 +120,6 @@ class SwimMember implements Swim {
     if (input.now < core.now) throw new Error(`time went back from ${core.now} to ${input.now}`);
     core.now = input.now;
     this.#dispatch(input);
-    this.#tellLeave();
     this.wakeAtMs = Math.max(core.now, this.#nextWake());
     const { send, events, trace: traced } = core;
     core.send = [];
@@ -149,8 +146,6 @@ class SwimMember implements Swim {
         return this.#antiEntropy.join(input.addresses);
       case 'updateTags':
         return this.#updateTags(input.tags);
-      case 'leave':
-        return this.#leave();
     }
   }
 
@@ -177,10 +172,8 @@ class SwimMember implements Swim {
   #tick(isBlocked: boolean): void {
     this.#excuseStall();
     this.#expireSuspicions();
-    if (!this.#core.leaving) {
-      this.#prober.tick(isBlocked, () => this.#reap());
-      this.#antiEntropy.tick(isBlocked);
-    }
+    this.#prober.tick(isBlocked, () => this.#reap());
+    this.#antiEntropy.tick(isBlocked);
     this.#gossiper.tick(isBlocked);
   }
 
@@ -214,7 +207,6 @@ class SwimMember implements Swim {
 
   #expireSuspicions(): void {
     const core = this.#core;
-    if (core.leaving) return;
     for (const name of core.suspicions.due(core.now, this.#isSilent)) {
       const member = core.table.get(name);
       if (member === undefined) continue;
@@ -238,33 +230,12 @@ class SwimMember implements Swim {
 
   #updateTags(tags: Readonly<Record<string, string>>): void {
     const { self } = this;
-    if (this.#core.leaving) return;
     const meta = { ...self.meta, tags };
     announceSelf(this.#core, checkedSelf({ ...self, meta, incarnation: self.incarnation + 1 }));
   }
 
-  /** A member leaves by declaring itself dead at its own incarnation. */
-  #leave(): void {
-    const core = this.#core;
-    if (core.leaving) return;
-    core.leaving = true;
-    const { name, incarnation } = this.self;
-    core.table.put({ ...this.self, state: 'left' }, core.now);
-    core.suspicions.clear();
-    gossip(core, { kind: 'dead', name, incarnation, accuser: name });
-  }
-
-  #tellLeave(): void {
-    const core = this.#core;
-    if (!core.leaving || this.#isLeaveTold) return;
-    if (core.queue.has(this.self.name) && core.table.liveCount > 0) return;
-    this.#isLeaveTold = true;
-    emit(core, { kind: 'leaveSent' });
-  }
-
   #nextWake(): number {
     const core = this.#core;
-    if (core.leaving) return this.#gossiper.wakeAt;
     const verdictAt = core.suspicions.nextAt(this.#isSilent);
     return Math.min(
       this.#prober.wakeAt,

@@ -47,8 +47,6 @@ export function printEvent(event: SwimEvent): string {
       return `refuted @${event.incarnation} accused by ${event.accuser}`;
     case 'localHealthChanged':
       return `localHealth ${event.score}`;
-    case 'leaveSent':
-      return 'leaveSent';
   }
 }
 

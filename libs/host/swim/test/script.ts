@@ -89,8 +89,6 @@ class ScriptRunner {
         const addresses = rest.map((name) => world.addressOf(name));
         return world.input(first, { kind: 'join', now, addresses });
       }
-      case 'leave':
-        return world.input(first, { kind: 'leave', now });
       case 'tag':
         return world.input(first, {
           kind: 'updateTags',

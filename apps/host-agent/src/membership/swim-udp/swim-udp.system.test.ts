@@ -4,7 +4,7 @@ import { createSocket } from 'node:dgram';
 import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
-import { isLive, swimConfig, type MemberState, type SwimEvent } from '@skein/swim';
+import { isLive, swimConfig, type MemberState } from '@skein/swim';
 import { parseAddress } from './socket-address';
 import { SwimUdp, type SwimUdpOptions } from './swim-udp';
 
@@ -66,17 +66,6 @@ describe('swim over UDP', () => {
       const seen = member.members().find((other) => other.name === 'e');
       expect(seen).toMatchObject({ ...again.self, state: 'alive' });
     }
-  });
-
-  it('reports a leaving member as left, not as suspect', async () => {
-    const [a, b, c] = (await startCluster(['a', 'b', 'c'])) as [SwimUdp, SwimUdp, SwimUdp];
-    const events: SwimEvent['kind'][] = [];
-    a.onEvent((event) => events.push(event.kind));
-    await c.leave();
-    await c.stop();
-    await Promise.all([a, b].map((member) => eventually(() => stateOf(member, 'c') === 'left')));
-    expect(events).toContain('memberLeft');
-    expect(events).not.toContain('memberSuspect');
   });
 
   it('spreads new tags', async () => {
@@ -141,7 +130,6 @@ describe('swim over UDP', () => {
     await b.stop();
     const { packetsOut } = b.stats();
     b.join([a.self.address]);
-    await b.leave();
     expect(b.stats().packetsOut).toBe(packetsOut);
     await expect(b.stop()).resolves.toBeUndefined();
   });

@@ -66,10 +66,7 @@ export interface Peer extends Member {
 
 /** Counts since start. */
 export interface SwimUdpStats {
-  packetsIn: number;
   packetsOut: number;
-  bytesIn: number;
-  bytesOut: number;
   /** Refused frames by reason. */
   refused: Partial<Record<Refusal, number>>;
   /** Failed sends and streams. */
@@ -185,24 +182,7 @@ export class SwimUdp {
     this.#step({ kind: 'updateTags', now: performance.now(), tags });
   }
 
-  /** Announces that this member leaves. Resolves when that is done or the time is over. Call `stop` afterwards. */
-  async leave(timeoutMs = 3_000): Promise<void> {
-    if (this.#isStopped) return;
-    await new Promise<void>((resolve) => {
-      const timeout = setTimeout(finish, timeoutMs);
-      const unlisten = this.onEvent((event) => {
-        if (event.kind === 'leaveSent') finish();
-      });
-      function finish(): void {
-        clearTimeout(timeout);
-        unlisten();
-        resolve();
-      }
-      this.#step({ kind: 'leave', now: performance.now() });
-    });
-  }
-
-  /** Closes everything at once. Without `leave` before, the others must detect it. */
+  /** Closes everything at once. The others must detect it. */
   async stop(): Promise<void> {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -213,8 +193,6 @@ export class SwimUdp {
 
   /** Returns the reply for the stream on which the frame arrived, if there is one. */
   #receive(frame: Uint8Array, from: string, via: 'datagram' | 'stream'): Uint8Array | null {
-    this.#stats.packetsIn += 1;
-    this.#stats.bytesIn += frame.length;
     const decoded = this.#open(frame);
     if (!decoded.ok) {
       this.#stats.refused[decoded.code] = (this.#stats.refused[decoded.code] ?? 0) + 1;
@@ -259,7 +237,6 @@ export class SwimUdp {
     const plain = encodeSwimFrame(messages);
     const frame = this.#keyring?.seal(plain) ?? plain;
     this.#stats.packetsOut += 1;
-    this.#stats.bytesOut += frame.length;
     return frame;
   }
 
@@ -276,10 +253,7 @@ class BoundSockets {
   readonly datagrams: DatagramTransport;
   readonly streams: StreamTransport;
   readonly stats: SwimUdpStats = {
-    packetsIn: 0,
     packetsOut: 0,
-    bytesIn: 0,
-    bytesOut: 0,
     refused: {},
     failures: 0,
     lastFailure: null,
