@@ -2,6 +2,7 @@
 // order. Raft itself is in the core, and requests of clients are in the controllers.
 
 import { join } from 'node:path';
+import { Mutex } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import { membersOf, type HardState, type RaftMessage, type RestoredState } from '@skein/raft';
@@ -59,7 +60,7 @@ export class RaftReplica {
   /** Set until it is clear whether an empty directory belongs to a new cluster. Until then, the core gets and sends no messages. */
   private bootstrap: Bootstrap | undefined;
   private lost: RepairReport | null = null;
-  private rotating: Promise<void> = Promise.resolve();
+  private readonly rotations = new Mutex();
   /** Set by `start`. */
   private listener: ReplicaListener | undefined;
   private hasFailed = false;
@@ -164,9 +165,7 @@ export class RaftReplica {
 
   /** Changes keys one after the other, so that the key in the file is always the key of the log. */
   rotateKey(newKey: string | null): Promise<void> {
-    const rotated = this.rotating.then(() => this.rotateKeyAlone(newKey));
-    this.rotating = rotated.catch(() => undefined);
-    return rotated;
+    return this.rotations.pass(() => this.rotateKeyAlone(newKey));
   }
 
   private async rotateKeyAlone(newKey: string | null): Promise<void> {

@@ -89,17 +89,9 @@ export class ReplicaController {
   @Serve(changeMembersContract, leader)
   async changeMembers(request: ParsedRequestOf<typeof changeMembersContract>) {
     const reply = await answerOf<Parameters<typeof configurationOf>[0]>((answer) =>
-      this.replica.core.changeMembers(withoutUndefined(request), answer),
+      this.replica.core.changeMembers(request, answer),
     );
     const configuration = configurationOf(reply);
     return { configuration, index: configuration.index };
   }
-}
-
-type Defined<T> = { [K in keyof T]: Exclude<T[K], undefined> };
-
-function withoutUndefined<T extends object>(request: T): Defined<T> {
-  return Object.fromEntries(
-    Object.entries(request).filter(([, value]) => value !== undefined),
-  ) as Defined<T>;
 }

@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, rmSync, watch, type FSWatcher } from 'node:fs';
 import { join } from 'node:path';
-import { cniConfigurationOf } from '@skein/basics';
+import { cniConfigurationOf, tryOr } from '@skein/basics';
 import { podmanSetupName, podmanSetupSchema, type PodmanSetup } from '@skein/contracts';
 import { ensureFolder, readOwnFile, replaceFile } from '@skein/machine';
 import * as z from 'zod';
@@ -116,12 +116,8 @@ export class PodmanFolder {
   /** Undefined if it is no network, or was removed just now. */
   #read(file: string): PodmanNetwork | undefined {
     const path = join(this.setup.folder, file);
-    let content: z.output<typeof fileSchema>;
-    try {
-      content = fileSchema.parse(JSON.parse(readOwnFile(path)));
-    } catch {
-      return undefined;
-    }
+    const content = tryOr(() => fileSchema.parse(JSON.parse(readOwnFile(path))), undefined);
+    if (content === undefined) return undefined;
     const { name, driver, plugins, labels = content.args?.podman_labels } = content;
     const plugin = plugins?.find(({ type }) => type === 'skein');
     const ofPlugin = plugin && String(plugin.network ?? name);
