@@ -14,10 +14,8 @@ import {
   zeroHash,
   type Hash,
 } from './digest';
-import type { EndpointFact, HostFact, NetworkFact } from './facts';
-import type { SharedNetwork } from './item-schemas';
-import type { PortsFact, ServiceFact } from './facts';
-import type { SharedRoute } from './item-schemas';
+import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
+import type { SharedNetwork, SharedRoute } from './item-schemas';
 import { keptEndpoint, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
 import { NetworkHosts, reasonOfAttached, reasonOfKept, withTraffic } from './network-hosts';
 import { PolicyState } from './policy/policy-state';

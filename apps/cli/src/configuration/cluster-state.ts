@@ -10,8 +10,7 @@ import type {
   SubnetRecord,
 } from '@skein/contracts';
 import type { GatewayClient } from '@skein/gateway-client';
-import { dockerNetworkLabel, optionsOff, sharedOptionsOf } from '@skein/share';
-import type { PolicyRule } from '@skein/share';
+import { dockerNetworkLabel, optionsOff, sharedOptionsOf, type PolicyRule } from '@skein/share';
 import { flagsOf } from '../service/service';
 import { type DeviceSettings, type Labels, type Routes, type ServiceSettings } from './file-format';
 

@@ -4,8 +4,7 @@
 // A trial has two probes. The first takes the ordinary path, and teaches it to the cache. When its
 // answer has come, the second takes the card in both directions, and the cache notes that in it.
 
-import { listed } from '@skein/basics';
-import type { Time } from '@skein/basics';
+import { listed, type Time } from '@skein/basics';
 import { cachedAfterMs } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { fault, type Fault } from '@skein/problems';

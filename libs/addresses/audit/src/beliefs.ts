@@ -4,9 +4,8 @@
 
 import type { EndpointRecord } from '@skein/contracts';
 import { addressFromSortable, cidr, contains, formatAddress, parseAddress } from '@skein/ip';
-import { specialPrefixes } from '@skein/share';
+import { specialPrefixes, usedAddressesOf } from '@skein/share';
 import type { BeliefEntry } from '@skein/ipam';
-import { usedAddressesOf } from '@skein/share';
 import { isPluggedRow, probeOf, probePrefix } from '@skein/dataplane';
 import { addressesOf } from './addresses';
 import type { AuditedNetwork } from './audit-state';

@@ -1,8 +1,7 @@
 // Requests to `ipam`: create and delete networks and subnets; allocate, release and audit addresses.
 
 import * as z from 'zod';
-import { sharedOptionsShape, type Held } from '@skein/share';
-import { previousCreationShape } from '@skein/share';
+import { previousCreationShape, sharedOptionsShape, type Held } from '@skein/share';
 import { defineContract } from './contract';
 import {
   addressSchema,

@@ -1,8 +1,7 @@
 // Commands to the actor of a network, and the requests that `ipam` passes on to it.
 
 import * as z from 'zod';
-import { forwardedByPreviousRelease } from '@skein/share';
-import { maxSpares } from '@skein/share';
+import { forwardedByPreviousRelease, maxSpares } from '@skein/share';
 import { defineContract } from './contract';
 import { eachOf } from './each-contract';
 import { requestKeySchema } from './idempotency';

@@ -1,8 +1,7 @@
 // The problems in what containers and their Compose files ask for, and do not get. Pure.
 
 import { append, listed } from '@skein/basics';
-import { inNetwork, ofNetwork, raise } from '@skein/problems';
-import type { RaisedProblem, Subject } from '@skein/problems';
+import { inNetwork, ofNetwork, raise, type RaisedProblem, type Subject } from '@skein/problems';
 import {
   allNamesOf,
   composeWarnings,

@@ -3,8 +3,7 @@
 
 import { listed } from '@skein/basics';
 import type { Feature, HostView, NetworkView } from '@skein/contracts';
-import { leavingText, ofCluster, ofNetwork, raise } from '@skein/problems';
-import type { RaisedProblem } from '@skein/problems';
+import { leavingText, ofCluster, ofNetwork, raise, type RaisedProblem } from '@skein/problems';
 import {
   carriedMtu,
   fullSizeOf,

@@ -2,8 +2,7 @@
 // name. Objects that users created keep their names and settings. Pure.
 
 import { goesWithLastUser } from '@skein/contracts';
-import type { KnownNetwork } from './networks';
-import { isVersion6, referenceIn } from './networks';
+import { isVersion6, referenceIn, type KnownNetwork } from './networks';
 import type { NetworkObject } from './object-body';
 
 export interface EngineSubnet {
