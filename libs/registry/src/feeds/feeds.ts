@@ -1,16 +1,18 @@
 // Manages one feed for each host that is up. An attach waits here until the hosts have programmed its revision (P6), and learns which hosts
 // are behind.
 
+import type { Logger } from '@skein/messaging';
 import type { AgentFault, EndpointFault, NetworkFault } from '@skein/contracts';
 import type { Time } from '@skein/basics';
-import type { Needs } from '../needs';
-import type { ViewChange } from '../state/fresh-view';
+import type { FreshView, ViewChange } from '../state/fresh-view';
 import type { NetworkEntry } from '../state/entries';
 import type { Program } from './agent-programs';
 import { HostFeed } from './host-feed';
 import { PushPacer } from './push-pacer';
 
-export interface FeedsOptions extends Needs<'view' | 'logger'> {
+export interface FeedsOptions {
+  readonly view: FreshView;
+  readonly logger: Logger;
   readonly program: Program;
   readonly time: Pick<Time, 'after' | 'soon' | 'monotonicMs'>;
 }

@@ -1,12 +1,15 @@
 // Keeps the kernel's guards of fenced networks open while the host's lease is valid, for this host's endpoints in the
 // latest share. It never closes a guard: the kernel does that when the time is over, even if the agent is dead.
 
+import type { Logger } from '@skein/messaging';
+import type { Kernel } from '@skein/kernel';
 import type { Time } from '@skein/basics';
 import { guardRenewal, type GuardedNetwork } from '@skein/dataplane';
-import type { Needs } from '../needs';
 import { HostLease, type Moment } from './lease';
 
-export interface LeaseGuardOptions extends Needs<'kernel' | 'logger'> {
+export interface LeaseGuardOptions {
+  readonly kernel: Kernel;
+  readonly logger: Logger;
   /** The fenced networks of the latest share. */
   readonly guarded: () => readonly GuardedNetwork[];
   readonly time: Pick<Time, 'monotonicMs'>;

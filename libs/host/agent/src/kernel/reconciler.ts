@@ -1,6 +1,7 @@
 // Changes the kernel to match the share, and keeps DNS names in step: deleted before forwarding rows are removed, added after they exist.
 // A new share is compared with the last one. The kernel itself is read at the start, after a failure, and in the checks for drift.
 
+import type { Logger } from '@skein/messaging';
 import { atMost, type Time } from '@skein/basics';
 import type { ShareEndpoint, ShareService } from '@skein/contracts';
 import {
@@ -11,6 +12,7 @@ import {
   keyOf,
   tunnelNetns,
   type Change,
+  type Kernel,
   type KernelObject,
 } from '@skein/kernel';
 import {
@@ -29,7 +31,6 @@ import {
   type TunnelPlan,
 } from '@skein/dataplane';
 import type { Fault } from '@skein/problems';
-import type { Needs } from '../needs';
 import type { Part } from '../part';
 import type { HostShare } from '../share/current-share';
 import { DriftSchedule } from './drift-schedule';
@@ -60,7 +61,9 @@ export interface Dropped {
   readonly strangers: number;
 }
 
-export interface ReconcilerOptions extends Needs<'kernel' | 'logger'> {
+export interface ReconcilerOptions {
+  readonly kernel: Kernel;
+  readonly logger: Logger;
   readonly settings: OverlaySettings;
   readonly underlay?: Partial<UnderlayFacts>;
   readonly openBridges?: OpenBridges | undefined;

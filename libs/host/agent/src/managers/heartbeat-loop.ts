@@ -2,6 +2,7 @@
 // revision and the state of other hosts as its gossip sees them. Registers again when the registry asks for it.
 // The registry may let the host be quiet for a while. It then sends only heartbeats that have news.
 
+import type { Logger, Messenger } from '@skein/messaging';
 import {
   asksForRetry,
   heartbeatContract,
@@ -15,13 +16,15 @@ import {
   type RequestOf,
 } from '@skein/contracts';
 import { elapsed, type Time } from '@skein/basics';
-import type { AgentEvent } from '../mailbox';
-import type { Needs } from '../needs';
+import type { AgentEvent, Poster } from '../mailbox';
 
 export type Registration = RequestOf<typeof registerHostContract>;
 export type Heartbeat = RequestOf<typeof heartbeatContract>;
 
-export interface HeartbeatLoopOptions extends Needs<'messenger' | 'logger' | 'mailbox'> {
+export interface HeartbeatLoopOptions {
+  readonly messenger: Pick<Messenger, 'request'>;
+  readonly logger: Logger;
+  readonly mailbox: Poster;
   readonly time: Pick<Time, 'after' | 'monotonicMs' | 'wallMs'>;
   readonly registration: () => Registration;
   readonly heartbeat: () => Heartbeat;
