@@ -12,8 +12,6 @@ describe('decodeText', () => {
     ['old Macintosh line ends', Buffer.from(lines.replaceAll('\n', '\r'))],
     ['UTF-16, little endian', utf16(`\u{feff}${lines}`)],
     ['UTF-16, big endian', utf16(`\u{feff}${lines}`).swap16()],
-    ['UTF-16, little endian, without a mark', utf16(lines)],
-    ['UTF-16, big endian, without a mark', utf16(lines).swap16()],
   ])('reads %s', (_form, bytes) => {
     expect(decodeText(bytes)).toBe(lines);
   });

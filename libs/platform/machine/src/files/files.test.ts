@@ -85,6 +85,7 @@ describe('a file that cannot be used', () => {
     ['does not exist', readText, join(folder, 'none')],
     ['is a folder', readText, folder],
     ['is not UTF-8 in line 2', readText, saved(latin1('a\nsecret ü'))],
+    ['is not UTF-8 in line 1', readText, saved(Buffer.from('secret', 'utf16le'))],
     ['is not UTF-8 in line 1', readPassword, saved(latin1('secret #ü'))],
     ['is empty', readPassword, saved('\ufeff\r\n')],
     ['must contain only the password', readPassword, saved('skein\nsecret\n')],

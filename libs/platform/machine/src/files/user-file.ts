@@ -3,7 +3,7 @@
 
 import { createReadStream, readFileSync, readSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
-import { decodeText, plainValue } from '@skein/basics';
+import { decodeText, plainValue, succeeds } from '@skein/basics';
 
 /** The error for a file that can't be used. `reason` continues the sentence "File 'a' …". */
 export function fileError(
@@ -72,22 +72,24 @@ export async function* readPieces(path: string, field?: string): AsyncGenerator<
   }
 }
 
-/** UTF-8 or UTF-16, with or without a byte-order mark. All line ends become `\n`. Only comments may be in another encoding. */
+/**
+ * UTF-8, or UTF-16 with a byte-order mark. All line ends become `\n`. Only comments may be in
+ * another encoding.
+ */
 export function readText(path: string, field?: string): string {
   return decode(path, field, /(^|\s)[#;].*/);
 }
 
 function decode(path: string, field: string | undefined, comment?: RegExp): string {
   const bytes = readBytes(path, field);
-  try {
-    return decodeText(bytes, { fatal: true });
-  } catch {
-    const text = decodeText(bytes);
-    const isDamaged = (line: string): boolean => line.replace(comment ?? '', '').includes('\ufffd');
-    const at = text.split('\n').findIndex(isDamaged);
-    if (at < 0) return text;
-    throw fileError(path, field, `is not UTF-8 in line ${at + 1}; save it as UTF-8`);
-  }
+  const text = decodeText(bytes);
+  const isValid = succeeds(() => decodeText(bytes, { fatal: true }));
+  // UTF-16 without a byte-order mark is valid UTF-8 with many zeros.
+  const isDamaged = (line: string): boolean =>
+    line.includes('\0') || (!isValid && line.replace(comment ?? '', '').includes('\ufffd'));
+  const at = text.split('\n').findIndex(isDamaged);
+  if (at < 0) return text;
+  throw fileError(path, field, `is not UTF-8 in line ${at + 1}; save it as UTF-8`);
 }
 
 /** A file with one key or token, without white space and quotes around it. Empty if the file is. */
