@@ -66,7 +66,7 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   const { agent } = add(actorPart(config, state, ports));
   const runtimes = add(runtimesPart(config, agent, names, bridge, swarm));
   add(discoveryPart(config, state, gossip));
-  add(devicesPart(state, files.deviceKey));
+  add(devicesPart(files.deviceKey));
   const { edge } = add(edgePart(config, agent, gossip));
 
   // The operators' tools.

@@ -1,29 +1,31 @@
-// Finds the ports that gossip and the kernel's devices could not open.
+// Names the programs that have ports which gossip or the kernel's devices need. The agent goes on
+// without those ports, and takes each as soon as it is free.
 
 import type { Agent } from '@skein/agent';
-import { listensAt, portHolders } from '@skein/machine';
+import { listensAt, portHolders, type PortHolder } from '@skein/machine';
+import { fault, type Fault } from '@skein/problems';
 import type { HostPart } from '../host-part';
 import type { GossipPort } from '../membership/gossip-port';
-import { LostPorts, type LostPort } from './lost-ports';
 
-export function lostPortsPart(agent: Agent, gossipPort: GossipPort): HostPart {
-  const lostPorts = new LostPorts(() => findLostPorts(agent, gossipPort), portHolders);
-  const check = (): Promise<void> => lostPorts.check();
-  return { join: check, check, faults: () => lostPorts.faults };
+export function lostPortsPart({ state, reconciler }: Agent, gossipPort: GossipPort): HostPart {
+  const blocksGossip = (holder: PortHolder): boolean => listensAt(holder, state.settings.vtep);
+  const blocksKernel = (holder: PortHolder): boolean => holder.port.endsWith('udp');
+  let faults: Fault[] = [];
+  const check = async (): Promise<void> => {
+    faults = await Promise.all([
+      ...(gossipPort.isLost ? [faultOf('port_lost.gossip', gossipPort.current, blocksGossip)] : []),
+      ...reconciler.lostPorts.map((port) => faultOf('port_lost.kernel', port, blocksKernel)),
+    ]);
+  };
+  return { join: check, check, faults: () => faults };
 }
 
-function findLostPorts({ state, reconciler }: Agent, gossipPort: GossipPort): LostPort[] {
-  const ofGossip: LostPort = {
-    port: gossipPort.current,
-    id: 'port_lost.gossip',
-    isInTheWay: (holder) => listensAt(holder, state.settings.vtep),
-  };
-  return [
-    ...(gossipPort.isLost ? [ofGossip] : []),
-    ...reconciler.lostPorts.map((port): LostPort => ({
-      port,
-      id: 'port_lost.kernel',
-      isInTheWay: (holder) => holder.port.endsWith('udp'),
-    })),
-  ];
+/** Never rejects. */
+async function faultOf(
+  id: 'port_lost.gossip' | 'port_lost.kernel',
+  port: number,
+  isInTheWay: (holder: PortHolder) => boolean,
+): Promise<Fault> {
+  const holder = (await portHolders(port).catch(() => [])).find(isInTheWay);
+  return fault(id, { holder: holder?.name ?? 'another program', port: holder?.port ?? port });
 }

@@ -2,8 +2,8 @@
 // needs something from a part that is built after it posts an event. `Agent` handles them.
 
 import type { registerHostContract, ReplyOf, SkeinError } from '@skein/contracts';
+import type { Look } from './kernel/kernel-ports';
 import type { Moment } from './kernel/lease';
-import type { Look } from './kernel/reconciler';
 import type { Repair } from './kernel/repairs';
 import type { Change } from './saved/saved-format';
 import type { ProgramReply, Push } from './share/share-intake';

@@ -2,7 +2,11 @@
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import type { BridgeGuard, KernelLimits } from '@skein/dataplane';
+import type { KernelObject } from '@skein/kernel';
 import type { RecordChange, ServiceChange } from '../share/share-intake';
+
+/** The objects that were found, by namespace. */
+export type Look = ReadonlyMap<string, readonly KernelObject[]>;
 
 /** These may change while the agent runs. Devices follow them with the next share or check. */
 export interface UnderlayFacts {

@@ -42,6 +42,7 @@ import { mappedPortsOf, withoutMappedPorts } from './mapped-ports';
 import type {
   BridgeGuardSource,
   ChangeWatch,
+  Look,
   Names,
   OpenBridges,
   UnderlayFacts,
@@ -49,9 +50,6 @@ import type {
 import { trackOlderConnections } from './older-connections';
 import { repairsOf, type Repair } from './repairs';
 import type { ShareChanges } from '../share/share-intake';
-
-/** The objects that were found, by namespace. */
-export type Look = ReadonlyMap<string, readonly KernelObject[]>;
 
 /** Frames that filters have dropped since they were created. */
 export interface Dropped {
