@@ -3,11 +3,12 @@
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, lstatSync, readFileSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { existsSync, lstatSync } from 'node:fs';
+import { cp, mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
+import { readOwnFile } from '@skein/machine';
 
 /** Where programs run, and the signal that interrupts them. */
 interface Tree {
@@ -31,14 +32,15 @@ export interface Tests {
 /** For each file or folder of tests. A sabotage may make them hang. */
 const testLimitMs = 300_000;
 
-/** System tests run the built programs. */
 export const isSystemTest = (path: string): boolean =>
   /^test\/(?!repository\/)|\.(system|trial)\.test\.ts$/.test(path);
 
-export class TreeCopy {
-  /** Whether dist/ was built from the files as they are now. */
-  #isBuilt = false;
+/** Most system tests run the built programs. The kernel's tests bundle their own. */
+const needsBuild = (path: string): boolean =>
+  isSystemTest(path) && !/^(test\/kernel|lab\/simulation)\//.test(path);
 
+/** If the copy has a dist/, that is built from its files as they are now. */
+export class TreeCopy {
   private constructor(private readonly tree: Tree) {}
 
   /** Dependencies, downloaded programs and the history are shared with `home`. */
@@ -77,18 +79,33 @@ export class TreeCopy {
   /** Empty if the file is missing. */
   read(file: string): string {
     const path = join(this.tree.folder, file);
-    return existsSync(path) ? readFileSync(path, 'utf8') : '';
+    return existsSync(path) ? readOwnFile(path) : '';
   }
 
-  async write(file: string, text: string): Promise<void> {
-    await writeFile(join(this.tree.folder, file), text);
-    this.#isBuilt = false;
+  /** Runs the tests while the file has this text. */
+  async testWith(file: string, text: string, tests: Tests): Promise<Ended> {
+    const path = join(this.tree.folder, file);
+    const original = this.read(file);
+    const setAside = join(this.tree.folder, '.skein', 'unchanged-dist');
+    if (existsSync(this.#dist)) await rename(this.#dist, setAside);
+    await writeFile(path, text);
+    try {
+      return await this.test(tests);
+    } finally {
+      await writeFile(path, original);
+      await rm(this.#dist, { recursive: true, force: true });
+      if (existsSync(setAside)) await rename(setAside, this.#dist);
+    }
+  }
+
+  get #dist(): string {
+    return join(this.tree.folder, 'dist');
   }
 
   /** Stops at the first failure. */
   async test({ paths, named }: Tests): Promise<Ended> {
     const areFast = !paths.some(isSystemTest);
-    if (!areFast) await this.#build();
+    if (paths.some(needsBuild) && !existsSync(this.#dist)) await this.#build();
     // Not through tools/jest.mjs: Jest would outlive that process when it is killed at the limit.
     const jest = ['--experimental-vm-modules', '--no-warnings', 'node_modules/jest/bin/jest.js'];
     const options = [
@@ -106,10 +123,8 @@ export class TreeCopy {
   }
 
   async #build(): Promise<void> {
-    if (this.#isBuilt) return;
     const { code, output } = await run(process.execPath, ['tools/build.mjs'], this.tree);
     if (code !== 0) throw new SkeinError('internal', `Failed to build the copy: ${output}`);
-    this.#isBuilt = true;
   }
 }
 
@@ -119,7 +134,7 @@ export async function digestOf(home: Tree): Promise<string> {
   for (const file of await filesOf(home)) {
     const path = join(home.folder, file);
     if (/\.md$|^lab\/sabotage\//.test(file) || !lstatSync(path).isFile()) continue;
-    hash.update(`${file}\0`).update(readFileSync(path));
+    hash.update(`${file}\0`).update(readOwnFile(path));
   }
   return hash.digest('hex');
 }

@@ -163,12 +163,10 @@ async function tryGroup(
 
 async function tryEntry(copy: TreeCopy, entry: Sabotage, tests: Tests): Promise<Verdict> {
   const { file } = entry;
-  const original = copy.read(file);
-  const broken = breakText(original, entry);
+  const broken = breakText(copy.read(file), entry);
   if (broken === undefined)
     return { outcome: 'stale', by: `the text does not occur exactly once in ${file}` };
-  await copy.write(file, broken);
-  const { code, output } = await copy.test(tests).finally(() => copy.write(file, original));
+  const { code, output } = await copy.testWith(file, broken, tests);
   if (code === 0) {
     const skipped = /^Tests: .*?(\d+ skipped)/m.exec(output)?.[1] ?? 'none skipped';
     return { outcome: 'missed', by: `no test failed (${skipped})` };

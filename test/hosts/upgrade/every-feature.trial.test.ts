@@ -3,13 +3,7 @@
 // Runs alone: it counts lost packets.
 
 import { beforeAll, expect, it } from '@jest/globals';
-import {
-  addressOf,
-  addSmallHost,
-  earlierRelease,
-  lastRelease,
-  type HostId,
-} from '@skein/application';
+import { addSmallHost, earlierRelease, lastRelease, type HostId } from '@skein/application';
 import { home } from '../../support/skein-command';
 import { describeWherePossible, lackingProgram } from '../../support/where-possible';
 import { lackingWireguard } from '../../support/wireguard';
