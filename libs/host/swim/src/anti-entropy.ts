@@ -1,7 +1,7 @@
 // Exchanges complete member tables over streams: to join, periodically with a random member, and to find dead members
 // again. Members that are dead in another's table become only suspects here.
 
-import { trace, type SwimCore } from './core';
+import type { SwimCore } from './core';
 import { pushPullPeriodMs } from './formulas';
 import type { Member } from './member';
 import type { PushPullMessage } from './message';
@@ -81,7 +81,6 @@ export class AntiEntropy {
         return hearSuspect(core, { kind: 'suspect', name, incarnation, accuser: source });
       case 'dead':
         if (core.table.get(name)?.state === 'dead') return;
-        trace(core, { kind: 'downgraded', name, source });
         return hearSuspect(core, { kind: 'suspect', name, incarnation, accuser: source });
       case 'left':
         return hear(core, { kind: 'dead', name, incarnation, accuser: name });

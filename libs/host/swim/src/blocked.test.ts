@@ -2,11 +2,17 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { swimConfig } from './config';
+import type { SwimEffects } from './contract';
 import type { OpinionMessage } from './message';
 import { seededRandom } from './random';
 import { createSwim } from './swim';
 
 const meta = { bootId: 'boot', tags: {} };
+
+function kindsSent({ send }: SwimEffects): string[] {
+  const datagrams = send.filter(({ via }) => via === 'datagram');
+  return datagrams.flatMap(({ messages }) => messages.map(({ kind }) => kind));
+}
 
 describe('a blocked member', () => {
   it('sends each activity once, still declares expired suspects dead, and continues afterwards', () => {
@@ -23,20 +29,22 @@ describe('a blocked member', () => {
     const suspect: OpinionMessage = { kind: 'suspect', name: 'b', incarnation: 1, accuser: 'c' };
     const receive = { kind: 'receive' as const, from: '10.0.0.3:7946', via: 'datagram' as const };
     swim.step({ ...receive, now: 1, messages: [...others, suspect] });
-    const traced: string[] = [];
+    const sent: string[] = [];
     const events: string[] = [];
     let now = swim.wakeAtMs;
     for (; now < 20_000; now = swim.wakeAtMs) {
       const effects = swim.step({ kind: 'tick', now, isBlocked: true });
-      traced.push(...effects.trace.map(({ kind }) => kind));
+      sent.push(...kindsSent(effects));
       events.push(...effects.events.map(({ kind }) => kind));
     }
-    expect(traced.filter((kind) => kind === 'probeSent')).toHaveLength(1);
-    expect(traced).not.toContain('probeFailed');
+    expect(sent.filter((kind) => kind === 'ping')).toHaveLength(1);
+    expect(events).not.toContain('memberSuspect');
+    expect(events).not.toContain('localHealthChanged');
     expect(events).toContain('memberDead');
 
     const woken = swim.step({ kind: 'tick', now: 20_000 });
-    const kinds = woken.trace.map(({ kind }) => kind);
-    expect(kinds).toEqual(expect.arrayContaining(['indirectProbe', 'probeFailed', 'probeSent']));
+    // It asks helpers, finds that the probe has failed, and begins the next one.
+    expect(kindsSent(woken)).toEqual(expect.arrayContaining(['pingReq', 'ping']));
+    expect(woken.events.map(({ kind }) => kind)).toContain('localHealthChanged');
   });
 });

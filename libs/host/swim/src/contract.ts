@@ -69,41 +69,9 @@ export type SwimEvent =
   | { readonly kind: 'memberDatagramsPass'; readonly member: Member }
   | { readonly kind: 'localHealthChanged'; readonly score: number };
 
-export type SwimTrace =
-  | { readonly kind: 'probeSent'; readonly target: string; readonly seq: number }
-  | {
-      readonly kind: 'probeAcked';
-      readonly target: string;
-      readonly way: 'direct' | 'indirect' | 'stream';
-      readonly rttMs: number;
-    }
-  | {
-      readonly kind: 'probeFailed';
-      readonly target: string;
-      readonly nacks: number;
-      readonly expectedNacks: number;
-    }
-  | { readonly kind: 'indirectProbe'; readonly target: string; readonly helpers: readonly string[] }
-  | {
-      readonly kind: 'confirmed';
-      readonly name: string;
-      readonly accuser: string;
-      readonly confirmations: number;
-      readonly timeoutMs: number;
-    }
-  | {
-      readonly kind: 'ignored';
-      readonly what: SwimMessage['kind'];
-      readonly name: string;
-      readonly reason: 'stale' | 'unknownMember' | 'notForMe' | 'alreadyGone' | 'full';
-    }
-  | { readonly kind: 'downgraded'; readonly name: string; readonly source: string }
-  | { readonly kind: 'stalled'; readonly lateMs: number };
-
 export interface SwimEffects {
   readonly send: readonly SwimSend[];
   readonly events: readonly SwimEvent[];
-  readonly trace: readonly SwimTrace[];
   /** When to call the next `tick`, by the clock of `now`. Infinity if nothing is due. */
   readonly wakeAtMs: number;
 }

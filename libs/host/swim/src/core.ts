@@ -1,7 +1,7 @@
-// The state shared by the parts of the protocol, and how they send packets with added gossip, events and traces.
+// The state shared by the parts of the protocol, and how they send packets with added gossip and events.
 
 import type { SwimConfig } from './config';
-import type { SwimEvent, SwimSend, SwimTrace } from './contract';
+import type { SwimEvent, SwimSend } from './contract';
 import { retransmitLimit } from './formulas';
 import type { BroadcastQueue } from './broadcast-queue';
 import type { LocalHealth } from './local-health';
@@ -19,7 +19,6 @@ const maxParts = 255;
 export interface SwimCore {
   readonly config: SwimConfig;
   readonly random: RandomSource;
-  readonly isTraced: boolean;
   readonly table: MemberTable;
   readonly queue: BroadcastQueue;
   readonly health: LocalHealth;
@@ -31,7 +30,6 @@ export interface SwimCore {
   heardAt: number;
   send: SwimSend[];
   events: SwimEvent[];
-  trace: SwimTrace[];
 }
 
 /** Sends one packet: the messages, then as much gossip as fits. */
@@ -56,10 +54,6 @@ export function gossip(core: SwimCore, message: OpinionMessage): void {
 
 export function emit(core: SwimCore, event: SwimEvent): void {
   core.events.push(event);
-}
-
-export function trace(core: SwimCore, entry: SwimTrace): void {
-  if (core.isTraced) core.trace.push(entry);
 }
 
 export function changeHealth(core: SwimCore, delta: number): void {

@@ -3,7 +3,7 @@
 
 export { createSwim, type Swim } from './swim';
 export { swimConfig, type SwimConfig, type SwimPreset } from './config';
-export type { SwimEffects, SwimEvent, SwimInput, SwimSend, SwimTrace } from './contract';
+export type { SwimEffects, SwimEvent, SwimInput, SwimSend } from './contract';
 export { isLive, type Member, type MemberState } from './member';
 export type { SwimMessage } from './message';
 export type { Reach } from './reach';

@@ -97,9 +97,8 @@ describe('a failed probe', () => {
     });
     hear(swim, 1, [said('alive', 1), ...names.map(helper)]);
     for (let now = swim.wakeAtMs; ; now = swim.wakeAtMs) {
-      const { send, trace } = swim.step({ kind: 'tick', now });
-      const failed = trace.find((entry) => entry.kind === 'probeFailed');
-      if (failed !== undefined) return swim.localHealth;
+      const { send, events } = swim.step({ kind: 'tick', now });
+      if (events.some(({ kind }) => kind === 'memberSuspect')) return swim.localHealth;
       const asked = send.filter(({ messages }) => messages[0]?.kind === 'pingReq');
       for (const { to, messages } of asked.slice(0, nacks)) {
         const [request] = messages;

@@ -1,7 +1,7 @@
 // Handles what members report about each other: which opinion takes precedence, refutations, and when a suspicion
 // starts, is confirmed or ends.
 
-import { changeHealth, emit, gossip, trace, type SwimCore } from './core';
+import { changeHealth, emit, gossip, type SwimCore } from './core';
 import { minSuspicionMs, wantedConfirmations } from './formulas';
 import { isLive, sameMeta, type Member } from './member';
 import type { AliveMessage, DeadMessage, OpinionMessage, SuspectMessage } from './message';
@@ -31,7 +31,7 @@ function hearAlive(core: SwimCore, said: AliveMessage): void {
     return emit(core, { kind: 'conflict', name, holder: known.address, claimant });
   }
   if (known.name === core.table.selfName) return hearAliveOfSelf(core, said);
-  if (said.incarnation <= known.incarnation) return ignore(core, said, 'stale');
+  if (said.incarnation <= known.incarnation) return;
 
   const { name, address, incarnation, meta } = said;
   const member: Member = { name, address, incarnation, state: 'alive', meta };
@@ -48,7 +48,7 @@ function hearAlive(core: SwimCore, said: AliveMessage): void {
 const machineOf = (address: string): string => address.replace(/:\d+$/, '');
 
 function admit(core: SwimCore, said: AliveMessage): void {
-  if (core.table.size >= core.config.maxMembers) return ignore(core, said, 'full');
+  if (core.table.size >= core.config.maxMembers) return;
   const { name, address, incarnation, meta } = said;
   const member: Member = { name, address, incarnation, state: 'alive', meta };
   core.table.put(member, core.now);
@@ -59,7 +59,7 @@ function admit(core: SwimCore, said: AliveMessage): void {
 /** Ignore this member's own message. Refute outdated data of an earlier run or a higher incarnation. */
 function hearAliveOfSelf(core: SwimCore, said: AliveMessage): void {
   const self = core.table.self;
-  if (said.incarnation < self.incarnation) return ignore(core, said, 'stale');
+  if (said.incarnation < self.incarnation) return;
   const isSame = said.address === self.address && sameMeta(said.meta, self.meta);
   if (said.incarnation === self.incarnation && isSame) return;
   refute(core, { incarnation: said.incarnation, accuser: said.name });
@@ -75,24 +75,14 @@ function mayReclaim(core: SwimCore, known: Member): boolean {
 /** Suspect(i) takes precedence over Alive at j ≤ i and Suspect at j < i. At j = i it confirms the suspicion. */
 export function hearSuspect(core: SwimCore, said: SuspectMessage): void {
   const known = core.table.get(said.name);
-  if (known === undefined) return ignore(core, said, 'unknownMember');
-  if (said.incarnation < known.incarnation) return ignore(core, said, 'stale');
-  if (!isLive(known)) return ignore(core, said, 'alreadyGone');
+  if (known === undefined) return;
+  if (said.incarnation < known.incarnation) return;
+  if (!isLive(known)) return;
   if (known.name === core.table.selfName) return refute(core, said);
-  const suspicion = core.suspicions.get(said.name);
-  if (suspicion !== undefined && said.incarnation === known.incarnation) {
-    return confirm(core, said, suspicion);
-  }
-  startSuspicion(core, said, known);
-}
-
-/** A new accuser's message is gossiped, so that the others count it as a confirmation (Lifeguard, dogpile). */
-function confirm(core: SwimCore, said: SuspectMessage, suspicion: Suspicion): void {
-  if (!core.suspicions.confirm(said.name, said.accuser)) return;
-  gossip(core, said);
-  const { confirmations, timeoutMs } = suspicion;
-  const { name, accuser } = said;
-  trace(core, { kind: 'confirmed', name, accuser, confirmations, timeoutMs });
+  const isSuspected = core.suspicions.has(said.name) && said.incarnation === known.incarnation;
+  if (!isSuspected) return startSuspicion(core, said, known);
+  // A new accuser's message is gossiped, so that the others count it too (Lifeguard, dogpile).
+  if (core.suspicions.confirm(said.name, said.accuser)) gossip(core, said);
 }
 
 function startSuspicion(core: SwimCore, said: SuspectMessage, known: Member): void {
@@ -122,9 +112,9 @@ function startSuspicion(core: SwimCore, said: SuspectMessage, known: Member): vo
  */
 export function hearDead(core: SwimCore, said: DeadMessage): void {
   const known = core.table.get(said.name);
-  if (known === undefined) return ignore(core, said, 'unknownMember');
-  if (said.incarnation < known.incarnation) return ignore(core, said, 'stale');
-  if (!isLive(known)) return ignore(core, said, 'alreadyGone');
+  if (known === undefined) return;
+  if (said.incarnation < known.incarnation) return;
+  if (!isLive(known)) return;
   if (known.name === core.table.selfName) return refute(core, said);
   const left = said.accuser === said.name;
   const state = left ? 'left' : 'dead';
@@ -154,12 +144,4 @@ export function announceSelf(core: SwimCore, self: Member): void {
   core.table.put(self, core.now);
   const { name, address, incarnation, meta } = self;
   gossip(core, { kind: 'alive', name, address, incarnation, meta });
-}
-
-function ignore(
-  core: SwimCore,
-  said: OpinionMessage,
-  reason: 'stale' | 'unknownMember' | 'alreadyGone' | 'full',
-): void {
-  if (core.isTraced) trace(core, { kind: 'ignored', what: said.kind, name: said.name, reason });
 }

@@ -1,7 +1,7 @@
 // The failure detector: probes one member at a time, first directly, then through helpers. Also answers the probe
 // requests of others.
 
-import { changeHealth, emit, sendPacket, trace, type SwimCore } from './core';
+import { changeHealth, emit, sendPacket, type SwimCore } from './core';
 import { indirectTimeoutRatio } from './formulas';
 import { isLive, type Member } from './member';
 import type { PingMessage, PingReqMessage, SwimMessage } from './message';
@@ -107,7 +107,6 @@ export class FailureDetector {
       nacks: new Set(),
       streamAcked: false,
     };
-    trace(core, { kind: 'probeSent', target: target.name, seq: this.#running.seq });
     const ping = this.#pingOf(target.name, this.#running.seq);
     sendPacket(core, target.address, [ping, ...this.#doubtAbout(target.name)]);
   }
@@ -132,7 +131,6 @@ export class FailureDetector {
       sendPacket(core, helper.address, [request]);
     }
     probe.expectedNacks = core.config.nack ? helpers.length : 0;
-    trace(core, { kind: 'indirectProbe', target, helpers: helpers.map((m) => m.name) });
     if (core.config.streamFallback) {
       const ping = this.#pingOf(target, probe.seq);
       core.send.push({ to: targetAddress, via: 'stream', messages: [ping] });
@@ -151,7 +149,6 @@ export class FailureDetector {
     }
     const { expectedNacks } = probe;
     const nacks = probe.nacks.size;
-    trace(core, { kind: 'probeFailed', target: target.name, nacks, expectedNacks });
     changeHealth(core, expectedNacks > 0 ? Math.max(0, expectedNacks - nacks) : 1);
     // Use the incarnation that was probed, so that a member which has refuted since is not suspected again.
     const { name, incarnation } = probe.target;
@@ -160,9 +157,7 @@ export class FailureDetector {
 
   receivePing(ping: PingMessage, from: string, via: 'datagram' | 'stream'): void {
     const core = this.core;
-    if (ping.target !== core.table.selfName) {
-      return trace(core, { kind: 'ignored', what: 'ping', name: ping.target, reason: 'notForMe' });
-    }
+    if (ping.target !== core.table.selfName) return;
     const ack: SwimMessage = { kind: 'ack', seq: ping.seq };
     if (via === 'stream') {
       core.send.push({ to: from, via: 'reply', messages: [ack] });
@@ -197,8 +192,6 @@ export class FailureDetector {
     if (probe === null || probe.seq !== seq) return;
     const target = probe.target.name;
     const direct = from === probe.target.address;
-    const way = via === 'stream' ? 'stream' : direct ? 'direct' : 'indirect';
-    trace(core, { kind: 'probeAcked', target, way, rttMs: core.now - probe.sentAt });
     if (via === 'stream') {
       probe.streamAcked = true;
       return;

@@ -7,8 +7,8 @@ export class Suspicions {
   /** The earliest deadlines, cached because they are checked with every packet. */
   #earliest: { readonly deadlineAt: number; readonly longestAt: number } | null = null;
 
-  get(name: string): Suspicion | undefined {
-    return this.#byName.get(name);
+  has(name: string): boolean {
+    return this.#byName.has(name);
   }
 
   start(name: string, suspicion: Suspicion): void {

@@ -5,7 +5,7 @@ import { AntiEntropy } from './anti-entropy';
 import { BroadcastQueue } from './broadcast-queue';
 import type { SwimConfig } from './config';
 import type { SwimEffects, SwimInput } from './contract';
-import { changeHealth, emit, trace, type SwimCore } from './core';
+import { changeHealth, emit, type SwimCore } from './core';
 import { Gossiper } from './gossiper';
 import { LocalHealth } from './local-health';
 import { memberLimits, type Member, type MemberSelf } from './member';
@@ -31,18 +31,8 @@ export interface Swim {
   reach(name: string): Reach;
 }
 
-export interface SwimOptions {
-  /** Whether effects include a `trace` of what happened. Default true. */
-  readonly isTraced?: boolean;
-}
-
-export function createSwim(
-  config: SwimConfig,
-  self: MemberSelf,
-  random: RandomSource,
-  options: SwimOptions = {},
-): Swim {
-  return new SwimMember(config, self, random, options);
+export function createSwim(config: SwimConfig, self: MemberSelf, random: RandomSource): Swim {
+  return new SwimMember(config, self, random);
 }
 
 /** Throws RangeError if the member can't be encoded in messages. */
@@ -72,16 +62,10 @@ class SwimMember implements Swim {
   #isStarted = false;
   wakeAtMs = Infinity;
 
-  constructor(
-    config: SwimConfig,
-    self: MemberSelf,
-    random: RandomSource,
-    { isTraced = true }: SwimOptions,
-  ) {
+  constructor(config: SwimConfig, self: MemberSelf, random: RandomSource) {
     this.#core = {
       config,
       random,
-      isTraced,
       table: new MemberTable(checkedSelf(self), random, 0),
       queue: new BroadcastQueue(),
       health: new LocalHealth(config.localHealthMax),
@@ -91,7 +75,6 @@ class SwimMember implements Swim {
       heardAt: -Infinity,
       send: [],
       events: [],
-      trace: [],
     };
     this.#prober = new FailureDetector(this.#core);
     this.#gossiper = new Gossiper(this.#core);
@@ -121,11 +104,10 @@ class SwimMember implements Swim {
     core.now = input.now;
     this.#dispatch(input);
     this.wakeAtMs = Math.max(core.now, this.#nextWake());
-    const { send, events, trace: traced } = core;
+    const { send, events } = core;
     core.send = [];
     core.events = [];
-    core.trace = [];
-    return { send, events, trace: traced, wakeAtMs: this.wakeAtMs };
+    return { send, events, wakeAtMs: this.wakeAtMs };
   }
 
   #dispatch(input: SwimInput): void {
@@ -185,7 +167,6 @@ class SwimMember implements Swim {
     const core = this.#core;
     const lateMs = core.now - this.wakeAtMs;
     if (!(lateMs > core.config.stallMs) || this.wakeAtMs === Infinity) return;
-    trace(core, { kind: 'stalled', lateMs });
     core.suspicions.shift(lateMs);
     this.#prober.shift(lateMs);
     changeHealth(core, 1);

@@ -1,6 +1,6 @@
-// Formats messages, events and traces for the scenario tests, one per line, with names instead of addresses.
+// Formats messages and events for the scenario tests, one per line, with names instead of addresses.
 
-import type { SwimEvent, SwimTrace } from '../src/contract';
+import type { SwimEvent } from '../src/contract';
 import type { Member } from '../src/member';
 import type { SwimMessage } from '../src/message';
 
@@ -47,26 +47,5 @@ export function printEvent(event: SwimEvent): string {
       return `refuted @${event.incarnation} accused by ${event.accuser}`;
     case 'localHealthChanged':
       return `localHealth ${event.score}`;
-  }
-}
-
-export function printTrace(entry: SwimTrace): string {
-  switch (entry.kind) {
-    case 'probeSent':
-      return `probe ${entry.target}`;
-    case 'probeAcked':
-      return `acked ${entry.target} ${entry.way} after ${Math.round(entry.rttMs)} ms`;
-    case 'probeFailed':
-      return `probe of ${entry.target} failed, nacks ${entry.nacks} of ${entry.expectedNacks}`;
-    case 'indirectProbe':
-      return `indirect probe of ${entry.target} by ${entry.helpers.join(', ') || 'nobody'}`;
-    case 'confirmed':
-      return `confirmed ${entry.name} by ${entry.accuser}, ${entry.confirmations}, timeout ${Math.round(entry.timeoutMs)} ms`;
-    case 'ignored':
-      return `ignored ${entry.what} of ${entry.name}: ${entry.reason}`;
-    case 'downgraded':
-      return `downgraded dead ${entry.name} of ${entry.source} to suspect`;
-    case 'stalled':
-      return `stalled ${Math.round(entry.lateMs)} ms`;
   }
 }

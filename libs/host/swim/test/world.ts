@@ -6,7 +6,7 @@ import type { SwimEffects, SwimInput, SwimSend } from '../src/contract';
 import type { SwimMessage } from '../src/message';
 import { seededRandom } from '../src/random';
 import { createSwim, type Swim } from '../src/swim';
-import { printEvent, printMember, printMessage, printTrace } from './print';
+import { printEvent, printMember, printMessage } from './print';
 
 interface Actor {
   readonly swim: Swim;
@@ -23,7 +23,7 @@ interface Delivery {
   readonly messages: readonly SwimMessage[];
 }
 
-export type Shown = 'packets' | 'events' | 'trace';
+export type Shown = 'packets' | 'events';
 
 const latencyMs = 1;
 
@@ -176,7 +176,6 @@ export class ScenarioWorld {
     const say = (mark: string, text: string): void => {
       this.lines.push(`${Math.round(this.now).toString().padStart(6)} ${name} ${mark} ${text}`);
     };
-    if (this.shown.has('trace')) for (const entry of effects.trace) say('.', printTrace(entry));
     if (this.shown.has('events')) for (const event of effects.events) say('!', printEvent(event));
     if (!this.shown.has('packets')) return;
     const arrows = { datagram: '>', stream: '>>', reply: '<<' };

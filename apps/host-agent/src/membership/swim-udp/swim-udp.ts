@@ -20,7 +20,6 @@ import {
   type SwimInput,
   type SwimMessage,
   type SwimSend,
-  type SwimTrace,
 } from '@skein/swim';
 import { GossipKeyring } from './gossip-keyring';
 import { DatagramTransport } from './datagram-transport';
@@ -56,7 +55,6 @@ export interface SwimUdpOptions {
    */
   readonly keys?: readonly Uint8Array[];
   readonly detour?: Detour | undefined;
-  readonly onTrace?: (trace: SwimTrace) => void;
 }
 
 /** A member, with the results of this member's own probes. */
@@ -87,7 +85,6 @@ export class SwimUdp {
   readonly #datagrams: DatagramTransport;
   readonly #streams: StreamTransport;
   readonly #detour: Detour | undefined;
-  readonly #onTrace: ((trace: SwimTrace) => void) | undefined;
   readonly #listeners = new Set<SwimListener>();
   readonly #stats: SwimUdpStats;
   #keyring: GossipKeyring | null = null;
@@ -118,12 +115,10 @@ export class SwimUdp {
     this.setKeys(keys);
     const address = options.advertise ?? formatAddress(bound);
     const random = seededRandom(randomInt(2 ** 32));
-    const isTraced = options.onTrace !== undefined;
     const self = { name, address, meta: { bootId, tags: {} } };
-    this.#swim = createSwim(config, self, random, { isTraced });
+    this.#swim = createSwim(config, self, random);
     this.#datagrams = opening.datagrams;
     this.#streams = opening.streams;
-    this.#onTrace = options.onTrace;
     this.#stats = opening.stats;
     opening.received = (packet, from) => void this.#receive(packet, from, 'datagram');
     this.#detour = options.detour;
@@ -218,7 +213,6 @@ export class SwimUdp {
     const replies = effects.send.filter((send) => send.via === 'reply');
     for (const send of effects.send) if (send.via !== 'reply') this.#send(send);
     this.#sleepUntil(effects.wakeAtMs);
-    if (this.#onTrace !== undefined) effects.trace.forEach(this.#onTrace);
     for (const event of effects.events) for (const listener of this.#listeners) listener(event);
     if (replies.length === 0) return null;
     return this.#seal(replies.flatMap((reply) => reply.messages));

@@ -6,6 +6,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { swimConfig, type SwimEvent } from '@skein/swim';
 import { freePort } from '@skein/free-port';
+import { eventually } from '@skein/waiting';
 import { SwimUdp, type SwimUdpOptions } from './swim-udp';
 
 const started: { stop(): Promise<void> }[] = [];
@@ -105,21 +106,14 @@ describe('a member that receives no datagrams', () => {
   });
 
   it('differs from one whose round-trip times are measured', async () => {
-    const rtts: number[] = [];
-    const a = await start('a', {
-      onTrace: (trace) => {
-        if (trace.kind === 'probeAcked' && trace.way === 'direct') rtts.push(trace.rttMs);
-      },
-    });
-    const b = await start('b', { join: [a.self.address] });
-    await nextEvent(a, 'memberAlive', 'b');
-    for (let word = 0; rtts.length === 0; word += 1) {
-      b.updateTags({ word: String(word) });
-      await nextEvent(a, 'memberUpdated', 'b');
-    }
-    const reach = a.members().find(({ name }) => name === 'b')?.reach;
+    const startedAt = performance.now();
+    const a = await start('a');
+    await start('b', { join: [a.self.address] });
+    const reachOfB = () => a.members().find(({ name }) => name === 'b')?.reach;
+    await eventually(() => typeof reachOfB()?.rttMs === 'number');
+    const reach = reachOfB();
     expect(reach?.rttMs).toBeGreaterThan(0);
-    expect(reach?.rttMs).toBeLessThanOrEqual(Math.max(...rtts));
+    expect(reach?.rttMs).toBeLessThanOrEqual(performance.now() - startedAt);
     expect(reach?.isUdpBlocked).toBe(false);
   });
 });
