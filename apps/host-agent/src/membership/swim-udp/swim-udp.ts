@@ -67,9 +67,6 @@ export interface SwimUdpStats {
   packetsOut: number;
   /** Refused frames by reason. */
   refused: Partial<Record<Refusal, number>>;
-  /** Failed sends and streams. */
-  failures: number;
-  lastFailure: string | null;
 }
 
 /** Why a frame was refused: malformed, not encrypted, or encrypted with an unknown key. */
@@ -78,31 +75,35 @@ export type Refusal = FrameFault | 'plaintext' | 'unknownKey';
 export type SwimListener = (event: SwimEvent) => void;
 
 const portTries = 20;
-const streamTimeoutMs = 5_000;
 
 export class SwimUdp {
   readonly #swim: Swim;
-  readonly #datagrams: DatagramTransport;
-  readonly #streams: StreamTransport;
   readonly #detour: Detour | undefined;
   readonly #listeners = new Set<SwimListener>();
-  readonly #stats: SwimUdpStats;
+  readonly #stats: SwimUdpStats = { packetsOut: 0, refused: {} };
   #keyring: GossipKeyring | null = null;
   #timer: NodeJS.Timeout | undefined;
   #isStopped = false;
 
   /** Binds both sockets, starts the member and contacts the seeds. Rejects if the port is in use. */
   static async start(options: SwimUdpOptions): Promise<SwimUdp> {
+    const { host } = options.bind;
     for (let tries = 1; ; tries += 1) {
-      const opening = new BoundSockets(options);
+      let member: SwimUdp | null = null;
+      // Frames that arrive before the member runs are lost, like any packet.
+      const receiver = (via: 'datagram' | 'stream') => (frame: Uint8Array, from: string) =>
+        member === null ? null : member.#receive(frame, from, via);
+      const datagrams = new DatagramTransport(receiver('datagram'), host);
+      const streams = new StreamTransport(receiver('stream'));
       try {
-        const bound = await opening.open();
-        const member = new SwimUdp(options, opening, bound);
+        const bound = { host, port: await streams.listen(options.bind) };
+        await datagrams.bind(bound);
+        member = new SwimUdp(options, bound, datagrams, streams);
         member.#step({ kind: 'start', now: performance.now() });
         if (options.join !== undefined) member.join(options.join);
         return member;
       } catch (cause) {
-        await opening.close();
+        await Promise.all([datagrams.close(), streams.close()]);
         const isTaken = (cause as NodeJS.ErrnoException).code === 'EADDRINUSE';
         // A port that is free for TCP may be in use for UDP. If the system chose the port, try another one.
         if (!isTaken || options.bind.port !== 0 || tries >= portTries) throw cause;
@@ -110,24 +111,23 @@ export class SwimUdp {
     }
   }
 
-  private constructor(options: SwimUdpOptions, opening: BoundSockets, bound: SocketAddress) {
+  private constructor(
+    options: SwimUdpOptions,
+    bound: SocketAddress,
+    private readonly datagrams: DatagramTransport,
+    private readonly streams: StreamTransport,
+  ) {
     const { name, bootId, config, keys = [] } = options;
     this.setKeys(keys);
     const address = options.advertise ?? formatAddress(bound);
     const random = seededRandom(randomInt(2 ** 32));
     const self = { name, address, meta: { bootId, tags: {} } };
     this.#swim = createSwim(config, self, random);
-    this.#datagrams = opening.datagrams;
-    this.#streams = opening.streams;
-    this.#stats = opening.stats;
-    opening.received = (packet, from) => void this.#receive(packet, from, 'datagram');
     this.#detour = options.detour;
     this.#detour?.listen({
-      packet: opening.received,
-      stream: (socket) => this.#streams.serve(socket),
+      packet: (packet, from) => void this.#receive(packet, from, 'datagram'),
+      stream: (socket) => this.streams.serve(socket),
     });
-    opening.serve = (frame, from) => this.#receive(frame, from, 'stream');
-    opening.answered = (frame, from) => void this.#receive(frame, from, 'stream');
   }
 
   get self(): Member {
@@ -183,7 +183,7 @@ export class SwimUdp {
     this.#isStopped = true;
     clearTimeout(this.#timer);
     this.#listeners.clear();
-    await Promise.all([this.#datagrams.close(), this.#streams.close()]);
+    await Promise.all([this.datagrams.close(), this.streams.close()]);
   }
 
   /** Returns the reply for the stream on which the frame arrived, if there is one. */
@@ -222,9 +222,8 @@ export class SwimUdp {
     const to = parseAddress(send.to);
     if (to === null) return;
     const frame = this.#seal(send.messages);
-    if (send.via !== 'datagram')
-      this.#streams.send(to, frame, () => this.#detour?.connect(send.to));
-    else if (this.#detour?.send(send.to, frame) !== true) this.#datagrams.send(to, frame);
+    if (send.via !== 'datagram') this.streams.send(to, frame, () => this.#detour?.connect(send.to));
+    else if (this.#detour?.send(send.to, frame) !== true) this.datagrams.send(to, frame);
   }
 
   #seal(messages: readonly SwimMessage[]): Uint8Array {
@@ -239,52 +238,5 @@ export class SwimUdp {
     if (this.#isStopped || wakeAtMs === Infinity) return;
     const sleepMs = Math.ceil(Math.max(0, wakeAtMs - performance.now()));
     this.#timer = setTimeout(() => this.#step({ kind: 'tick', now: performance.now() }), sleepMs);
-  }
-}
-
-/** Both sockets on one port before the core runs. Packets that arrive too early are lost, like any packet. */
-class BoundSockets {
-  readonly datagrams: DatagramTransport;
-  readonly streams: StreamTransport;
-  readonly stats: SwimUdpStats = {
-    packetsOut: 0,
-    refused: {},
-    failures: 0,
-    lastFailure: null,
-  };
-  readonly #bind: SocketAddress;
-  received: (packet: Uint8Array, from: string) => void = () => undefined;
-  serve: (frame: Uint8Array, from: string) => Uint8Array | null = () => null;
-  answered: (frame: Uint8Array, from: string) => void = () => undefined;
-
-  constructor(options: SwimUdpOptions) {
-    const failed = (what: string, cause: Error): void => {
-      this.stats.failures += 1;
-      this.stats.lastFailure = `${what}: ${cause.message}`;
-    };
-    this.#bind = options.bind;
-    this.datagrams = new DatagramTransport(
-      { received: (packet, from) => this.received(packet, from), failed },
-      options.bind.host,
-    );
-    this.streams = new StreamTransport(
-      {
-        serve: (frame, from) => this.serve(frame, from),
-        answered: (frame, from) => this.answered(frame, from),
-        failed,
-      },
-      streamTimeoutMs,
-    );
-  }
-
-  async open(): Promise<SocketAddress> {
-    const { host } = this.#bind;
-    const port = await this.streams.listen(this.#bind);
-    await this.datagrams.bind({ host, port });
-    return { host, port };
-  }
-
-  async close(): Promise<void> {
-    await Promise.all([this.datagrams.close(), this.streams.close()]);
   }
 }
