@@ -116,37 +116,10 @@ const presets: Record<SwimPreset, SwimConfig> = {
   local: { ...lan, ...local },
 };
 
-/** A preset with changes. Throws a RangeError that names the field if the values are inconsistent. */
+/** A preset with changes. The agent uses the presets as they are. */
 export function swimConfig(
   preset: SwimPreset,
   differences: Partial<SwimConfig> = {},
 ): Readonly<SwimConfig> {
-  const config = { ...presets[preset], ...differences };
-  const positive = [
-    'probeIntervalMs',
-    'probeTimeoutMs',
-    'suspicionMultiplier',
-    'retransmitMultiplier',
-    'gossipIntervalMs',
-    'fanout',
-    'pushPullIntervalMs',
-    'reconnectIntervalMs',
-    'stallMs',
-    'silenceMs',
-    'maxMembers',
-  ] as const;
-  for (const field of positive) {
-    if (!(config[field] > 0)) throw new RangeError(`${field} must be above 0`);
-  }
-  if (config.probeTimeoutMs * 1.8 >= config.probeIntervalMs) {
-    throw new RangeError(
-      'probeTimeoutMs: a direct and an indirect probe must fit into the probe interval',
-    );
-  }
-  if (config.suspicionMaxMultiplier < 1) throw new RangeError('suspicionMaxMultiplier below 1');
-  if (config.localHealthMax < 1) throw new RangeError('localHealthMax below 1');
-  if (config.packetBytes < 1_000 || config.packetBytes > 65_000) {
-    throw new RangeError('packetBytes must be from 1000 to 65000');
-  }
-  return Object.freeze(config);
+  return Object.freeze({ ...presets[preset], ...differences });
 }

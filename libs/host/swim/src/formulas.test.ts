@@ -51,7 +51,14 @@ describe('presets', () => {
       const { probeTimeoutMs, probeIntervalMs } = swimConfig(preset);
       expect(probeTimeoutMs * 1.8).toBeLessThan(probeIntervalMs);
     }
-    expect(() => swimConfig('lan', { probeTimeoutMs: 600 })).toThrow('probeTimeoutMs');
+  });
+
+  it.each(['lan', 'wan', 'local'] as const)('have usable values in %s', (preset) => {
+    const config = swimConfig(preset);
+    const numbers = Object.values(config).filter((value) => typeof value === 'number');
+    expect(Math.min(...numbers)).toBeGreaterThanOrEqual(1);
+    expect(config.packetBytes).toBeGreaterThanOrEqual(1_000);
+    expect(config.packetBytes).toBeLessThanOrEqual(65_000);
   });
 
   it('declare a killed one of three members on one machine dead within three seconds', () => {
