@@ -1,7 +1,7 @@
 // SWIM members in one process, on simulated time and a lossy network, with stalls and kills. Reports each member's events.
 
 import {
-  createSwim,
+  Swim,
   seededRandom,
   swimFrameBytes,
   type Member,
@@ -138,7 +138,7 @@ export class SwimCluster {
     const bootId = `${name}-at-${Math.round(queue.nowMs)}`;
     const random = seededRandom(this.random.int(2 ** 32));
     const self = { name, address, meta: { bootId, tags: {} } };
-    const swim = createSwim(this.#config, self, random);
+    const swim = new Swim(this.#config, self, random);
     return new GossipMember(swim, address, {
       nowMs: () => queue.nowMs,
       after: (ms, run) => queue.after(ms, run),

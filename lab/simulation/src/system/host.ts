@@ -16,7 +16,7 @@ import {
 import { featureNeeds, type Opinion } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { ServiceTransport } from '@skein/service-boot';
-import { createSwim, seededRandom, swimConfig } from '@skein/swim';
+import { Swim, seededRandom, swimConfig } from '@skein/swim';
 import type { Change } from '@skein/kernel';
 import { probeOf, type OverlaySettings } from '@skein/dataplane';
 import { KeptEndpointsController } from '../../../../apps/host-agent/src/actor/kept-endpoints.controller';
@@ -316,7 +316,7 @@ export class Host implements KernelPlace {
     const { queue, random, gossip } = this.world;
     const meta = { bootId: this.bootId, tags: {} };
     const self = { name: this.id, address: this.gossipAddress, meta };
-    const swim = createSwim(swimConfig('local'), self, seededRandom(random.int(2 ** 32)));
+    const swim = new Swim(swimConfig('local'), self, seededRandom(random.int(2 ** 32)));
     this.gossip = new GossipMember(swim, this.gossipAddress, {
       nowMs: () => queue.nowMs,
       after: (ms, run) => void this.place.time.after(ms, run),

@@ -5,7 +5,7 @@ import { swimConfig } from './config';
 import type { SwimEffects } from './contract';
 import type { OpinionMessage } from './message';
 import { seededRandom } from './random';
-import { createSwim } from './swim';
+import { Swim } from './swim';
 
 const meta = { bootId: 'boot', tags: {} };
 
@@ -17,7 +17,7 @@ function kindsSent({ send }: SwimEffects): string[] {
 describe('a blocked member', () => {
   it('sends each activity once, still declares expired suspects dead, and continues afterwards', () => {
     const self = { name: 'a', address: '10.0.0.1:7946', meta };
-    const swim = createSwim(swimConfig('lan', { silenceMs: Infinity }), self, seededRandom(3));
+    const swim = new Swim(swimConfig('lan', { silenceMs: Infinity }), self, seededRandom(3));
     swim.step({ kind: 'start', now: 0 });
     const others = ['b', 'c', 'd'].map((name, index): OpinionMessage => ({
       kind: 'alive',

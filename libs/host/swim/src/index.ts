@@ -1,7 +1,7 @@
-// The SWIM membership protocol as a pure core: createSwim returns a member that takes messages and ticks and returns
+// The SWIM membership protocol as a pure core: Swim is a member that takes messages and ticks and returns
 // messages and events. The host agent runs it on real sockets.
 
-export { createSwim, type Swim } from './swim';
+export { Swim } from './swim';
 export { swimConfig, type SwimConfig, type SwimPreset } from './config';
 export type { SwimEffects, SwimEvent, SwimInput, SwimSend } from './contract';
 export { isLive, type Member, type MemberState } from './member';

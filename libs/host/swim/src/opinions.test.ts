@@ -6,7 +6,7 @@ import type { SwimEvent } from './contract';
 import type { MemberState } from './member';
 import type { OpinionMessage } from './message';
 import { seededRandom } from './random';
-import { createSwim, type Swim } from './swim';
+import { Swim } from './swim';
 
 const address = '10.0.0.2:7946';
 const meta = { bootId: 'boot', tags: {} };
@@ -19,7 +19,7 @@ function said(kind: 'alive' | 'suspect' | 'dead' | 'left', incarnation: number):
 
 function member(config = swimConfig('lan')): Swim {
   const self = { name: 'a', address: '10.0.0.1:7946', meta };
-  const swim = createSwim(config, self, seededRandom(1));
+  const swim = new Swim(config, self, seededRandom(1));
   swim.step({ kind: 'start', now: 0 });
   return swim;
 }

@@ -18,23 +18,6 @@ import { ReachTable, type Reach } from './reach';
 import { Suspicions } from './suspicions';
 import { metaBytes } from './wire/message-codec';
 
-export interface Swim {
-  /** Synchronous and deterministic: the same inputs and random numbers give the same effects. */
-  step(input: SwimInput): SwimEffects;
-  /** When to call the next `tick`. Infinity if nothing is due. */
-  readonly wakeAtMs: number;
-  readonly self: Member;
-  readonly localHealth: number;
-  /** All known members, including this one and those that recently died or left. */
-  members(): readonly Member[];
-  /** What this member's probes say about the network path to another one. */
-  reach(name: string): Reach;
-}
-
-export function createSwim(config: SwimConfig, self: MemberSelf, random: RandomSource): Swim {
-  return new SwimMember(config, self, random);
-}
-
 /** Throws RangeError if the member can't be encoded in messages. */
 function checkedSelf(self: MemberSelf): Member {
   const nameBytes = new TextEncoder().encode(self.name).length;
@@ -54,12 +37,13 @@ function checkedSelf(self: MemberSelf): Member {
   return { name, address, incarnation, state: 'alive', meta };
 }
 
-class SwimMember implements Swim {
+export class Swim {
   readonly #core: SwimCore;
   readonly #prober: FailureDetector;
   readonly #gossiper: Gossiper;
   readonly #antiEntropy: AntiEntropy;
   #isStarted = false;
+  /** When to call the next `tick`. Infinity if nothing is due. */
   wakeAtMs = Infinity;
 
   constructor(config: SwimConfig, self: MemberSelf, random: RandomSource) {
@@ -89,14 +73,17 @@ class SwimMember implements Swim {
     return this.#core.health.score;
   }
 
+  /** All known members, including this one and those that recently died or left. */
   members(): readonly Member[] {
     return this.#core.table.members();
   }
 
+  /** What this member's probes say about the network path to another one. */
   reach(name: string): Reach {
     return this.#core.reach.of(name);
   }
 
+  /** Synchronous and deterministic: the same inputs and random numbers give the same effects. */
   step(input: SwimInput): SwimEffects {
     const core = this.#core;
     if (!this.#isStarted && input.kind !== 'start') throw new Error(`${input.kind} before start`);

@@ -5,7 +5,7 @@ import type { SwimConfig } from '../src/config';
 import type { SwimEffects, SwimInput, SwimSend } from '../src/contract';
 import type { SwimMessage } from '../src/message';
 import { seededRandom } from '../src/random';
-import { createSwim, type Swim } from '../src/swim';
+import { Swim } from '../src/swim';
 import { printEvent, printMember, printMessage } from './print';
 
 interface Actor {
@@ -46,7 +46,7 @@ export class ScenarioWorld {
   start(name: string, address = this.addressOf(name)): void {
     const self = { name, address, meta: { bootId: `boot-${this.#order}`, tags: {} } };
     const seed = this.#names.indexOf(name) + 1;
-    const swim = createSwim(this.#config, self, seededRandom(seed));
+    const swim = new Swim(this.#config, self, seededRandom(seed));
     this.#actors.set(name, { swim, state: 'running', inbox: [] });
     this.input(name, { kind: 'start', now: this.now });
   }

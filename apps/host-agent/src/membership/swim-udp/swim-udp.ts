@@ -5,7 +5,7 @@ import { performance } from 'node:perf_hooks';
 import { randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import {
-  createSwim,
+  Swim,
   decodeSwimFrame,
   encodeSwimFrame,
   frameKinds,
@@ -13,7 +13,6 @@ import {
   type FrameFault,
   type Member,
   type Reach,
-  type Swim,
   type SwimConfig,
   type SwimEvent,
   type SwimFrameDecoded,
@@ -122,7 +121,7 @@ export class SwimUdp {
     const address = options.advertise ?? formatAddress(bound);
     const random = seededRandom(randomInt(2 ** 32));
     const self = { name, address, meta: { bootId, tags: {} } };
-    this.#swim = createSwim(config, self, random);
+    this.#swim = new Swim(config, self, random);
     this.#detour = options.detour;
     this.#detour?.listen({
       packet: (packet, from) => void this.#receive(packet, from, 'datagram'),
