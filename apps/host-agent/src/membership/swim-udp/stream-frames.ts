@@ -23,10 +23,7 @@ export class FrameCollector {
     // No chunk is empty, so the first four contain the length.
     const length = Buffer.concat(this.#chunks.slice(0, 4)).readUInt32BE(0);
     if (length > maxStreamFrameBytes) return 'tooLarge';
-    return this.#received < 4 + length ? null : this.#whole().subarray(4, 4 + length);
-  }
-
-  #whole(): Buffer {
-    return Buffer.concat(this.#chunks);
+    if (this.#received < 4 + length) return null;
+    return Buffer.concat(this.#chunks).subarray(4, 4 + length);
   }
 }

@@ -131,12 +131,7 @@ function readPushPull(reader: WireReader): SwimMessage {
   return { kind: 'pushPull', phase: phase === 0 ? 'request' : 'reply', source, members };
 }
 
-interface Identity {
-  readonly name: string;
-  readonly address: string;
-  readonly incarnation: number;
-  readonly meta: MemberMeta;
-}
+type Identity = Omit<Member, 'state'>;
 
 function writeIdentity(writer: ByteSink, identity: Identity): void {
   writer.text(identity.name);
