@@ -38,10 +38,6 @@ export class ServiceEndpoints implements ReportedService {
   readonly definition: ServiceDefinition;
   readonly id: string;
   readonly started: string;
-  readonly #logger: Logger;
-  readonly #checkReplies: boolean;
-  readonly #observed: Observed;
-  readonly #traced: Traced;
   readonly #endpoints = new Map<Contract, Endpoint>();
   readonly #reporting: Subscription[];
   #stopped: Promise<void> | undefined;
@@ -49,11 +45,11 @@ export class ServiceEndpoints implements ReportedService {
   constructor(
     private readonly transport: Transport,
     definition: ServiceDefinition,
-    options: {
+    private readonly shared: {
       readonly logger: Logger;
       readonly checkReplies: boolean;
-      readonly observed?: Observed;
-      readonly traced?: Traced;
+      readonly observed: Observed;
+      readonly traced: Traced;
     },
   ) {
     if (!/^[-\w]+$/.test(definition.name))
@@ -61,11 +57,7 @@ export class ServiceEndpoints implements ReportedService {
     this.definition = definition;
     this.id = definition.instanceId ?? transport.newId();
     this.started = new Date(transport.time.wallMs()).toISOString();
-    this.#logger = options.logger;
-    this.#checkReplies = options.checkReplies;
-    this.#observed = options.observed ?? { by: undefined };
-    this.#traced = options.traced ?? { by: undefined };
-    this.#reporting = report(transport, this, options.logger);
+    this.#reporting = report(transport, this, shared.logger);
   }
 
   serve<C extends Contract>(contract: C, handler: Handler<C>, options: ServeOptions = {}): Serving {
@@ -74,15 +66,12 @@ export class ServiceEndpoints implements ReportedService {
     const endpoint = this.list(contract, options.queue);
     if (endpoint.subjects.has(subject)) throw new Error(`'${subject}' is already served`);
     const served = new ServedSubject({
+      ...this.shared,
       transport: this.transport,
-      logger: this.#logger,
       contract,
       subject,
       queue: endpoint.queue,
       maxPending: options.maxPending ?? defaultMaxPending,
-      checkReplies: this.#checkReplies,
-      observed: this.#observed,
-      traced: this.#traced,
       stats: endpoint.stats,
       handler,
     });
