@@ -85,8 +85,7 @@ export class GatewayClient {
     limitMs: number = timeoutMs,
     signal?: AbortSignal,
   ): Promise<GetReplies[Route]> {
-    const headers = { 'x-request-id': this.#newRequestId() };
-    const answer = this.#once('GET', pathOf(route, values), { headers, limitMs, signal });
+    const answer = this.#once('GET', pathOf(route, values), { limitMs, signal });
     return answer as Promise<GetReplies[Route]>;
   }
 
@@ -107,8 +106,7 @@ export class GatewayClient {
     values: Values<Route>,
     signal: AbortSignal,
   ): Promise<PostReplies[Route]> {
-    const headers = { 'x-request-id': this.#newRequestId() };
-    const answer = this.#once('POST', pathOf(route, values), { body, headers, signal });
+    const answer = this.#once('POST', pathOf(route, values), { body, signal });
     return answer as Promise<PostReplies[Route]>;
   }
 
@@ -125,15 +123,12 @@ export class GatewayClient {
     route: Route,
     ...[values]: Given<Route>
   ): Promise<DeleteReplies[Route]> {
-    const headers = { 'x-request-id': this.#newRequestId() };
-    const answer = this.#once('DELETE', pathOf(route, values), { headers });
-    return answer as Promise<DeleteReplies[Route]>;
+    return this.#once('DELETE', pathOf(route, values)) as Promise<DeleteReplies[Route]>;
   }
 
   /** Sends a request of a plan, like the method of that name. */
   call({ method, path, body }: PlannedRequest): Promise<unknown> {
-    if (method !== 'DELETE') return this.#repeat(method, path, { body });
-    return this.#once(method, path, { headers: { 'x-request-id': this.#newRequestId() } });
+    return method === 'DELETE' ? this.#once(method, path) : this.#repeat(method, path, { body });
   }
 
   /** Reads all pages of a list. `field`: the field of the answer that contains the items. */
@@ -173,7 +168,7 @@ export class GatewayClient {
     accept: string,
     extra: Record<string, string> = {},
   ): Promise<HttpReply> {
-    const headers = { accept, 'x-request-id': this.#newRequestId(), ...extra };
+    const headers = { accept, ...extra };
     return this.#send('GET', path + queryText(query), { headers, signal });
   }
 
@@ -187,9 +182,9 @@ export class GatewayClient {
     path: string,
     { body, key }: { readonly body?: unknown; readonly key?: string | undefined } = {},
   ): Promise<unknown> {
-    const requestId = this.#newRequestId();
     const headers = {
-      'x-request-id': requestId,
+      // All attempts have the same id.
+      'x-request-id': this.#newRequestId(),
       ...(method === 'POST' ? { 'idempotency-key': key ?? newKey() } : {}),
     };
     const endsAt = performance.now() + timeoutMs;
@@ -221,7 +216,7 @@ export class GatewayClient {
   async #once(
     method: string,
     path: string,
-    { limitMs = timeoutMs, signal, ...request }: RequestParts & { readonly limitMs?: number },
+    { limitMs = timeoutMs, signal, ...request }: RequestParts & { readonly limitMs?: number } = {},
   ): Promise<unknown> {
     return withTimeout(limitMs, signal, async (either) =>
       bodyOf(await this.#send(method, path, { ...request, signal: either })),
@@ -240,6 +235,7 @@ export class GatewayClient {
         headers: {
           // Otherwise some routes would answer with a stream.
           accept: 'application/json',
+          'x-request-id': this.#newRequestId(),
           ...this.#options.headers,
           ...headers,
           ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
@@ -262,7 +258,7 @@ export class GatewayClient {
 }
 
 interface RequestParts {
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly body?: unknown;
   readonly signal?: AbortSignal | undefined;
 }
