@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { isMissingFile, readJson, replaceFile, stateFolder } from '@skein/machine';
 import { readLayout } from './layout';
-import { isAlive, listRuns, runsDir, type RunRecord } from './run-record';
+import { liveRuns, runsDir, type RunRecord } from './run-record';
 
 export const demoPrefix = 'demo-';
 
@@ -15,9 +15,7 @@ export function isDemoDir(dataDir: string): boolean {
 
 /** The running cluster that commands use: the one at `url`, if that is a local one; the one of `up`; otherwise the oldest demo. */
 export function currentRun(home: string, url?: string): RunRecord | undefined {
-  const running = listRuns(home).flatMap(({ record }) =>
-    record !== null && isAlive(record.supervisor) ? [record] : [],
-  );
+  const running = liveRuns(home);
   const named = running.find((run) => run.url === url?.replace(/\/+$/, ''));
   if (named !== undefined) return named;
   const order = ({ dataDir, startedAt }: RunRecord) => (isDemoDir(dataDir) ? startedAt : 0);

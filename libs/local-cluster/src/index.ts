@@ -26,7 +26,7 @@ export { memoryOf } from './memory';
 export { netnsOfContainer, underlayPort } from './network';
 export { credentialsFile, writeNatsFiles } from './nats-configuration';
 export { findProgram, libraryPath, searchPath } from './programs';
-export { isAlive, listRuns, type RunRecord, runsDir } from './run-record';
+export { listRuns, liveRuns, type RunRecord, runsDir } from './run-record';
 export {
   agentNetnsPrefix,
   cgroupParentOf,

@@ -75,6 +75,13 @@ export function removeRecord(dataDir: string): void {
   rmSync(recordFile(dataDir), { force: true });
 }
 
+/** The records of the clusters that run now. */
+export function liveRuns(home: string): RunRecord[] {
+  return listRuns(home).flatMap(({ record }) =>
+    record && isAlive(record.supervisor) ? record : [],
+  );
+}
+
 /** All cluster folders, with their record if there is one. */
 export function listRuns(home: string): { dataDir: string; record: RunRecord | null }[] {
   if (!existsSync(runsDir(home))) return [];

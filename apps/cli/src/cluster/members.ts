@@ -4,7 +4,7 @@ import type { changeMembersContract, MemberStatus, ReplyOf } from '@skein/contra
 import { SkeinError, undefinedIf } from '@skein/errors';
 import { counted } from '@skein/cli-output';
 import { NotYet, poll, within } from '../client/poll';
-import { dropManager, localCluster, startManager } from '../local/managers';
+import { localCluster } from '../local/managers';
 import { demandConsent, type Session } from '../framework/session';
 import { marginText, quorumMargin } from './quorum';
 
@@ -28,7 +28,7 @@ export async function add(session: Session, id: string, { promote: isToVote, wai
     return out.line(joinText(id, await api.get('/v1/cluster')));
   }
   try {
-    await out.progress(`starting ${id}`, startManager(local, id));
+    await out.progress(`starting ${id}`, local.control.call('addManager', { id }));
   } finally {
     local.detach();
   }
@@ -85,7 +85,8 @@ export async function remove(session: Session, id: string, options: { yes?: bool
   const removal = api.delete('/v1/cluster/members/{member}', { member: id });
   const done = await out.progress(`removing ${id}`, removal);
   const local = await localCluster(api.address.url);
-  const ended = local !== undefined && (await dropManager(local, id).finally(() => local.detach()));
+  const dropped = await local?.control.call('removeManager', { id }).finally(() => local.detach());
+  const ended = dropped?.removed === true;
   out.show({ ...done, ended }, () => {
     const next = ended ? '; its process is stopped and its data deleted' : '; now stop its process';
     return `${id} removed${next}; ${votersText(done)}`;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { configFolder, descriptionName, readSetup } from '@skein/install';
 import { commandName, readOwnFile, replaceFile } from '@skein/machine';
-import { isAlive, listRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
+import { liveRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
 import { fields, formatBytes, time, Output } from '@skein/cli-output';
 import { localName } from '../local/cluster';
 import { loadBackup, markRestored, type LoadedBackup } from '../backup/restore-directory';
@@ -102,15 +102,10 @@ export async function restore(json: boolean, home: string, file: string, options
 
 /** The cluster of `./skein up`, which must be stopped. */
 function localTarget(home: string): Target {
-  for (const { record } of listRuns(home)) {
-    if (record?.name !== localName || !isAlive(record.supervisor)) continue;
-    throw new SkeinError(
-      'replica_running',
-      `The local cluster is running; stop it with ${commandName(home)} down`,
-      {
-        facts: { url: record.url },
-      },
-    );
+  const running = liveRuns(home).find(({ name }) => name === localName);
+  if (running !== undefined) {
+    const message = `The local cluster is running; stop it with ${commandName(home)} down`;
+    throw new SkeinError('replica_running', message, { facts: { url: running.url } });
   }
   const dataDir = join(runsDir(home), localName);
   const path = join(dataDir, 'layout.json');

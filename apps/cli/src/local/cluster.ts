@@ -7,8 +7,8 @@ import { SkeinError } from '@skein/errors';
 import { commandName, stdout } from '@skein/machine';
 import {
   fixedStore,
-  isAlive,
   listRuns,
+  liveRuns,
   LocalCluster,
   memoryOf,
   outerPids,
@@ -165,8 +165,7 @@ export async function down(options: { home: string; purge: boolean }): Promise<v
 
 export async function status(options: { home: string; json: boolean }): Promise<void> {
   const runs = [];
-  for (const { record } of listRuns(options.home)) {
-    if (record === null || !isAlive(record.supervisor)) continue;
+  for (const record of liveRuns(options.home)) {
     const cluster = await LocalCluster.find(options.home, record.name).catch(() => null);
     // A cluster that is just starting or stopping returns no processes.
     const seen = await cluster?.control.call('status', {}).catch(() => null);
