@@ -1,11 +1,13 @@
 // A whole cluster in private namespaces, with access to its gateway, NATS and processes. It is
 // either a separate cluster, or one that is shared by test files that leave it in order.
 
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError, type ErrorCode } from '@skein/errors';
 import {
+  demoPrefix,
   LocalCluster,
   memberProcess,
   type RunResult,
@@ -49,7 +51,19 @@ export class Stack {
   /** Starts a separate cluster, for tests that break, fill or reconfigure it. */
   static async start(given: Partial<StartOptions> = {}): Promise<Stack> {
     const options = { ...defaults, ...given };
-    const cluster = await LocalCluster.startPassing(options);
+    const cluster = await LocalCluster.start({
+      // A random part lets this process start a cluster while a cancelled one is still stopping.
+      name: `${demoPrefix}${randomBytes(2).toString('hex')}-${process.pid}`,
+      hosts: 3,
+      managers: 3,
+      httpPort: 0,
+      natsPort: 0,
+      attached: true,
+      ephemeral: true,
+      restart: false,
+      progress: () => undefined,
+      ...options,
+    });
     const { natsUrl: servers, natsCreds } = cluster.record;
     try {
       const places = new Places(cluster, options);

@@ -3,14 +3,13 @@
 // all others.
 
 import type { ChildProcess } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
 import { commandName, replaceFile, stateFolder } from '@skein/machine';
 import { thawContainers } from './cgroups';
-import { demoPrefix, isDemoDir, updateClientFile } from './client-file';
+import { isDemoDir, updateClientFile } from './client-file';
 import { ControlClient } from './control-client';
 import { enginesFolder } from './docker-engine';
 import { hostsUp } from './hosts-up';
@@ -43,9 +42,6 @@ export interface StartOptions extends LayoutSize, LaunchOptions {
   readonly storeSettings?: Readonly<Record<string, string>> | undefined;
 }
 
-/** Options of a temporary cluster. By default it has three managers and three hosts and keeps no data. */
-export type PassingOptions = Pick<StartOptions, 'home' | 'path'> & Partial<StartOptions>;
-
 /** On 127.0.0.1. */
 export const usualPorts = { http: 8_480, nats: 4_222, etcd: 2_379 };
 
@@ -65,23 +61,6 @@ export class LocalCluster {
 
   get url(): string {
     return this.record.url;
-  }
-
-  /** Starts a temporary cluster on free ports, in a folder named after this process. */
-  static startPassing(options: PassingOptions): Promise<LocalCluster> {
-    return LocalCluster.start({
-      // A random part lets the same process start another cluster while a cancelled one is still stopping.
-      name: `${demoPrefix}${randomBytes(2).toString('hex')}-${process.pid}`,
-      hosts: 3,
-      managers: 3,
-      httpPort: 0,
-      natsPort: 0,
-      attached: true,
-      ephemeral: true,
-      restart: false,
-      progress: () => undefined,
-      ...options,
-    });
   }
 
   /** If the start of a temporary cluster fails, only the logs named in the error are kept. */
