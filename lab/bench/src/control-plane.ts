@@ -40,7 +40,7 @@ export class ControlPlane extends ProcessCluster {
     return this.setUp(async () => {
       for (const id of layout.managers) mkdirSync(this.dataDir(id));
       await writeNatsFiles(layout, this.folder, this.natsPort);
-      const specs = choose(processList({ ...options, layout, httpFd: 0 }));
+      const specs = choose(processList({ ...options, layout }));
       await Promise.all(specs.map((spec) => this.launch(spec)));
     });
   }

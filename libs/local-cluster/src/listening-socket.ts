@@ -2,7 +2,7 @@
 // reached from the machine.
 
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:net';
+import { createServer, type AddressInfo, type Server } from 'node:net';
 import { SkeinError } from '@skein/errors';
 
 export interface ListeningSocket {
@@ -36,9 +36,7 @@ export async function bindSocket(
     }
     await listen(0);
   }
-  const address = server.address();
+  const address = server.address() as AddressInfo;
   const fd = (server as Server & { _handle: { fd: number } })._handle.fd;
-  if (address === null || typeof address === 'string')
-    throw new Error('the TCP socket has no address');
   return { fd, port: address.port, close: () => server.close() };
 }

@@ -26,20 +26,14 @@ import { bindSocket, type ListeningSocket } from './listening-socket';
 import { ensurePrivateFolder, makePrivate } from './private-files';
 import * as records from './run-record';
 import { cgroupParentOf } from './service-list';
-import type { TracingSettings } from './tracing';
 
-export interface StartOptions extends LayoutSize, LaunchOptions {
+export interface StartOptions
+  extends LayoutSize, LaunchOptions, Pick<LocalLayout, 'tracing' | 'store' | 'storeSettings'> {
   /** The usual port if absent, or a free one if another program uses that. */
   readonly httpPort?: number | undefined;
   readonly natsPort?: number | undefined;
   /** Answer the etcd API: `true` for the usual port or a free one. */
   readonly etcdPort?: number | true | undefined;
-  /** `OTEL_…` settings for all services. Default: no traces. */
-  readonly tracing?: TracingSettings | undefined;
-  /** `etcd`: the managers are members of etcd. Otherwise the address of an etcd outside, with no managers. */
-  readonly store?: string | undefined;
-  /** Other `SKEIN_STORE_…` settings of the services. */
-  readonly storeSettings?: Readonly<Record<string, string>> | undefined;
 }
 
 /** On 127.0.0.1. */
@@ -249,11 +243,10 @@ export interface SweepResult {
 }
 
 /** Stops all clusters of this clone and cleans up after crashed ones: records, sockets and the data of demos. */
-export async function sweep(home: string, options: { keepRunning: boolean }): Promise<SweepResult> {
+export async function sweep(home: string): Promise<SweepResult> {
   const result: SweepResult = { ended: [], removed: [] };
   for (const { dataDir, record } of records.listRuns(home)) {
     if (record !== null && records.isAlive(record.supervisor)) {
-      if (options.keepRunning) continue;
       const control = await ControlClient.connect(join(dataDir, 'control.sock')).catch(() => null);
       await control?.call('shutdown', {}).catch(() => undefined);
       control?.close();

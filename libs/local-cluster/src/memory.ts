@@ -1,5 +1,6 @@
 // Memory of a process as reported by the kernel.
 
+import { tryOr } from '@skein/basics';
 import { readOwnFile } from '@skein/machine';
 
 export interface Memory {
@@ -26,12 +27,8 @@ function resolversOf(pid: number): number[] {
 }
 
 function ownMemory(pid: number): Memory {
-  try {
-    const text = readOwnFile(`/proc/${pid}/smaps_rollup`);
-    const field = (name: string) =>
-      Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1] ?? 0);
-    return { residentKib: field('Rss'), proportionalKib: field('Pss') };
-  } catch {
-    return { residentKib: 0, proportionalKib: 0 };
-  }
+  const text = tryOr(() => readOwnFile(`/proc/${pid}/smaps_rollup`), '');
+  const field = (name: string) =>
+    Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1] ?? 0);
+  return { residentKib: field('Rss'), proportionalKib: field('Pss') };
 }

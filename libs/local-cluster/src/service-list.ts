@@ -42,7 +42,6 @@ export interface ProcessListOptions {
   readonly etcd?: string | undefined;
   /** Required if hosts have engines. */
   readonly enginePrograms?: { readonly unshare: string; readonly mount: string };
-  readonly httpFd: number;
   /** Each service writes CPU profiles into its own folder in this one. */
   readonly profileDir?: string | undefined;
 }

@@ -101,7 +101,7 @@ export class Supervisor {
   #specs(layout = this.#layout): readonly ProcessSpec[] {
     const { home, dataDir, programs, profileDir } = this.config;
     const { natsServer } = programs;
-    const files = { home, dataDir, natsServer, etcd: this.#etcd, httpFd, profileDir };
+    const files = { home, dataDir, natsServer, etcd: this.#etcd, profileDir };
     return processList({ layout, ...files, enginePrograms: programs });
   }
 

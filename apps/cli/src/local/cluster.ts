@@ -149,7 +149,7 @@ async function sizeOf({ control, record }: LocalCluster): Promise<string> {
 const mib = (kib: number): string => `${Math.round(kib / 1_024)} MiB`;
 
 export async function down(options: { home: string; purge: boolean }): Promise<void> {
-  const { ended, removed } = await sweep(options.home, { keepRunning: false });
+  const { ended, removed } = await sweep(options.home);
   const isPurged = (name: string): boolean =>
     [localName, singleName, etcdName].includes(name) || name.startsWith(`${etcdName}-`);
   for (const { dataDir } of options.purge ? listRuns(options.home) : []) {
