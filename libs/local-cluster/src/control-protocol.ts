@@ -36,8 +36,8 @@ export const controlMethods = {
     result: z.object({ processes: z.array(processStatusSchema), containers: z.array(z.string()) }),
   },
   /** Kills the process with SIGKILL and doesn't restart it. */
-  kill: { params: z.strictObject({ process: name }), result: z.object({}) },
-  stop: { params: z.strictObject({ process: name }), result: z.object({}) },
+  kill: { params: z.strictObject({ process: name }), result: z.void() },
+  stop: { params: z.strictObject({ process: name }), result: z.void() },
   /** Sends a signal to a process if it runs. */
   signal: {
     params: z.strictObject({ process: name, signal: z.enum(['SIGSTOP', 'SIGCONT', 'SIGKILL']) }),
@@ -46,9 +46,9 @@ export const controlMethods = {
   /** Kills a host's agent and removes everything that it created. The next `start` has this boot id. */
   rebootHost: { params: z.strictObject({ host: name }), result: z.object({ bootId: z.string() }) },
   /** Starts a stopped process and replies when it is ready. */
-  start: { params: z.strictObject({ process: name }), result: z.object({}) },
+  start: { params: z.strictObject({ process: name }), result: z.void() },
   /** Starts a manager that joins the cluster, now and at each later start. No effect if it exists already. */
-  addManager: { params: z.strictObject({ id: managerId }), result: z.object({}) },
+  addManager: { params: z.strictObject({ id: managerId }), result: z.void() },
   /** Stops a manager permanently and deletes its data. */
   removeManager: {
     params: z.strictObject({ id: managerId }),
@@ -65,14 +65,14 @@ export const controlMethods = {
   /** Restarts the services on the other store, now and at each later start, and stops the previous one. */
   changeStore: {
     params: z.strictObject({ store: z.enum(['managers', 'etcd']) }),
-    result: z.object({}),
+    result: z.void(),
   },
   addContainer: { params: z.strictObject({ name }), result: z.object({ netns: z.string() }) },
-  removeContainer: { params: z.strictObject({ name }), result: z.object({}) },
+  removeContainer: { params: z.strictObject({ name }), result: z.void() },
   /** Sets the resolver used by programs in this container. */
   setNameserver: {
     params: z.strictObject({ container: name, address: z.string().regex(/^[0-9a-f.:]+$/) }),
-    result: z.object({}),
+    result: z.void(),
   },
   /** Runs a program and waits for it: in a container, in a named network namespace, or in the cluster's own. */
   run: {
@@ -87,10 +87,10 @@ export const controlMethods = {
     }),
     result: runResultSchema,
   },
-  interrupt: { params: z.strictObject({ tag: z.string() }), result: z.object({}) },
+  interrupt: { params: z.strictObject({ tag: z.string() }), result: z.void() },
   /** Names of all network namespaces, to check that nothing else is left. */
   netnsList: { params: z.strictObject({}), result: z.object({ names: z.array(z.string()) }) },
-  shutdown: { params: z.strictObject({}), result: z.object({}) },
+  shutdown: { params: z.strictObject({}), result: z.void() },
 } as const;
 
 export type ControlMethod = keyof typeof controlMethods;

@@ -47,7 +47,7 @@ async function answer(text: string, handlers: ControlHandlers): Promise<object> 
     const params = method.params.safeParse(line.params);
     if (!params.success) throw invalidRequest(params.error);
     const handler = handlers[line.method] as (params: unknown) => Promise<unknown>;
-    return { id, result: await handler(params.data) };
+    return { id, result: (await handler(params.data)) ?? {} };
   } catch (error) {
     return { id, error: SkeinError.from(error).toBody() };
   }

@@ -280,18 +280,11 @@ export class Supervisor {
           .filter((name) => name.startsWith('c-'))
           .map((name) => name.slice(2)),
       }),
-      kill: async ({ process }) =>
-        this.#process(process)
-          .kill()
-          .then(() => ({})),
-      stop: async ({ process }) =>
-        this.#process(process)
-          .stop()
-          .then(() => ({})),
+      kill: ({ process }) => this.#process(process).kill(),
+      stop: ({ process }) => this.#process(process).stop(),
       start: async ({ process }) => {
         this.#process(process).start();
         await this.#process(process).ready();
-        return {};
       },
       signal: async ({ process: name, signal }) => {
         const { programPid: pid } = this.#process(name);
@@ -299,7 +292,7 @@ export class Supervisor {
         return { pid };
       },
       rebootHost: ({ host }) => this.#rebootHost(host),
-      addManager: ({ id }) => this.#addManager(id).then(() => ({})),
+      addManager: ({ id }) => this.#addManager(id),
       removeManager: async ({ id }) => ({ removed: await this.#removeManager(id) }),
       openEtcd: async ({ program }) => {
         this.#etcd ??= program;
@@ -307,28 +300,24 @@ export class Supervisor {
         const mayStart = program !== undefined;
         return { clusterId, members: await this.#storeChange.openEtcd(this.#layout, mayStart) };
       },
-      changeStore: ({ store }) => this.#storeChange.change(this.#layout, store).then(() => ({})),
+      changeStore: ({ store }) => this.#storeChange.change(this.#layout, store),
       addContainer: async ({ name }) => ({ netns: await this.#network.addContainer(name) }),
       removeContainer: async ({ name }) => {
         await this.#network.removeContainer(name);
         rmSync(join(resolverDir, name), { force: true });
-        return {};
       },
       setNameserver: async ({ container, address }) => {
         const text = `nameserver ${address}\noptions ndots:0 timeout:1 attempts:2\n`;
         // eslint-disable-next-line skein/one-file-writer -- running commands have mounted this file
         writeFileSync(join(resolverDir, container), text);
-        return {};
       },
       run: (params) => this.#run(params),
       interrupt: async ({ tag }) => {
         this.#runs.get(tag)?.kill('SIGINT');
-        return {};
       },
       netnsList: async () => ({ names: this.#netns() }),
       shutdown: async () => {
         setImmediate(this.onShutdown);
-        return {};
       },
     };
   }
