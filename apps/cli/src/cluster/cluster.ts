@@ -152,7 +152,7 @@ export function stateText(member: Health): string {
   return member.healthy === false ? colors.red('unreachable') : colors.green('healthy');
 }
 
-interface AbsentReplica {
+export interface AbsentReplica {
   readonly replicaId: string;
   readonly error: { readonly code: string; readonly message: string };
 }

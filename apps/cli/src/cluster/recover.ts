@@ -12,20 +12,17 @@ import type {
 import { SkeinError } from '@skein/errors';
 import { configFolder, descriptionName } from '@skein/install';
 import { counted, fields } from '@skein/cli-output';
-import { NotYet, poll, within } from '../client/poll';
+import { within } from '../client/poll';
+import { untilAnswered } from '../client/until-answered';
 import { keyFrom } from '../backup/log-key';
 import { localManagers } from '../local/managers';
 import { demandConsent, type Session } from '../framework/session';
 import { invalidOption } from '../framework/invalid-field';
+import type { AbsentReplica } from './cluster';
 
 type Preview = ReplyOf<typeof recoverContract>;
 /** Another member: the end of its log, or why it did not answer. */
-type Rival =
-  | (Preview & { readonly error?: undefined })
-  | {
-      readonly replicaId: string;
-      readonly error: { readonly code: string; readonly message: string };
-    };
+type Rival = (Preview & { readonly error?: undefined }) | AbsentReplica;
 
 export interface RecoverOptions {
   readonly preview?: boolean;
@@ -128,17 +125,12 @@ function undecidedText({ lastIndex, commitIndex }: Preview): string {
 }
 
 function leaderOf({ api }: Session, replica: string): Promise<ClusterStatus> {
-  return poll<ClusterStatus>(within(15_000, 200), async () => {
-    try {
-      const cluster = await api.ask('/v1/cluster', {});
-      if (cluster.leaderId === replica) return cluster;
-      return new NotYet(new SkeinError('no_leader', `${replica} is not the leader yet`));
-    } catch (thrown) {
-      const error = SkeinError.from(thrown);
-      if (!error.retryable) throw error;
-      return new NotYet(error);
-    }
-  });
+  const ask = async (): Promise<ClusterStatus> => {
+    const cluster = await api.ask('/v1/cluster', {});
+    if (cluster.leaderId === replica) return cluster;
+    throw new SkeinError('no_leader', `${replica} is not the leader yet`);
+  };
+  return untilAnswered(ask, within(15_000, 200));
 }
 
 function doneText(

@@ -1,9 +1,9 @@
 // skein cluster renew-authority: gives this manager a valid certificate authority after the cluster's has expired. Uses no network, since
 // no connection works then.
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { Output } from '@skein/cli-output';
 import { changeManager, ensureHost, withRenewedAuthority } from '@skein/install';
+import { pollWhile, within } from '../client/poll';
 import { managerAt } from '../machine/gateway-contact';
 import { checkFailed, demandRootAndSystemd } from '../machine/machine-checks';
 
@@ -19,16 +19,16 @@ export async function renewAuthority(options: { readonly json?: boolean }): Prom
   });
   // The next step needs the gateway, which has just been restarted.
   const { hostId: id, address, ports } = renewed.host;
-  const endMs = performance.now() + startLimitMs;
-  const isBack = async (): Promise<boolean> =>
-    (await managerAt({ id, address }, ports.gateway, renewed.access.ca)) === 'verified';
-  while (!(await isBack())) {
-    if (performance.now() > endMs)
-      throw checkFailed(
-        'This manager has a valid certificate authority again, but its gateway does not answer',
-        "Run 'skein doctor' for the cause, and then this command on each other manager.",
-      );
-    await pause(lookEveryMs);
+  const answer = await pollWhile(
+    within(startLimitMs, lookEveryMs),
+    () => managerAt({ id, address }, ports.gateway, renewed.access.ca),
+    (seen) => seen !== 'verified',
+  );
+  if (answer !== 'verified') {
+    throw checkFailed(
+      'This manager has a valid certificate authority again, but its gateway does not answer',
+      "Run 'skein doctor' for the cause, and then this command on each other manager.",
+    );
   }
   new Output(options.json === true).show({ ca: renewed.access.ca }, () =>
     [
