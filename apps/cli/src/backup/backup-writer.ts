@@ -10,6 +10,7 @@ import {
 } from '@skein/contracts';
 import { DraftFile } from '@skein/machine';
 import type { Store } from '@skein/store';
+import { slicesOf } from './restore-directory';
 
 /** The file is complete and on disk when this returns. */
 export function writeBackup(path: string, store: Store, clusterId: string): void {
@@ -29,12 +30,9 @@ export function writeBackup(path: string, store: Store, clusterId: string): void
   const file = new DraftFile(path, { suffix: '.partial' });
   try {
     file.write(backupOpening(header));
-    const source = store.beginSnapshot();
     const sha256 = createHash('sha256');
     let size = 0;
-    for (;;) {
-      const bytes = source.next(maxBackupFrameBytes);
-      if (bytes === null) break;
+    for (const bytes of slicesOf(store, maxBackupFrameBytes)) {
       sha256.update(bytes);
       size += bytes.length;
       file.write(backupFrameHead(bytes.length));

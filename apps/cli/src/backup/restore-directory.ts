@@ -107,7 +107,7 @@ export function writeReplica(location: LogLocation, content: DirectoryContent): 
   try {
     createReplicaDirectory(location, {
       header: { index, term, configuration },
-      chunks: slicesOf(store),
+      chunks: slicesOf(store, sliceBytes),
       epoch,
       encryption: encryptionOf(location.directory, key),
       setAside: true,
@@ -138,10 +138,10 @@ function giveToOwner(directory: string): void {
     if (!entry.isSymbolicLink()) lchownSync(join(directory, entry.name), uid, gid);
 }
 
-function* slicesOf(store: Store): Generator<Uint8Array> {
+export function* slicesOf(store: Store, maxBytes: number): Generator<Uint8Array> {
   const source = store.beginSnapshot();
   try {
-    for (let next = source.next(sliceBytes); next !== null; next = source.next(sliceBytes)) {
+    for (let next = source.next(maxBytes); next !== null; next = source.next(maxBytes)) {
       yield next;
     }
   } finally {

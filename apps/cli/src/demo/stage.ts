@@ -22,11 +22,9 @@ export interface PingCount {
   readonly received: number;
 }
 
-/** Thrown if a check of a step fails. The message contains what was observed. */
-export class CheckFailed extends Error {}
-
+/** Throws if a check of a step fails. The message contains what was observed. */
 export function must(claim: boolean, seen: string): asserts claim {
-  if (!claim) throw new CheckFailed(seen);
+  if (!claim) throw new Error(seen);
 }
 
 export const hosts = ['h1', 'h2', 'h3'];
@@ -248,7 +246,7 @@ export class Stage {
 
   /** Repeats the check until it returns a value. Fails after a timeout. */
   until<T>(what: string, look: () => Promise<T | null>): Promise<T> {
-    const late = new NotYet(new CheckFailed(`timed out after ${hangLimitMs} ms: ${what}`));
+    const late = new NotYet(new Error(`timed out after ${hangLimitMs} ms: ${what}`));
     return poll<T>(within(hangLimitMs, 25), async () => (await look()) ?? late);
   }
 }

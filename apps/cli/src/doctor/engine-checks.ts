@@ -103,12 +103,8 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
 
 /** Returns the body of the answer, or null if the request fails. */
 async function answerOf(socket: string, method: string, path: string): Promise<unknown> {
-  try {
-    const { status, body } = await askEngine(socket, method, path, { limitMs: limitMs() });
-    return status === 200 ? body : null;
-  } catch {
-    return null;
-  }
+  const answer = await askEngine(socket, method, path, { limitMs: limitMs() }).catch(() => null);
+  return answer?.status === 200 ? answer.body : null;
 }
 
 /** Checks Podman, containerd and other CNI runtimes. They are connected by a configuration that names the plugin. */

@@ -7,7 +7,7 @@ import { stderr } from '@skein/machine';
 import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
 import { hostFaultText, managerAdvice, onlyText } from '@skein/problems';
 import { labelChanges } from '../framework/command-options';
-import { demandConsent, type Session } from '../framework/session';
+import { canAsk, demandConsent, type Session } from '../framework/session';
 import { showWithProblems } from '../problem/shown-problems';
 import { labelsText, lackTexts, warn } from '../output/texts';
 import { egressLosses } from './egress-losses';
@@ -147,7 +147,7 @@ export async function remove(
   host: string,
   options: { yes?: boolean; dryRun?: boolean },
 ) {
-  const isAsked = options.yes !== true && process.stdin.isTTY && stderr.isTerminal;
+  const isAsked = options.yes !== true && canAsk();
   if (isAsked || options.yes === true || options.dryRun === true)
     for (const warning of await egressLosses(api, host)) warn(out, warning);
   if (options.dryRun === true) {

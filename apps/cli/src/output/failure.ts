@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { inspect } from 'node:util';
+import { tryOr } from '@skein/basics';
 import { errorCodes, parseErrorHelp, SkeinError } from '@skein/errors';
 import { builtFile, readOwnFile, stderr } from '@skein/machine';
 import { withSources } from '@skein/telemetry';
@@ -64,10 +65,6 @@ function hostRemedyOf({ message }: SkeinError): string | undefined {
 
 /** Reads the hint from the reference page of errors. Returns undefined if that page is missing. */
 function remedyOf(code: string): string | undefined {
-  try {
-    const markdown = readOwnFile(builtFile('../docs/reference/errors.md'));
-    return parseErrorHelp(markdown).find((help) => help.code === code)?.remedy;
-  } catch {
-    return undefined;
-  }
+  const readHelp = () => parseErrorHelp(readOwnFile(builtFile('../docs/reference/errors.md')));
+  return tryOr(readHelp, undefined)?.find((help) => help.code === code)?.remedy;
 }
