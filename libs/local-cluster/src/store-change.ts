@@ -5,6 +5,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import type { ServiceProcess } from './child-process';
+import type { ControlResult } from './control-protocol';
 import { memberAddress } from './etcd';
 import { etcdProcess, ownEtcd, type LocalLayout } from './layout';
 import { proxyTo } from './proxy';
@@ -19,11 +20,7 @@ export interface StoreChangePorts {
   readonly keepLayout: (layout: LocalLayout) => void;
 }
 
-interface EtcdMember {
-  readonly id: string;
-  /** Reaches it from outside the cluster. */
-  readonly socket: string;
-}
+type EtcdMember = ControlResult<'openEtcd'>['members'][number];
 
 /** Services that use the store. */
 export const isStoreClient = (name: string): boolean =>

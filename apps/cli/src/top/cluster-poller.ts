@@ -12,11 +12,10 @@ import type { Api } from '../client/api';
 import { quorumMargin, type Margin } from '../cluster/quorum';
 
 type MemberView = Pick<MemberStatus, 'id' | 'role' | 'lag' | 'diskLatencyMs' | 'healthy'>;
-export interface ClusterView {
-  readonly leaderId: string | null;
-  readonly term: number;
-  readonly revision: number;
-  readonly commitIndex: number;
+export interface ClusterView extends Pick<
+  ClusterStatus,
+  'leaderId' | 'term' | 'revision' | 'commitIndex'
+> {
   /** Log entries per second since the last reading. Null at the first one. */
   readonly commitsPerSecond: number | null;
   readonly quorum: Margin;
@@ -24,17 +23,13 @@ export interface ClusterView {
   readonly members: readonly MemberView[];
   readonly alarms: readonly string[];
 }
-export interface HostView {
-  readonly name: string;
-  readonly state: string;
+export interface HostView extends Pick<
+  Host,
+  'name' | 'state' | 'endpoints' | 'networks' | 'programmed' | 'repairs' | 'since'
+> {
   readonly isDraining: boolean;
   /** It has a fault, or does not reach another host over the overlay. */
   readonly isFaulty: boolean;
-  readonly endpoints: number;
-  readonly networks: number;
-  readonly programmed: number;
-  readonly repairs: number;
-  readonly since: number;
 }
 export interface NetworkView {
   readonly name: string;
