@@ -3,10 +3,11 @@
 
 import { maxBatch, SkeinError, type DetachmentRecord } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import { append, Rounds } from '@skein/basics';
+import { append } from '@skein/basics';
 import type { Needs } from '../needs';
 import type { DetachmentEntry } from '../state/fresh-view';
 import type { LastHolder } from './last-holder';
+import { PeriodicTask } from '../periodic-task';
 
 export interface AddressReleaseOptions extends Needs<'view' | 'send' | 'time' | 'logger'> {
   readonly lastHolder: LastHolder;
@@ -18,21 +19,12 @@ export const releaseWithinMs = 15_000;
 /** A detached id that never had an endpoint is kept for this long, because an attach may still arrive. */
 const refusalMs = 60_000;
 
-export class AddressRelease {
+export class AddressRelease extends PeriodicTask {
   /** When a detachment without a host was first seen, by endpoint id. */
   readonly #seen = new Map<string, number>();
-  readonly #rounds: Rounds;
 
   constructor(private readonly options: AddressReleaseOptions) {
-    this.#rounds = new Rounds(() => this.releaseDue(), options);
-  }
-
-  start(): void {
-    this.#rounds.every(intervalMs);
-  }
-
-  stop(): void {
-    void this.#rounds.stop();
+    super(options.time, intervalMs, () => this.releaseDue());
   }
 
   /** Releases all addresses that are free now. Returns the number of endpoints that had any. */

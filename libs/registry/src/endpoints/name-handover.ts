@@ -4,9 +4,9 @@
 import { describeOwnContract, SkeinError } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
 import { sharedNamesOf } from '@skein/share';
-import { Rounds } from '@skein/basics';
 import type { Needs } from '../needs';
 import type { OwnEndpoints } from './own-endpoints';
+import { PeriodicTask } from '../periodic-task';
 
 export interface NameHandoverOptions extends Needs<'view' | 'time' | 'logger'> {
   readonly ownEndpoints: OwnEndpoints;
@@ -15,19 +15,9 @@ export interface NameHandoverOptions extends Needs<'view' | 'time' | 'logger'> {
 const intervalMs = 1_000;
 const updateTimeoutMs = 5_000;
 
-export class NameHandover {
-  readonly #rounds: Rounds;
-
+export class NameHandover extends PeriodicTask {
   constructor(private readonly options: NameHandoverOptions) {
-    this.#rounds = new Rounds(() => this.handOverFree(), options);
-  }
-
-  start(): void {
-    this.#rounds.every(intervalMs);
-  }
-
-  stop(): void {
-    void this.#rounds.stop();
+    super(options.time, intervalMs, () => this.handOverFree());
   }
 
   /** Never rejects. */

@@ -1,10 +1,10 @@
 // Periodically applies the liveness rule to the hosts and commits the result. Pauses after its start and after a failure of the store,
 // because missing heartbeats mean nothing until they have had time to arrive.
 
-import { Rounds } from '@skein/basics';
 import type { Needs } from '../needs';
 import type { HostRegistry } from './host-registry';
 import { decideCut, limits } from './liveness-rule';
+import { PeriodicTask } from '../periodic-task';
 
 export interface LivenessOptions extends Needs<'view' | 'roster' | 'time' | 'logger'> {
   readonly registry: HostRegistry;
@@ -17,26 +17,17 @@ const stallMs = 1_000;
 /** This many hosts fit into one transaction of an external etcd. Further hosts follow with the next checks. */
 const maxDownAtOnce = 100;
 
-export class LivenessLoop {
+export class LivenessLoop extends PeriodicTask {
   #holdDownUntil: number;
   #checkedAt: number;
   #cutsAt: number[] = [];
   /** The hosts that the last check has left up because of the limit. */
   #postponed = new Set<string>();
-  readonly #rounds: Rounds;
 
   constructor(private readonly options: LivenessOptions) {
-    this.#rounds = new Rounds(() => this.check(), options);
+    super(options.time, intervalMs, () => this.check());
     this.#checkedAt = options.time.monotonicMs();
     this.#holdDownUntil = this.#checkedAt + options.holdDownMs;
-  }
-
-  start(): void {
-    this.#rounds.every(intervalMs);
-  }
-
-  stop(): void {
-    void this.#rounds.stop();
   }
 
   /** Runs one check. Returns the hosts that it committed as down. */

@@ -1,11 +1,12 @@
 // Hosts that have joined, but have never registered. Their keys still get credentials and the cluster's access, so they are listed, can be
 // removed, and end by themselves: a join token admits a machine now, and not at any later time.
 
-import { every, unchanged } from '@skein/basics';
+import { unchanged } from '@skein/basics';
 import { keys, SkeinError, type UnregisteredHost } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import type { Needs } from '../needs';
 import { absent } from './host-record';
+import { PeriodicTask } from '../periodic-task';
 
 export type UnregisteredHostsOptions = Needs<'store' | 'view' | 'fence' | 'time' | 'logger'>;
 
@@ -14,17 +15,9 @@ const registerWithinMs = 86_400_000;
 /** Also how long the hosts of a restored store have, which may have registered only after the backup. */
 const intervalMs = 600_000;
 
-export class UnregisteredHosts {
-  #cancel: (() => void) | undefined;
-
-  constructor(private readonly options: UnregisteredHostsOptions) {}
-
-  start(): void {
-    this.#cancel = every(this.options.time, intervalMs, () => void this.removeExpired());
-  }
-
-  stop(): void {
-    this.#cancel?.();
+export class UnregisteredHosts extends PeriodicTask {
+  constructor(private readonly options: UnregisteredHostsOptions) {
+    super(options.time, intervalMs, () => this.removeExpired());
   }
 
   list(): UnregisteredHost[] {

@@ -1,7 +1,7 @@
 // Keeps the list of managers, tells it to the agents, and changes the members of consensus to match. Only the active registry writes the
 // list, so it reads it once. The states are in the store, and another registry continues from them.
 
-import { Mutex, Rounds, unchanged } from '@skein/basics';
+import { Mutex, unchanged } from '@skein/basics';
 import {
   changeMembersContract,
   clusterStatusContract,
@@ -30,6 +30,7 @@ import type { Messenger, RequestContext } from '@skein/messaging';
 import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
 import { hasQuorumWithout, nextStep, votersOf, type Consensus, type Step } from './next-step';
+import { PeriodicTask } from '../periodic-task';
 
 export interface ManagersOptions extends Needs<'store' | 'view' | 'fence' | 'time' | 'logger'> {
   /** Undefined with an external etcd. */
@@ -51,7 +52,7 @@ const isStaying = ({ state }: ManagerEntry): boolean => state === 'joining' || s
 
 const addressOf = ({ publicAddress, vtep }: HostEntry): string => publicAddress ?? vtep;
 
-export class Managers {
+export class Managers extends PeriodicTask {
   readonly #mutex = new Mutex();
   readonly #reports = new Map<string, Report>();
   readonly #waitsFor = new Map<string, string>();
@@ -61,19 +62,10 @@ export class Managers {
   /** False until the list has been compared with consensus once. */
   #isChecked = false;
   #isSettled = false;
-  readonly #rounds: Rounds;
 
   constructor(private readonly options: ManagersOptions) {
-    this.#rounds = new Rounds(() => this.step(), options);
+    super(options.time, stepEveryMs, () => this.step());
     this.#changedAtMs = options.time.monotonicMs();
-  }
-
-  start(): void {
-    this.#rounds.every(stepEveryMs);
-  }
-
-  stop(): void {
-    void this.#rounds.stop();
   }
 
   /** Whether the host must ask for the list. Each heartbeat needs it. */

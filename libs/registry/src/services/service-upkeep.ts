@@ -2,12 +2,12 @@
 // again and writes. So it also finishes what a failed process or an earlier release has left.
 
 import { addressesOfEachService, sendInParts, unlessRestored } from '@skein/address-service';
-import { Rounds } from '@skein/basics';
 import { maxBatch, SkeinError } from '@skein/contracts';
 import type { Needs } from '../needs';
 import { batchesOf } from '../network-commands';
 import type { KnownService } from '../state/entries';
 import type { ServiceDurations } from './service-durations';
+import { PeriodicTask } from '../periodic-task';
 
 export interface ServiceUpkeepOptions extends Needs<'view' | 'send' | 'time' | 'logger'> {
   readonly durations: ServiceDurations;
@@ -28,23 +28,14 @@ interface Idle {
   readonly keptUntilMs: number;
 }
 
-export class ServiceUpkeep {
-  readonly #rounds: Rounds;
+export class ServiceUpkeep extends PeriodicTask {
   /** The view's revision when no service differed, or none could be helped. */
   #settledRevision: number | undefined;
   /** By the service's id. Undefined before the first look. */
   #idle: Map<string, Idle> | undefined;
 
   constructor(private readonly options: ServiceUpkeepOptions) {
-    this.#rounds = new Rounds(() => this.settleDue(), options);
-  }
-
-  start(): void {
-    this.#rounds.every(intervalMs);
-  }
-
-  stop(): void {
-    void this.#rounds.stop();
+    super(options.time, intervalMs, () => this.settleDue());
   }
 
   /** Never rejects. */
