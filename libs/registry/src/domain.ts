@@ -1,6 +1,7 @@
 // Composition root of the registry's domain. The store, agents, ipam and the clock are passed in, so that the service and the simulation
 // run the same code.
 
+import { keys, type ParsedRequestOf, type reportStartContract } from '@skein/contracts';
 import type { Logger, Messenger, RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
@@ -24,7 +25,7 @@ import { Explainer } from './explain/explainer';
 import { Feeds } from './feeds/feeds';
 import type { Program } from './feeds/agent-programs';
 import { ForwardOpener } from './forwards/forward-opener';
-import { StartReports } from './hosts/start-reports';
+import { commitEvent } from './commit-event';
 import { Enrolments } from './hosts/enrolments';
 import { DownSightings } from './hosts/down-sightings';
 import { FenceReclaim } from './hosts/fence-reclaim';
@@ -303,7 +304,9 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     hostBackends: (host: string, context: RequestContext) =>
       hostBackends({ view, feeds, messenger }, host, context),
     forwards: new ForwardOpener({ view, store, messenger, fence }),
-    startReports: new StartReports({ store, fence }),
+    /** Records that an agent has started a container by itself. */
+    recordStart: (start: ParsedRequestOf<typeof reportStartContract>, context: RequestContext) =>
+      commitEvent({ store, fence }, keys.lastStart, start, context),
     traffic: new TrafficQuery({ view, messenger, time }),
     queries: new Queries({ view, allowances, roster, feeds, time, leaseMs, registry, restore }),
     services,

@@ -101,8 +101,9 @@ export class RegistryHostsController {
   }
 
   @Serve(reportStartContract, { role: 'active' })
-  reportStart(request: ParsedRequestOf<typeof reportStartContract>, context: RequestContext) {
-    return this.current.domain.startReports.record(request, context);
+  async reportStart(request: ParsedRequestOf<typeof reportStartContract>, context: RequestContext) {
+    await this.current.domain.recordStart(request, context);
+    return {};
   }
 
   @Serve(publishKeysContract, { role: 'active' })

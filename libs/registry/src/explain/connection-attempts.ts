@@ -19,7 +19,6 @@ import { canonicalAddress } from '@skein/dataplane';
 import { formatAddress, parseAddress } from '@skein/ip';
 import type { RequestContext } from '@skein/messaging';
 import { shownNameOf } from '@skein/share';
-import { commitAuthored } from '@skein/store-client';
 import type { Needs } from '../needs';
 import { isRunning } from '../policy/ways-out';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
@@ -29,6 +28,7 @@ import { verdictOf } from './explain-steps';
 import type { Explainer } from './explainer';
 import { askedPort } from './policy-step';
 import { step, type Step } from './step';
+import { commitEvent } from '../commit-event';
 
 export interface ConnectionAttemptsOptions extends Needs<'view' | 'store' | 'fence' | 'messenger'> {
   readonly explainer: Explainer;
@@ -212,7 +212,6 @@ export class ConnectionAttempts {
   }
 
   async #record({ source, to, port, context }: Question, { by, client }: Request): Promise<void> {
-    const { store, fence } = this.options;
     const { id: endpointId, networkId, name, host } = source;
     const record: AttemptRecord = {
       networkId,
@@ -224,13 +223,7 @@ export class ConnectionAttempts {
       by,
       client,
     };
-    const put = { type: 'put', key: keys.lastAttempt, value: JSON.stringify(record) } as const;
-    const { succeeded } = await commitAuthored(
-      store,
-      { compare: [fence()], success: [put] },
-      { context },
-    );
-    if (!succeeded) throw new SkeinError('fenced', 'Another registry has taken over');
+    await commitEvent(this.options, keys.lastAttempt, record, context);
   }
 }
 

@@ -14,9 +14,9 @@ import {
 import { withoutPrefix } from '@skein/ip';
 import type { RequestContext } from '@skein/messaging';
 import { allowCommand, allowsForward, forwardKey, isLive, shownNameOf } from '@skein/share';
-import { commitAuthored } from '@skein/store-client';
 import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
+import { commitEvent } from '../commit-event';
 
 export type ForwardOpenerOptions = Needs<'view' | 'store' | 'messenger' | 'fence'>;
 
@@ -101,15 +101,8 @@ export class ForwardOpener {
     { target, port, by, from }: Request,
     context: RequestContext,
   ): Promise<void> {
-    const { store, fence } = this.options;
     const record: ForwardRecord = { networkId, target, endpointId, name, host, port, by, from };
-    const put = { type: 'put', key: keys.lastForward, value: JSON.stringify(record) } as const;
-    const { succeeded } = await commitAuthored(
-      store,
-      { compare: [fence()], success: [put] },
-      { context },
-    );
-    if (!succeeded) throw new SkeinError('fenced', 'Another registry has taken over');
+    await commitEvent(this.options, keys.lastForward, record, context);
   }
 }
 
