@@ -33,7 +33,7 @@ export function addressFindings(
   const users = usersOf(network);
   return [
     ...[...network.addresses].flatMap(([sortable, row]) =>
-      recordFindings({ network, sortable, row, state, limits, users }),
+      recordFindings({ network, sortable, row, state, limits, isUsed: users.has(sortable) }),
     ),
     ...[...network.endpoints.values()].flatMap((endpoint) =>
       endpointFindings(network, endpoint, users, state),
@@ -62,21 +62,19 @@ export function addressesOf({ addresses }: Pick<EndpointRecord, 'addresses'>): A
     .sort(compareAddresses);
 }
 
-function recordFindings({
-  network,
-  sortable,
-  row,
-  state,
-  limits,
-  users,
-}: {
-  network: AuditedNetwork;
-  sortable: string;
-  row: Row<AddressRecord>;
-  state: AuditState;
-  limits: AuditLimits;
-  users: ReadonlyMap<string, unknown>;
-}): Finding[] {
+/** The record of one address, and what it is compared with. */
+interface AuditedAddress {
+  readonly network: AuditedNetwork;
+  readonly sortable: string;
+  readonly row: Row<AddressRecord>;
+  readonly state: AuditState;
+  readonly limits: AuditLimits;
+  /** An endpoint has the address. */
+  readonly isUsed: boolean;
+}
+
+function recordFindings(audited: AuditedAddress): Finding[] {
+  const { network, sortable, row } = audited;
   const { networkId, record: owner } = network;
   const { record } = row;
   const base = { networkId, subject: record.address, evidence: evidenceOf(row, owner) };
@@ -91,22 +89,10 @@ function recordFindings({
   if (isInside === false) return [outsideSubnet(network, row)];
   if (record.state === 'resting' || (record.service ?? record.floating) !== undefined) return [];
   if (record.kind !== 'endpoint') return strayReservation(network, row);
-  return holderFindings({ network, row, state, limits, isUsed: users.has(sortable) });
+  return holderFindings(audited);
 }
 
-function holderFindings({
-  network,
-  row,
-  state,
-  limits,
-  isUsed,
-}: {
-  network: AuditedNetwork;
-  row: Row<AddressRecord>;
-  state: AuditState;
-  limits: AuditLimits;
-  isUsed: boolean;
-}): Finding[] {
+function holderFindings({ network, row, state, limits, isUsed }: AuditedAddress): Finding[] {
   const { networkId } = network;
   const { record } = row;
   const endpointId = record.endpointId ?? '';

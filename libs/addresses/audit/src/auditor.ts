@@ -10,14 +10,13 @@ import {
   type AuditFinding,
   type commandContract,
   type ErrorCode,
-  type KeyValue,
   type NetworkCommand,
   type ReplyOf,
 } from '@skein/contracts';
 import { address, sortableAddress } from '@skein/ip';
 import { beliefDigests, entriesOfBucket, type BeliefEntry } from '@skein/ipam';
 import type { Logger } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
+import { readAll, type Store } from '@skein/store-client';
 import { elapsed, type Time } from '@skein/basics';
 import { auditStateOf, type AuditedNetwork, type AuditState } from './audit-state';
 import {
@@ -80,7 +79,6 @@ interface Look {
 
 /** Pause between two checks: longer than a message or a commit normally takes. `graceMs` covers slower changes. */
 export const betweenLooksMs = 1_000;
-const pageLimit = 1_000;
 /** Agents asked at the same time. */
 const askedAtOnce = 8;
 /** Repaired by reading the store again, without changing it. */
@@ -116,7 +114,7 @@ export class Auditor {
   }
 
   async #look(wish: AuditWish): Promise<Look> {
-    const { kvs, revision } = await this.#readAll();
+    const { kvs, revision } = await readAll(this.options.store, { prefix: stateRoot });
     const state = auditStateOf(kvs, revision);
     const limits = { now: this.options.time.wallMs(), graceMs: wish.graceMs };
     const findings = auditFindings(state, limits, wish.networkId);
@@ -126,23 +124,6 @@ export class Auditor {
     findings.push(...kernels.findings);
     const { silent } = kernels;
     return { state, findings, actors: actors.count, kernels: kernels.count, silent };
-  }
-
-  /** Reads all pages at one revision. */
-  async #readAll(): Promise<{ kvs: KeyValue[]; revision: number }> {
-    const { store } = this.options;
-    const rangeEnd = `${stateRoot}\uffff`;
-    const kvs: KeyValue[] = [];
-    let revision: number | undefined;
-    for (let key: string = stateRoot; ;) {
-      const at = revision === undefined ? {} : { revision };
-      const page = await store.range({ key, rangeEnd, limit: pageLimit, ...at });
-      revision ??= page.revision;
-      kvs.push(...page.kvs);
-      const last = page.kvs.at(-1);
-      if (!page.more || last === undefined) return { kvs, revision };
-      key = `${last.key}\0`;
-    }
   }
 
   async #lookAtActors(state: AuditState, wish: AuditWish) {
