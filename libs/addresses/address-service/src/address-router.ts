@@ -19,7 +19,6 @@ import {
   networkActorKind,
   type BeliefEntry,
   type Outcome,
-  type Refusal,
 } from '@skein/ipam';
 import { causeOf, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
@@ -326,14 +325,8 @@ function wireReply(answer: Extract<NetworkAnswer, { outcome: unknown }>): Reply 
   return { ...reply, revision: answer.revision };
 }
 
-function errorOf({ code, message, field, facts }: Refusal): SkeinError {
-  return new SkeinError(code, message, {
-    ...(field === undefined ? {} : { field }),
-    ...(facts === undefined ? {} : { facts }),
-  });
-}
-
 export function replyOrThrow<Reply>(outcome: Outcome<Reply>): Reply {
   if (outcome.ok) return outcome.reply;
-  throw errorOf(outcome.refusal);
+  const { code, message, field, facts } = outcome.refusal;
+  throw new SkeinError(code, message, { field, facts });
 }

@@ -26,6 +26,7 @@ import {
 } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { readNetworkContent } from './network-content';
+import { readKeys } from './read-keys';
 
 export type NetworkAnswer =
   | { readonly outcome: Outcome<CommandReply>; readonly revision: number }
@@ -222,14 +223,9 @@ export class NetworkActor implements Behavior<NetworkMessage> {
     const options: CallOptions = { timeoutMs: storeTimeoutMs };
     const actorKey = keys.actor(networkActorKind, networkId);
     try {
-      const success = [keys.network(networkId), actorKey].map((key) => ({
-        type: 'range' as const,
-        key,
-      }));
-      const { results, revision } = await store.txn({ success }, options);
-      const [network, actor] = results.map((one) =>
-        one.type === 'range' ? one.kvs[0] : undefined,
-      );
+      const wanted = [keys.network(networkId), actorKey];
+      const { kvs, revision } = await readKeys(store, wanted, options);
+      const [network, actor] = kvs;
       const isCurrent = actor?.createRevision === this.activation?.fencing;
       if (network === undefined) return { type: 'loaded', content: null, isCurrent };
       const records = await readNetworkContent(store, { networkId, revision }, options);
@@ -248,10 +244,8 @@ export class NetworkActor implements Behavior<NetworkMessage> {
   private async reread(wanted: readonly string[]): Promise<AllocatorInput> {
     const { store } = this.options;
     try {
-      const success = wanted.map((key) => ({ type: 'range' as const, key }));
-      const { results } = await store.txn({ success }, { timeoutMs: storeTimeoutMs });
-      const found = results.flatMap((one) => (one.type === 'range' ? one.kvs : []));
-      return { type: 'reread', found };
+      const { kvs } = await readKeys(store, wanted, { timeoutMs: storeTimeoutMs });
+      return { type: 'reread', found: kvs.filter((kv) => kv !== undefined) };
     } catch (failure) {
       return { type: 'failed', failure };
     }

@@ -12,7 +12,6 @@ import {
   storedNetwork,
   type HostRecord,
   type NetworkRecord,
-  type OperationResult,
   type ParsedRequestOf,
   type ReplyOf,
   type SubnetTable,
@@ -63,6 +62,7 @@ import {
 import { demandRoomForServices } from './network-services';
 import { demandUnused } from './network-use';
 import { findSharedContainers } from './shared-containers';
+import { readKeys } from './read-keys';
 
 /** Attempts to commit a change that conflicts with other changes. */
 const maxAttempts = 10;
@@ -85,10 +85,8 @@ export class NetworkCatalog {
   async find(reference: string, context: RequestContext): Promise<Versioned<NetworkRecord>> {
     const options = callOptions(context);
     if (/^[A-Za-z0-9_-]+$/.test(reference)) {
-      const [named, direct] = await this.read(
-        [keys.networkName(networkNameIn(reference)), keys.network(reference)],
-        options,
-      );
+      const wanted = [keys.networkName(networkNameIn(reference)), keys.network(reference)];
+      const [named, direct] = (await readKeys(this.store, wanted, options)).kvs;
       if (direct !== undefined) return networkIn(direct);
       if (named !== undefined) {
         const { networkId } = parseValue<{ networkId: string }>(named);
@@ -342,18 +340,6 @@ export class NetworkCatalog {
       this.store,
       { compare: [...compare], success: success.map(asStored), failure: [] },
       options,
-    );
-  }
-
-  /** Reads several keys in one round trip. */
-  private async read(
-    wanted: readonly string[],
-    options: CallOptions,
-  ): Promise<(KeyValue | undefined)[]> {
-    const success = wanted.map((key) => ({ type: 'range' as const, key }));
-    const { results } = await this.store.txn({ compare: [], success, failure: [] }, options);
-    return results.map((result: OperationResult) =>
-      result.type === 'range' ? result.kvs[0] : undefined,
     );
   }
 }
