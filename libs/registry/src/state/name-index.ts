@@ -3,8 +3,6 @@
 import { allowAddressLabel, publishLabel } from '@skein/share';
 import type { EndpointEntry, EntryChange, EntryState as State } from './entries';
 
-type Named = Extract<EntryChange, { kind: 'network' | 'host' | 'endpoint' }>;
-
 export class NameIndex {
   readonly #networks = new Map<string, string>();
   readonly #hosts = new Map<string, string>();
@@ -26,31 +24,14 @@ export class NameIndex {
 
   /** Must be called before the state applies the changes, because it reads the replaced names from `before`. */
   apply(changes: readonly EntryChange[], before: State): void {
-    const latest = new Map<string, Named>();
-    for (const change of changes) {
-      if (change.kind !== 'network' && change.kind !== 'host' && change.kind !== 'endpoint')
-        continue;
-      const key = `${change.kind}/${change.id}`;
-      const known = latest.get(key)?.record ?? this.#recordOf(change, before);
-      latest.set(key, change);
-      this.#replace(change, known);
-    }
-  }
-
-  #recordOf(change: Named, before: State): Named['record'] {
-    if (change.kind === 'network') return before.network(change.id) ?? null;
-    if (change.kind === 'host') return before.host(change.id) ?? null;
-    return before.endpoint(change.id) ?? null;
-  }
-
-  #replace(change: Named, known: Named['record']): void {
-    switch (change.kind) {
-      case 'network':
-        return move(this.#networks, change.id, known?.name, change.record?.name);
-      case 'host':
-        return move(this.#hosts, change.id, known?.name, change.record?.name);
-      case 'endpoint':
-        return this.#replaceEndpoint(change.id, change.record);
+    const latestNames = new Map<string, string | undefined>();
+    for (const { kind, id, record } of changes) {
+      if (kind === 'endpoint') this.#replaceEndpoint(id, record);
+      if (kind !== 'network' && kind !== 'host') continue;
+      const key = `${kind}/${id}`;
+      const former = latestNames.get(key) ?? before[kind](id)?.name;
+      latestNames.set(key, record?.name);
+      move(kind === 'network' ? this.#networks : this.#hosts, id, former, record?.name);
     }
   }
 
