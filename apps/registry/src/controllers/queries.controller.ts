@@ -26,13 +26,14 @@ import type { RequestContext } from '@skein/messaging';
 import { Serve } from '@skein/service-boot';
 import { CurrentDomain } from '../current-domain';
 import { AddressHistory } from '../history/address-history';
-import { EventHistory } from '../history/event-history';
 import { ReplicaState } from '../replica-state';
+
+/** How long a request for events waits until the history has reached the view's revision. */
+const catchUpMs = 1_000;
 
 @Controller()
 export class QueriesController {
   private readonly addresses: AddressHistory;
-  private readonly events: EventHistory;
 
   constructor(
     @Inject(CurrentDomain) private readonly current: CurrentDomain,
@@ -41,7 +42,6 @@ export class QueriesController {
     const { view, history, writer } = state;
     const fault = () => state.historyFault;
     this.addresses = new AddressHistory({ view, store: history, writer, fault });
-    this.events = new EventHistory(view, history, writer);
   }
 
   @Serve(listNetworksContract, { role: 'active' })
@@ -134,8 +134,12 @@ export class QueriesController {
     return this.addresses.of(request, context);
   }
 
+  /** The answer contains all events up to its `revision`, unless the limit shortened the list. */
   @Serve(eventsContract, { role: 'active' })
-  eventHistory(request: ParsedRequestOf<typeof eventsContract>) {
-    return this.events.since(request);
+  async eventHistory(request: ParsedRequestOf<typeof eventsContract>) {
+    const { view, history, writer } = this.state;
+    await writer.reached(view.revision, catchUpMs);
+    const revision = writer.written;
+    return { events: await history.events(request), revision };
   }
 }

@@ -177,21 +177,17 @@ export class DeviceCatalog {
 
   /** Its user would get no file, so nobody could use the device. */
   async #undo(entry: DeviceEntry, context: RequestContext): Promise<never> {
-    const { view, feeds } = this.options;
+    const { view, feeds, detachments } = this.options;
     const { vni } = view.state.network(entry.networkId) ?? {};
     const fault = feeds
       .feed(entry.host)
       ?.faults.find((each) => each.code === 'devices_failed' || each.vni === vni);
-    await this.#detach(entry, context);
+    const request = { network: entry.networkId, endpoint: entry.id, waitMs: 1_000 };
+    await detachments.delete(request, context);
     const reason = fault?.message ?? 'its kernel lacks the peer';
     throw new SkeinError(
       'program_failed',
       `Host ${entry.host} cannot let the device in: ${reason}`,
     );
-  }
-
-  async #detach({ networkId, id }: Pick<DeviceEntry, 'networkId' | 'id'>, context: RequestContext) {
-    const request = { network: networkId, endpoint: id, waitMs: 1_000 };
-    await this.options.detachments.delete(request, context);
   }
 }

@@ -96,7 +96,7 @@ export class HeartbeatPace {
   }
 
   check(): void {
-    const { view, managers, time } = this.options;
+    const { view, managers, messenger, time } = this.options;
     const state = `${view.revision} ${managers?.revision}`;
     if (state !== this.#checkedState) this.#followState();
     this.#checkedState = state;
@@ -105,17 +105,10 @@ export class HeartbeatPace {
     for (const [host] of due) {
       this.#calls.delete(host);
       if (view.state.host(host)?.state === 'up') this.#calls.set(host, now + callAgainMs);
+      const options = { instance: host, retryUnavailable: false };
       // Its heartbeat is the answer that counts.
-      this.#call(host).catch(() => undefined);
+      messenger.request(sendHeartbeatContract, {}, options).catch(() => undefined);
     }
-  }
-
-  async #call(instance: string): Promise<void> {
-    await this.options.messenger.request(
-      sendHeartbeatContract,
-      {},
-      { instance, retryUnavailable: false },
-    );
   }
 
   #followState(): void {
