@@ -276,14 +276,11 @@ function serviceFact({ before, after }: Change<ServiceRecord>): FactContent | nu
 }
 
 function problemFact({ type, kv, previous }: StoreEvent): FactContent | null {
-  try {
-    const { value } = (type === 'delete' ? previous : kv) ?? kv;
-    const { code, severity, subject, detail } = problemSchema.parse(JSON.parse(value));
-    const event = type === 'delete' ? problemEndedEvent : problemStartedEvent;
-    return { event, subject, facts: { code, severity, subject, detail } };
-  } catch {
-    return null;
-  }
+  const problem = parsed(problemSchema, (type === 'delete' ? previous : kv) ?? kv);
+  if (problem === undefined) return null;
+  const { code, severity, subject, detail } = problem;
+  const event = type === 'delete' ? problemEndedEvent : problemStartedEvent;
+  return { event, subject, facts: { code, severity, subject, detail } };
 }
 
 function forwardFact({ kv }: StoreEvent): FactContent | null {

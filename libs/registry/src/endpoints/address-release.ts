@@ -3,11 +3,11 @@
 
 import { maxBatch, SkeinError, type DetachmentRecord } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import { append } from '@skein/basics';
 import type { Needs } from '../needs';
 import type { DetachmentEntry } from '../state/fresh-view';
 import type { LastHolder } from './last-holder';
 import { PeriodicTask } from '../periodic-task';
+import { batchesOf } from '../network-commands';
 
 export interface AddressReleaseOptions extends Needs<'view' | 'send' | 'time' | 'logger'> {
   readonly lastHolder: LastHolder;
@@ -32,18 +32,13 @@ export class AddressRelease extends PeriodicTask {
     const { view, lastHolder } = this.options;
     if (view.detachments.size === 0) return 0;
     for (const id of this.#seen.keys()) if (!view.detachments.has(id)) this.#seen.delete(id);
-    const due = new Map<string, string[]>();
-    for (const detachment of view.detachments.values()) {
-      const { networkId, endpointId, revision } = detachment;
-      if (this.#isKept(detachment) || this.#isRecent(detachment)) continue;
-      if (!lastHolder.isSilent(detachment, revision)) continue;
-      append(due, networkId, endpointId);
-    }
+    const due = [...view.detachments.values()]
+      .filter((detachment) => !this.#isKept(detachment) && !this.#isRecent(detachment))
+      .filter((detachment) => lastHolder.isSilent(detachment, detachment.revision));
     let released = 0;
-    for (const [networkId, ids] of due) {
-      for (let start = 0; start < ids.length; start += maxBatch) {
-        released += await this.#release(networkId, ids.slice(start, start + maxBatch));
-      }
+    for (const [networkId, batch] of batchesOf(due, maxBatch)) {
+      const ids = batch.map(({ endpointId }) => endpointId);
+      released += await this.#release(networkId, ids);
     }
     return released;
   }

@@ -105,30 +105,23 @@ export class WaysOut {
       }
     }
     const sorted = [...groups].sort(([one], [other]) => (one < other ? -1 : 1));
-    return sorted.slice(0, maxWays).map(
-      ([
-        ,
-        {
-          way: { advice, ...way },
-          users,
-        },
-      ]) => {
-        const containers = [...users]
-          .map((endpoint) => ({
-            name: containerNameOf(endpoint),
-            host: this.#hostName(endpoint.host),
-          }))
-          .sort((one, other) => (one.name < other.name ? -1 : 1));
-        const who = hostNames(containers.map(({ name, host }) => ({ name: `${name} on ${host}` })));
-        const detail = `${who} can get past the rules of ${network.name} through ${advice}`;
-        return {
-          ...way,
-          containers: containers.slice(0, maxListed),
-          containerCount: users.size,
-          detail,
-        };
-      },
-    );
+    return sorted.slice(0, maxWays).map(([, group]) => {
+      const { advice, ...way } = group.way;
+      const containers = [...group.users]
+        .map((endpoint) => ({
+          name: containerNameOf(endpoint),
+          host: this.#hostName(endpoint.host),
+        }))
+        .sort((one, other) => (one.name < other.name ? -1 : 1));
+      const who = hostNames(containers.map(({ name, host }) => ({ name: `${name} on ${host}` })));
+      const detail = `${who} can get past the rules of ${network.name} through ${advice}`;
+      return {
+        ...way,
+        containers: containers.slice(0, maxListed),
+        containerCount: group.users.size,
+        detail,
+      };
+    });
   }
 
   /** Undefined if the link is no way out: it is closed, or a policy `deny` applies to it. */
