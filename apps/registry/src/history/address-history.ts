@@ -59,11 +59,7 @@ export class AddressHistory {
         !hasEnded(row, request) && (row.untilRevision ?? Infinity) > (gap?.throughRevision ?? 0),
     );
     const lacking = missing.length === 0 ? {} : { missing };
-    const facts = {
-      address,
-      ...(networkId === undefined ? {} : { network: networkId }),
-      ...lacking,
-    };
+    const facts = { address, network: networkId, ...lacking };
     if (gap !== undefined && holders.length === 0) {
       const message = `The holder of ${address} at that time is unknown: the history is missing ${gapText(gap)}`;
       throw new SkeinError('revision_compacted', message, { field: 'at', facts });

@@ -200,14 +200,7 @@ function endpointFact({ before, after }: Change<EndpointRecord>): FactContent | 
   const written = before === undefined ? endpointAttachedEvent : endpointUpdatedEvent;
   const event = after === undefined ? endpointDetachedEvent : written;
   const sharedName = endpoint.shared?.name;
-  const facts = {
-    networkId,
-    endpointId: id,
-    name,
-    ...(sharedName && { sharedName }),
-    host,
-    addresses,
-  };
+  const facts = { networkId, endpointId: id, name, sharedName, host, addresses };
   return { event, subject: id, facts: allowedAddresses ? { ...facts, allowedAddresses } : facts };
 }
 

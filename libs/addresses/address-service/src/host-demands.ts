@@ -112,10 +112,8 @@ function explained(demand: Demand, obstacles: readonly Obstacle[], more: object 
     const remedy = leavingRemedy(name, reason, state === 'down');
     return `Host ${name} has ${hostReasonTexts[reason]} in the network: ${remedy}`;
   });
-  return new SkeinError(code, [message, ...remedies].join('. '), {
-    ...(field !== undefined && { field }),
-    facts: { ...facts, ...more },
-  });
+  const details = { field, facts: { ...facts, ...more } };
+  return new SkeinError(code, [message, ...remedies].join('. '), details);
 }
 
 function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string): Demand[] {

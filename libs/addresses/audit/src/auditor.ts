@@ -290,13 +290,7 @@ async function compared(
 }
 
 function told({ kind, subject, networkId, host, message }: Finding): Omit<AuditFinding, 'outcome'> {
-  return {
-    kind,
-    subject,
-    message,
-    ...(networkId === undefined ? {} : { networkId }),
-    ...(host === undefined ? {} : { host }),
-  };
+  return { kind, subject, message, networkId, host };
 }
 
 function unrepaired(finding: Finding): AuditFinding {

@@ -164,14 +164,7 @@ export class HostRemoval {
 
   #tombstone(host: HostEntry, context: RequestContext): RemovedHostRecord {
     const { id, name, bootId, epoch, formerBoots } = host;
-    return {
-      id,
-      name,
-      bootId,
-      epoch,
-      ...(formerBoots === undefined ? {} : { formerBoots }),
-      removed: causeOf(context, this.options.time),
-    };
+    return { id, name, bootId, epoch, formerBoots, removed: causeOf(context, this.options.time) };
   }
 }
 

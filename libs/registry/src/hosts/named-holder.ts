@@ -16,10 +16,7 @@ export function withHolderNamed(view: FreshView, refusal: SkeinError): SkeinErro
     // That host can wait for its own endpoint to go.
     const leavesHost = detachments.get(String(facts['holder']))?.host;
     if (leavesHost === undefined) return undefined;
-    return new SkeinError(code, message, {
-      facts: { ...facts, leavesHost },
-      ...(field && { field }),
-    });
+    return new SkeinError(code, message, { facts: { ...facts, leavesHost }, field });
   }
   const name = containerNameOf(holder);
   const host = state.host(holder.host);
@@ -31,6 +28,6 @@ export function withHolderNamed(view: FreshView, refusal: SkeinError): SkeinErro
     host?.state === 'up'
       ? `: ${kind === 'container' ? 'stop' : 'detach'} it, or choose another address`
       : `, which is down: bring that host back, or run \`skein host remove ${hostName}\` if it is gone for good`;
-  const details = { facts: { ...facts, holderName: name }, ...(field && { field }) };
+  const details = { facts: { ...facts, holderName: name }, field };
   return new SkeinError(code, attached === undefined ? held : `${held}${remedy}`, details);
 }

@@ -193,11 +193,7 @@ export class JoinService {
       const { author } = found.record.created;
       const joined = { request: context.requestId, at: now, ...(author && { author }) };
       const { declares, manager, trustedLabels } = found.record;
-      const rights = {
-        ...(declares && { declares }),
-        ...(manager && { manager }),
-        ...(trustedLabels && { trustedLabels }),
-      };
+      const rights = { declares, manager, trustedLabels };
       const made: HostIdentityRecord = { host, publicKey, joinToken: id, ...rights, joined };
       if (await this.#spend(found, { record: made, revision: identity?.revision ?? 0 }, context)) {
         return credential;
@@ -285,10 +281,7 @@ export class JoinService {
     const { digest, host, uses = 1, declares } = standing;
     // When the record of a token without a host expires, all its uses are available again.
     const ttlMs = host === undefined ? rememberStandingMs : dayMs;
-    const bound = {
-      ...(host === undefined ? {} : { host }),
-      ...(declares === undefined ? {} : { declares }),
-    };
+    const bound = { host, declares };
     const record = { id, digest, ...bound, uses, usesLeft: uses, expiresAt: now + ttlMs, created };
     return { record, revision: 0 };
   }

@@ -70,13 +70,7 @@ function backendOf(service: string, described: ServiceBackend<EndpointEntry>): B
   const { endpoint, reason } = described;
   const { id: endpointId, name, host, checkFaults = {} } = endpoint;
   const sharedName = endpoint.shared?.name;
-  const backend = {
-    endpointId,
-    name,
-    ...(sharedName && { sharedName }),
-    host,
-    addresses: usedAddressesOf(endpoint),
-  };
+  const backend = { endpointId, name, sharedName, host, addresses: usedAddressesOf(endpoint) };
   if (isLive(described)) return { ...backend, state: 'live', ...(reason && { reason }) };
   const hasDetail = reason === 'check_failing' && Object.hasOwn(checkFaults, service);
   return {

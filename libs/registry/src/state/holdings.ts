@@ -16,13 +16,7 @@ export function holdingsOf(
     const own = [...state.endpointsOf(networkId).values()].filter((each) => each.host === host.id);
     const reason = own.length === 0 ? state.hostsOf(networkId).reasonOf(host.id) : undefined;
     const { name = networkId, onHostLoss = 'keep' as const } = state.network(networkId) ?? {};
-    networks.push({
-      id: networkId,
-      name,
-      onHostLoss,
-      endpoints: own.length,
-      ...(reason && { reason }),
-    });
+    networks.push({ id: networkId, name, onHostLoss, endpoints: own.length, reason });
     endpoints.push(...own);
   }
   networks.sort((a, b) => (a.name < b.name ? -1 : 1));

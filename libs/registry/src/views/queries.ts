@@ -221,13 +221,7 @@ export class Queries {
       endpoint === undefined
         ? state.networks().find((each) => each.vni === vni)
         : state.network(endpoint.networkId);
-    return {
-      ...(network === undefined ? {} : { network: network.name }),
-      ...(endpoint === undefined ? {} : { endpoint: endpoint.name }),
-      code,
-      message,
-      ...(containers && { containers }),
-    };
+    return { network: network?.name, endpoint: endpoint?.name, code, message, containers };
   }
 
   /** A quiet host only acknowledges its changes. */
