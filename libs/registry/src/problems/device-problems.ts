@@ -1,6 +1,6 @@
 // The problems of laptops and phones: their expiry, and the hosts through which they enter.
 
-import { append, listed } from '@skein/basics';
+import { groupBy, listed } from '@skein/basics';
 import type { RequestContext } from '@skein/messaging';
 import { timeText, inNetwork, ofNetwork, raise, rebootMs } from '@skein/problems';
 import type { RaisedProblem } from '@skein/problems';
@@ -30,12 +30,10 @@ function downHostProblems(
   network: NetworkEntry,
   devices: readonly DeviceEntry[],
 ): RaisedProblem[] {
-  const namesByHost = new Map<string, string[]>();
-  for (const { host, name } of devices) append(namesByHost, host, name);
-  return [...namesByHost].flatMap(([id, names]) => {
+  return [...groupBy(devices, ({ host }) => host)].flatMap(([id, own]) => {
     const host = state.host(id);
     if (host?.state !== 'down') return [];
-    const values = { names: listed(names.sort()), host: host.name };
+    const values = { names: listed(own.map(({ name }) => name).sort()), host: host.name };
     const facts = { hosts: [id], ...(host.isDraining && { patienceMs: rebootMs }) };
     return raise('device_host_down', ofNetwork(network.name), values, facts);
   });

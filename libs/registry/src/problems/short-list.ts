@@ -1,6 +1,6 @@
 // Keeps a list of problems short, whatever the size of the cluster. Pure.
 
-import { append, listed } from '@skein/basics';
+import { groupBy, listed } from '@skein/basics';
 import type { Problem } from '@skein/contracts';
 
 const maxOfCode = 10;
@@ -10,10 +10,9 @@ const maxDetailLength = 2_000;
 
 /** Keeps the first problems of each code. One more problem counts the others. */
 export function shortened(problems: readonly Problem[]): Problem[] {
-  const byKind = new Map<string, Problem[]>();
   // A cause must not make room for consequences, nor for what is muted.
   const kindOf = ({ code, isMuted, followsFrom }: Problem) => `${code} ${isMuted} ${!followsFrom}`;
-  for (const problem of problems) append(byKind, kindOf(problem), problem);
+  const byKind = groupBy(problems, kindOf);
   const seen = new Map<string, number>();
   return problems.flatMap((problem) => {
     const kind = kindOf(problem);
