@@ -34,8 +34,6 @@ class KeptOutput extends Output {
 export class GatewayInProcess {
   /** Called before each request that may change something. */
   beforeWrite: () => Promise<void> | void = () => undefined;
-  /** The managers, as the leader reports them. */
-  members: { id: string; version: string }[] = [];
 
   /** Handlers for further requests to the services, by their verb. */
   moreHandlers: Record<string, (request: never) => unknown> = {};
@@ -92,7 +90,6 @@ export class GatewayInProcess {
     const asked = context(60_000);
     const handlers: Record<string, (request: never) => unknown> = {
       range: () => store.range(request),
-      'cluster-status': () => ({ members: this.members }),
       'list-hosts': () => queries.hosts(request),
       'get-host': async () => queries.host(await view.findHost(request['host'], asked.deadline)),
       'update-host': async () => queries.host(await domain.registry.update(request, asked)),

@@ -50,10 +50,6 @@ export async function create(session: Session, name: string, options: CreateOpti
     families: families.length > 0 ? families : undefined,
   };
   const made = await out.progress(`creating ${name}`, api.post('/v1/networks', body));
-  if (options.encrypted === true && made.encryptedSince === undefined) {
-    const message = `Network ${name} was created, but is not encrypted: delete it, and upgrade all managers`;
-    throw new SkeinError('feature_missing', message);
-  }
   const unconfirmed = wait === 0 ? [] : await awaitRuntimes(session, made.id, wait);
   out.show({ ...made, ...(unconfirmed.length > 0 && { unconfirmed }) }, () => describe(made));
   for (const { host, reason } of unconfirmed) {

@@ -91,16 +91,6 @@ it('warns of a name that a container has, and of a target that nothing has', asy
   expect(await add('shop.example.com', 'web')).not.toContain('warning');
 });
 
-it('sends an older agent no records, and all of them after its upgrade', async () => {
-  await world.host('h2');
-  await world.attach('shop', 'h2');
-  expect(await add('db', 'web')).toContain('Records do not resolve on h2');
-  expect(recordsAt('h2')).toEqual([]);
-  await world.host('h2', { features });
-  await settled();
-  expect(recordsAt('h2')).toHaveLength(1);
-});
-
 it('takes as many records as its limit, and no more', async () => {
   const { changesOfRequest, recordsOfNetwork } = recordLimits;
   const { api } = gateway.session();

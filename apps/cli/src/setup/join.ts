@@ -214,7 +214,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   if (publicAddress !== undefined && hostsWithoutTunnel !== undefined) {
     throw checkFailed(
       `This machine is behind NAT, at ${publicAddress}, and ${hostsWithoutTunnel.join(', ')} cannot make a tunnel to it`,
-      "Upgrade Skein there. 'skein doctor' tells whether a host has WireGuard.",
+      'Install the kernel module wireguard there, or the package wireguard-go.',
     );
   }
   const isAlone = publicAddress !== undefined && neighbors.length === 0 && !isManager;

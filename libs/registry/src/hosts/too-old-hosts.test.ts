@@ -92,6 +92,11 @@ it.each(['up', 'down'])(
   },
 );
 
+it('is not advised to skip a release', async () => {
+  await world.host('h1', { features, version: '0.8.0' });
+  expect(await world.problems('versions_differ')).toEqual([]);
+});
+
 it('gets its share after its upgrade', async () => {
   await world.attach('web', 'h1');
   await world.host('h2', { features, protocolVersion: 6 });

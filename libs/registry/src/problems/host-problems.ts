@@ -1,7 +1,7 @@
 // The problems of hosts, from their records, their heartbeats and their probes.
 
 import { compareVersions, versionOf, type Time, listed } from '@skein/basics';
-import type { HostView, UnregisteredHost } from '@skein/contracts';
+import { isTooOld, type HostView, type UnregisteredHost } from '@skein/contracts';
 import {
   timeText,
   brokenPath,
@@ -38,7 +38,8 @@ export class HostProblems {
       ...hosts.flatMap((host) => (host.state === 'up' ? this.#ofUp(host) : this.#ofDown(host))),
       ...hosts.flatMap(faultProblems),
       ...this.#ofPaths(hosts),
-      ...versionProblems(hosts),
+      // A host that is too old has a problem of its own, with another step to take.
+      ...versionProblems(hosts.filter((host) => !isTooOld(host))),
       ...unregisteredProblems(this.domain.unregistered.list(), this.time.wallMs()),
     ];
     this.#dueRevision = this.domain.view.revision;

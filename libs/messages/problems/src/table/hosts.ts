@@ -240,7 +240,7 @@ export const hostProblems = {
   feature_missing: {
     severity: 'broken',
     text: 'A host lacks a feature that one of its networks needs.',
-    remedy: 'Upgrade its agent or its kernel, or turn the option off.',
+    remedy: 'Upgrade its kernel, or turn the option off.',
     message: '{error}',
   },
   encryption_kept: {

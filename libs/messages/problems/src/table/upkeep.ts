@@ -146,7 +146,7 @@ export const upkeepProblems = {
   wireguard_missing: {
     text: 'Hosts cannot join encrypted networks.',
     remedy:
-      'Upgrade the agent, and install the kernel module wireguard or the package wireguard-go.',
+      'Install the kernel module wireguard or the package wireguard-go.',
     facts: "is missing on {names}, which can't join encrypted networks",
     title: 'WireGuard',
   },
