@@ -3,7 +3,7 @@
 
 import { planTunnel, ShareIntake } from '@skein/agent';
 import type { Time } from '@skein/basics';
-import { keys, storedNetwork, type KeyValue } from '@skein/contracts';
+import { hostProtocolVersion, keys, storedNetwork, type KeyValue } from '@skein/contracts';
 import type { Peer } from '@skein/kernel';
 import { Deadline, silentLogger as logger } from '@skein/messaging';
 import { domainOf, FreshView, type DomainParts, type Program } from '@skein/registry';
@@ -110,6 +110,7 @@ function recordsOf(at: number, networkSize: number, random: Random) {
     state: 'up',
     since: 0,
     features: ['encryption'],
+    protocolVersion: hostProtocolVersion,
     ...(id !== subject && { tunnel }),
   };
   const endpoint = {

@@ -3,7 +3,6 @@
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { advised } from '@skein/advice';
 import { recordLimits } from '@skein/share';
-import { settled } from '../../../../libs/registry/test/records';
 import { features, World } from '../../../../libs/registry/test/world';
 import { GatewayInProcess } from '../../test/gateway-in-process';
 import * as record from './record';

@@ -135,8 +135,7 @@ export async function untilListed(
     // The move is done when the list has the address. A slow manager follows by itself.
     if (addressIn(list) === wanted) return;
     const message = `The list of managers still has ${hostId} at ${addressIn(list)}`;
-    const hint =
-      'Run the command again. The log: journalctl -u skein-upkeep';
+    const hint = 'Run the command again. The log: journalctl -u skein-upkeep';
     throw new SkeinError('unavailable', message, { facts: { hint } });
   });
   await steps.run('telling the cluster', listed, () => `The cluster knows ${hostId} at ${wanted}`);

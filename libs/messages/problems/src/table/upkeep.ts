@@ -145,8 +145,7 @@ export const upkeepProblems = {
   },
   wireguard_missing: {
     text: 'Hosts cannot join encrypted networks.',
-    remedy:
-      'Install the kernel module wireguard or the package wireguard-go.',
+    remedy: 'Install the kernel module wireguard or the package wireguard-go.',
     facts: "is missing on {names}, which can't join encrypted networks",
     title: 'WireGuard',
   },
