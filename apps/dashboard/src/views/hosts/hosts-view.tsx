@@ -123,9 +123,7 @@ function HostTable(props: {
               <Lease lease={host.lease} />
             </td>
             <td className="mono">{host.vtep ?? '–'}</td>
-            <td className="soft">
-              {host.features?.join(', ') ?? '–'}{' '}
-            </td>
+            <td className="soft">{host.features?.join(', ') ?? '–'} </td>
             <td className="number">{host.networks ?? '–'}</td>
             <td className="number">{host.endpoints ?? '–'}</td>
             <td className="number" title={`latest revision: ${newest}`}>
