@@ -20,6 +20,7 @@ skipFileIf(await lackingNamespaces());
 
 /** Short, so that the tests can wait for the end. Hosts renew their credentials while the tests run. */
 const credentialTtlMs = 8_000;
+const protocolVersion = contracts.hostProtocolVersion;
 
 let stack: Stack;
 const opened: PermissionClient[] = [];
@@ -122,6 +123,7 @@ describe('a host that sends messages for another one', () => {
       digest: '0',
       repairs: {},
       opinions: [],
+      protocolVersion,
     };
     const own = 'skein.v1.registry.h1.heartbeat';
     expect(await h1.ask(own, heartbeat)).toMatchObject({ code: 'host_mismatch', field: 'host' });
@@ -230,7 +232,7 @@ describe('a removed host', () => {
     expect((await stack.call('DELETE', '/v1/hosts/h3')).status).toBe(200);
     const publicKey = publicKeyOf('h3');
     const register = { id: 'h3', name: 'h3', vtep: '192.0.2.3', gossip: '192.0.2.3:7946' };
-    const again = { ...register, underlayMtu: 1_500, bootId: 'next-boot' };
+    const again = { ...register, underlayMtu: 1_500, bootId: 'next-boot', protocolVersion };
     expect(await h3.ask('skein.v1.registry.h3.register-host', again)).toMatchObject({
       code: 'host_not_joined',
     });

@@ -10,6 +10,7 @@ import {
   listEndpointsContract,
   listExclusionsContract,
   listHostsContract,
+  listProblemsContract,
   listNetworksContract,
   networkCreatedEvent,
   reachabilityContract,
@@ -111,6 +112,7 @@ export async function startStandIns(nats: ProcessCluster, managers = ['m1']): Pr
     return { networks: all.slice(at, at + 1), ...more, revision };
   });
   messenger.serve(listExclusionsContract, () => ({ exclusions: [], revision }));
+  messenger.serve(listProblemsContract, () => ({ problems: [], revision }));
   messenger.serve(listHostsContract, () => ({ hosts: [], revision }));
   messenger.serve(reachabilityContract, () => ({ hosts: [], pairs: [], revision }));
   messenger.serve(trafficContract, () => ({ silent: [], ways: [], revision }));

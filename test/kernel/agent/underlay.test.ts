@@ -12,6 +12,7 @@ const hasBigTcp = lackingBigTcp() === null;
 const usualBytes = hasBigTcp ? 65_536 : undefined;
 const { kind } = await wireguardSupport();
 const usual = [
+  'auto-services',
   'discovery',
   'records',
   'rest',
