@@ -1,6 +1,6 @@
 // The view, with a store in memory: names, resets, waiting, and answers while it is behind.
 
-import { describe, expect, it } from '@jest/globals';
+import { describe, expect, it, jest } from '@jest/globals';
 import { keys, type RevisionEvents } from '@skein/contracts';
 import { Deadline, silentLogger } from '@skein/messaging';
 import { createMemoryStore } from '@skein/store-client/test';
@@ -53,6 +53,27 @@ describe('a view', () => {
       expect(view.endpoint('n1', reference)?.revision).toBe(revision);
     }
     expect(view.endpoint('n1', 'back')).toBeUndefined();
+  });
+
+  it('misses no revision that is written between the read and the watch', async () => {
+    const store = createMemoryStore();
+    const view = new FreshView({ store, time: systemTime, logger: silentLogger });
+    const { follower, seen } = follow(store, view);
+    const hosts = ['h1', 'h2', 'h3'];
+    const range = store.range.bind(store);
+    const writes: number[] = [];
+    jest.spyOn(store, 'range').mockImplementationOnce(async (request) => {
+      const read = await range(request);
+      for (const id of hosts) {
+        const value = JSON.stringify(hostRecord(id));
+        writes.push((await store.put({ key: keys.host(id), value })).revision);
+      }
+      return read;
+    });
+    await follower.start();
+    expect(await view.reached(store.revision, 1_000)).toBe(true);
+    expect(seen.map(({ revision }) => revision)).toEqual(writes);
+    expect(hosts.map((id) => view.host(id)?.id)).toEqual(hosts);
   });
 
   it('tells an underscore in a name from a dash', async () => {
