@@ -102,7 +102,8 @@ beforeEach(() => {
 
 it('takes no snapshot from a registry before 0.7.0, which would drop rules (P10, P13)', async () => {
   const snapshot = { kind: 'snapshot', revision: 1, digest: digestOf(share), share } as const;
-  await expect(agent.pushes.program({ ...snapshot, knowsPolicies: true })).rejects.toMatchObject({
+  const pushed = agent.pushes.program({ ...snapshot, knowsPolicies: true });
+  await expect(Promise.all([pushed, pass(1)])).rejects.toMatchObject({
     code: 'version_unsupported',
   });
   expect([programmed, agent.state.committed.isKnown]).toEqual([0, false]);
