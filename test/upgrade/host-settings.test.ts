@@ -1,5 +1,6 @@
-// Every release reads what `skein init` and `skein join` of earlier ones have written to /etc/skein.
-// A local cluster has no such files, so SKEIN_RECORD=0.7.0 records them on booted hosts, as root.
+// Every release reads what `skein init` and `skein join` of earlier ones have written to
+// /etc/skein. A local cluster has no such files, so SKEIN_RECORD=0.7.0 records them on booted
+// hosts, as root.
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

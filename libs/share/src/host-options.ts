@@ -80,7 +80,10 @@ export function sharedOptionsOf(network: HostOptions): HostOptions {
   return Object.fromEntries(given.map((name) => [name, network[name]]));
 }
 
-/** A record with these options in place of its own. It has those that are on, and those with a default. */
+/**
+ * A record with these options in place of its own. It has those that are on, and those with a
+ * default.
+ */
 export function withOptions<Whole extends object>(
   record: Whole,
   options: HostOptions,

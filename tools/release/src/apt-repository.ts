@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { digestOf, put, type Job } from './job';
 import type { SigningKey } from './signing-key';
 
-/** Also lists the Debian packages of earlier releases that are in the folder, so that a backup can be restored with its release. Returns the written files. */
+/**
+ * Also lists the Debian packages of earlier releases that are in the folder, so that a backup can
+ * be restored with its release. Returns the written files.
+ */
 export async function writeAptIndex(job: Job, key: SigningKey): Promise<string[]> {
   const { out, work, build, run } = job;
   const entries: string[] = [];

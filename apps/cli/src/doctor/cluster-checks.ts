@@ -100,7 +100,9 @@ async function ipam(api: Api): Promise<Finding[]> {
   return [passed('ipam', 'answers')];
 }
 
-/** Invariant (P15): throws without the list, because nothing else tells that the cluster is well. */
+/**
+ * Invariant (P15): throws without the list, because nothing else tells that the cluster is well.
+ */
 async function registry(api: Api, isHost: boolean): Promise<Finding[]> {
   const [hosts, { problems }] = await Promise.all([
     api.list('/v1/hosts', 'hosts'),

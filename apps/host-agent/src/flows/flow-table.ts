@@ -106,7 +106,8 @@ export class FlowTable {
   /** Undefined if another host keeps it. */
   #named(counted: CountedFlow, isDenied: boolean, now: number): Flow | undefined {
     const { source, destination, protocol, port, count } = counted;
-    const [from, to] = [this.peers.holderOf(source), this.peers.holderOf(destination)];
+    const from = this.peers.holderOf(source);
+    const to = this.peers.holderOf(destination);
     const keeper = [to, from].find(({ peer }) => isEndpoint(peer));
     if (!isDenied && keeper?.isLocal === false) return undefined;
     return {

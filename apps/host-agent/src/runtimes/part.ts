@@ -1,4 +1,5 @@
-// The container runtimes of this host, and Docker's own bridge. Their code is in libs/host/runtimes.
+// The container runtimes of this host, and Docker's own bridge. Their code is in
+// libs/host/runtimes.
 
 import type { Agent, HostState } from '@skein/agent';
 import type { NameFeed } from '@skein/resolver';

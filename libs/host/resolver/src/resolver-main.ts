@@ -2,8 +2,8 @@
 // names resolve while the agent is away (P4). The agent sends it the names over its socket, `/run/skein-resolver.sock`.
 //
 // To end it, stop the agent and delete that socket, or send SIGTERM. Within a second it removes its rules from containers, which then
-// get their answers from Docker, and its address from the host. Without an agent it also ends when it has nothing left to serve, or when
-// a newer process has taken over.
+// get their answers from Docker, and its address from the host. Without an agent it also ends when
+// it has nothing left to serve, or when a newer process has taken over.
 
 import { once } from 'node:events';
 import { rmSync, statSync } from 'node:fs';

@@ -1,4 +1,5 @@
-// The state shared by the parts of the protocol, and how they send packets with added gossip and events.
+// The state shared by the parts of the protocol, and how they send packets with added gossip and
+// events.
 
 import type { SwimConfig } from './config';
 import type { SwimEvent, SwimSend } from './contract';

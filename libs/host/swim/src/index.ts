@@ -1,5 +1,5 @@
-// The SWIM membership protocol as a pure core: Swim is a member that takes messages and ticks and returns
-// messages and events. The host agent runs it on real sockets.
+// The SWIM membership protocol as a pure core: Swim is a member that takes messages and ticks and
+// returns messages and events. The host agent runs it on real sockets.
 
 export { Swim } from './swim';
 export { swimConfig, type SwimConfig, type SwimPreset } from './config';

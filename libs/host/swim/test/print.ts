@@ -1,4 +1,5 @@
-// Formats messages and events for the scenario tests, one per line, with names instead of addresses.
+// Formats messages and events for the scenario tests, one per line, with names instead of
+// addresses.
 
 import type { SwimEvent } from '../src/contract';
 import type { Member } from '../src/member';

@@ -186,8 +186,8 @@ export const commandContract = defineContract({
 export const commandEachContract = eachOf(commandContract);
 
 /**
- * The same request, sent to the network's actor. The instance is the network's id. Without an active actor nobody
- * answers.
+ * The same request, sent to the network's actor. The instance is the network's id. Without an
+ * active actor nobody answers.
  */
 const actorService = 'ipam-actor';
 export const actorCommandContract = defineContract({

@@ -10,7 +10,9 @@ import {
   type NetworkRecord,
 } from './state';
 
-/** Invariant (P9): old stores have `encrypted: true` without effect, so that means a clear network. */
+/**
+ * Invariant (P9): old stores have `encrypted: true` without effect, so that means a clear network.
+ */
 const storedAs = 'wireguard';
 
 export function storedNetwork(network: NetworkRecord): object {

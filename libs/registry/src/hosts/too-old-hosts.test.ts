@@ -1,4 +1,5 @@
-// A host of 0.6.0 that has registered at an earlier registry, and so is in the store (P9, P10, P13).
+// A host of 0.6.0 that has registered at an earlier registry, and so is in the store (P9, P10,
+// P13).
 
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';

@@ -57,8 +57,8 @@ export const policyRuleSchema = z.object({
 export type PolicyRule = z.output<typeof policyRuleSchema>;
 
 /**
- * The clients of `skein forward`. It has the form of a name that no endpoint can have, so kernels take it for a selector
- * that matches nothing.
+ * The clients of `skein forward`. It has the form of a name that no endpoint can have, so kernels
+ * take it for a selector that matches nothing.
  */
 export const forwardSelector = { name: 'via:forward' } as const;
 export const forwardKey = 'via=forward';

@@ -123,7 +123,8 @@ export function backendStates<Endpoint extends Health>(
       return { endpoint, state: 'serving', reason, isSole: true };
     if (ownFaultOf(endpoint)) return { endpoint, state: 'draining', reason };
     // A host is also down if only its agent has ended, and its containers then run on (P4). Nothing watches them, so they are the last
-    // choice. Each host finds out by itself whether they are gone (apps/host-agent/src/membership/lost-hosts.ts).
+    // choice. Each host finds out by itself whether they are gone
+    // (apps/host-agent/src/membership/lost-hosts.ts).
     const isLastChoice = isBalanced && !oneServes;
     if (isLastChoice) return { endpoint, state: 'serving', reason };
     return { endpoint, state: 'draining', reason, isStandby: true };

@@ -1,4 +1,5 @@
-// The UDP socket of a member. A packet that can't be sent counts as lost, which the protocol expects.
+// The UDP socket of a member. A packet that can't be sent counts as lost, which the protocol
+// expects.
 
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';

@@ -1,5 +1,6 @@
 // The TCP connections of a member, used for push-pull and fallback pings. Each carries one frame and at most one
-// reply. Their number, size and duration are limited. A connection that fails counts as a lost frame.
+// reply. Their number, size and duration are limited. A connection that fails counts as a lost
+// frame.
 
 import { once } from 'node:events';
 import { createServer, connect, type Server, type Socket } from 'node:net';
