@@ -1,5 +1,6 @@
 // The packets of a TCP connection with one request, and the state in which hosts then track it.
 
+import { egressCheckPort } from '@skein/dataplane';
 import { sh } from '../support/shell';
 import { tcpFlags } from './packets';
 
@@ -49,6 +50,8 @@ export function trackedStates(vni: number, ports: readonly number[]): string[] {
   return ['h1', 'h2'].flatMap((host) =>
     sh(`nsenter --net=/run/netns/sk-${host}-${vni} cat /proc/net/nf_conntrack`)
       .split('\n')
+      // The hosts check their egress hosts from random ports, which can be among these.
+      .filter((line) => !line.includes(` dport=${egressCheckPort} `))
       .flatMap((line) => {
         const [, state, port] = / tcp +6 \d+ (\w+) .*? sport=(\d+)/.exec(line) ?? [];
         const flags = line.match(/\[\w+\]/g) ?? [];
