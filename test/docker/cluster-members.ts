@@ -69,7 +69,8 @@ export function describeClusterMembers(stack: () => DockerStack): void {
         expect(await inside('h1', 'db1', 'wget -qO- http://db2/hostname')).toBe(hostname),
       );
       const backends = [{ host: 'h2', state: 'live', reason: 'starting' }];
-      expect(await show()).toMatchObject({ addresses, backends });
+      // `docker rm` returns before the managers have stored that the copy has gone.
+      await eventually(async () => expect(await show()).toMatchObject({ addresses, backends }));
     });
 
     it('have one name for their leader, which pools and suggested rules follow', async () => {
