@@ -179,7 +179,7 @@ export class Idempotency {
     const owner = randomUUID();
     const record: ClaimRecord = { state: 'claimed', request, owner, at: this.now(), requestId };
     const value = JSON.stringify(record);
-    const run: Run = (each) => this.store.txn(each);
+    const run: Run = (transaction) => this.store.txn(transaction);
     for (;;) {
       const first = await this.#unlessUsed(once, putRecord(once, value), run, canResume);
       if ('record' in first) return first;

@@ -113,7 +113,7 @@ export class ManagerFollower {
     const inState = (...states: string[]): string[] =>
       managers
         .filter(({ state }) => states.includes(state))
-        .map((each) => natsServerOf(each, this.options, all));
+        .map((manager) => natsServerOf(manager, this.options, all));
     const leaving = inState('leaving', 'left');
     const servers = [
       ...new Set([...inState('active'), ...(current === undefined ? [] : [current])]),

@@ -188,7 +188,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const { turn = 0, isOutside = false, local } = asking;
     const name = question.name.toLowerCase().replace(/\.$/, '');
     const network = local?.network ?? this.network.name;
-    const suffix = [`.${network}`, `.${this.network.name}`].find((each) => name.endsWith(each));
+    const suffix = [`.${network}`, `.${this.network.name}`].find((ending) => name.endsWith(ending));
     const whole = isOutside ? undefined : this.#resolveFor(name, asking);
     const addresses =
       whole ?? (suffix ? this.#resolveFor(name.slice(0, -suffix.length), asking) : undefined);

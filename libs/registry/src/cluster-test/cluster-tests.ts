@@ -125,7 +125,7 @@ export class ClusterTests {
   }
 
   #testsWithNetworks(): Set<string> {
-    return new Set(this.options.view.state.networks().flatMap((each) => testOf(each) ?? []));
+    return new Set(this.options.view.state.networks().flatMap((network) => testOf(network) ?? []));
   }
 
   /** Never rejects. The networks go last, since they tell the next registry that something is left. */

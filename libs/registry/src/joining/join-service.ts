@@ -142,7 +142,7 @@ export class JoinService {
       }
       const record: JoinTokenRecord = { ...found.record, isRevoked: true };
       // Without its record, a token of the configuration would be usable again.
-      const isStanding = this.options.standing?.some((each) => each.id === id) === true;
+      const isStanding = this.options.standing?.some((given) => given.id === id) === true;
       const { succeeded, revision } = await commitAuthored(
         this.options.store,
         {
@@ -274,7 +274,7 @@ export class JoinService {
   async #token(id: string, context: RequestContext): Promise<Found<JoinTokenRecord> | undefined> {
     const kv = await this.options.store.get(keys.joinToken(id), { context });
     if (kv !== undefined) return found(kv, tokenOf(kv.value));
-    const standing = this.options.standing?.find((each) => each.id === id);
+    const standing = this.options.standing?.find((given) => given.id === id);
     if (standing === undefined) return undefined;
     const now = this.options.time.wallMs();
     const created = { request: 'configuration', at: now };

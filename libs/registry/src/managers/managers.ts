@@ -346,7 +346,7 @@ export class Managers extends PeriodicTask {
   async #demandSpare(id: string): Promise<Consensus> {
     const { managers } = await this.#read();
     const others = managers.filter((each) => each.id !== id && each.state === 'active');
-    if (!others.some((each) => this.options.view.state.host(each.id)?.state === 'up')) {
+    if (!others.some((other) => this.options.view.state.host(other.id)?.state === 'up')) {
       const only = others.length === 0 ? 'the only manager' : 'the only manager that is up';
       throw new SkeinError('invalid_configuration', `Host ${id} is ${only}`, {
         facts: { hint: 'First promote another host: skein host promote HOST' },
