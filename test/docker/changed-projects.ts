@@ -120,7 +120,7 @@ export function describeChangedProjects(stack: () => DockerStack, path: string):
         expect(await machines.skein('service list mill-default')).toMatch(
           /^SERVICE.*\nweb .* mill-web-1@h2\b.*\n$/i,
         );
-        expect(await warnings()).toEqual([expect.stringContaining('skein.differs-by-host=true')]);
+        expect(await warnings()).toEqual([]);
       });
       for (const host of ['h1', 'h2'])
         expect(await machines.skein(`endpoint show mill-default mill-web-1@${host}`)).toMatch(

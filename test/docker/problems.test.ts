@@ -1,5 +1,6 @@
-// Checks the promise P15.
-// On real engines, the list names an operator's mistake, and is empty after its remedy.
+// Checks the promises P15 and P16.
+// On real engines, the list names an operator's mistake, and is empty after its remedy. Projects
+// that share names stay apart.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { commandsIn } from '@skein/advice';
@@ -8,6 +9,7 @@ import { imageName, lackingForEngines } from '@skein/docker-engines';
 import { DockerStack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { skipFileIf } from '../support/where-possible';
+import { describeSharedNames } from './shared-names';
 import { chosenEngine } from './tested-engine';
 
 const engine = chosenEngine();
@@ -89,3 +91,5 @@ it('names a sidecar that its restarted owner has left without a network', async 
   await h2.run('restart', '--time=0', 'sidecar');
   await untilListed('tunnels');
 });
+
+describeSharedNames(() => docker);

@@ -85,7 +85,7 @@ it('a device reaches containers and services on all hosts, with its own address'
     await laptop.resolve('web.shop.skein.internal'),
     await laptop.resolve('web.shop.skein.internal', 'AAAA'),
   ];
-  expect(service).toEqual(['10.80.0.254', 'fd80::ffff']);
+  expect(service).toEqual(['10.80.0.191', 'fd80::ffff']);
   expect(await laptop.resolve('far.shop.skein.internal')).toBe(far[0]);
   await expectOpen(laptop, [...near, ...far, ...service]);
   for (const address of far)
@@ -104,7 +104,7 @@ it('records lead to services, addresses and outside names', async () => {
   await skein('record add shop *.apps.example.com web');
   await skein('record add shop printer 192.0.2.7');
   await skein('record add shop db.example.com api.allowed.test');
-  expect(await laptop.resolve('a.b.apps.example.com')).toBe('10.80.0.254');
+  expect(await laptop.resolve('a.b.apps.example.com')).toBe('10.80.0.191');
   expect(await laptop.resolve('a.apps.example.com', 'AAAA')).toBe('fd80::ffff');
   expect(await laptop.resolve('printer.shop.skein.internal')).toBe('192.0.2.7');
   expect(await laptop.resolve('db.example.com')).toBe('198.18.0.1');
@@ -161,14 +161,14 @@ it('a refused connection between devices is reset, whichever host they enter thr
 
 it('under deny a device needs a rule, and a container cannot pose as it', async () => {
   await skein('network update shop --policy deny');
-  await expectClosed(laptop.netns, [...near, ...far, '10.80.0.254']);
+  await expectClosed(laptop.netns, [...near, ...far, '10.80.0.191']);
   await expectClosed('c-near', laptop.addresses);
   await soon(async () => {
     const flows = await skein('flows shop --denied');
     for (const pair of [/laptop.*near/, /laptop.*web/, /near.*laptop/]) expect(flows).toMatch(pair);
   });
   await skein('policy allow shop --from device=*,label:team=dev --to * --port 80');
-  await expectOpen(laptop, [...near, ...far, '10.80.0.254', 'fd80::ffff']);
+  await expectOpen(laptop, [...near, ...far, '10.80.0.191', 'fd80::ffff']);
   expect(await get('c-far', laptop.addresses[0])).toBe(far[0]);
   expect(await skein('explain shop laptop far --port 80')).toContain('device=*');
   expect(await stack.skein('explain shop laptop far --port 80 --connect')).toContain('is a device');
@@ -207,7 +207,7 @@ it('without a manager and an agent, a device stays in until it expires', async (
   await eventually(() => Date.now() > JSON.parse(changed).device.expiresAt, 10_000);
   await expectClosed(runner.netns, [...near, ...far]);
   await expectOpen(laptop, [...near, ...far]);
-  expect(await laptop.resolve('a.apps.example.com')).toBe('10.80.0.254');
+  expect(await laptop.resolve('a.apps.example.com')).toBe('10.80.0.191');
 
   await stack.start('agent-h1');
   const peers = `for socket in /run/wireguard/*-0001.sock; do wg show $(basename $socket .sock) peers; done
@@ -223,5 +223,5 @@ it('a device comes back with its host, without a manager too', async () => {
     expect(await get(laptop.netns, far[0], 1)).toBe(laptop.addresses[0]);
   });
   await expectOpen(laptop, far);
-  expect(await laptop.resolve('a.apps.example.com')).toBe('10.80.0.254');
+  expect(await laptop.resolve('a.apps.example.com')).toBe('10.80.0.191');
 });

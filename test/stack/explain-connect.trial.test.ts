@@ -151,7 +151,7 @@ it.each([
   ['db', 80, { outcome: 'connected', address: db.ipv4, backend: inDb, gaps: [] }],
   ['DB.shop.', 80, { outcome: 'connected', backend: inDb }],
   [db.ipv6, 80, { outcome: 'connected', backend: inDb }],
-  ['data', 80, { outcome: 'connected', address: '10.87.0.254', lastSeen: { address: db.ipv4 } }],
+  ['data', 80, { outcome: 'connected', address: '10.87.0.191', lastSeen: { address: db.ipv4 } }],
   ['other', 80, { outcome: 'connected', backend: inDb }],
   ['host', 8080, { outcome: 'connected', address: hosts.h1, backend: inDb }],
   [hosts.h3, 8080, { outcome: 'connected', backend: inDb }],

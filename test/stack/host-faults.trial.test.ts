@@ -115,7 +115,7 @@ it('uses the last backend of a host whose agent was killed, and refuses its clie
   const argv = node(`net.createServer((socket) => socket.end('served')).listen(80)`);
   const server = control.call('run', { container: 'last', argv, tag: 'last', timeoutMs: 120_000 });
   const client = node(
-    `net.connect(80, '10.81.0.254').on('error', ({ code }) => console.log(code)).pipe(process.stdout)`,
+    `net.connect(80, '10.81.0.191').on('error', ({ code }) => console.log(code)).pipe(process.stdout)`,
   );
   const ask = async () =>
     (

@@ -54,14 +54,14 @@ async function namespaces(): Promise<number> {
 
 it('resolves a service to its address, with or without backends, and tasks to the backends', async () => {
   await start('ports-client', { host: 'h1', addresses: ['10.81.0.100'] });
-  expect(await resolve('my_api', 'ports-client')).toBe('10.81.0.254');
+  expect(await resolve('my_api', 'ports-client')).toBe('10.81.0.191');
   await stack.skein('detach shop ports-client --yes');
   // A backend can listen on the name.
   expect(await resolve('my_api')).toBe('10.81.0.2 10.81.0.3');
   expect(await resolve('tasks.my_api')).toBe('10.81.0.2 10.81.0.3');
-  expect(await getent('ports-a', 'hosts', '10.81.0.254')).toContain('my_api.shop');
+  expect(await getent('ports-a', 'hosts', '10.81.0.191')).toContain('my_api.shop');
   await stack.skein('service create shop empty');
-  await eventually(async () => expect(await resolve('empty')).toBe('10.81.0.253'));
+  await eventually(async () => expect(await resolve('empty')).toBe('10.81.0.190'));
   await stack.skein('service delete shop empty --yes');
   await eventually(async () => expect(await resolve('empty.shop.skein.internal')).toBe(''));
 });
@@ -69,12 +69,12 @@ it('resolves a service to its address, with or without backends, and tasks to th
 it('traces a path through the address of a service, by name and by address', async () => {
   for (const [from, to] of [
     ['ports-a', 'my_api'],
-    ['10.81.0.2', '10.81.0.254'],
+    ['10.81.0.2', '10.81.0.191'],
   ]) {
     const traced = await stack.skein(`explain shop ${from} ${to}`);
-    expect(traced).toContain('Service my_api has 10.81.0.254 and leads to 2 of 2 backends');
+    expect(traced).toContain('Service my_api has 10.81.0.191 and leads to 2 of 2 backends');
     expect(traced).toMatch(
-      /Host h1 sends connections for 10.81.0.254 to 10.81.0.[23], 10.81.0.[23]\n/,
+      /Host h1 sends connections for 10.81.0.191 to 10.81.0.[23], 10.81.0.[23]\n/,
     );
     expect(traced).toContain('the path is complete');
   }

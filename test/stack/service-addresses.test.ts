@@ -28,19 +28,19 @@ it('gives services addresses when the option is turned on, and keeps them withou
   await stack.skein('network create store --subnet 10.82.0.0/24');
   await attach('store', 'a', { service: 'web' });
   await stack.skein('network update store --services vip');
-  expect((await show('store web')).addresses).toEqual(['10.82.0.254']);
+  expect((await show('store web')).addresses).toEqual(['10.82.0.191']);
   await stack.skein('network add-subnet store fd82::/64');
-  expect((await show('store web')).addresses).toEqual(['10.82.0.254', 'fd82::ffff']);
+  expect((await show('store web')).addresses).toEqual(['10.82.0.191', 'fd82::ffff']);
 
   await stack.call('DELETE', '/v1/networks/store/endpoints/a');
   expect(await stack.skein('service show store web')).toMatch(
     /^expires +\S+, unless it gets a backend$/m,
   );
-  expect(await stack.skein('service list store')).toContain('10.82.0.254, fd82::ffff');
-  expect(await attach('store', 'b', { addresses: ['10.82.0.254'] })).toMatchObject({
+  expect(await stack.skein('service list store')).toContain('10.82.0.191, fd82::ffff');
+  expect(await attach('store', 'b', { addresses: ['10.82.0.191'] })).toMatchObject({
     code: 'address_taken',
   });
-  expect(await stack.skein('network addresses store')).toMatch(/10\.82\.0\.254 +held +service web/);
+  expect(await stack.skein('network addresses store')).toMatch(/10\.82\.0\.191 +held +service web/);
   expect(JSON.parse(await stack.skein('address audit --network store --json'))).toMatchObject({
     ok: true,
     examined: { services: 1 },
@@ -48,16 +48,16 @@ it('gives services addresses when the option is turned on, and keeps them withou
 
   await stack.skein('service delete store web --yes');
   expect(await stack.skein('network addresses store')).toMatch(
-    /10\.82\.0\.254 +resting +service web/,
+    /10\.82\.0\.191 +resting +service web/,
   );
-  expect(await stack.skein('address show 10.82.0.254')).toContain('service web');
+  expect(await stack.skein('address show 10.82.0.191')).toContain('service web');
   const { url, token } = stack.cluster;
   const headers = { accept: 'application/json', authorization: `Bearer ${token}` };
   const history = await fetch(`${url}/v1/events?prefix=service.&limit=1000`, { headers });
   const { events } = (await history.json()) as {
     events: { type: string; body: { name: string; addresses?: string[] } }[];
   };
-  const own = events.filter((event) => event.body.addresses?.includes('10.82.0.254'));
+  const own = events.filter((event) => event.body.addresses?.includes('10.82.0.191'));
   expect(own.map(({ type }) => type)).toEqual([
     'service.created',
     'service.updated',
@@ -68,7 +68,7 @@ it('gives services addresses when the option is turned on, and keeps them withou
 it('sets and removes the options of a service', async () => {
   await stack.skein('network create tuned --subnet 10.83.0.0/24 --services vip');
   expect(await stack.skein('service create tuned my_db --check TCP:5432 --label a=1')).toContain(
-    'with 10.83.0.254',
+    'with 10.83.0.191',
   );
   expect(await stack.skein('service update tuned MY_DB --affinity Client --prefer-local')).toMatch(
     /^check +tcp:5432$/m,

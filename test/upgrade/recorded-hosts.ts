@@ -9,6 +9,9 @@ import { canonicalJson } from '@skein/share';
 import type { Json, RunningBuild } from '../compatibility/running-build';
 import { hostIds } from './fill';
 
+/** The registry derives these since 0.8.0, so a host's recorded share cannot have them. */
+const newFields = new Set(['declaredServices', 'lastNames']);
+
 export class RecordedHosts {
   constructor(
     private readonly build: RunningBuild,
@@ -23,7 +26,8 @@ export class RecordedHosts {
     const rows = found.map((row: Json) => ({ ...row, value: row.value.split(' ').toSorted() }));
     const [, running] = this.#foldersOf(host);
     const [whole = ''] = readFileSync(join(running, 'saved-state.jsonl'), 'utf8').split('\n');
-    const lists = Object.entries<Json>({ ...JSON.parse(whole).share, programmed: networks, rows });
+    const { share } = JSON.parse(whole, (key, value) => (newFields.has(key) ? undefined : value));
+    const lists = Object.entries<Json>({ ...share, programmed: networks, rows });
     return Object.fromEntries(
       lists.flatMap(([name, list]) =>
         Array.isArray(list) ? [[name, list.map((item) => canonicalJson(item)).toSorted()]] : [],

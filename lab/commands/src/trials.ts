@@ -67,7 +67,7 @@ const testDownloads = [
 const sabotageLists = {
   consensus: ['cluster', 'consensus', 'disk', 'keys', 'raft'],
   store: ['store', 'store-client'],
-  addresses: ['ipam', 'leases', 'networks', 'system'],
+  addresses: ['ipam', 'leases', 'networks', 'projects', 'system'],
   hosts: ['discovery', 'docker', 'egress', 'flows', 'outages', 'policies', 'sites', 'swim', 'uses'],
   kernel: ['devices', 'enforcement', 'fast-path', 'overlay', 'ports', 'services', 'tunnel'],
   access: ['authority', 'gateway', 'install', 'managers', 'owners', 'protections'],

@@ -61,6 +61,8 @@ export class CommittedState<
     published: this.#services.published,
     network: (id) => this.#networkState(id),
   });
+  /** The networks in which this step has declared or withdrawn a service. */
+  readonly #redeclared = new Set<string>();
   /** States that may be empty at the end of this step, or have other peers. */
   readonly #left = { hosts: new Set<string>(), networks: new Set<string>() };
 
@@ -255,11 +257,12 @@ export class CommittedState<
           if (change.kind === 'service') service.record = change.record ?? undefined;
           else service.published = change.record ?? undefined;
           this.#services[change.kind === 'service' ? 'changed' : 'portsChanged'](service);
+          this.#noteDeclared(service);
         }
       }
     }
     const { hosts, networks } = this.#left;
-    for (const id of this.#services.settle(touched)) {
+    for (const id of new Set([...this.#services.settle(touched), ...this.#redeclared])) {
       this.#refreshNetwork(id, touched);
       networks.add(id);
     }
@@ -271,6 +274,7 @@ export class CommittedState<
     }
     for (const id of networks) if (this.#networks.get(id)?.isEmpty) this.#networks.delete(id);
     for (const id of hosts) if (this.#hosts.get(id)?.isEmpty) this.#hosts.delete(id);
+    this.#redeclared.clear();
     networks.clear();
     hosts.clear();
   }
@@ -283,6 +287,14 @@ export class CommittedState<
     this.#refreshNetwork(id, touched);
     this.#services.networkChanged(id);
     this.#refreshPolicy(id, touched);
+  }
+
+  #noteDeclared({ networkId, name, record }: ServiceState<Endpoint, Service, Ports>): void {
+    const { declared } = this.#networkState(networkId);
+    const isDeclared = record !== undefined && record.isImplied !== true;
+    if (isDeclared === declared.has(name)) return;
+    declared[isDeclared ? 'add' : 'delete'](name);
+    this.#redeclared.add(networkId);
   }
 
   #refreshPolicy(id: string, touched?: TouchedByHost): void {

@@ -102,6 +102,8 @@ export interface EndpointFact {
 export interface ServiceFact {
   readonly addresses?: string[] | undefined;
   readonly options?: ServiceOptions | undefined;
+  /** Nobody has declared it. */
+  readonly isImplied?: true | undefined;
   /** The service got its addresses under `services: 'auto'`, and keeps them with one backend. */
   readonly keepsAddress?: true | undefined;
 }

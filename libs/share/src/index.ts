@@ -11,6 +11,8 @@ export {
   type ServiceBackend,
 } from './services/backends';
 export * from './services/compose-labels';
+export * from './services/copies';
+export * from './services/projects';
 export { acceptedPorts, lackedForPorts, selects } from './services/entry-hosts';
 export * from './services/ignored-options';
 export * from './overlay/allowed-addresses';

@@ -18,6 +18,7 @@ import {
 } from './fields';
 import { sharedOptionsShape } from './host-options';
 import { policyRuleSchema } from './policy/policy';
+import { copySchema } from './services/copies';
 import { sharedPortSchema } from './services/published-port';
 import { serviceOptionsSchema } from './services/service-options';
 import { stampSchema } from './stamp';
@@ -70,10 +71,18 @@ export const shareNetworkSchema = z.object({
   deviceHosts: z.array(deviceHostSchema.loose()).optional(),
   /** Its hosts whose traffic is drained. */
   drainedHosts: z.array(idSchema).optional(),
+  /** A declared service may be spread over hosts although it keeps data. */
+  declaredServices: z.array(z.string()).optional(),
   /** Only with `discovery`: the name under which an engine has declared it. */
   engineName: z.string().optional(),
 });
 export type SharedNetwork = z.output<typeof shareNetworkSchema>;
+
+const namesSchema = z.object({
+  name: endpointNameSchema,
+  aliases: z.array(endpointNameSchema),
+  service: endpointNameSchema.optional(),
+});
 
 export const shareEndpointSchema = z.object({
   id: idSchema,
@@ -89,6 +98,15 @@ export const shareEndpointSchema = z.object({
   oneOffOf: endpointNameSchema.optional(),
   /** The hostname that its user has chosen. */
   hostname: z.string().optional(),
+  /** Its Compose project or Swarm stack. */
+  project: z.string().optional(),
+  /** The name of its service within the project, if the service has another in the network. */
+  plainName: z.string().optional(),
+  copy: copySchema.optional(),
+  /** The services that it must not reach, named as in `copy`. */
+  withheld: z.array(z.string()).optional(),
+  /** A label asks that even the name of its container resolves to a service address. */
+  wantsAddress: z.literal(true).optional(),
   addresses: z.array(cidrSchema),
   mac: macSchema,
   /** Other hosts get only the floating ones. */
@@ -97,13 +115,9 @@ export const shareEndpointSchema = z.object({
    * The original names, if one of them is not a DNS label. The fields above then contain them with
    * dashes. Not in the digest. Read the names with `givenNames`.
    */
-  given: z
-    .object({
-      name: endpointNameSchema,
-      aliases: z.array(endpointNameSchema),
-      service: endpointNameSchema.optional(),
-    })
-    .optional(),
+  given: namesSchema.optional(),
+  /** Only with `isKept`: the names that its container had. */
+  lastNames: namesSchema.optional(),
   /**
    * Why it cannot serve. Not in the digest either. Its aliases and its service are then only in
    * `given`, so that the digest still shows whether it can serve.

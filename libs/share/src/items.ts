@@ -13,6 +13,9 @@ import type {
 import { withLabels } from './overlay/given-names';
 import { sharedOptionsOf } from './host-options';
 import { isOneOff } from './services/compose-labels';
+import { copyOf, withheldOf } from './services/copies';
+import { addressWishOf } from './services/address-rule';
+import { plainNameOf, projectNameOf, serviceNameOf } from './services/projects';
 import { networkSizes } from './mtu';
 import { sharedEncryption } from './tunnel/tunnel';
 import { hostnameOf } from './services/member-names';
@@ -76,7 +79,8 @@ export function sharedBackend(
 
 /** `hostId`: the host whose share contains the item. */
 export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEndpoint {
-  const { id, networkId, host, name, service, mac } = endpoint;
+  const { id, networkId, host, name, mac } = endpoint;
+  const service = serviceNameOf(endpoint);
   const { sandbox, engine, shared, unready, defaultRoutes, hostPorts } = endpoint;
   const addresses = usedAddressesOf(endpoint);
   const aliases = shared ? [...endpoint.aliases, ...sharedNamesOf(endpoint)] : endpoint.aliases;
@@ -85,6 +89,10 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   const item = withLabels(given);
   const hostname = hostnameOf(endpoint);
   if (hostname !== undefined) item.hostname = hostname;
+  Object.assign(item, standingOf(endpoint));
+  const withheld = withheldOf(endpoint);
+  if (withheld !== undefined) item.withheld = withheld;
+  if (addressWishOf(endpoint.labels, name) === true) item.wantsAddress = true;
   if (endpoint.use !== undefined) item.use = endpoint.use;
   if (endpoint.device !== undefined) item.device = endpoint.device;
   if (unready !== undefined) markUnready(item, unready);
@@ -103,14 +111,34 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   return item;
 }
 
-/** The same for all hosts. It has no names, since its host tells them when the container runs again. */
+/** Returns the fields that tell whose service the endpoint belongs to. */
+function standingOf(
+  endpoint: EndpointFact,
+): Pick<SharedEndpoint, 'project' | 'plainName' | 'copy'> {
+  const project = projectNameOf(endpoint);
+  const plainName = plainNameOf(endpoint);
+  const copy = copyOf(endpoint);
+  return {
+    ...(project !== undefined && { project }),
+    ...(plainName !== serviceNameOf(endpoint) && { plainName }),
+    ...(copy && { copy }),
+  };
+}
+
+/** The same for all hosts. Its names lead nowhere, but stay reserved for its project (P16). */
 export function keptEndpoint(endpoint: EndpointFact): SharedEndpoint {
   const { id, networkId, host, addresses, mac, use } = endpoint;
   const item = { id, networkId, host, name: 'kept', aliases: [], addresses, mac };
   const floating = floatingAddressesOf(endpoint);
   const allowed = floating.length > 0 && { allowedAddresses: [...floating] };
-  const spare = endpoint.keptAs === 'spare' && { isSpare: true as const };
-  return { ...item, isKept: true, ...spare, ...allowed, ...(use && { use }) };
+  const service = serviceNameOf(endpoint);
+  const aliases = [...endpoint.aliases, ...(endpoint.shared?.aliases ?? [])];
+  const lastNames = { name: containerNameOf(endpoint), aliases, ...(service && { service }) };
+  const held =
+    endpoint.keptAs === 'spare'
+      ? { isSpare: true as const }
+      : { lastNames, ...standingOf(endpoint) };
+  return { ...item, isKept: true, ...held, ...allowed, ...(use && { use }) };
 }
 
 /** The addresses at which the endpoint can be reached. */

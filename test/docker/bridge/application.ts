@@ -55,7 +55,7 @@ export class Application {
   async start(): Promise<void> {
     const { name, engines, network } = this.#options;
     this.#createdId = await engines.h1.run('network', 'create', '-d', network.driver, `${name}-id`);
-    this.define();
+    this.#define();
     await Promise.all(
       this.engines.map((engine) => {
         const hosts = hostIds.filter((host) => engines[host] === engine);
@@ -113,7 +113,7 @@ export class Application {
   }
 
   /** Writes the Compose file. */
-  define(environment: Readonly<Record<string, string>> = {}): void {
+  #define(): void {
     const { name, network } = this.#options;
     // Without a server that denies them, unknown names take seconds.
     const dns = { dns: nameServer, dns_search: '.' };
@@ -121,7 +121,6 @@ export class Application {
       image: imageName,
       command: server,
       stop_signal: 'SIGKILL',
-      environment,
       ...dns,
     };
     const aliased = (...aliases: string[]) => ({ ...usual, networks: { default: { aliases } } });

@@ -26,7 +26,7 @@ const differences: Readonly<Record<string, RegExp>> = {
     /^\S+ asks (pool[^:]*: (.*) app-sick-1 (.*) \| \2 \3|ward[^:]*: app-sick-1 \| refused)$/,
   'a service address without running containers': /^\S+ asks ward[^:]*: nothing \| refused$/,
   'a container that has the same name as a service':
-    /^app-(web|kafka)-1 asks client[^:]*: app-client-1 client \| client$/,
+    /^app-(web|kafka|client)-1 asks client[^:]*: app-client-1 client \| app-client-1$/,
   'the address of the gateway': /^the host's server answers at the gateway: yes \| no$/,
   'the id of a network that was created without `--ipam-driver skein`':
     /^a network with only a driver keeps its id: yes \| no$/,
@@ -128,7 +128,7 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
       expect([...seen].sort()).toEqual(documentedDifferences().sort());
     });
 
-    it('doctor warns of a hostname on two hosts, and of a service that they define differently', async () => {
+    it('doctor warns of a hostname on two hosts', async () => {
       const findings = async () =>
         (await examineAll(apiOf(stack().stack), { ...usualPlaces, settings: '/no/such/file' }))
           .filter(({ check }) => check === 'network spread-default')
@@ -146,14 +146,6 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
         detail: expect.stringMatching(/^The hostname ledger runs on both h1 and h2/),
       };
       expect(await findings()).toMatchObject([twice]);
-      inSkein.define({ OWNER: 'somebody else' });
-      await inSkein.compose('h3', 'up', '-d', 'kafka');
-      const detail = expect.stringMatching(
-        /^Hosts h1 .* and h3 .* service kafka of the Compose project spread/,
-      );
-      await eventually(async () =>
-        expect(await findings()).toMatchObject([{ state: 'warning', detail }, twice]),
-      );
     });
   });
 }

@@ -135,6 +135,7 @@ function describe(service: ServiceView, out: Session['out']): string {
   const owner = service.backends.find(({ endpointId }) => endpointId === service.resolvesTo);
   const facts = fields([
     ['service', service.name],
+    ['project', service.project],
     ['network', service.network],
     ['addresses', addresses.join(', ') || undefined],
     ['resolves to', owner && `${owner.sharedName ?? owner.name}, whatever its health`],

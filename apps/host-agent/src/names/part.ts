@@ -1,20 +1,33 @@
 // Starts the resolver's process, which the agent then feeds with the names of its share.
 
 import type { HostState } from '@skein/agent';
+import { stoppedContainers } from '@skein/names';
 import { NameFeed } from '@skein/resolver';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
 import { domainLimitFaults } from './domain-limit';
 
+/** Meanwhile, the resolver itself remembers the names of a container that has just ended. */
+const stoppedAfterMs = 1_000;
+
 export function namesPart(
   config: HostAgentConfig,
-  { current, logger }: HostState,
+  { committed, current, time, logger }: HostState,
 ): HostPart & { names: NameFeed } {
   const names = new NameFeed(config, logger);
+  let cancel: (() => void) | undefined;
+  const tellStopped = (): void => {
+    cancel = undefined;
+    names.keepStopped(stoppedContainers(committed.share, (id) => !!current.endpoint(id)));
+  };
   return {
     names,
     open: () => names.start(),
-    stop: () => names.stop(),
+    stop: () => {
+      cancel?.();
+      names.stop();
+    },
+    share: () => void (cancel ??= time.after(stoppedAfterMs, tellStopped)),
     faults: () =>
       domainLimitFaults(names.process.limited.flatMap((id) => current.endpoint(id) ?? [])),
   };

@@ -1,6 +1,5 @@
 // The states in which `doctor` names a command within its sentence, and not behind an arrow.
 
-import { soon } from '../checks';
 import type { HostId } from '../hosts';
 import type { Operator } from '../step';
 
@@ -73,23 +72,6 @@ export const advisedStates = (network: string): readonly AdvisedState[] => [
       `nsenter -t $(docker inspect -f '{{.State.Pid}}' mapping) -n ip route get 1.1.1.1 | grep eth0
        docker rm -f mapping`,
     ),
-  },
-  {
-    title: 'a container has come back beside its replacement',
-    cause: async (operator) => {
-      const options = `--restart always --network ${network}`;
-      await operator.run('h4', 'twin', options);
-      await soon(() => operator.skein(`endpoint show ${network} twin`));
-      await operator.hosts.cutPower('h4');
-      await soon(() => operator.hosts.on('h1', "skein host list | grep 'h4.*down'"));
-      await operator.run('h2', 'twin', options);
-      await soon(() => operator.hosts.on('h1', `skein endpoint list ${network} | grep 'twin.*h2'`));
-      await operator.hosts.boot('h4');
-    },
-    host: 'h1',
-    advice: ['problems/container-problems: docker rm'],
-    follow: ({ hosts }, command) => hosts.on('h4', command),
-    tidy: on('h2', 'docker exec twin true; docker rm -f twin'),
   },
   {
     title: 'a change of the layout was interrupted',

@@ -103,34 +103,3 @@ it('without a manager, an unhealthy container serves only while it has no replic
   await cluster.wait();
   expect(targets()).toEqual([addressOf(first)]);
 });
-
-describe('the record of a host that returns', () => {
-  const replacedOn = (host: string) => cluster.committed.state.host(host)?.replacedContainers;
-
-  async function whileOff(host: string, work: () => Promise<unknown>): Promise<void> {
-    cluster.turnOff(cluster.host(host));
-    await cluster.wait(30_000);
-    await work();
-    await cluster.boot(cluster.host(host));
-    await cluster.wait();
-  }
-
-  it.each(['a power cut', 'a clean shutdown'])(
-    'names a container that was replaced after %s, also after the next reboot',
-    async (event) => {
-      const old = await addStrayCopy();
-      if (event === 'a clean shutdown') await cluster.finish(cluster.host('h3').engine.shutDown());
-      await whileOff('h3', () => start('h2'));
-      expect(replacedOn('h3')).toEqual([old.id]);
-      await whileOff('h3', () => Promise.resolve());
-      expect(replacedOn('h3')).toEqual([old.id]);
-    },
-  );
-
-  it('does not name a replica whose peer has restarted meanwhile', async () => {
-    await start('h3');
-    const peer = await start('h2');
-    await whileOff('h3', () => cluster.finish(cluster.host('h2').engine.restart(peer)));
-    expect(replacedOn('h3')).toBeUndefined();
-  });
-});

@@ -14,6 +14,7 @@ export type SystemRule =
   | 'P10'
   | 'P12'
   | 'P14'
+  | 'P16'
   | 'audit'
   | 'liveness';
 

@@ -1,7 +1,8 @@
 // Endpoints, names, services and detachments of a network in the memory of its active actor, with their revisions. Contains only the fields
 // that decisions need, since a network may have 50,000 endpoints.
 
-import { serviceLabelsOf, serviceNamesOf, type NameBearer } from '@skein/share';
+import { projectNameOf, serviceLabelsOf, serviceNameOf, serviceNamesOf } from '@skein/share';
+import type { NameBearer } from '@skein/share';
 import {
   namedRecordOf,
   type DetachmentRecord,
@@ -15,6 +16,8 @@ export interface KnownEndpoint extends NameBearer {
   readonly names: readonly string[];
   /** Its service, and the names that it shares with their holders. */
   readonly services: readonly string[];
+  /** Only in a project: its own service, and that project. */
+  readonly own: { readonly service: string | undefined; readonly project: string } | undefined;
 }
 
 interface KnownDetachment {
@@ -99,6 +102,12 @@ export class EndpointIndex {
     const members = [...(this.#members.get(service) ?? [])];
     const holder = this.get(this.named(service) ?? '');
     return holder === undefined || members.includes(holder) ? members : [...members, holder];
+  }
+
+  /** Returns the projects whose own service this is. Only a race makes them several. */
+  projectsOf(service: string): string[] {
+    const members = [...(this.#members.get(service) ?? [])];
+    return members.flatMap(({ own }) => (own?.service === service ? own.project : []));
   }
 
   /** Its members, and the endpoint that holds its name. That endpoint's own name takes precedence over a service with other backends. */
@@ -239,7 +248,9 @@ function knownEndpoint(record: EndpointDraft): KnownEndpoint {
   const joined = serviceNamesOf(record);
   const services = joined.length === 0 ? noNames : [...new Set(joined)];
   const { host, unready, labels } = record;
-  return { host, unready, labels: serviceLabelsOf(labels), names: namesOf(record), services };
+  const project = projectNameOf(record);
+  const own = project === undefined ? undefined : { service: serviceNameOf(record), project };
+  return { host, unready, labels: serviceLabelsOf(labels), names: namesOf(record), services, own };
 }
 
 function knownDetachment({ state, cause, kept }: DetachmentRecord): KnownDetachment {

@@ -214,6 +214,7 @@ export interface ServiceRecord extends Pick<ServiceFact, 'options' | 'keepsAddre
   readonly name: string;
   readonly addresses?: readonly string[] | undefined;
   readonly isImplied?: true | undefined;
+  readonly project?: string | undefined;
   readonly idleSince?: number | undefined;
   readonly created: Cause;
   readonly [field: string]: unknown;

@@ -90,10 +90,10 @@ describe('a service in a network with service addresses', () => {
   it('gets an address of each family in the transaction of its first backend', () => {
     run(attachAll(['a', 'b'], () => ({ service: 'my_api' })));
     expect(service('my_api')).toMatchObject({
-      addresses: ['10.0.0.254', 'fd00::ffff'],
+      addresses: ['10.0.0.191', 'fd00::ffff'],
       isImplied: true,
     });
-    expect(held()).toEqual(['10.0.0.254 held my_api', 'fd00::ffff held my_api']);
+    expect(held()).toEqual(['10.0.0.191 held my_api', 'fd00::ffff held my_api']);
     const { revision } = store;
     expect(store.get(keys.endpoint('web', 'a'))?.modRevision).toBe(revision);
     attach('c', { service: 'my_api' });
@@ -111,9 +111,9 @@ describe('a service in a network with service addresses', () => {
 
   it('holds its address against a static request', () => {
     declare('api');
-    expect(refusalOf(attach('a', {}, { addresses: ['10.0.0.254'] }))).toMatchObject({
+    expect(refusalOf(attach('a', {}, { addresses: ['10.0.0.191'] }))).toMatchObject({
       code: 'address_taken',
-      message: "10.0.0.254 is held by service 'api'",
+      message: "10.0.0.191 is held by service 'api'",
     });
   });
 
@@ -137,11 +137,11 @@ describe('a service in a network with service addresses', () => {
     settle(30_000, 19_999);
     expect(service('api')).toMatchObject({
       idleSince: 20_000,
-      addresses: ['10.0.0.254', 'fd00::ffff'],
+      addresses: ['10.0.0.191', 'fd00::ffff'],
     });
     settle(40_000, 20_000);
     expect(service('api')).toBeUndefined();
-    expect(held()).toEqual(['10.0.0.254 resting api', 'fd00::ffff resting api']);
+    expect(held()).toEqual(['10.0.0.191 resting api', 'fd00::ffff resting api']);
   });
 
   it.each([{ service: 'api' }, { aliases: ['api'] }, { name: 'api' }])(
@@ -152,7 +152,7 @@ describe('a service in a network with service addresses', () => {
       settle(20_000);
       attach('b', fields);
       expect(service('api')?.idleSince).toBeUndefined();
-      expect(service('api')?.addresses?.[0]).toBe('10.0.0.254');
+      expect(service('api')?.addresses?.[0]).toBe('10.0.0.191');
     },
   );
 
@@ -163,7 +163,7 @@ describe('a service in a network with service addresses', () => {
     store.put(keys.endpoint('web', 'b'), draft('b', { service: 'api' }));
     kept = undefined;
     settle(90_000, 80_000);
-    expect(service('api')?.addresses?.[0]).toBe('10.0.0.254');
+    expect(service('api')?.addresses?.[0]).toBe('10.0.0.191');
   });
 
   it('keeps its address when it is declared, and then until it is deleted', () => {
@@ -176,14 +176,14 @@ describe('a service in a network with service addresses', () => {
       networkId: 'web',
       name: 'api',
       created: cause,
-      addresses: ['10.0.0.254', 'fd00::ffff'],
+      addresses: ['10.0.0.191', 'fd00::ffff'],
     });
     withdraw('api');
     kept = undefined;
     declare('db');
-    expect(held()).toContain('10.0.0.254 resting api');
-    expect(service('db')?.addresses?.[0]).toBe('10.0.0.253');
-    expect(attach('b', {}, { addresses: ['10.0.0.254'] })?.ok).toBe(true);
+    expect(held()).toContain('10.0.0.191 resting api');
+    expect(service('db')?.addresses?.[0]).toBe('10.0.0.190');
+    expect(attach('b', {}, { addresses: ['10.0.0.191'] })?.ok).toBe(true);
   });
 
   it('takes its address again if the record of it is lost, and another if an endpoint has it', () => {
@@ -193,10 +193,10 @@ describe('a service in a network with service addresses', () => {
       if (value.includes('"service"')) store.apply({ type: 'delete', key });
     }
     kept = undefined;
-    attach('a', {}, { addresses: ['10.0.0.253'] });
+    attach('a', {}, { addresses: ['10.0.0.190'] });
     settle();
-    expect(service('api')?.addresses?.[0]).toBe('10.0.0.254');
-    expect(service('db')?.addresses).toEqual(['10.0.0.252', 'fd00::fffe']);
+    expect(service('api')?.addresses?.[0]).toBe('10.0.0.191');
+    expect(service('db')?.addresses).toEqual(['10.0.0.189', 'fd00::fffe']);
   });
 
   it('gets no new address after a restore, but the one that the hosts report', () => {
@@ -210,7 +210,7 @@ describe('a service in a network with service addresses', () => {
     expect(held()).toEqual(['10.0.0.9 held api']);
     settle();
     expect(service('api')?.addresses).toEqual(['10.0.0.9', 'fd00::ffff']);
-    expect(service('db')?.addresses).toEqual(['10.0.0.254', 'fd00::fffe']);
+    expect(service('db')?.addresses).toEqual(['10.0.0.191', 'fd00::fffe']);
   });
 });
 
@@ -223,10 +223,10 @@ describe('a change of the network', () => {
     expect([service('api'), service('db')?.addresses, held()]).toEqual([undefined, undefined, []]);
     setServices('vip');
     settle();
-    expect(held()).toEqual(['10.0.0.253 held db', '10.0.0.254 held api']);
+    expect(held()).toEqual(['10.0.0.190 held db', '10.0.0.191 held api']);
     setServices('dns');
     settle();
-    expect(held()).toEqual(['10.0.0.253 resting db', '10.0.0.254 resting api']);
+    expect(held()).toEqual(['10.0.0.190 resting db', '10.0.0.191 resting api']);
     expect([service('api'), service('db')]).toEqual([
       undefined,
       { networkId: 'web', name: 'db', created: cause },

@@ -57,13 +57,20 @@ export function settleService(
     return 'limit';
   }
   const families = isVip ? view.families : [];
-  const found = families.map((family) => addressFor(view, record, family, context));
+  const projects = record.isImplied && !context.defersServices ? endpoints.projectsOf(name) : [];
+  const project = projects.find((own) => own === record.project) ?? projects[0] ?? record.project;
+  // Invariant (P16): the clients of one project never get to the next one that has the name.
+  const isTakenOver = record.project !== undefined && project !== record.project;
+  const found = families.map((family) =>
+    addressFor(view, record, { family, isTakenOver }, context),
+  );
   const held = found.flatMap((one) => one ?? []);
   releaseOthers(view, name, held.map(sortableAddress), context);
   // On the clock of the registry, which also decides when it expires.
   const { addresses: _, keepsAddress: __, idleSince = context.cause.at, ...rest } = record;
   const next: ServiceRecord = {
     ...rest,
+    ...(project !== undefined && { project }),
     ...(isVip && network.services === 'auto' && { keepsAddress: true }),
     ...(held.length === 0 ? {} : { addresses: held.map(formatAddress) }),
     ...(record.isImplied === true && endpoints.backendsOf(name) === 0 ? { idleSince } : {}),
@@ -144,11 +151,11 @@ export function limitReached(message: string, limit: number, wanted: number): Ou
 function addressFor(
   view: NetworkView,
   { name, addresses = [] }: ServiceRecord,
-  family: Family,
+  { family, isTakenOver }: { readonly family: Family; readonly isTakenOver: boolean },
   context: ServiceContext,
 ): Address | null {
-  const held = view.heldByService(name).map(addressFromSortable);
-  const named = addresses.map(address).find((one) => one.family === family);
+  const held = isTakenOver ? [] : view.heldByService(name).map(addressFromSortable);
+  const named = addresses.map(address).find((one) => one.family === family && !isTakenOver);
   const own = held.filter((one) => one.family === family);
   if (own.some(({ value }) => value === named?.value)) return named ?? null;
   let chosen = named !== undefined && isAvailable(view, named) ? named : null;

@@ -26,6 +26,9 @@ interface Span {
 /** The end of an IPv6 subnet is reserved for anycast (RFC 2526), and hard to read. So `::ffff` counts as its end. */
 const shortIpv6Offsets = 0xffffn;
 
+/** In a /24, the first service gets .191, which is also below the popular .200. */
+const sparedAtEnd = 63n;
+
 export class SubnetPool {
   readonly cidr: Cidr;
   private readonly dynamic: Span;
@@ -86,16 +89,18 @@ export class SubnetPool {
   }
 
   /**
-   * Like `findFree`, but downwards from the end. People choose static addresses from the start, and a service must not take the one that
-   * its next container asks for.
+   * Like `findFree`, but downwards. People choose fixed addresses near the start and the end of an
+   * IPv4 subnet, and a service must not take one before its container asks for it.
    */
   findLastFree(isOccupied: (address: Address) => boolean): Address | null {
     if (!this.hasFree) return null;
     const { first, last } = this.dynamic;
     const short = first | shortIpv6Offsets;
     const end = this.cidr.family === 6 && short < last ? short : last;
+    const quarter = this.cidr.family === 4 ? (end - first) / 4n : 0n;
+    const start = end - (quarter < sparedAtEnd ? quarter : sparedAtEnd);
     for (let checked = first; checked <= end; checked += 1n) {
-      const offset = this.nextFromEnd ?? end;
+      const offset = this.nextFromEnd ?? start;
       this.nextFromEnd = offset === first ? end : offset - 1n;
       const address = addressAt(this.cidr, offset);
       if (!isOccupied(address)) return address;

@@ -213,6 +213,7 @@ export class Agent {
         return this.#steps.add(event);
       case 'hostsLost':
         this.reconciler.lostHosts = event.hosts;
+        this.endpoints.lostHosts = event.hosts;
         return mailbox.post({ kind: 'program', isWhole: true });
       case 'save':
         return saved.note(event.change);

@@ -15,7 +15,7 @@ export type * from './ports';
 export type * from './kernel/kernel-ports';
 export { newContainerRefused, noLimit } from './containers/cluster-access';
 export type { ClusterAccess, ClusterSide, TimeLimit } from './containers/cluster-access';
-export { HostEndpoints, UsedIdError } from './containers/host-endpoints';
+export { HostEndpoints, repeatedStartText, UsedIdError } from './containers/host-endpoints';
 export type { AttachRequest, CommittedEndpoint } from './containers/registry-attaches';
 export { withoutHosts } from './kernel/lost-backends';
 export { Reconciler } from './kernel/reconciler';

@@ -47,6 +47,7 @@ export interface TunnelPath {
 
 export interface OverlayNetwork extends Readonly<HostOptions> {
   readonly id: string;
+  readonly name?: string | undefined;
   readonly vni: number;
   readonly mtu: number;
   /** The largest packet that gets to all its hosts in one piece. Absent: at least `mtu`. */
@@ -79,6 +80,8 @@ export interface OverlayEndpoint {
     | { readonly netns: string; readonly interface?: string | undefined }
     | undefined;
   readonly engine?: 'docker' | undefined;
+  /** Its Compose project. */
+  readonly project?: string | undefined;
   readonly device?: Device | undefined;
   /** The families in which the default route of its sandbox uses this endpoint. Known only on its own host. */
   readonly defaultRoutes?: readonly Family[] | undefined;

@@ -20,4 +20,9 @@ export {
 } from './resolver-address';
 export { resolverSocket, type ResolverStatus } from './resolver-status';
 export { isPublicQuestion, lookUp, searchDomain, type View, type ViewAnswer } from './view';
-export { Zone, type LocalNames, type NamedEndpoint, type NamedService } from './zone';
+export type { Bridges, Unserved } from './view';
+export { claimedNamesOf, type NamedEndpoint } from './zone-index';
+export type { ClaimedNames } from './stopped-names';
+export { Zone, type LocalNames, type NamedService } from './zone';
+export { stoppedContainers } from './stopped-containers';
+export { RefusedSearches } from './refused-searches';

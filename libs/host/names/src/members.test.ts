@@ -1,7 +1,8 @@
 // The names by which the members of a cluster find each other, in each kind of network.
 
 import { expect, it } from '@jest/globals';
-import { Zone, type NamedEndpoint, type NamedService } from './zone';
+import type { NamedEndpoint } from './zone-index';
+import { Zone, type NamedService } from './zone';
 
 type Mode = 'dns' | 'vip' | 'auto';
 type Fields = Partial<NamedEndpoint>;

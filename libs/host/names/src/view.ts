@@ -3,7 +3,9 @@
 //
 // - An endpoint finds `name`, `alias`, `name.network`, `service` and `tasks.service` of all its
 //   networks.
-// - A name that leads to no container in one network does not hide the same name in another.
+// - The client's own project wins, in any of its networks, also on Docker's bridges (P16).
+// - A name that leads to no container in one network does not hide the same name in another, unless
+//   it is the service of another project there. A stopped container's name is never forwarded.
 // - The host itself finds `name.network`.
 // - A record counts if no container or service of the client's networks has the name.
 // - Each name also exists below `skein.internal`. Nothing below that domain is forwarded.
@@ -12,7 +14,7 @@
 
 import { internalDomain } from '@skein/share';
 import { recordAnswer, type Alias } from './record-answer';
-import type { LocalNames, Zone, ZoneAnswer } from './zone';
+import type { Asking, LocalNames, Zone, ZoneAnswer } from './zone';
 
 /** Comes before the host's search domains in a container, so that `www` is not looked up as `www.corp.test` first. */
 export const searchDomain = internalDomain;
@@ -30,14 +32,33 @@ export interface View {
   readonly localNames?: ReadonlyMap<Zone, LocalNames | undefined> | undefined;
   /** The upstream server is the resolver of the client's Docker engine, which has names of its own. */
   readonly hasEngine?: boolean;
+  /** Only if the client is also on networks of its engine. */
+  readonly bridges?: Bridges | undefined;
+}
+
+export interface Bridges {
+  readonly subnets: readonly string[];
+  /** The names of the client's own project there, each with its network. */
+  readonly ownNames: Readonly<Record<string, string>>;
 }
 
 type Found = Extract<ZoneAnswer, { code: 'found' }>;
+
+/** A container has the name, but the name must not lead to it. Only a bridge may know another. */
+export interface Unserved {
+  readonly code: 'unserved';
+  readonly name: string;
+  /** The name to ask the engine for. */
+  readonly onBridge: string;
+  /** The address of its service, which has no backend. */
+  readonly vacant: Found | undefined;
+}
 
 /** `refused`: the query must not be forwarded. */
 export type ViewAnswer =
   | Found
   | Alias
+  | Unserved
   | { readonly code: 'nameUnknown' }
   | { readonly code: 'forward' }
   | { readonly code: 'refused' };
@@ -65,12 +86,12 @@ export function lookUp(
   view: View,
   turn: number,
 ): ViewAnswer {
-  const { home, others, forwards, asker, localNames } = view;
+  const { home, forwards } = view;
   const name = question.name.toLowerCase().replace(/\.$/, '');
   if (name.endsWith(`.${searchDomain}`)) {
     const bare = { name: name.slice(0, -searchDomain.length - 1), type: question.type };
     const answer = lookUp(bare, { ...view, forwards: false }, turn);
-    if (answer.code === 'alias') return answer;
+    if (answer.code === 'alias' || answer.code === 'unserved') return answer;
     // No other server knows a name of this domain.
     return answer.code === 'found'
       ? { code: 'found', records: answer.records }
@@ -79,9 +100,9 @@ export function lookUp(
   let isOurs = false;
   let mayBeOurs = false;
   let idle: Found | undefined;
-  for (const zone of home === null ? others : [home, ...others]) {
-    const local = localNames?.get(zone);
-    const answer = zone.answer(question, { turn, isOutside: home === null, asker, local });
+  const { zones, isClaimed, isOwn, onBridge } = meaningOf(name, view);
+  for (const zone of zones) {
+    const answer = zone.answer(question, { ...askingIn(zone, view), turn });
     if (answer.code === 'found') {
       if (answer.idle === undefined) return answer;
       if (idle?.idle !== 'unready' && answer.idle !== idle?.idle) idle = answer;
@@ -90,12 +111,52 @@ export function lookUp(
     if (answer.code === 'nameUnknown') isOurs = true;
     if (answer.code === 'absent') mayBeOurs = true;
   }
-  if (idle !== undefined) return idle;
-  for (const zone of home === null ? [] : [home, ...others]) {
+  if (idle !== undefined && !(isClaimed && idle.idle === 'vacant')) return idle;
+  for (const zone of home === null || isOwn || idle ? [] : zones) {
     const answer = recordAnswer(zone, { name, type: question.type }, turn);
     if (answer !== undefined) return answer;
   }
+  if (isClaimed) return { code: 'unserved', name, onBridge, vacant: idle };
   if (isOurs) return { code: 'nameUnknown' };
   if (forwards) return { code: 'forward' };
   return { code: mayBeOurs ? 'nameUnknown' : 'refused' };
+}
+
+function askingIn(zone: Zone, { home, asker, localNames }: View): Asking {
+  return { isOutside: home === null, asker, local: localNames?.get(zone) };
+}
+
+interface Meaning {
+  /** Those in which the client can have meant the name. */
+  readonly zones: readonly Zone[];
+  /** A container of one of the client's zones has the name, running or not. */
+  readonly isClaimed: boolean;
+  /** One of the client's own project has it. */
+  readonly isOwn: boolean;
+  readonly onBridge: string;
+}
+
+function meaningOf(name: string, view: View): Meaning {
+  const { home, others, asker = '', bridges } = view;
+  const all = home === null ? others : [home, ...others];
+  const claims = all.map((zone) => zone.claimsOf(name, askingIn(zone, view)));
+  const isClaimed = claims.some(({ length }) => length > 0);
+  const bridge = bridges && Object.hasOwn(bridges.ownNames, name) && bridges.ownNames[name];
+  const meaning = {
+    zones: all,
+    isClaimed,
+    isOwn: false,
+    onBridge: bridge ? `${name}.${bridge}` : name,
+  };
+  if (!isClaimed) return meaning;
+  const own = all.flatMap((zone) => zone.endpointsIn(asker))[0]?.project;
+  const ofOwn = all.filter((_, at) => own && claims[at]?.some(({ project }) => project === own));
+  if (ofOwn.length > 0 || bridge) return { ...meaning, zones: ofOwn, isOwn: true };
+  // For other clients, the first project that has a service of this name keeps it.
+  const projects = claims.map((ofZone) =>
+    ofZone.flatMap(({ project, service }) => (service === name ? (project ?? []) : [])),
+  );
+  const [first = ''] = projects.flat();
+  const zones = all.filter((_, at) => !projects[at]?.length || projects[at].includes(first));
+  return { ...meaning, zones };
 }

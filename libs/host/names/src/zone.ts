@@ -1,5 +1,7 @@
 // The DNS names of one network, built from the network's part of the share.
 //
+// - The name of a service means that of the client's own project, and `app.shop` that of `shop`.
+//   No name leads to the second copy of a service that keeps data (P16).
 // - A name, hostname or alias that one endpoint has always resolves to it. With `--services auto`,
 //   so does a service without addresses that has one backend.
 // - Any other service, and a name that several endpoints have, resolves to the service's addresses,
@@ -7,7 +9,6 @@
 // - Balancing is for clients. A container that has such a name itself gets its own address first,
 //   so that it can listen on the name, and then all its peers, so that they can form a cluster.
 
-import { append } from '@skein/basics';
 import {
   cidr,
   contains,
@@ -18,6 +19,8 @@ import {
   formatAddress,
 } from '@skein/ip';
 import { givenNames, isEnding, soleOwnerOf } from '@skein/share';
+import { claimedNamesOf, ZoneIndex, type NamedEndpoint } from './zone-index';
+import { nameWithProject, StoppedNames, type Claim } from './stopped-names';
 
 /** The fields of a network that matter for names. */
 export interface NamedNetwork {
@@ -25,29 +28,6 @@ export interface NamedNetwork {
   readonly subnets: readonly { readonly cidr: string; readonly gateway: string }[];
   readonly hasAutoServices?: true | undefined;
   readonly drainedHosts?: readonly string[] | undefined;
-}
-
-interface Names {
-  readonly name: string;
-  readonly aliases: readonly string[];
-  readonly service?: string | undefined;
-}
-
-export interface NamedEndpoint extends Names {
-  readonly host?: string;
-  /** Its names resolve only if no other endpoint has them. */
-  readonly isHostDown?: true | undefined;
-  readonly hostname?: string | undefined;
-  /** The service of a container of `compose run`. */
-  readonly oneOffOf?: string | undefined;
-  /** The original names. Elsewhere, characters that DNS labels don't allow are replaced by dashes. */
-  readonly given?: Names | undefined;
-  /** Why it cannot serve. Absent: it can. */
-  readonly unready?: string | undefined;
-  /** With prefix length. */
-  readonly addresses: readonly string[];
-  /** Only set on the endpoint's own host. */
-  readonly sandbox?: { readonly netns: string } | undefined;
 }
 
 /** A service that has addresses. They are without prefix lengths. */
@@ -94,7 +74,7 @@ export interface LocalNames {
   readonly links: readonly { readonly alias: string; readonly target: string }[];
 }
 
-interface Asking {
+export interface Asking {
   /** Increases with each query, so that the records of a service rotate. */
   readonly turn?: number;
   /** Clients outside the network must use names with the network, such as `db.web`. */
@@ -106,17 +86,12 @@ interface Asking {
 
 export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   readonly #endpoints = new Set<Endpoint>();
-  /** Names and aliases, without the network's suffix. */
-  readonly #names = new Map<string, Endpoint[]>();
-  readonly #services = new Map<string, Endpoint[]>();
-  readonly #ofDownHosts = new Map<string, Endpoint[]>();
+  readonly #index = new ZoneIndex<Endpoint>();
   readonly #virtual = new Map<string, NamedService>();
   /** Names without the network's, by reverse name. Built at the first reverse query. */
   #pointers: ReadonlyMap<string, string> | null = null;
   /** By address without prefix length. Built at the first use. */
   #holders: ReadonlyMap<string, Endpoint> | null = null;
-  /** The endpoints of this host, by their sandboxes. */
-  readonly #sandboxes = new Map<string, Endpoint[]>();
 
   constructor(
     private readonly network: NamedNetwork,
@@ -124,6 +99,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     services: Iterable<NamedService> = [],
     /** The targets of the network's records, by name. view.ts follows them. */
     readonly records = new Map<string, readonly string[]>(),
+    readonly stopped = new StoppedNames(),
   ) {
     for (const endpoint of endpoints) this.add(endpoint);
     for (const service of services) this.putService(service);
@@ -152,13 +128,13 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     if (this.#endpoints.has(endpoint)) return;
     this.#endpoints.add(endpoint);
     this.#forget();
-    for (const [names, name] of this.#entriesOf(endpoint)) append(names, name, endpoint);
+    this.#index.add(endpoint);
   }
 
   remove(endpoint: Endpoint): void {
     if (!this.#endpoints.delete(endpoint)) return;
     this.#forget();
-    for (const [names, name] of this.#entriesOf(endpoint)) remove(names, name, endpoint);
+    this.#index.remove(endpoint);
   }
 
   /** The endpoint with this address, given in canonical text. */
@@ -178,23 +154,23 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   /** Returns the sandbox's endpoints on this network. */
   endpointsIn(netns: string): readonly Endpoint[] {
-    return this.#sandboxes.get(netns) ?? [];
+    return this.#index.sandboxes.get(netns) ?? [];
   }
 
   answer(
     question: { readonly name: string; readonly type: string },
     asking: Asking = {},
   ): ZoneAnswer {
-    const { turn = 0, isOutside = false, local } = asking;
+    const { turn = 0, local } = asking;
     const name = question.name.toLowerCase().replace(/\.$/, '');
-    const network = local?.network ?? this.network.name;
-    const suffix = [`.${network}`, `.${this.network.name}`].find((ending) => name.endsWith(ending));
-    const whole = isOutside ? undefined : this.#resolveFor(name, asking);
-    const addresses =
-      whole ?? (suffix ? this.#resolveFor(name.slice(0, -suffix.length), asking) : undefined);
+    const readings = this.#readingsOf(name, asking);
+    let addresses: Resolved | undefined;
+    for (const reading of readings) addresses ??= this.#resolveFor(reading, asking);
     if (addresses === undefined) {
+      const network = local?.network ?? this.network.name;
       if (/\.(in-addr|ip6)\.arpa$/.test(name)) return this.#pointer(name, question.type, network);
-      return { code: suffix !== undefined || !name.includes('.') ? 'absent' : 'foreign' };
+      const hasSuffix = readings.some((reading) => reading !== name);
+      return { code: hasSuffix || !name.includes('.') ? 'absent' : 'foreign' };
     }
     const recordsOf = (some: readonly Address[]): ZoneRecord[] =>
       some.map(recordOf).filter(({ type }) => type === question.type || question.type === 'ANY');
@@ -206,33 +182,88 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     return { code: 'found', records: [...own, ...rotated(others, turn)], ...(idle && { idle }) };
   }
 
+  /** Returns the containers that have the name, also if it does not lead to them now. */
+  claimsOf(name: string, asking: Asking): Claim[] {
+    const { names, services, ofProjects, ofDownHosts, unserved } = this.#index;
+    return this.#readingsOf(name, asking).flatMap((reading) => {
+      const short = reading.startsWith(tasksPrefix) ? reading.slice(tasksPrefix.length) : reading;
+      const indexes = [names, services, ofProjects, ofDownHosts, unserved];
+      const endpoints = indexes.flatMap((index) => index.get(short) ?? []);
+      return [...endpoints.map(claimedNamesOf), ...this.stopped.claimsOf(short)];
+    });
+  }
+
   #forget(): void {
     this.#pointers = null;
     this.#holders = null;
   }
 
-  /** Each name with the index that it belongs to. */
-  *#entriesOf(endpoint: Endpoint): Generator<[Map<string, Endpoint[]>, string]> {
-    const { name, aliases, service } = givenNames(endpoint);
-    if (endpoint.isHostDown) {
-      for (const each of new Set([name, ...aliases, service ?? name]))
-        yield [this.#ofDownHosts, each];
-      return;
-    }
-    if (endpoint.sandbox !== undefined) yield [this.#sandboxes, endpoint.sandbox.netns];
-    yield [this.#names, name];
-    for (const alias of aliases) yield [this.#names, alias];
-    if (service !== undefined) yield [this.#services, service];
+  /** Returns the name, and the name without the network's if it ends with that. */
+  #readingsOf(name: string, { isOutside, local }: Asking): string[] {
+    const networks = [local?.network ?? this.network.name, this.network.name];
+    const network = networks.find((ending) => name.endsWith(`.${ending}`));
+    const short = network === undefined ? [] : [name.slice(0, -network.length - 1)];
+    return isOutside ? short : [name, ...short];
   }
 
   #resolveFor(asked: string, { asker, local }: Asking): Resolved | undefined {
-    const name = this.#linked(asked, local) ?? asked;
-    const ofClient = this.#sandboxes.get(asker ?? '') ?? [];
+    const linked = this.#linked(asked, local) ?? asked;
+    const ofClient = this.endpointsIn(asker ?? '');
+    const prefix = !this.#isTaken(linked) && linked.startsWith(tasksPrefix) ? tasksPrefix : '';
+    const { project, service } = this.#meant(linked.slice(prefix.length), ofClient[0]?.project);
+    const withheld = ofClient[0]?.withheld;
+    if (withheld && this.#allWith(service).some(({ copy }) => copy && withheld.includes(copy.of)))
+      return undefined;
+    if (project !== undefined && this.#allWith(service).some((other) => other.project !== project))
+      return this.#resolveInProject(service, project, ofClient);
+    const name = `${prefix}${service}`;
     const found = this.#resolveForMember(name, ofClient) ?? this.#resolve(name);
     if (found !== undefined) return { own: [], ...found };
     // A host is also down if only its agent has ended, and its containers then run on (P4).
-    const last = this.#ofDownHosts.get(name);
+    const last = this.#index.ofDownHosts.get(name);
     return last && { own: [], others: last.flatMap(addressesOf), idle: 'unready' };
+  }
+
+  /** Returns the service of a project that the name means to a client, or else the name. */
+  #meant(name: string, ownProject: string | undefined): Claim & { service: string } {
+    const { ofProjects, unserved } = this.#index;
+    const full = ownProject === undefined ? [] : [`${name}.${ownProject}`];
+    for (const wanted of name.includes('.') ? [...full, name] : full) {
+      const [endpoint] = ofProjects.get(wanted) ?? unserved.get(wanted) ?? [];
+      const claims = endpoint ? [claimedNamesOf(endpoint)] : this.stopped.claimsOf(wanted);
+      const claim = claims.find((found) => nameWithProject(found).includes(wanted));
+      // Its container has got the project into its name, since another project had that name.
+      const isRenamed = wanted !== name && (claims.length > 0 || this.#allWith(wanted).length > 0);
+      if (claim === undefined && isRenamed) return { service: wanted };
+      if (claim?.service === undefined) continue;
+      // The alias `db` of Swarm's service `shop_db` has an address and options of its own.
+      const isAlias = this.#index.names.get(name)?.every((own) => own.project === claim.project);
+      return { project: claim.project, service: isAlias ? name : claim.service };
+    }
+    return { service: name };
+  }
+
+  /** For a service whose name containers outside of its project have too. */
+  #resolveInProject(
+    service: string,
+    project: string,
+    ofClient: readonly Endpoint[],
+  ): Resolved | undefined {
+    const members = this.#allWith(service).filter((endpoint) => endpoint.project === project);
+    if (members.length === 0) return undefined;
+    const own = ofClient.filter((endpoint) => members.includes(endpoint)).flatMap(addressesOf);
+    const reached = members.length === 1 ? members : serving(members, service);
+    const texts = members.flatMap(addressesOf).map(formatAddress);
+    const virtual = this.#virtual.get(service);
+    const isOfProject = own.length === 0 && virtual?.serving.every((text) => texts.includes(text));
+    if (virtual && isOfProject)
+      return { own, others: virtual.addresses.map((text) => address(text)) };
+    return { own, others: reached.flatMap(addressesOf) };
+  }
+
+  /** Like `#bearersOf`, with the endpoints of hosts that are down. */
+  #allWith(name: string): Endpoint[] {
+    return [...this.#bearersOf(name), ...(this.#index.ofDownHosts.get(name) ?? [])];
   }
 
   /** Undefined unless the client has the name itself. */
@@ -250,14 +281,15 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   /** Returns all endpoints that have the name in any way. */
   #bearersOf(name: string): readonly Endpoint[] {
-    const indexes = [this.#names, this.#services];
+    const indexes = [this.#index.names, this.#index.services];
     return [...new Set(indexes.flatMap((index) => index.get(name) ?? []))];
   }
 
   /** Returns the one endpoint to which the name leads, whatever its health. */
   #ownerOf(name: string): Endpoint | undefined {
-    const [named, second] = this.#names.get(name) ?? [];
-    if (named !== undefined && second === undefined && ownNameOf(named) === name) return named;
+    const [named, second] = this.#index.names.get(name) ?? [];
+    const isOwnName = named !== undefined && second === undefined && ownNameOf(named) === name;
+    if (isOwnName && !(named.wantsAddress && this.#virtual.has(name))) return named;
     const isUnbalanced = this.network.hasAutoServices && !this.#virtual.has(name);
     return soleOwnerOf(name, this.#bearersOf(name), isUnbalanced === true);
   }
@@ -265,12 +297,12 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   /** Compose also links the name of a service to one of its containers. That name still means the whole service. */
   #linked(name: string, local: LocalNames | undefined): string | undefined {
     const target = local?.links.find(({ alias }) => alias === name)?.target;
-    const named = target === undefined ? undefined : this.#names.get(target);
+    const named = target === undefined ? undefined : this.#index.names.get(target);
     return named?.every((endpoint) => !hasName(endpoint, name)) ? target : undefined;
   }
 
   #isTaken(name: string): boolean {
-    return this.#names.has(name) || this.#services.has(name);
+    return this.#index.names.has(name) || this.#index.services.has(name);
   }
 
   #resolve(name: string): Omit<Resolved, 'own'> | undefined {
@@ -290,16 +322,16 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   }
 
   #named(name: string): readonly Endpoint[] | undefined {
-    const named = this.#names.get(name) ?? [];
+    const named = this.#index.names.get(name) ?? [];
     // An endpoint's name takes precedence over a service.
     const isOwnName = named.some((endpoint) => ownNameOf(endpoint) === name);
-    const backends = isOwnName ? [] : (this.#services.get(name) ?? []);
+    const backends = isOwnName ? [] : (this.#index.services.get(name) ?? []);
     if (named.length === 1 && backends.length === 0) return named;
     if (named.length + backends.length > 0) {
       return this.#undrained(serving([...new Set([...backends, ...named])], name));
     }
     if (!name.startsWith(tasksPrefix)) return undefined;
-    const others = this.#services.get(name.slice(tasksPrefix.length));
+    const others = this.#index.services.get(name.slice(tasksPrefix.length));
     return others && this.#undrained(serving(others, name));
   }
 
@@ -324,12 +356,6 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const asked = addressOfReverseName(name);
     return { code: asked !== null && this.contains(asked) ? 'nameUnknown' : 'foreign' };
   }
-}
-
-function remove<Endpoint>(names: Map<string, Endpoint[]>, name: string, endpoint: Endpoint): void {
-  const left = names.get(name)?.filter((each) => each !== endpoint) ?? [];
-  if (left.length === 0) names.delete(name);
-  else names.set(name, left);
 }
 
 const tasksPrefix = 'tasks.';

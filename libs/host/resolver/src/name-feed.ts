@@ -6,7 +6,12 @@ import { join } from 'node:path';
 import type { Domains, Names, RecordChange, ServiceChange } from '@skein/agent';
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { resolverSocket, type NamedEndpoint, type NamedService } from '@skein/names';
+import {
+  resolverSocket,
+  type ClaimedNames,
+  type NamedEndpoint,
+  type NamedService,
+} from '@skein/names';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import { isEnding } from '@skein/share';
@@ -38,6 +43,7 @@ interface Entry {
   isOpen: boolean;
   /** The patterns of its domain rules. Undefined until the agent has told them. */
   patterns?: readonly string[];
+  stopped?: readonly ClaimedNames[];
 }
 
 export class NameFeed implements Names {
@@ -168,6 +174,16 @@ export class NameFeed implements Names {
       this.#send(records.change(network.id, changes));
   }
 
+  /** Takes the names of all stopped containers, by the ids of their networks. */
+  keepStopped(byNetwork: ReadonlyMap<string, readonly ClaimedNames[]>): void {
+    for (const entry of this.#entries.values()) {
+      const names = byNetwork.get(entry.network.id) ?? [];
+      if (JSON.stringify(names) === JSON.stringify(entry.stopped)) continue;
+      entry.stopped = names;
+      this.#link.send({ kind: 'stopped', netns: entry.netns, names });
+    }
+  }
+
   async addDomains(domains: Domains): Promise<void> {
     const changed = [...domains].filter(([netns, patterns]) =>
       this.#setPatterns(netns, [...(this.#entries.get(netns)?.patterns ?? []), ...patterns]),
@@ -248,11 +264,12 @@ export class NameFeed implements Names {
     for (const [netns, servers] of this.#servers) changes.push({ kind: 'servers', netns, servers });
     if (this.#isAnnounced) changes.push({ kind: 'keepNetworks', kept: [...this.#entries.keys()] });
     for (const entry of this.#entries.values()) {
-      const { netns, network, endpoints, isOpen, patterns } = entry;
+      const { netns, network, endpoints, isOpen, patterns, stopped } = entry;
       changes.push(this.#networkChange(netns, network));
       if (endpoints !== null)
         changes.push(wholeServices(entry), wholeNames(netns, endpoints), entry.records.whole);
       if (patterns !== undefined) changes.push({ kind: 'domains', netns, patterns });
+      if (stopped !== undefined) changes.push({ kind: 'stopped', netns, names: stopped });
       if (isOpen) changes.push({ kind: 'sockets', netns, isOpen });
     }
     if (this.#sandboxes === null) return changes;

@@ -6,6 +6,7 @@ import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { address, formatAddress, parseAddress } from '@skein/ip';
 import { systemTime } from '@skein/machine';
 import {
+  claimedNamesOf,
   resolverAddress,
   resolverPrefix,
   Zone,
@@ -170,6 +171,8 @@ export class NameService implements ResolverQuestions {
     else if (change.kind === 'names') this.#changeNames(change);
     else if (change.kind === 'services') this.#changeServices(change);
     else if (change.kind === 'records') this.#changeRecords(change);
+    else if (change.kind === 'stopped')
+      this.#entries.get(change.netns)?.zone.stopped.replace(change.names);
     else if (change.kind === 'domains') this.#putPatterns(change.netns, change.patterns);
     else if (change.kind === 'sockets') this.#setWanted(change.netns, change.isOpen);
     else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
@@ -183,6 +186,7 @@ export class NameService implements ResolverQuestions {
   /** Opens resolvers after a failure, and closes those in deleted namespaces, which their sockets would keep alive. */
   check(): void {
     for (const entry of this.#entries.values()) this.#checkNetwork(entry);
+    for (const { zone } of this.#entries.values()) zone.stopped.forgetOld(systemTime.monotonicMs());
     for (const sandbox of this.#sandboxes.values()) sandbox.check();
     this.#domains.check();
   }
@@ -230,8 +234,8 @@ export class NameService implements ResolverQuestions {
     }
     if (addressesOf(entry.network).join() !== addressesOf(network).join()) closePlace(entry);
     entry.network = network;
-    const { services = [], records } = isSame ? entry.zone : {};
-    entry.zone = new Zone(network, entry.endpoints.values(), services, records);
+    const { services = [], records, stopped } = isSame ? entry.zone : {};
+    entry.zone = new Zone(network, entry.endpoints.values(), services, records, stopped);
     this.#checkNetwork(entry);
   }
 
@@ -256,15 +260,14 @@ export class NameService implements ResolverQuestions {
       const known = endpoints.get(endpoint.id);
       if (known !== undefined) this.#formerNames.note(known, endpoint);
     }
+    // Only the endpoints of containers have a use.
+    for (const ended of removed === 'others' ? [] : removed.map((id) => endpoints.get(id)))
+      if (ended?.use) entry.zone.stopped.noteEnded(claimedNamesOf(ended), systemTime.monotonicMs());
     if (removed === 'others') {
       endpoints.clear();
       entry.isWhole = true;
-      entry.zone = new Zone<ShareEndpoint>(
-        entry.network,
-        [],
-        entry.zone.services,
-        entry.zone.records,
-      );
+      const { services, records, stopped } = entry.zone;
+      entry.zone = new Zone<ShareEndpoint>(entry.network, [], services, records, stopped);
     }
     for (const id of removed === 'others' ? [] : [...removed, ...put.map((each) => each.id)]) {
       const known = endpoints.get(id);
@@ -439,7 +442,15 @@ export class NameService implements ResolverQuestions {
     const own = this.#attachmentsOf(sandbox);
     const [asker] = own.flatMap(({ endpoint }) => endpoint?.sandbox?.netns ?? []);
     const localNames = new Map(own.map(({ entry, names }) => [entry.zone, names]));
-    return { ...viewOf(own.map(({ entry }) => entry)), asker, localNames, hasEngine: true };
+    const { hasOtherNetworks, otherSubnets: subnets = [], ownNames = {} } = sandbox.settings ?? {};
+    const bridges = hasOtherNetworks ? { subnets, ownNames } : undefined;
+    return {
+      ...viewOf(own.map(({ entry }) => entry)),
+      asker,
+      localNames,
+      hasEngine: true,
+      bridges,
+    };
   }
 
   #attachmentsOf({ endpoints }: Sandbox): Attachment[] {

@@ -3,7 +3,7 @@
 
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import type { Failure } from '@skein/messaging';
-import type { LocalNames, NamedService, NamesOfAddress } from '@skein/names';
+import type { ClaimedNames, LocalNames, NamedService, NamesOfAddress } from '@skein/names';
 import type { FailedLookup } from './failed-lookups';
 
 /** The argument of the program. */
@@ -37,6 +37,8 @@ export interface Sandbox {
         readonly hasOtherNetworks: boolean;
         /** The subnets of those networks. */
         readonly otherSubnets?: readonly string[] | undefined;
+        /** The names that its own project has there, each with its network. */
+        readonly ownNames?: Readonly<Record<string, string>> | undefined;
       }
     | undefined;
 }
@@ -70,6 +72,8 @@ export type ResolverChange =
       readonly put: readonly (readonly [name: string, targets: readonly string[]])[];
       readonly removed: readonly string[] | 'others';
     }
+  /** All containers of the network that do not run, or whose hosts are down. */
+  | { readonly kind: 'stopped'; readonly netns: string; readonly names: readonly ClaimedNames[] }
   /** The patterns of the network's domain rules. */
   | { readonly kind: 'domains'; readonly netns: string; readonly patterns: readonly string[] }
   | { readonly kind: 'sockets'; readonly netns: string; readonly isOpen: boolean }

@@ -1,6 +1,6 @@
 // Answers a DNS message from the names that the client may see, or through another name server. Independent of sockets.
 
-import { parseAddress } from '@skein/ip';
+import { address, cidr, contains, parseAddress } from '@skein/ip';
 import {
   addressesIn,
   aliasReplyTo,
@@ -8,8 +8,10 @@ import {
   lookUp,
   queryFor,
   readMessage,
+  RefusedSearches,
   replyTo,
   type Question,
+  type Unserved,
   type View,
   type ViewAnswer,
 } from '@skein/names';
@@ -35,6 +37,7 @@ const elsewhereMs = 1_000;
 
 export class Responder {
   readonly failed = new FailedLookups();
+  readonly #searches = new RefusedSearches();
   #turn = 0;
 
   /** Null if the message gets no answer. */
@@ -48,10 +51,15 @@ export class Responder {
     if (read.kind === 'nothing') return null;
     if (read.kind === 'refusal') return read.reply;
     this.#turn = (this.#turn + 1) % 0x10000;
-    const answer = lookUp(read.question, view, this.#turn);
+    const own = lookUp(read.question, view, this.#turn);
+    const nowMs = systemTime.monotonicMs();
+    const answer = this.#searches.check(view.asker, read.question.name, own, nowMs);
     const reply = await this.#reply(read.question, answer, { message, via, view, upstream });
-    const isIdle = answer.code === 'found' && !!answer.idle && !leadsElsewhere(view, reply);
-    this.failed.note(view, read.question, reply, isIdle);
+    const found = answer.code === 'unserved' ? answer.vacant : answer;
+    const isIdle = found?.code === 'found' && !!found.idle && !leadsElsewhere(view, reply);
+    // The problem `second_copy` explains what such a container does not find.
+    if (answer.code !== 'unserved' || !isBesideCopy(view))
+      this.failed.note(view, read.question, reply, isIdle);
     return reply;
   }
 
@@ -68,6 +76,7 @@ export class Responder {
       const outside = await ask();
       if (outside !== null && isSuccess(outside)) return outside;
     }
+    if (answer.code === 'unserved') return replyFromBridges(question, answer, query);
     if (answer.code === 'alias') {
       if (!view.forwards) return replyTo(question, { code: 'refused', forwards: false });
       // Invariant (P10): a domain rule sees the lookup of the target, and none of the record.
@@ -94,13 +103,40 @@ export class Responder {
  * that has just started in a network of Skein, but its clients must get the service's address.
  */
 async function foundElsewhere(view: View, asked: Promise<Buffer | null>): Promise<Buffer | null> {
+  const answer = await inTime(asked);
+  return answer !== null && leadsElsewhere(view, answer) ? answer : null;
+}
+
+/** Of the engine's answer, only the addresses on the client's bridges count. */
+async function replyFromBridges(
+  question: Question,
+  { onBridge, vacant }: Unserved,
+  { via, view: { bridges, forwards }, upstream }: Query,
+): Promise<Buffer> {
+  const { type, id } = question;
+  const answer = bridges ? await inTime(upstream().ask(queryFor(onBridge, type, id), via)) : null;
+  const all = answer === null ? [] : addressesIn(answer);
+  const records = all
+    .filter((text) => bridges?.subnets.some((subnet) => contains(cidr(subnet), address(text))))
+    .map((data) => ({ type: data.includes(':') ? 'AAAA' : 'A', data }) as const);
+  if (records.length > 0) return replyTo(question, { code: 'noError', records, forwards });
+  const lacksOnlyType = answer !== null && isSuccess(answer) && all.length === 0;
+  const code = vacant || lacksOnlyType ? 'noError' : 'nameUnknown';
+  return replyTo(question, { code, records: vacant?.records ?? [], forwards });
+}
+
+function isBesideCopy({ home, others, asker = '' }: View): boolean {
+  return [home, ...others].some((zone) => zone?.endpointsIn(asker)[0]?.withheld);
+}
+
+async function inTime(asked: Promise<Buffer | null>): Promise<Buffer | null> {
   const came: { answer: Buffer | null } = { answer: null };
   await atMost(
     systemTime,
     elsewhereMs,
     asked.then((answer) => void (came.answer = answer)),
   );
-  return came.answer !== null && leadsElsewhere(view, came.answer) ? came.answer : null;
+  return came.answer;
 }
 
 function leadsElsewhere({ home, others }: View, answer: Buffer): boolean {

@@ -14,6 +14,8 @@ import type { DockerBridge } from './docker/bridge/docker-bridge';
 import { openDockerPlugin } from './docker/open-docker-plugin';
 import { DefaultRoutes } from './default-routes';
 import { DisabledIpv6 } from './disabled-ipv6';
+import { noteFile } from './note-file';
+import { ContainerStandings } from './projects/container-standings';
 import type { RuntimePlugin, RuntimeSettings } from './runtime-plugin';
 import { startFaults } from './start-faults';
 
@@ -24,6 +26,7 @@ type OpenPlugin = (
   logger: Logger,
   names: NameFeed,
   bridge: DockerBridge,
+  podmanStandings: ContainerStandings,
 ) => Promise<RuntimePlugin | undefined> | RuntimePlugin | undefined;
 
 const pluginTable: readonly OpenPlugin[] = [
@@ -51,8 +54,10 @@ export class Runtimes implements Part {
     names: NameFeed,
     bridge: DockerBridge,
   ): Promise<void> {
+    const file = noteFile(config.stateDir, 'podman-standings', logger);
+    const standings = new ContainerStandings({ hostId: config.hostId, endpoints, file, time: systemTime });
     for (const open of pluginTable) {
-      const plugin = await open(config, endpoints, logger, names, bridge);
+      const plugin = await open(config, endpoints, logger, names, bridge, standings);
       if (plugin !== undefined) this.#plugins.push(plugin);
     }
     this.#unconnected = endpoints;

@@ -1,6 +1,7 @@
 // Chooses the addresses for a container that starts. The choice decides only which addresses it
-// gets: its names and rights follow from what its runtime says about it afterwards. So a wrong
-// guess does no harm, and is possible where the runtime does not name the container.
+// gets: its names and rights follow from what its runtime says about it afterwards. But clients
+// remember addresses (P16). So where the runtime does not name the container, the host guesses only
+// if nothing else would start it (P12).
 
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import { suitsAnyContainer, type KeptAs } from '@skein/share';
@@ -12,6 +13,8 @@ export interface Starting extends Pick<ContainerUse, 'networkId' | 'engine'> {
   readonly containers?: readonly Container[] | undefined;
   /** The runtime has not named the container, so `containers` is a guess. */
   readonly isGuess?: boolean | undefined;
+  /** A refused start is repeated when the runtime can tell whose it is. */
+  readonly isRepeatable?: boolean | undefined;
   readonly addresses?: readonly string[] | undefined;
   readonly mac?: string | undefined;
   readonly ranges?: readonly string[] | undefined;
@@ -36,6 +39,7 @@ export type Choice<Use> =
   | { readonly kind: 'ask'; readonly preferred?: string[] | undefined; readonly released: Use[] }
   /** A new container may have got its addresses by a guess, and gives them back when refused. */
   | { readonly kind: 'wait' }
+  | { readonly kind: 'repeat' }
   | { readonly kind: 'refuse' };
 
 export function chooseAddresses<Use extends ContainerUse>(
@@ -45,7 +49,11 @@ export function chooseAddresses<Use extends ContainerUse>(
   const { networkId, containers = [], isGuess, addresses, families } = starting;
   const { uses, stopped, managers } = situation;
   const kept = chooseKept(starting, stopped, uses);
-  if (kept !== undefined) return { kind: 'kept', use: kept };
+  if (kept !== undefined) {
+    const isSafe = !mayBeOfAnother(kept, starting, stopped);
+    if (!isSafe && starting.isRepeatable) return { kind: 'repeat' };
+    if (isSafe || managers !== 'answering') return { kind: 'kept', use: kept };
+  }
   // A container that is created again asks for its former addresses, which peers may remember.
   const preferred = formerAddresses(starting, uses);
   const needsStore = families !== undefined || (managers === 'answering' && preferred);
@@ -57,6 +65,22 @@ export function chooseAddresses<Use extends ContainerUse>(
   const wanted = addresses ?? preferred ?? [];
   const isWanted = (use: Use): boolean => plainAddressesOf(use).some((one) => wanted.includes(one));
   return { kind: 'ask', preferred, released: uses.filter(isGivenUp).filter(isWanted) };
+}
+
+/** Whether the container that starts may be another than the one whose addresses these are. */
+function mayBeOfAnother(
+  kept: ContainerUse,
+  starting: Starting,
+  stopped: readonly ContainerUse[],
+): boolean {
+  const { containers, addresses, mac } = starting;
+  if (addresses !== undefined || kept.mac === mac) return false;
+  if (containers !== undefined) return containers.length > 1;
+  // The engine is booting, so it starts only containers with a restart policy.
+  const expected = stopped.filter(
+    (use) => fits(use, starting) && keptAs(use) === undefined && !use.container?.isFixed,
+  );
+  return expected.some((use) => use !== kept);
 }
 
 /** Whether the host has had one of these containers in the network, and may have it again. */

@@ -14,6 +14,8 @@ export interface Container {
   readonly isJob?: boolean | undefined;
   /** Its addresses are a spare now. It still gets them if it is created again in time. */
   readonly isRemoved?: boolean | undefined;
+  /** Its default route belongs to another network: that of its own project. */
+  readonly yieldsRoute?: boolean | undefined;
 }
 
 export interface ContainerUse extends Use {

@@ -9,6 +9,7 @@ export type LeftOutReason =
   | 'not_reported'
   | 'too_large'
   | 'one_off'
+  | 'second_copy'
   | 'check_failing'
   | 'duplicate_id';
 

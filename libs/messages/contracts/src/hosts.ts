@@ -32,12 +32,14 @@ const droppedSchema = z.object({
   strangers: z.int().min(0),
 });
 
-const shownRecordSchema = hostRecordSchema.omit({ soleContainers: true, movedDevices: true });
+const shownRecordSchema = hostRecordSchema.omit({ movedDevices: true });
 
 export const hostViewSchema = shownRecordSchema.extend({
   revision: revisionSchema,
   /** Never set. It stays because the published schema has it. */
   areFeaturesAssumed: z.literal(true).optional(),
+  /** The same holds for this field. */
+  replacedContainers: z.array(z.string()).optional(),
   /** The store revision that its agent last reported as programmed. */
   programmed: revisionSchema,
   networks: z.int(),

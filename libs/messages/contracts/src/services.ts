@@ -36,7 +36,14 @@ export const backendSchema = z.object({
   state: z.enum(['live', 'suspended']),
   /** Why it is suspended. With `live`: it is unready, but the only container of the name. */
   reason: z
-    .enum(['host_down', 'host_drained', ...unreadySchema.options, 'check_failing', 'check_pending'])
+    .enum([
+      'host_down',
+      'host_drained',
+      ...unreadySchema.options,
+      'check_failing',
+      'check_pending',
+      'second_copy',
+    ])
     .optional(),
   /** Why its health check fails. */
   detail: z.string().optional(),
@@ -55,6 +62,8 @@ export const serviceViewSchema = z.object({
   options: serviceOptionsSchema.optional(),
   /** When it is deleted, unless it gets a backend or is declared. */
   expiresAt: timeSchema.optional(),
+  /** The Compose project or Swarm stack that it belongs to. */
+  project: z.string().optional(),
   /** The backend to which its name resolves whatever its health, as on a bridge. */
   resolvesTo: idSchema.optional(),
   /** For how long the active registry has seen all of its running backends unready. */

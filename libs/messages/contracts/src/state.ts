@@ -170,10 +170,6 @@ export const hostRecordSchema = z.object({
   isTrafficDrained: z.literal(true).optional(),
   /** How often it went down recently. Decreases while it stays up. */
   flaps: z.int().min(1).optional(),
-  /** Only while it is down: the short ids of containers whose names no other host had before. */
-  soleContainers: z.array(z.string()).optional(),
-  /** The short ids of its containers whose names another host got while this one was down. */
-  replacedContainers: z.array(z.string()).optional(),
   /** When its address last changed, and the ids of its devices that have not connected since. */
   movedDevices: z.object({ at: timeSchema, ids: z.array(idSchema) }).optional(),
   /** Earlier boot ids, the newest last. They can't register again. */
@@ -275,6 +271,8 @@ export const serviceRecordSchema = z.object({
   isImplied: z.literal(true).optional(),
   /** The service got its addresses under `services: 'auto'`, and keeps them with one backend. */
   keepsAddress: z.literal(true).optional(),
+  /** The Compose project whose containers an implied service has its addresses for. */
+  project: z.string().optional(),
   /** Since when an implied service has no backend. */
   idleSince: timeSchema.optional(),
   created: causeSchema,

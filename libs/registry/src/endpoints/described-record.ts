@@ -2,7 +2,7 @@
 // name in a request means one endpoint. Containers that have the same name or alias share it with the holder.
 
 import type { EndpointDescription, EndpointRecord } from '@skein/contracts';
-import { hashText, hashToHex } from '@skein/share';
+import { hashText, hashToHex, withoutOwnedName } from '@skein/share';
 
 export type Draft = Omit<EndpointRecord, 'addresses' | 'mac'>;
 
@@ -40,7 +40,8 @@ export function describedRecord<Record extends Draft>(
   } = description;
   const name = description.name ?? shared?.name ?? record.name;
   const all = description.aliases ?? [...record.aliases, ...(shared?.aliases ?? [])];
-  const aliases = [...new Set(all)].filter((alias) => alias !== name);
+  const own = withoutOwnedName(all, { service, labels: labels ?? record.labels });
+  const aliases = [...new Set(own)].filter((alias) => alias !== name);
   const taken = [name, ...aliases].flatMap((each): TakenName[] => {
     const endpointId = holderOf(each) ?? record.id;
     return endpointId === record.id ? [] : [{ name: each, endpointId }];

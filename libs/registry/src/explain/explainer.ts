@@ -32,6 +32,8 @@ import {
 } from '@skein/share';
 import { entriesOf, familyOfAddress, slotsOf } from '@skein/dataplane';
 import type { DeviceViews } from '../devices/device-views';
+import { copySteps } from './copy-step';
+import { meantSides } from '../services/project-services';
 import type { Needs } from '../needs';
 import type { WaysOut } from '../policy/ways-out';
 import type { ServiceCatalog } from '../services/service-catalog';
@@ -89,7 +91,8 @@ export class Explainer {
     const { view } = this.options;
     const network = await view.findNetwork(request.network, context.deadline);
     const { to, steps: ofRecords } = followedTarget(view, network, request.to);
-    const all = [...ofRecords, ...(await this.#steps(network, { ...request, to }, context))];
+    const meant = meantSides(view, network.id, { from: request.from, to });
+    const all = [...ofRecords, ...(await this.#steps(network, { ...request, ...meant }, context))];
     // Paths to the backends of a service have steps in common.
     const hasService = all.some((each) => each.step === 'service');
     const steps = hasService ? [...new Map(all.map((each) => [each.detail, each])).values()] : all;
@@ -124,7 +127,8 @@ export class Explainer {
     if (typeof targets === 'string' && isDevice) return [onlyInside(network, targets)];
     if (typeof targets === 'string')
       return this.#links.toOutside(question, own, { domain: targets });
-    return this.#inside(question, sources, targets);
+    const withheld = copySteps(sources.endpoints, targets.endpoints);
+    return [...withheld, ...(await this.#inside(question, sources, targets))];
   }
 
   /** A connection to a host's published or mapped port enters a network again, from outside. */

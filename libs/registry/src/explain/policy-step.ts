@@ -11,7 +11,8 @@ import {
   parseRulePorts,
   parseSelector,
 } from '@skein/share';
-import { RuleIndex, ruleLine, ruleText, selectorKey } from '@skein/share';
+import { isApart, projectOf, RuleIndex, ruleLine, ruleText } from '@skein/share';
+import { selectorKey, serviceNameOf } from '@skein/share';
 import type { Connection, Peer, PolicyRule, PublishedPort, SelectedFacts } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
 import { step, type Step } from './step';
@@ -36,6 +37,8 @@ export interface PolicyQuestion {
   readonly to: Party;
   /** Absent: whether any port is allowed. */
   readonly port?: AskedPort | undefined;
+  /** The network has several projects, so a new rule must name one. */
+  readonly isShared?: boolean;
 }
 
 const maxNamed = 5;
@@ -75,7 +78,8 @@ export function publishedAt(
   );
 }
 
-export function policySteps({ network, rules, from, to, port }: PolicyQuestion): Step[] {
+export function policySteps(question: PolicyQuestion): Step[] {
+  const { network, rules, from, to, port, isShared = false } = question;
   const { name, policy = 'allow' } = network;
   // Under any policy, only a rule leads to a device.
   const isToDevice = 'endpoints' in to && to.endpoints[0]?.device !== undefined;
@@ -111,10 +115,13 @@ export function policySteps({ network, rules, from, to, port }: PolicyQuestion):
       }),
     ];
   }
-  const command = allowCommand(name, { from: selectorOf(from), to: selectorOf(to), ports });
+  const sides = { from: selectorOf(from, isShared), to: selectorOf(to, isShared) };
+  const command = allowCommand(name, { ...sides, ports });
   const named = (party: Party, side: 'source' | 'target'): string =>
     refused.length === pairs.length
-      ? selectorOf(party).replace(/^\w+=|\/\d+$/g, '')
+      ? selectorOf(party, isShared)
+          .replace(/^\w+=|\/\d+$/g, '')
+          .replace(',project=', '.')
       : listed([...new Set(refused.flatMap((pair) => pair[side].names))]);
   const anyPort = new RuleIndex(rules.map((rule) => ({ ...rule, ports: undefined, rule })));
   const allowed = refused
@@ -147,7 +154,7 @@ function groupsOf(
 }
 
 /** A rule for a service also holds for the next replica. */
-function selectorOf(party: Party): string {
+function selectorOf(party: Party, isShared: boolean): string {
   if ('host' in party) return 'host';
   if ('outside' in party)
     return selectorKey(
@@ -155,7 +162,10 @@ function selectorOf(party: Party): string {
     );
   const [first] = party.endpoints;
   if (first?.device !== undefined) return selectorKey(deviceSelector(first.name));
-  const service = party.service ?? first?.service;
+  const own = first && serviceNameOf(first);
+  const service = party.service ?? own;
+  const project = first && service === own && (isShared || isApart(first)) && projectOf(first);
+  if (project && first.service !== undefined) return `service=${first.service},project=${project}`;
   return selectorKey(service === undefined ? { name: first?.name } : { service });
 }
 

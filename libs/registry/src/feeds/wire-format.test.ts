@@ -37,7 +37,7 @@ const everyKind: StateChange[] = [
   endpoint(3, 'h2', { service: 'web', engine: 'docker', unready: 'starting' }),
   endpoint(4, 'h3'),
   { ...endpoint(5, 'h2'), kind: 'kept' } as StateChange,
-  { kind: 'service', id: 'n1/web', record: { addresses: ['10.1.0.9'] } },
+  { kind: 'service', id: 'n1/web', record: { addresses: ['10.1.0.9'], isImplied: true } },
   { kind: 'ports', id: 'n1/web', record: { ports: [port] } },
   { kind: 'policy', id: 'n1', record: { rules: [rule], revision: 1 } },
   { kind: 'record', id: 'n1/db', record: { targets: ['192.0.2.80'] } },

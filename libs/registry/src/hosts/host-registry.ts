@@ -48,7 +48,6 @@ import {
 } from './host-record';
 import type { HostRelease } from './host-release';
 import { noteMovedDevices } from './moved-devices';
-import { noteReplaced, noteSole } from './replaced-containers';
 import type { Heartbeat } from './roster';
 import type { UntrustedHosts } from './untrusted-hosts';
 
@@ -171,7 +170,6 @@ export class HostRegistry {
       success: entries.map(({ entry, reason }) =>
         putHost({
           ...recordOf(entry),
-          ...noteSole(view.state, entry.id),
           state: 'down',
           since: time.wallMs(),
           reason,
@@ -299,7 +297,6 @@ export class HostRegistry {
     const pending = admission?.pending;
     const record = {
       ...registered(registration, known, removed?.record, time.wallMs()),
-      ...(known && noteReplaced(view.state, known)),
       ...(known && noteMovedDevices(view.state, known, registration, time.wallMs())),
       ...(pending && { trustedLabels: pending.trustedLabels }),
     };

@@ -10,7 +10,7 @@ import {
 } from '@skein/contracts';
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { composeLabelPrefix, isOneOff, projectOf } from '@skein/share';
+import { apartLabel, copyLabel, isOneOff, projectLabel, stackLabel } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -20,6 +20,8 @@ import { withHolderNamed } from './named-holder';
 const releaseTimeoutMs = 4_000;
 /** For how many revisions a command waits until released addresses are free. */
 const maxWaits = 100;
+
+const keptLabels = [projectLabel, stackLabel, apartLabel, copyLabel];
 
 /** Whether hosts may start containers of this network again without a manager. */
 export function isResumable(network: NetworkRecord | undefined): boolean {
@@ -33,9 +35,8 @@ export function keptRecord(endpoint: EndpointRecord): EndpointRecord {
   const { created, use, allowedAddresses, isAllowedByLabel } = endpoint;
   // The container has the same label when it starts again, perhaps without a manager.
   const allowed = isAllowedByLabel && { allowedAddresses, isAllowedByLabel };
-  const project = projectOf(endpoint);
-  const labels: Record<string, string> =
-    project === '' ? {} : { [`${composeLabelPrefix}project`]: project };
+  const all = Object.entries(endpoint.labels);
+  const labels = Object.fromEntries(all.filter(([key]) => keptLabels.includes(key)));
   const names = { name, aliases, service, shared };
   return {
     id,

@@ -40,7 +40,7 @@ export function toCalledServices(
 }
 
 function callKey({ from, protocol, port }: Flow): string {
-  return `${from.service ?? from.name} ${protocol} ${port}`;
+  return `${from.service ?? from.name} ${from.project} ${protocol} ${port}`;
 }
 
 function leadsTo({ protocol, targetPort, count = 1 }: PublishedPort, flow: Flow): boolean {

@@ -3,7 +3,7 @@
 
 import { append } from '@skein/basics';
 import { floatingAddressesOf, matches, openingDomainOf, patternsOf, peerKey } from '@skein/share';
-import { deviceSelector, RuleIndex, selectorOfPeer } from '@skein/share';
+import { deviceSelector, projectLabel, projectOf, RuleIndex, selectorOfPeer } from '@skein/share';
 import type { Connection, EndpointFact, Flow, FlowPeer, Peer, PolicyRule } from '@skein/share';
 import type { SelectedFacts, Selector } from '@skein/share';
 
@@ -105,7 +105,17 @@ export class FlowJudge {
       .reduce((common, keys) => common.filter((key) => keys.includes(key)));
   }
 
-  #factsOf({ kind, name, service }: FlowPeer): readonly SelectedFacts[] {
+  #factsOf(peer: FlowPeer): readonly SelectedFacts[] {
+    const { project } = peer;
+    const all = this.#namesakesOf(peer);
+    if (project === undefined) return all;
+    const own = all.filter((facts) => projectOf(facts) === project);
+    const service = peer.service ?? peer.name;
+    const stopped = { name: peer.name, aliases: [], service, labels: { [projectLabel]: project } };
+    return own.length > 0 ? own : [stopped];
+  }
+
+  #namesakesOf({ kind, name, service }: FlowPeer): readonly SelectedFacts[] {
     if (kind === 'service')
       return (
         this.#byService.get(name) ??

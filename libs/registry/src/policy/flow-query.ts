@@ -25,6 +25,7 @@ import { policyLimits, prefixOfPeer, ruleText } from '@skein/share';
 import type { Flow, FlowPeer, PolicyRule } from '@skein/share';
 import type { Needs } from '../needs';
 import type { NetworkEntry } from '../state/entries';
+import { projectNamer } from '../services/project-services';
 import { withViaHosts } from './egress-flows';
 import { FlowJudge } from './flow-judge';
 import { unroutedTest, withReason } from './left-out-flows';
@@ -183,10 +184,11 @@ export class FlowQuery {
       const name = isAlone ? view.endpointNamed(networkId, peer.name)?.shared?.name : undefined;
       return name === undefined ? peer : { ...peer, name };
     };
+    const withProject = projectNamer(state, networkId);
     const withNames = (flow: Flow): Flow => ({
       ...flow,
-      from: named(flow.from),
-      to: named(flow.to),
+      from: withProject(named(flow.from)),
+      to: withProject(named(flow.to)),
     });
     const coverage: FlowCoverage = {
       collected,

@@ -5,6 +5,7 @@ import {
   domainOf,
   newRuleName,
   policyLimits,
+  projectLabel,
   selectorKey,
   selectsEndpoints,
   unmatchedSelectors,
@@ -39,7 +40,7 @@ export function suggestedRules(
   const rules = pairsOf(refused, before).flatMap(({ from, to, flows: own }) =>
     portListsOf(own).map((ports) => {
       const rule = { from, to, ...(ports && { ports }) };
-      const name = newRuleName(rule, names);
+      const name = newRuleName({ ...rule, from: brief(from), to: brief(to) }, names);
       names.add(name);
       return { name, ...rule };
     }),
@@ -53,6 +54,13 @@ export function suggestedRules(
       return byName.length > 0 ? byName : choice;
     });
   return needed(rules.sort(byRuleName), choices);
+}
+
+/** Keeps the long key of the project's label out of a rule's name. */
+function brief(selector: Selector): Selector {
+  if (!('service' in selector)) return selector;
+  const project = selector.labels?.[projectLabel];
+  return project === undefined ? selector : { service: `${selector.service}.${project}` };
 }
 
 /**

@@ -4,7 +4,7 @@ import type { EntryState, NetworkEntry } from '../state/entries';
 import { containerProblems, unmetDependencies } from './container-problems';
 
 const hosts: Record<string, object> = {
-  h1: { id: 'h1', name: 'one', state: 'up', replacedContainers: ['0123456789ab'] },
+  h1: { id: 'h1', name: 'one', state: 'up' },
   h2: { id: 'h2', name: 'two', state: 'up' },
   h3: { id: 'h3', name: 'three', state: 'down' },
 };
@@ -57,23 +57,26 @@ it.each([
   );
 });
 
-it.each([
-  ['beside its replacement', {}, {}, 1],
-  ['after it was recreated', { container: { runtime: 'docker', id: 'other' } }, {}, 0],
-  ['while it is stopping', { unready: 'stopping' }, {}, 0],
-  ['after its replacement has stopped', {}, { unready: 'stopped' }, 0],
-  ['while the host of its replacement is down', {}, { host: 'h3' }, 0],
-  ['beside another service', {}, { service: 'db2' }, 0],
-])('a replaced container that runs %s', (_, old, replacement, count) => {
-  const container = { runtime: 'docker', id: '0123456789abcdef' };
+it('names a second copy once, with the containers beside it and the three ways out', () => {
+  const beside = { host: 'h2', labels: { 'skein.withheld': 'db.shop' } };
   const endpoints = [
-    { name: 'pg-db1-1', service: 'db1', container, ...old },
-    { host: 'h2', service: 'db1', ...replacement },
+    { name: 'first' },
+    { name: 'shop-db-1', ...beside },
+    { name: 'shop-web-1', ...beside },
   ];
-  const told = /pg-db1-1 runs again on one.*db1 was started on two.*`docker rm -f 0123456789ab`/;
-  expect(detailsOf('container_returned', endpoints)).toEqual(
-    Array(count).fill(expect.stringMatching(told)),
-  );
+  expect(detailsOf('second_copy', endpoints)).toEqual([
+    expect.stringMatching(
+      /^db\.shop keeps data.* on two .*shop-db-1, shop-web-1 there cannot.*Remove.*another name.*skein\.spread=true/,
+    ),
+  ]);
+});
+
+it.each([
+  ['h2', 1],
+  ['h1', 0],
+])('names a service that has stayed spread over h1 and %s', (host, count) => {
+  const member = { service: 'db', labels: { 'skein.was-spread': 'true' } };
+  expect(detailsOf('data_spread', [member, member, { ...member, host }])).toHaveLength(count);
 });
 
 it('names a paused container that is in no service', () => {

@@ -4,22 +4,20 @@ import { append, listed } from '@skein/basics';
 import { inNetwork, ofNetwork, raise, type RaisedProblem, type Subject } from '@skein/problems';
 import {
   allNamesOf,
-  composeWarnings,
   containerNameOf,
   dependenciesOf,
   dockerNetworkLabel,
   faultsOfLabels,
   ignoredOptionWarnings,
-  isEnding,
   localPortsLabel,
-  placedNameOf,
   projectOf,
   runtimePortsLabel,
   runtimePortsOf,
+  serviceNameOf,
   sharedHostnames,
-  shortIdOf,
 } from '@skein/share';
 import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
+import { copyProblems } from './project-problems';
 import { areApart, bearersOf, otherProject, placeOf } from './missing-names';
 import { OutsideRules } from './outside-rules';
 
@@ -27,7 +25,8 @@ const maxNames = 10;
 
 /** A container's service outlives it, so a mute holds through a redeploy. */
 export function subjectOf(network: string, endpoint: EndpointEntry): Subject {
-  const { service, host } = endpoint;
+  const { host } = endpoint;
+  const service = serviceNameOf(endpoint);
   const kind = service === undefined ? 'container' : 'service';
   return { ...inNetwork(network, kind, service ?? containerNameOf(endpoint)), hosts: [host] };
 }
@@ -37,13 +36,10 @@ export function containerProblems(state: EntryState, network: NetworkEntry): Rai
   const onUpHosts = endpoints.filter(({ host }) => state.host(host)?.state === 'up');
   const subject = ofNetwork(network.name);
   return [
-    ...composeWarnings(endpoints).map((warning) =>
-      raise('definitions_differ', subject, { warning }),
-    ),
     ...sharedHostnames(onUpHosts).map((values) => raise('hostname_twice', subject, values)),
     ...endpoints.flatMap((endpoint) => labelProblems(state, network, endpoint)),
     ...mappedPortProblems(state, network, endpoints),
-    ...returnedProblems(state, network, onUpHosts),
+    ...copyProblems(state, network, onUpHosts),
     ...onUpHosts
       .filter(({ unready, service }) => unready === 'paused' && service === undefined)
       .map((endpoint) => {
@@ -108,31 +104,6 @@ function openPortProblems(
         const values = { ...rule, mapped: `${port}/${protocol}`, place: placeOf(state, endpoint) };
         return raise('port_bypasses_policy', subjectOf(network.name, endpoint), values);
       });
-  });
-}
-
-/** Names each container that runs again beside the one that has replaced it. */
-function returnedProblems(
-  state: EntryState,
-  network: NetworkEntry,
-  onUpHosts: readonly EndpointEntry[],
-): RaisedProblem[] {
-  const running = onUpHosts.filter((endpoint) => !isEnding(endpoint));
-  return running.flatMap((endpoint) => {
-    const host = state.host(endpoint.host);
-    const id = shortIdOf(endpoint);
-    if (host?.replacedContainers?.includes(id) !== true) return [];
-    const name = placedNameOf(endpoint);
-    const copy = running.find((other) => other.host !== host.id && placedNameOf(other) === name);
-    if (copy === undefined) return [];
-    const runtime = endpoint.container?.runtime;
-    return raise('container_returned', subjectOf(network.name, endpoint), {
-      container: containerNameOf(endpoint),
-      host: host.name,
-      name,
-      other: state.host(copy.host)?.name ?? copy.host,
-      removal: runtime === 'cni' ? '' : `: run \`${runtime} rm -f ${id}\` on ${host.name}`,
-    });
   });
 }
 

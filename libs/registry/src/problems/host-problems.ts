@@ -16,11 +16,14 @@ import {
 } from '@skein/problems';
 import type { Domain } from '../domain';
 import { missingNameProblem } from './missing-names';
+import { projectsOn } from './project-problems';
 
 /** As long as `skein join` waits for its agent. */
 const registerWithinMs = 300_000;
 /** Agents read their counters of dropped frames at least twice in this time. */
 const spoofingLastsMs = 120_000;
+
+const maxProjects = 50;
 
 export class HostProblems {
   /** By host: its count of spoofed frames, and the last two times at which that had risen. */
@@ -47,15 +50,15 @@ export class HostProblems {
   }
 
   /** A host that was drained, or whose agent has said that it stops, is usually back soon. */
-  #ofDown(host: HostView): RaisedProblem {
+  #ofDown(host: HostView): RaisedProblem[] {
     const isPlanned = host.isDraining ?? this.domain.roster.heard(host.id)?.isStopping;
-    const values = { reason: host.reason ?? 'no reason given' };
-    return raise(
-      'host_down.silent',
-      ofHost(host),
-      values,
-      isPlanned ? { patienceMs: rebootMs } : {},
-    );
+    const patience = isPlanned ? { patienceMs: rebootMs } : {};
+    const reason = host.reason ?? 'no reason given';
+    const down = raise('host_down.silent', ofHost(host), { reason }, patience);
+    const projects = projectsOn(this.domain.view.state, host.id);
+    if (projects.length === 0) return [down];
+    const values = { projects: listed(projects, maxProjects) };
+    return [down, raise('projects_hit', ofHost(host), values, patience)];
   }
 
   #ofUp(host: HostView): RaisedProblem[] {

@@ -296,14 +296,14 @@ describe('in a network with service addresses', () => {
     await takeBackup();
     await withdraw('deleted');
     await withdraw('renewed');
-    await world.attach(network, 'h2', { name: 'heir', addresses: ['10.2.0.253'] });
+    await world.attach(network, 'h2', { name: 'heir', addresses: ['10.2.0.190'] });
     await world.domain.detachments.delete({ network, endpoint: 'ends', waitMs: 300 }, context());
     await world.domain.addressRelease.releaseDue();
     await declare('sweeps').then(() => withdraw('sweeps'));
     await world.ipam.send('n2', {
       kind: 'restoreServices',
       services: [
-        { name: 'later', addresses: ['10.2.0.252'] },
+        { name: 'later', addresses: ['10.2.0.189'] },
         { name: 'renewed', addresses: ['10.2.0.251'] },
       ],
       cause: { request: 'test', at: 0 },
@@ -314,7 +314,7 @@ describe('in a network with service addresses', () => {
     const after = await addresses();
     expect(after.filter((line) => !line.startsWith('deleted'))).toEqual(before);
     expect(after).toContainEqual(expect.stringMatching(/^deleted 10\.2\.0\.(?!253)/));
-    expect(await merged()).toContain('heir h2 10.2.0.253/24');
+    expect(await merged()).toContain('heir h2 10.2.0.190/24');
   });
 
   it('keeps a floating address that a service has in the backup', async () => {
@@ -323,7 +323,7 @@ describe('in a network with service addresses', () => {
     await withdraw('deleted');
     await world.attach(network, 'h1', { name: 'heir', allowedAddresses });
     await restore();
-    expect(await addresses()).toEqual(['deleted 10.2.0.253']);
+    expect(await addresses()).toEqual(['deleted 10.2.0.190']);
     expect(world.view.endpoint('n2', 'heir')).toMatchObject({ allowedAddresses });
   });
 
@@ -335,6 +335,6 @@ describe('in a network with service addresses', () => {
     expect((await declare('early')).addresses).toEqual([]);
     await world.domain.serviceUpkeep.settleDue();
     absent.clear();
-    expect(await addresses()).toEqual(['early 10.2.0.253', 'running 10.2.0.254']);
+    expect(await addresses()).toEqual(['early 10.2.0.190', 'running 10.2.0.191']);
   });
 });

@@ -7,6 +7,7 @@ import { SkeinError } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
 import {
   chosenAliasesOf,
+  copyOf,
   formatPort,
   isOneOff,
   parsePorts,
@@ -15,6 +16,7 @@ import {
   projectServiceName,
   publishLabel,
   serviceId,
+  serviceNameOf,
   sharedNamesOf,
   splitServiceId,
   type PublishedPort,
@@ -88,7 +90,9 @@ export class PortLabels {
   /** The endpoints whose labels ask for ports, by the id of their service. `compose run` copies the label, but publishes no ports. */
   asking(): Map<string, Asking> {
     const asking = new Map<string, EndpointEntry[]>();
-    const all = this.options.view.endpointsWithPublishLabel().filter((each) => !isOneOff(each));
+    const all = this.options.view
+      .endpointsWithPublishLabel()
+      .filter((endpoint) => !isOneOff(endpoint) && copyOf(endpoint)?.turn !== 0);
     all.sort((a, b) => b.created.at - a.created.at || (a.id < b.id ? -1 : 1));
     const ids = new Map<string, string>();
     for (const endpoint of all) {
@@ -166,7 +170,8 @@ export class PortLabels {
    * So it stays where it is, and prefers an alias, which outlives a name with a version in it.
    */
   #serviceOf(endpoint: EndpointEntry): string | undefined {
-    const { networkId, service, name, aliases, engine, container } = endpoint;
+    const { networkId, name, aliases, engine, container } = endpoint;
+    const service = serviceNameOf(endpoint);
     if (service !== undefined) return service;
     const services = this.options.view.state.servicesOf(networkId);
     const hasPorts = (each: string): boolean =>
@@ -181,7 +186,10 @@ export class PortLabels {
     return settled ?? (mayGetAliases ? undefined : (chosen[0] ?? name));
   }
 
-  /** A project gets a name of its own when another has the same service. It keeps that, so that its connections are not cut twice. */
+  /**
+   * A project's ports get a name of their own when containers of others share the service, as by
+   * an alias. They keep that, so that their connections are not cut twice.
+   */
   #nameFor(networkId: string, service: string, project: string): string {
     const services = this.options.view.state.servicesOf(networkId);
     const own = projectServiceName(service, project);
@@ -249,7 +257,7 @@ export class PortLabels {
     if (labeled[0] === undefined) return [];
     const { project, ofService } = labeled[0];
     const closed = { networkId, name, ports: requested };
-    const isRunning = service.describe().backends.length > 0;
+    const isRunning = service.describe().backends.some(({ reason }) => reason !== 'second_copy');
     const isStopped = !isRunning && service.stoppedBackends().length > 0;
     // These ports would keep the others from being backends of their own service. They move in
     // one step, so that the others cannot take them in between.

@@ -233,14 +233,8 @@ describe('the label skein.publish', () => {
       await start('shop', '80', 'shop-2');
       await settled();
       expect(routes()).toEqual(['80 shop,shop-2']);
-      const { backends, faults } = await world.domain.services.get(
-        { network: 'web', service: 'app' },
-        context(),
-      );
-      expect([backends.length, faults]).toEqual([
-        3,
-        [expect.stringContaining('blog and shop each have a service app')],
-      ]);
+      const app = { network: 'web', service: 'app' };
+      expect((await world.domain.services.get(app, context())).backends).toHaveLength(3);
       await detach('web', 'shop');
       await stop('shop-2');
       expect(routes()).toEqual(['80 ']);

@@ -107,16 +107,34 @@ describe('services', () => {
       expect(await backends()).toEqual(['a']);
     });
 
-    it('warn of hosts with different definitions', async () => {
-      for (const host of ['h1', 'h2']) {
-        const labels = labelsOf({ 'config-hash': `of-${host}` });
+    it('are apart by their projects, and each is found by its name with its project', async () => {
+      const ofBlog = { ...labelsOf({ project: 'blog' }), 'skein.apart': 'true' };
+      await start('a', { service: 'api', labels: labelsOf({}) });
+      await start('b', { service: 'api', aliases: ['api'], labels: ofBlog });
+      await start('web', { service: 'web', labels: labelsOf({ project: 'blog' }) });
+      expect(await backends()).toEqual(['a']);
+      expect((await show('api.shop')).name).toBe('api');
+      expect((await show('api.blog')).backends).toMatchObject([{ name: 'b' }]);
+      const question = { network: 'web', from: 'web', to: 'api' };
+      const { steps } = await world.domain.explainer.explain(question, context());
+      expect(steps[0]?.detail).toMatch(/^Service api\.blog /);
+      // A stored rule keeps its meaning.
+      expect(matches({ service: 'api' }, world.view.state.endpoint('b')!)).toBe(true);
+    });
+
+    it('leave a second copy out, and say so', async () => {
+      for (const [host, turn] of Object.entries({ h1: 7, h2: 0 })) {
+        const labels = { ...labelsOf({}), 'skein.copy': `api.shop:${turn}` };
         await world.attach('web', host, { name: `on-${host}`, service: 'api', labels });
       }
-      expect((await show('api')).faults).toEqual([
-        expect.stringContaining(
-          'Hosts h1 and h2 define the service api of the Compose project shop',
-        ),
+      expect((await show('api')).backends).toMatchObject([
+        { host: 'h1', state: 'live' },
+        { host: 'h2', state: 'suspended', reason: 'second_copy' },
       ]);
+      await start('beside', { labels: { 'skein.withheld': 'api.shop' } });
+      const question = { network: 'web', from: 'beside', to: 'api' };
+      const { steps } = await world.domain.explainer.explain(question, context());
+      expect(steps[0]).toMatchObject({ ok: false, detail: expect.stringContaining('second copy') });
     });
   });
 

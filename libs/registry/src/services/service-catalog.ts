@@ -24,6 +24,7 @@ import { Outdated, withAttempts } from '../attempts';
 import { Repeats } from '../endpoints/attachments';
 import type { Needs } from '../needs';
 import { unknownOutcome } from '../network-commands';
+import { meantService } from './project-services';
 import type { PublishedPorts } from './published-ports';
 import type { KnownService, NetworkEntry } from '../state/entries';
 import { serviceView } from './service-view';
@@ -63,7 +64,10 @@ export class ServiceCatalog {
     context: RequestContext,
   ): Promise<ServiceView> {
     const network = await this.options.view.findNetwork(reference, context.deadline);
-    return this.viewOf(network, await this.#find(network, service, context));
+    const { state } = this.options.view;
+    const isKnown = state.servicesOf(network.id).has(service);
+    const name = isKnown ? service : meantService(state, network.id, service);
+    return this.viewOf(network, await this.#find(network, name, context));
   }
 
   async declare(

@@ -48,7 +48,7 @@ it('keeps an implied service for a day after its last backend, also with another
   await world.takeOver();
   await upkeep();
   await upkeep(12 * hourMs - 1);
-  expect(await show('api')).toMatchObject({ addresses: ['10.1.255.254'], backends: [], expiresAt });
+  expect(await show('api')).toMatchObject({ addresses: ['10.1.255.191'], backends: [], expiresAt });
   expect(world.agent('h1').kept.toShare().endpoints).toEqual([]);
   await upkeep(1);
   expect(await list()).toEqual([]);
@@ -67,7 +67,7 @@ it('keeps an implied service while it has a stopped container, and for a day lon
   await ownEndpoints.detach(place, context());
   await upkeep();
   await upkeep(23 * hourMs);
-  expect(await list()).toEqual(['api 10.1.255.254']);
+  expect(await list()).toEqual(['api 10.1.255.191']);
   await upkeep(hourMs);
   expect(await list()).toEqual([]);
 });
@@ -79,7 +79,7 @@ it('deletes nothing just after a power cut of two days', async () => {
   world.now += 48 * hourMs;
   await world.takeOver();
   await upkeep(60_000);
-  expect(await list()).toEqual(['api 10.1.255.254']);
+  expect(await list()).toEqual(['api 10.1.255.191']);
   await upkeep(hourMs);
   expect(await list()).toEqual([]);
 });
@@ -91,7 +91,7 @@ it('deletes nothing early when the clock jumps', async () => {
   await upkeep();
   world.wallNow = world.now + 48 * hourMs;
   await upkeep(23 * hourMs);
-  expect(await list()).toEqual(['api 10.1.255.254']);
+  expect(await list()).toEqual(['api 10.1.255.191']);
   await upkeep(hourMs);
   expect(await list()).toEqual([]);
 });
@@ -106,7 +106,7 @@ it('deletes an implied service without backends on request, and keeps one that w
   await withdraw();
   await upkeep();
   await upkeep(48 * hourMs);
-  expect(await list()).toEqual(['db 10.1.255.253']);
+  expect(await list()).toEqual(['db 10.1.255.190']);
 });
 
 it('follows the network: a new family, the option off, and on again', async () => {
@@ -118,7 +118,7 @@ it('follows the network: a new family, the option off, and on again', async () =
   await settled();
   expect((await show('api')).faults).toEqual([expect.stringContaining('waiting for an address')]);
   await upkeep();
-  expect(await list()).toEqual(['api 10.1.255.254,fd00::ffff', 'db 10.1.255.253,fd00::fffe']);
+  expect(await list()).toEqual(['api 10.1.255.191,fd00::ffff', 'db 10.1.255.190,fd00::fffe']);
   await change({});
   await upkeep();
   expect(await list()).toEqual(['api', 'db']);

@@ -5,9 +5,10 @@ import { maxListedBackends, type Backend, type ServiceView } from '@skein/contra
 import {
   givenNames,
   allNamesOf,
-  composeWarnings,
   faultsOfLabels,
   isLive,
+  projectNameOf,
+  serviceNameOf,
   sharedEndpoint,
   soleOwnerOf,
   usedAddressesOf,
@@ -31,12 +32,15 @@ export function serviceView(
   const isImplied = record?.isImplied === true;
   const isIdle = isImplied && all.length === 0 && service.stoppedBackends().length === 0;
   const faults = faultsOf(network, service, backends, options);
+  const own = backends.find(({ endpoint }) => serviceNameOf(endpoint) === name)?.endpoint;
+  const project = own && projectNameOf(own);
   const resolvesTo = ownerIdOf(network, service, backends);
   return {
     network: network.name,
     networkId: network.id,
     name,
     addresses: record?.addresses ?? [],
+    ...(project && { project }),
     ...(resolvesTo && { resolvesTo }),
     ...(options && { options }),
     ...(record && !isImplied && { declared: record.created, labels: record.labels }),
@@ -58,10 +62,11 @@ function ownerIdOf(
   backends: readonly ServiceBackend<EndpointEntry>[],
 ): string | undefined {
   const bearers = backends
-    .filter(({ reason }) => reason !== 'host_down')
+    .filter(({ reason }) => reason !== 'host_down' && reason !== 'second_copy')
     .map(({ endpoint }) => sharedEndpoint(endpoint, endpoint.host));
   const [first] = bearers;
-  if (bearers.length === 1 && first && givenNames(first).name === name) return first.id;
+  const isOwnName = first && givenNames(first).name === name && !first.wantsAddress;
+  if (bearers.length === 1 && isOwnName) return first.id;
   const isUnbalanced = network.services === 'auto' && record?.addresses === undefined;
   return soleOwnerOf(name, bearers, isUnbalanced)?.id;
 }
@@ -119,7 +124,5 @@ function faultsOf(
     for (const fault of faultsOfLabels(endpoint.labels, allNamesOf(endpoint)))
       faults.add(fault.slice(0, 512));
   }
-  for (const warning of composeWarnings(backends.map(({ endpoint }) => endpoint)))
-    faults.add(warning);
   return [...faults].slice(0, maxFaults);
 }

@@ -109,7 +109,7 @@ export class Queries {
       ...this.#faultsOf(host.id),
     ];
     const faults = all.slice(0, maxListedFaults);
-    const { soleContainers: _sole, movedDevices: _moved, ...shown } = host;
+    const { movedDevices: _moved, ...shown } = host;
     return {
       ...shown,
       features: [...featuresOf(host)],

@@ -4,6 +4,8 @@
 import * as z from 'zod';
 import { groupBy } from '@skein/basics';
 import { cidr, cidrAround, cidrText, containsCidr, networkAddress, withPrefix } from '@skein/ip';
+import { projectServiceName } from '../services/compose-labels';
+import { projectLabel } from '../services/projects';
 import { isDomainPattern, isPublicAddress } from './domains';
 import { domainSelector, type Selector } from './policy';
 
@@ -14,6 +16,8 @@ export const flowPeerSchema = z.object({
   name: z.string(),
   /** Of an endpoint. */
   service: z.string().optional(),
+  /** The Compose project of its service, if the network has several. */
+  project: z.string().optional(),
   /** The floating address that was used. `name` is then one of the endpoints that may hold it. */
   floating: z.string().optional(),
   /** The name that the client has looked up to get this outside address. */
@@ -56,9 +60,10 @@ export const peerKey = ({
   kind,
   name,
   service = '',
+  project = '',
   floating = '',
   domain = '',
-}: FlowPeer): string => `${kind}/${name}/${service}/${floating}/${domain}`;
+}: FlowPeer): string => `${kind}/${name}/${service}/${project}/${floating}/${domain}`;
 
 /** Returns the peer's domain name if a rule for that name opens the peer's address. */
 export function openingDomainOf({ name, domain }: FlowPeer): string | undefined {
@@ -72,7 +77,8 @@ export function flowKey({ from, to, protocol, port, verdict, rule }: Flow): stri
 }
 
 export function peerText(peer: FlowPeer): string {
-  const { kind, name, floating, domain } = peer;
+  const { kind, name, project, floating, domain } = peer;
+  if (kind === 'service' && project !== undefined) return projectServiceName(name, project);
   if (domain !== undefined) return `outside ${openingDomainOf(peer) ?? `${domain} at ${name}`}`;
   if (floating !== undefined) return `${name} at ${floating}`;
   return ['outside', 'multicast', 'unknown'].includes(kind) ? `${kind} ${name}` : name;
@@ -125,14 +131,15 @@ export function prefixOfPeer({ name }: Pick<FlowPeer, 'name'>): string {
 
 /** What a rule for the peer selects: its whole service, and for an outside client all others too. Undefined: no rule can select it. */
 export function selectorOfPeer(peer: FlowPeer, end: 'from' | 'to'): Selector | undefined {
-  const { kind, name, service } = peer;
+  const { kind, name, service, project } = peer;
+  const ofProject = project !== undefined && { labels: { [projectLabel]: project } };
   const domain = end === 'to' ? openingDomainOf(peer) : undefined;
   if (domain !== undefined) return domainSelector(domain);
   switch (kind) {
     case 'endpoint':
-      return service === undefined ? { name } : { service };
+      return service === undefined ? { name } : { service, ...ofProject };
     case 'service':
-      return { service: name };
+      return { service: name, ...ofProject };
     case 'outside':
       return { outside: end === 'from' || name.includes('/') ? 'any' : prefixOfPeer(peer) };
     case 'host':

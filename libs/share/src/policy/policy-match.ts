@@ -2,6 +2,7 @@
 
 import { append } from '@skein/basics';
 import type { EndpointFact } from '../facts';
+import { plainNameOf } from '../services/projects';
 import {
   deviceSelector,
   isForward,
@@ -42,7 +43,8 @@ function namesOf({ name, aliases, shared, device }: SelectedFacts): string[] {
 /** Aliases count, since Swarm and Podman name services by them. An endpoint without a service stands for itself. */
 function servicesOf(endpoint: SelectedFacts): string[] {
   const { service, aliases, shared } = endpoint;
-  return service === undefined ? namesOf(endpoint) : [service, ...aliasesOf(aliases, shared)];
+  if (service === undefined) return namesOf(endpoint);
+  return [service, plainNameOf(endpoint) ?? service, ...aliasesOf(aliases, shared)];
 }
 
 function aliasesOf(aliases: string[], shared: SelectedFacts['shared']): string[] {
@@ -102,7 +104,8 @@ export class SelectorIndex {
       for (const [key, selector] of candidates) if (matches(selector, endpoint)) found.add(key);
     };
     for (const name of namesOf(endpoint)) check(this.#byName.get(name));
-    if (endpoint.service !== undefined) check(this.#byName.get(endpoint.service));
+    for (const service of new Set([endpoint.service, plainNameOf(endpoint)]))
+      if (service !== undefined) check(this.#byName.get(service));
     const labels = this.#byLabel.size === 0 ? {} : (endpoint.labels ?? {});
     for (const key in labels) {
       const values = this.#byLabel.get(key);

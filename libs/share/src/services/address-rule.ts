@@ -4,8 +4,9 @@
 import type { EndpointFact, ServiceFact } from '../facts';
 import type { HostOptions } from '../host-options';
 import { isOneOff, oneOffLabel } from './compose-labels';
+import { secondCopies } from './copies';
 import { isEnding } from './member-names';
-import { isOptionLabel, optionsOfLabels } from './service-labels';
+import { copyLabel, isOptionLabel, optionsOfLabels } from './service-labels';
 
 /** The fields of an endpoint that the rule reads. */
 export type NameBearer = Pick<EndpointFact, 'host' | 'unready' | 'labels'>;
@@ -22,7 +23,9 @@ export function needsAddresses(mode: HostOptions['services'], facts: NameFacts):
   if (mode !== 'auto') return mode === 'vip';
   const { name, record, isHostDown } = facts;
   if (record?.options?.hasAddress !== undefined) return record.options.hasAddress;
-  const bearers = facts.bearers();
+  const all = facts.bearers();
+  const seconds = secondCopies(all);
+  const bearers = all.filter((bearer) => !seconds.has(bearer));
   const wishes = bearers.map(({ labels }) => addressWishOf(labels, name));
   if (wishes.includes(false)) return false;
   if (wishes.includes(true) || record?.keepsAddress === true) return true;
@@ -48,6 +51,8 @@ export function hasNoAddressWish(
 
 /** Returns only the labels that this rule and the options of services read. */
 export function serviceLabelsOf(labels: NameBearer['labels'] = {}): NameBearer['labels'] {
-  const read = Object.entries(labels).filter(([key]) => key === oneOffLabel || isOptionLabel(key));
+  const read = Object.entries(labels).filter(
+    ([key]) => key === oneOffLabel || key === copyLabel || isOptionLabel(key),
+  );
   return read.length === 0 ? undefined : Object.fromEntries(read);
 }

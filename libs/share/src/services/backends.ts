@@ -7,6 +7,7 @@ import { isNamedByCompose, isOneOff } from './compose-labels';
 import type { ServiceOptions } from './service-options';
 import { addressWishOf } from './address-rule';
 import { chosenAliasesOf, isEnding } from './member-names';
+import { serviceNameOf } from './projects';
 
 /** `check_pending`: its check has no result yet, and another backend passes. `host_drained`: a backend on another host serves. */
 export type BackendReason =
@@ -14,7 +15,8 @@ export type BackendReason =
   | 'host_drained'
   | UnreadyFact
   | 'check_failing'
-  | 'check_pending';
+  | 'check_pending'
+  | 'second_copy';
 
 type Health = Pick<EndpointFact, 'host' | 'unready' | 'checks'>;
 
@@ -31,17 +33,21 @@ export interface ServiceBackend<Endpoint extends Health = EndpointFact> {
 
 /**
  * Returns the services that an endpoint implies: its own, each name that a user has given to it and
- * to the name's holder, and each alias for which its labels ask for an address.
+ * to the name's holder, and each alias for which its labels ask for an address. Without a service
+ * and an alias, they ask for its name.
  */
 export function serviceNamesOf(
-  endpoint: Pick<EndpointFact, 'service' | 'shared' | 'labels'> & {
+  endpoint: Pick<EndpointFact, 'name' | 'service' | 'shared' | 'labels'> & {
     readonly aliases: readonly string[];
   },
 ): string[] {
   const shared = sharedNamesOf(endpoint).filter((name) => !isNamedByCompose({ ...endpoint, name }));
   if (isOneOff(endpoint)) return shared;
-  const { service, labels } = endpoint;
-  const asked = chosenAliasesOf(endpoint).filter((alias) => addressWishOf(labels, alias));
+  const service = serviceNameOf(endpoint);
+  const aliases = chosenAliasesOf(endpoint);
+  const hasOnlyName = service === undefined && aliases.length + shared.length === 0;
+  const names = hasOnlyName ? [endpoint.name] : aliases;
+  const asked = names.filter((name) => addressWishOf(endpoint.labels, name));
   return [...(service === undefined ? [] : [service]), ...shared, ...asked];
 }
 

@@ -3,6 +3,7 @@
 import { givenNames } from '../overlay/given-names';
 import type { EndpointFact } from '../facts';
 import { isOneOff } from './compose-labels';
+import { copyOf } from './copies';
 import { hostnameLabel, optionsOfLabels } from './service-labels';
 
 type Named = Pick<EndpointFact, 'service' | 'labels'>;
@@ -10,6 +11,8 @@ type Named = Pick<EndpointFact, 'service' | 'labels'>;
 /** Runtimes make the start of a container's id its alias, and by default its hostname. */
 const shortId = /^[0-9a-f]{12}$/;
 const maxHostnameLength = 253;
+
+export const isContainerId = (name: string): boolean => shortId.test(name);
 
 /** Returns the label for the hostname that a runtime reports, unless the runtime has made it up. */
 export function hostnameLabels(hostname = ''): Record<string, string> {
@@ -34,17 +37,6 @@ export function chosenAliasesOf({
   labels,
 }: Named & { readonly aliases: readonly string[] }): string[] {
   return aliases.filter((alias) => !shortId.test(alias) && alias !== labels?.[hostnameLabel]);
-}
-
-/** Returns the start of the id of the endpoint's container, as `docker ps` shows it. */
-export function shortIdOf(endpoint: { readonly container?: { id: string } | undefined }): string {
-  return endpoint.container?.id.slice(0, 12) ?? '';
-}
-
-/** Returns the name that a copy of the container on another host would have too. */
-export function placedNameOf(endpoint: Named & Pick<EndpointFact, 'name' | 'shared'>): string {
-  const service = isOneOff(endpoint) ? undefined : endpoint.service;
-  return service ?? endpoint.shared?.name ?? endpoint.name;
 }
 
 /** Whether the container has been told to end, or has ended. */
@@ -118,7 +110,7 @@ export function sharedHostnames(
   const hostsByName = new Map<string, Set<string>>();
   for (const endpoint of endpoints) {
     const hostname = hostnameOf(endpoint);
-    if (hostname === undefined || isEnding(endpoint)) continue;
+    if (hostname === undefined || isEnding(endpoint) || copyOf(endpoint)?.turn === 0) continue;
     hostsByName.set(hostname, (hostsByName.get(hostname) ?? new Set<string>()).add(endpoint.host));
   }
   return [...hostsByName].flatMap(([hostname, hosts]) => {

@@ -12,8 +12,16 @@ import { localPortsLabel, runtimePortsLabel } from './published-port';
 type Labels = Readonly<Record<string, string>>;
 
 const prefix = 'skein.';
-/** Says that a Compose service is meant to have other variables or paths on each host. */
+/** Says whether a service that keeps data may have backends on several hosts. */
+export const spreadLabel = 'skein.spread';
+/** Says that a service is meant to differ between its hosts, and so to have several. */
 export const differsLabel = 'skein.differs-by-host';
+/** The agent notes its decisions about a container in these. See projects.ts and copies.ts. */
+export const apartLabel = 'skein.apart';
+export const copyLabel = 'skein.copy';
+export const withheldLabel = 'skein.withheld';
+/** The service keeps data, and ran on several hosts before anybody had to ask for that. */
+export const wasSpreadLabel = 'skein.was-spread';
 /** The agent notes the hostname in this label, if the user has chosen one. */
 export const hostnameLabel = 'skein.hostname';
 const booleans: ReadonlyMap<string, boolean> = new Map([
@@ -42,10 +50,20 @@ const otherLabels = new Map<string, (value: string) => unknown>([
   ['skein.health', (value) => oneOf(value, ['ignore'])],
   [publishLabel, parsePorts],
   [allowAddressLabel, (value) => parseAllowedList([value])],
+  [spreadLabel, demandSwitch],
   [differsLabel, demandSwitch],
 ]);
 /** The agent sets these. */
-const ofAgent = [runtimePortsLabel, localPortsLabel, ignoredOptionsLabel, hostnameLabel];
+const ofAgent = [
+  runtimePortsLabel,
+  localPortsLabel,
+  ignoredOptionsLabel,
+  hostnameLabel,
+  apartLabel,
+  copyLabel,
+  withheldLabel,
+  wasSpreadLabel,
+];
 
 export const isOptionLabel = (key: string): boolean => optionLabel.test(key);
 

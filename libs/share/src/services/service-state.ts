@@ -9,6 +9,7 @@ import {
   type ServiceBackend,
 } from './backends';
 import { projectOf } from './compose-labels';
+import { secondCopies } from './copies';
 import { hashService, zeroHash, type Hash } from '../digest';
 import type { EndpointFact, HostFact, PortsFact, ServiceFact } from '../facts';
 import type { SharedService } from '../item-schemas';
@@ -89,7 +90,7 @@ export class ServiceState<
     });
   }
 
-  /** The options in effect, and the backends, sorted by the ids of their endpoints. */
+  /** The options in effect, and the backends, sorted by their ids, with second copies last. */
   describe(): {
     options: ServiceOptions | undefined;
     isRole: boolean;
@@ -99,8 +100,11 @@ export class ServiceState<
     const { name, isBalanced } = this;
     const { project, service: asked } = this.#onlyOf() ?? {};
     const all = this.endpointsOf(asked);
-    const endpoints =
-      project === undefined ? all : all.filter((each) => projectOf(each) === project);
+    const ofProject = all.filter(
+      (endpoint) => project === undefined || projectOf(endpoint) === project,
+    );
+    const seconds = secondCopies(ofProject);
+    const endpoints = ofProject.filter((endpoint) => !seconds.has(endpoint));
     // Among backends that differ, the newest decides, so that a redeploy changes the options.
     const byAge = endpoints.toSorted((a, b) => (a.created?.at ?? 0) - (b.created?.at ?? 0));
     const { isRole, options: labeled } = labeledService(
@@ -112,6 +116,8 @@ export class ServiceState<
     const isAutomatic = this.#isAutomatic(all);
     const service = { name, options, isBalanced, isRole, isAutomatic };
     const backends = backendStates(service, endpoints, (id) => this.around.host(id));
+    for (const endpoint of seconds)
+      backends.push({ endpoint, state: 'gone', reason: 'second_copy' });
     return { options, isRole, isAutomatic, backends };
   }
 
@@ -132,9 +138,10 @@ export class ServiceState<
   /** The endpoints of all projects that this service has, or the one with another name. */
   endpointsOf(name = this.name): Endpoint[] {
     const { networkId, around, isBalanced } = this;
-    const { members } = name === this.name ? this : (around.servicesOf(networkId).get(name) ?? {});
+    const other = name === this.name ? undefined : around.servicesOf(networkId).get(name);
+    const members = [...this.members.values(), ...(other?.members.values() ?? [])];
     const holder = around.holderOf(networkId, name);
-    return backendEndpoints({ name, members: [...(members?.values() ?? [])], holder, isBalanced });
+    return backendEndpoints({ name, members, holder, isBalanced });
   }
 
   /** The stopped containers that are backends again when they start. */
@@ -161,7 +168,7 @@ export class ServiceState<
       ({ endpoint }) =>
         addresses.length > 0 || this.around.host(endpoint.host)?.features?.includes('ports'),
     );
-    const chosen = withinLimit(usable);
+    const chosen = withinLimit(usable.filter(({ reason }) => reason !== 'second_copy'));
     const listed = chosen.map(({ endpoint, state }) =>
       sharedBackend(endpoint, state, this.published && this.around.selectorsOf(endpoint)),
     );

@@ -105,6 +105,8 @@ export class PeersFollow {
   private canServe(view: View, container: Container, service: string): boolean | undefined {
     const { viewer, host, networkId, shares } = view;
     const { spec, run, isHealthy, isListening } = container;
+    // `MeantTargets` checks which services the containers of projects belong to.
+    if (spec.project !== undefined) return undefined;
     // A name that several containers share is a service too.
     if (![spec.service, spec.name, ...(spec.aliases ?? [])].includes(service)) return false;
     const isChecked =

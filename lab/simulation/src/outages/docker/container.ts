@@ -4,6 +4,10 @@ export interface ContainerSpec {
   readonly name: string;
   readonly networkId: string;
   readonly service: string;
+  /** Its Compose project. */
+  readonly project?: string;
+  /** It writes to a volume. */
+  readonly hasVolume?: boolean;
   readonly labels?: Readonly<Record<string, string>>;
   readonly aliases?: readonly string[];
   /** As with `--mac-address` and `--ip`. */
@@ -46,6 +50,11 @@ export interface Container {
   /** The reason why its last start has failed. */
   error: string;
   startedAtMs: number;
+}
+
+export function labelsOf({ spec }: Container): object {
+  const project = spec.project && { 'com.docker.compose.project': spec.project };
+  return { ...spec.labels, ...project, 'com.docker.compose.service': spec.service };
 }
 
 export const addressesOf = (endpoint: Endpoint | undefined): string[] => [

@@ -2,7 +2,7 @@
 // and lists do not.
 
 import type { EngineRequest, NetworkObject } from '@skein/runtimes/plugins';
-import type { Container } from './container';
+import { labelsOf, type Container } from './container';
 import type { Engine } from './engine';
 import { EngineError } from './plugin-client';
 
@@ -44,18 +44,20 @@ async function answerNetworks(
 
 function list(
   engine: Engine,
-  filters: Partial<Record<'id' | 'status' | 'name', string[]>>,
+  filters: Partial<Record<'id' | 'status' | 'name' | 'label', string[]>>,
 ): object[] {
   return engine.containers
     .filter(({ id }) => filters.id?.includes(id) ?? true)
     .filter(({ listed }) => filters.status?.includes(listed.state) ?? true)
     .filter(({ spec }) => filters.name?.includes(`^/${spec.name}$`) ?? true)
+    .filter((container) => filters.label?.every((key) => key in labelsOf(container)) ?? true)
     .reverse()
     .map((container) => ({
       Id: container.id,
       Names: [`/${container.spec.name}`],
       State: container.listed.state,
       Labels: labelsOf(container),
+      Mounts: mountsOf(container),
       NetworkSettings: settingsOf(engine, container),
     }));
 }
@@ -73,13 +75,14 @@ function inspection(engine: Engine, container: Container): object {
       Health: { Status: isHealthy ? 'healthy' : 'unhealthy' },
     },
     Config: { Image: spec.service, Labels: labelsOf(container), ExposedPorts: { '80/tcp': {} } },
+    Mounts: mountsOf(container),
     HostConfig: { RestartPolicy: { Name: spec.isJob ? 'no' : 'unless-stopped' } },
     NetworkSettings: settingsOf(engine, container),
   };
 }
 
-function labelsOf({ spec }: Container): object {
-  return { ...spec.labels, 'com.docker.compose.service': spec.service };
+function mountsOf({ spec }: Container): object[] {
+  return spec.hasVolume ? [{ Type: 'volume', Destination: '/data', RW: true }] : [];
 }
 
 function settingsOf({ networks }: Engine, { spec, listed }: Container): object {

@@ -5,7 +5,7 @@ import { elapsed, type Mutex } from '@skein/basics';
 import type { Place } from '../../place';
 import type { Random } from '../../random';
 import type { SimulatedKernel } from '../../system/kernel';
-import type { Container, ContainerSpec } from './container';
+import { labelsOf, type Container, type ContainerSpec } from './container';
 import { EngineNetworks, lockOf } from './engine-networks';
 import { EngineError, PluginClient } from './plugin-client';
 
@@ -97,6 +97,7 @@ export class Engine {
   create(spec: ContainerSpec): Container {
     const container = this.newContainer(spec);
     this.containers.push(container);
+    this.emit(container, 'create', labelsOf(container));
     return container;
   }
 
@@ -125,7 +126,7 @@ export class Engine {
   recreate(container: Container, spec: ContainerSpec): Promise<void> {
     return this.change(container, async () => {
       await this.terminate(container);
-      this.emit(container, 'destroy');
+      this.emit(container, 'destroy', labelsOf(container));
       Object.assign(container, this.newContainer(spec));
       await this.begin(container);
     });
@@ -135,7 +136,7 @@ export class Engine {
     return this.change(container, async () => {
       await this.terminate(container);
       this.containers.splice(this.containers.indexOf(container), 1);
-      this.emit(container, 'destroy');
+      this.emit(container, 'destroy', labelsOf(container));
     });
   }
 

@@ -77,10 +77,16 @@ const storeWaitMs = 1_500;
 /** How long it then waits for a silent host, which may be the manager that has just failed. */
 const peersWaitMs = 300;
 
+/** By this text in a container's error, the agent knows that it must repeat the start. */
+export const repeatedStartText =
+  'Skein starts this container in a moment, when Docker can tell which addresses are its own';
+
 /** The store may have given other addresses to this id, so the attach needs a new one. */
 export class UsedIdError extends Error {}
 
 export class HostEndpoints {
+  /** The hosts that this host does not reach. */
+  lostHosts: ReadonlySet<string> = new Set();
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
   readonly attaches: RegistryAttaches;
@@ -124,6 +130,11 @@ export class HostEndpoints {
   /** Whether this host has had a container of this name in the network, and may have it again. */
   hasRun(networkId: string, containers: readonly Container[]): boolean {
     return hasRun(this.options.own.records, networkId, containers);
+  }
+
+  /** Returns the container that the endpoint is probably of. */
+  containerOf(endpointId: string): Container | undefined {
+    return this.options.own.running(endpointId)?.container;
   }
 
   /** Returns the name of the container that the endpoint is certainly of. */
@@ -212,6 +223,7 @@ export class HostEndpoints {
       const abandon = (): void => void this.tryDetach(id, request.network);
       return this.attaches.attach(request, choice.preferred, limit, abandon);
     }
+    if (choice.kind === 'repeat') throw new SkeinError('unavailable', repeatedStartText);
     if (!('use' in choice)) throw newContainerRefused();
     if (isRepeated) {
       void this.tryDetach(id, request.network);

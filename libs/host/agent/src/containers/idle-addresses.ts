@@ -36,7 +36,10 @@ export class IdleAddresses {
     const { spares = 0 } = situation.network ?? {};
     // The next container with that fixed address must find it free.
     if (spares === 0 || container?.isFixed === true) return false;
-    return !hasManager || isHostStopping || idleUses(situation, networkId, 'spare').length < spares;
+    if (!hasManager || isHostStopping) return true;
+    // Clients remember the address of a server, so it must rest before another gets it (P16).
+    const wasServer = container !== undefined && container.isJob !== true;
+    return !wasServer && idleUses(situation, networkId, 'spare').length < spares;
   }
 
   /**
@@ -46,6 +49,8 @@ export class IdleAddresses {
   compensate(taken: OwnEndpoint, taker: Container): void {
     const { own } = this.options;
     const { networkId, container } = taken;
+    // The taker has got a spare, and its former addresses are released.
+    if (container === undefined && this.options.cluster.hasManager) return;
     const others = own.records.filter((use) => use.networkId === networkId && use.id !== taken.id);
     const ofTaker = others.find(
       (use) => use.container?.name === taker.name && (use.state === 'stopped' || isGuessed(use)),

@@ -15,7 +15,7 @@ export type AttachRequest = Omit<
   RequestOf<typeof attachOwnContract>,
   'host' | 'preferredAddresses'
 > &
-  Pick<Starting, 'containers' | 'isGuess'>;
+  Pick<Starting, 'containers' | 'isGuess' | 'isRepeatable'>;
 export type CommittedEndpoint = Pick<ShareEndpoint, 'id' | 'networkId' | 'addresses' | 'mac'>;
 type AttachReply = ReplyOf<typeof attachOwnContract>;
 
@@ -126,7 +126,7 @@ export class RegistryAttaches {
     limit: TimeLimit,
     onUnknownOutcome?: () => void,
   ): Promise<AttachReply> {
-    const { containers: _containers, isGuess: _isGuess, ...request } = wish;
+    const { containers: _containers, isGuess: _isGuess, isRepeatable: _, ...request } = wish;
     const body = { host: this.options.hostId, ...request };
     return this.options.cluster.ask(async ({ messenger }, timeoutMs) => {
       // Invariant (P1): the store may have freed an address that the saved share lets the host use.

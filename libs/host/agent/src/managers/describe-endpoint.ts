@@ -52,8 +52,9 @@ export function isCommitted(
   if (listings !== undefined && canonicalJson(listings) !== canonicalJson(endpoint.listings))
     return false;
   const committed = givenNames(endpoint);
-  const names = [committed.name, ...committed.aliases];
+  const names = [committed.name, ...committed.aliases, endpoint.plainName];
   const hasNames = [name ?? committed.name, ...aliases].every((each) => names.includes(each));
-  const hasService = service === undefined || service === (committed.service ?? endpoint.oneOffOf);
+  const services = [committed.service ?? endpoint.oneOffOf, endpoint.plainName];
+  const hasService = service === undefined || services.includes(service);
   return hasNames && hasService && (readiness ?? 'ready') === (endpoint.unready ?? 'ready');
 }

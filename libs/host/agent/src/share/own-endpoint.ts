@@ -16,6 +16,7 @@ const containerSchema = z.object({
   isListed: z.boolean().optional(),
   isJob: z.boolean().optional(),
   isRemoved: z.boolean().optional(),
+  yieldsRoute: z.boolean().optional(),
 });
 
 /** Has the fields of `ContainerUse`, which explains them. */

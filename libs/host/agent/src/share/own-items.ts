@@ -10,7 +10,9 @@ import {
   projectOf,
   SelectorIndex,
   serviceLabelsOf,
+  serviceNameOf,
   sharedEndpoint,
+  withoutOwnedName,
   type EndpointFact,
 } from '@skein/share';
 import { isRunning } from '@skein/uses';
@@ -39,11 +41,12 @@ export function newerUseOf(
 export function lacksAddress(
   { networks, services = [] }: Share,
   networkId: string,
-  { service: name, labels }: Pick<EndpointFact, 'service' | 'labels'> = {},
+  endpoint: Pick<EndpointFact, 'service' | 'labels'> = {},
 ): boolean {
+  const name = serviceNameOf(endpoint);
   const network = networks.find(({ id }) => id === networkId);
   if (name === undefined || network?.services !== 'vip') return false;
-  if (network.hasAutoServices && addressWishOf(labels, name) !== true) return false;
+  if (network.hasAutoServices && addressWishOf(endpoint.labels, name) !== true) return false;
   return !services.some((each) => each.networkId === networkId && each.name === name);
 }
 
@@ -60,6 +63,7 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
   const names = base && givenNames(base);
   const { readiness = base?.unready ?? 'ready', listings = base?.listings } = said;
   const name = said.name ?? names?.name ?? unnamed(id);
+  const aliases = withoutOwnedName(said.aliases ?? names?.aliases ?? [], said);
   const allowed = (network ? allowedByLabel(network, said.labels) : []).filter(
     (text) => text.includes('/') || holdsFloating(share, stored, text),
   );
@@ -75,7 +79,7 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
     allowedAddresses: base?.allowedAddresses ?? unlessEmpty(allowed),
     isIpv6Disabled: said.isIpv6Disabled,
     name,
-    aliases: (said.aliases ?? names?.aliases ?? []).filter((alias) => alias !== name),
+    aliases: aliases.filter((alias) => alias !== name),
     service: said.service ?? (isComplete(said) ? undefined : names?.service),
     labels: said.labels,
     unready: readiness === 'ready' ? undefined : readiness,
@@ -91,8 +95,14 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
   // The name of a new service must not resolve to its backend, whose address a client might keep.
   const service = lacksAddress(share, networkId, fact) ? undefined : fact.service;
   const item = sharedEndpoint({ ...fact, service }, host);
-  const hostname = said.labels === undefined && base?.hostname;
-  return { ...item, ...(hostname && { hostname }), ...(selectors && { selectors }) };
+  const ofLabels = said.labels === undefined && base && fieldsOfLabels(base);
+  return { ...item, ...ofLabels, ...(selectors && { selectors }) };
+}
+
+const labelFields = ['hostname', 'project', 'plainName', 'copy', 'withheld', 'wantsAddress'];
+
+function fieldsOfLabels(item: ShareEndpoint): Partial<ShareEndpoint> {
+  return Object.fromEntries(Object.entries(item).filter(([field]) => labelFields.includes(field)));
 }
 
 function unlessEmpty<Item>(list: Item[] | undefined): Item[] | undefined {
@@ -114,7 +124,8 @@ function isBackend(endpoint: ShareEndpoint, service: ShareService, all: ShareInt
   const { backends } = service;
   const name = service.onlyOf?.service ?? service.name;
   const own = givenNames(endpoint);
-  if (own.service === name || own.aliases.includes(name)) return true;
+  if (endpoint.copy?.turn === 0) return false;
+  if ([name, service.name].includes(own.service ?? '') || own.aliases.includes(name)) return true;
   const hasService = (other: ShareEndpoint | undefined): boolean =>
     (other && givenNames(other))?.service === name;
   return own.name === name && !backends.some((each) => hasService(all.endpoint(each.endpointId)));

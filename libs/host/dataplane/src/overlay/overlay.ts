@@ -213,18 +213,28 @@ function routesOf(
   return [...subnets, ...shared].filter(({ prefix }) => hasFamilyOf(prefix));
 }
 
-/** An engine sets the default route itself. Skein's comes after any that the sandbox has. */
+/** Both are above the metrics of container runtimes, and further apart than any two VNIs. */
+const projectMetrics = { own: 2 ** 12, shared: 2 ** 25 };
+
+/**
+ * An engine sets the default route itself. Skein's comes after any that the sandbox has, but a
+ * project's own network comes before those that it shares. Compose names it after the project.
+ */
 function defaultRoutesOf(
   { network }: InNetwork,
-  { addresses, engine }: OverlayEndpoint,
+  { addresses, engine, project }: OverlayEndpoint,
 ): Destination[] {
   if (engine !== undefined || !hasOutbound(network)) return [];
+  const isOwn = network.name?.startsWith(`${project?.replaceAll('_', '-')}-`);
+  const rank = project && { metric: projectMetrics[isOwn ? 'own' : 'shared'] + network.vni };
   return familiesOf(network).flatMap((family) => {
     const own = addresses.find((each) => familyOfAddress(each) === family);
     const subnet = network.subnets.find(
       (each) => own !== undefined && contains(cidr(each.cidr), address(canonicalAddress(own))),
     );
-    return subnet ? [{ prefix: defaultPrefix[family], gateway: canonical(subnet.gateway) }] : [];
+    return subnet
+      ? [{ prefix: defaultPrefix[family], gateway: canonical(subnet.gateway), ...rank }]
+      : [];
   });
 }
 

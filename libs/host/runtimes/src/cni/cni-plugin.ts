@@ -11,6 +11,7 @@ import { NameserversFile, type NameFeed } from '@skein/resolver';
 import { passingCodes } from '../docker/failed-starts';
 import type { Declaration } from '../docker/plugin-core';
 import { noteFile } from '../note-file';
+import type { ContainerStandings } from '../projects/container-standings';
 import { RefusedStarts } from '../refused-starts';
 import type { DownContainer, RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { CallFolder, type Answered, type FolderCall } from './call-folder';
@@ -48,6 +49,8 @@ export function openCniPlugin(
   endpoints: HostEndpoints,
   logger: Logger,
   names: NameFeed,
+  _bridge: unknown,
+  standings: ContainerStandings,
 ): CniPlugin | undefined {
   if (path === undefined) return undefined;
   const file = new NameserversFile(resolvConf);
@@ -60,6 +63,7 @@ export function openCniPlugin(
     names,
     searchDomains,
     podmanSocket,
+    standings,
     stateDir,
     logger,
     time: systemTime,

@@ -18,10 +18,18 @@ import {
 } from '@skein/contracts';
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
-import { cniIdStart, hasPolicy, hasSelectiveEgress } from '@skein/share';
+import {
+  chosenAliasesOf,
+  cniIdStart,
+  hasPolicy,
+  hasSelectiveEgress,
+  projectLabel,
+  projectOf,
+} from '@skein/share';
 import { endpointNames } from '../docker/plugin-core';
 import { skeinLabels } from '../container-labels';
 import type { Needs } from '../needs';
+import type { ContainerNames, ContainerStandings } from '../projects/container-standings';
 import { portLabels, type PublishedPort } from '../services/published-ports';
 import { podmanLabels } from './podman-events';
 import { hasInterface } from './sandbox-checks';
@@ -70,6 +78,7 @@ export interface ContainerInterfacesOptions extends Needs<
   /** The DNS search domains of the host. */
   readonly searchDomains?: () => readonly string[];
   readonly podmanSocket?: string | undefined;
+  readonly standings?: ContainerStandings | undefined;
 }
 
 /** Must be shorter than the time that the plugin's script waits for an attach. */
@@ -194,12 +203,19 @@ export class ContainerInterfaces {
       const message = `${netns} already has an interface ${ifname}: choose another name`;
       throw new SkeinError('invalid_request', message, { field: 'interface' });
     }
+    // Invariant (P16): the name of its service leads to it only once its standing is known.
+    const hasAlias = chosenAliasesOf({ aliases: usableNames(spec).aliases }).length > 0;
+    const found = hasAlias ? await this.#lookUp(spec).catch(() => undefined) : undefined;
+    const aliases = spec.aliases.filter((alias) => alias.toLowerCase() !== found?.service);
+    const unclaimed = { ...spec, aliases };
+    // Its project decides which network gets the default route.
+    const project = found && projectOf(found) && { [projectLabel]: projectOf(found) };
     const request = {
       network,
       waitMs: programWaitMs,
       container: { runtime, id: containerId },
       sandbox: { netns, interface: ifname },
-      labels: { ...skeinLabels(spec.labels ?? {}), ...portLabels(spec.ports) },
+      labels: { ...project, ...skeinLabels(spec.labels ?? {}), ...portLabels(spec.ports) },
       containers: [this.containerOf(spec)],
       ...(addresses.length > 0 && { addresses: [...addresses] }),
       ...(mac === undefined ? {} : { mac: mac.toLowerCase() }),
@@ -210,12 +226,12 @@ export class ContainerInterfaces {
       const isUnnamed = known.some(({ id }) => id === ids.unnamed);
       const endpoint = await (isUnnamed
         ? ask({ endpointId: ids.unnamed })
-        : ask({ endpointId: ids.named, ...usableNames(spec) }).catch((thrown: unknown) => {
+        : ask({ endpointId: ids.named, ...usableNames(unclaimed) }).catch((thrown: unknown) => {
             if (SkeinError.from(thrown).code !== 'endpoint_name_taken') throw thrown;
             return ask({ endpointId: ids.unnamed });
           }));
-      if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed);
-      await this.#introduce(endpoint, spec, request.labels, isWanted);
+      if (endpoint.id === ids.unnamed) await this.#shareNames(unclaimed, ids.unnamed);
+      await this.#introduce(endpoint, spec, { given: request.labels, found }, isWanted);
       await reportWayOut(this.options, endpoint, spec);
       return this.#describe(endpoint, runtime);
     } catch (thrown) {
@@ -225,21 +241,35 @@ export class ContainerInterfaces {
     }
   }
 
+  /** Undefined if Podman cannot be asked, or does not know the container. */
+  async #lookUp({ containerId, name = '' }: InterfaceSpec): Promise<ContainerNames | undefined> {
+    const { podmanSocket } = this.options;
+    const labels = podmanSocket && (await podmanLabels(podmanSocket, containerId));
+    return labels ? endpointNames({ name, labels }).names : undefined;
+  }
+
   async #introduce(
     endpoint: CommittedEndpoint,
-    { containerId, service }: InterfaceSpec,
-    given: Readonly<Record<string, string>>,
+    spec: InterfaceSpec,
+    { given, found }: { given: Record<string, string>; found: ContainerNames | undefined },
     isWanted: () => boolean,
   ): Promise<void> {
-    const { endpoints, podmanSocket } = this.options;
+    const { endpoints, standings } = this.options;
+    const { containerId, service } = spec;
+    const { id: endpointId, networkId } = endpoint;
     if (service !== undefined)
       return endpoints.introduce(endpoint, async () => ({ service }), this.#withinLimit(isWanted));
-    const network = endpoints.network(endpoint.networkId) ?? {};
-    if (podmanSocket === undefined || !(hasPolicy(network) || hasSelectiveEgress(network))) return;
+    const network = endpoints.network(networkId) ?? {};
+    if (found?.service === undefined && !hasPolicy(network) && !hasSelectiveEgress(network)) return;
     const find = async () => {
-      const labels = await podmanLabels(podmanSocket, containerId);
-      const { names } = endpointNames({ name: '', labels: labels ?? {} });
-      return labels && { service: names.service, labels: { ...names.labels, ...given } };
+      const names = found ?? (await this.#lookUp(spec));
+      if (names === undefined) return undefined;
+      const { aliases } = usableNames(spec);
+      const place = { endpointId, networkId, containerId, aliases };
+      const unknown = { keepsData: undefined, siblings: undefined };
+      const standing = standings?.labelsOf({ ...names, ...place, ...unknown });
+      const labels = { ...names.labels, ...given, ...standing };
+      return { service: names.service, labels, ...(found?.service !== undefined && { aliases }) };
     };
     await endpoints.introduce(endpoint, find, this.#withinLimit(isWanted));
   }

@@ -4,6 +4,7 @@
 import type { Client } from 'undici';
 import * as z from 'zod';
 import type { Inspected } from '../container-listing';
+import { keepsData, mountsSchema } from '../projects/kept-data';
 import { getFromPodman } from './podman-api';
 
 /** A container in Podman's list. */
@@ -12,6 +13,12 @@ interface Listed {
   readonly Names: readonly string[];
   /** The result of its health check. */
   readonly Status: string;
+}
+
+interface Settings {
+  readonly hostname: string | undefined;
+  readonly restartPolicy: string | undefined;
+  readonly dependencies: readonly string[];
 }
 
 const portsSchema = z.record(z.string(), z.unknown()).nullish();
@@ -32,6 +39,9 @@ const inspectionSchema = z.object({
       RestartPolicy: z.object({ Name: z.string() }).nullish(),
     })
     .nullish(),
+  Mounts: mountsSchema,
+  /** podman-compose turns `depends_on` into these ids. */
+  Dependencies: z.array(z.string()).nullish(),
   NetworkSettings: z.object({
     /** Published and exposed ones. */
     Ports: portsSchema,
@@ -75,11 +85,16 @@ export class PodmanInspections {
     return { containers, engineName };
   }
 
-  async settingsOf({
-    Id,
-  }: Listed): Promise<{ hostname: string | undefined; restartPolicy: string | undefined }> {
-    const { Config, HostConfig } = await this.#inspect(Id);
-    return { hostname: Config.Hostname, restartPolicy: HostConfig?.RestartPolicy?.Name };
+  async settingsOf({ Id }: Listed): Promise<Settings> {
+    const { Config, HostConfig, Dependencies } = await this.#inspect(Id);
+    const restartPolicy = HostConfig?.RestartPolicy?.Name;
+    return { hostname: Config.Hostname, restartPolicy, dependencies: Dependencies ?? [] };
+  }
+
+  /** Whether one of the containers keeps data on this host. */
+  async keepData(containers: readonly Listed[]): Promise<boolean> {
+    for (const { Id } of containers) if (keepsData((await this.#inspect(Id)).Mounts)) return true;
+    return false;
   }
 
   /** The id of the container whose network namespace this one uses. */

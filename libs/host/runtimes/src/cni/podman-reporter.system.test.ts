@@ -9,6 +9,7 @@ import type { OwnEndpoint } from '@skein/agent';
 import type { ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
+import { noStandings } from '../../test/no-standings';
 import { idPrefixes } from './container-interfaces';
 import { PodmanReporter } from './podman-reporter';
 
@@ -47,6 +48,7 @@ async function reported(
     hostId: 'h1',
     socket,
     endpoints,
+    standings: noStandings(),
     names: { useServers: () => undefined },
     time: systemTime,
     logger: silentLogger,

@@ -2,12 +2,12 @@
 // of containers from Podman's API again and again, because Podman has no event for the start of a stop.
 
 import { existsSync } from 'node:fs';
-import { isCommitted, type ClusterSide, type HostEndpoints } from '@skein/agent';
+import { isCommitted, type ClusterSide, type HostEndpoints, type ShareChanges } from '@skein/agent';
 import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { report, type Report } from '@skein/problems';
-import { cniIdStart, hostnameLabels } from '@skein/share';
+import { cniIdStart, givenNames, hostnameLabels, nameInNetwork, projectNameOf } from '@skein/share';
 import type { NameFeed } from '@skein/resolver';
 import type { Client } from 'undici';
 import * as z from 'zod';
@@ -15,6 +15,7 @@ import { endpointNames } from '../docker/plugin-core';
 import { containerReadiness } from '../container-readiness';
 import { listingsField } from '../container-listing';
 import type { Needs } from '../needs';
+import type { ContainerNames, ContainerStandings } from '../projects/container-standings';
 import { portLabels } from '../services/published-ports';
 import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { interfaceDigest, interfaceDigestIn } from './container-interfaces';
@@ -27,6 +28,7 @@ export interface PodmanReporterOptions extends Needs<'hostId' | 'time' | 'logger
   readonly socket: string;
   readonly endpoints: Pick<HostEndpoints, 'list' | 'network' | 'name' | 'stopped' | 'giveBack'>;
   readonly names: Pick<NameFeed, 'useServers'>;
+  readonly standings: ContainerStandings;
 }
 
 const containerSchema = z.object({
@@ -77,6 +79,10 @@ export class PodmanReporter implements RuntimePlugin {
     this.#cancel = this.options.time.after(pauseMs, report, pauseMs === leastPauseMs);
   }
 
+  shareChanged(changes?: ShareChanges | null): void {
+    this.options.standings.shareChanged(changes);
+  }
+
   sendAgain(): void {
     this.#sentLabels.clear();
   }
@@ -100,11 +106,13 @@ export class PodmanReporter implements RuntimePlugin {
     const containers = await this.#containers().catch((thrown: unknown) => this.#log(thrown));
     if (containers === undefined) return;
     this.#inspections.keepOnly(containers);
+    const listed = containers.map(namesOf);
+    this.options.standings.keepOnly(listed);
     const existing = new Set(containers.flatMap((each) => [each.Id, nameOf(each)]));
     for (const { id, container: { id: containerId = '', name = '' } = {} } of stopped)
       if (!existing.has(containerId) && !existing.has(name)) void endpoints.giveBack(id);
     for (const [endpoint, container] of withContainers(own, containers)) {
-      const { Id: id, IsInfra: isInfra, Labels: labels } = container;
+      const { Id: id, IsInfra: isInfra } = container;
       const settings = await this.#inspections
         .settingsOf(container)
         .catch((thrown: unknown) => this.#log(thrown));
@@ -112,16 +120,31 @@ export class PodmanReporter implements RuntimePlugin {
       const isJob = settings !== undefined && !isInfra && isJobPolicy(settings.restartPolicy);
       const hostname = settings?.hostname === container.PodName ? undefined : settings?.hostname;
       endpoints.name(endpoint.id, { name: nameOf(container), id, isListed: true, isJob });
-      const { names } = endpointNames({ name: nameOf(container), labels: labels ?? {} });
+      const names = namesOf(container);
       const members = isInfra ? containers.filter(({ Pod }) => Pod === container.Pod) : [container];
       await this.#tellNameServers(endpoint, container);
+      const labels = labelsOf(container, members, hostnameLabels(hostname));
+      const project = projectNameOf(names);
+      const standing = this.options.standings.labelsOf({
+        ...names,
+        labels: labels ?? {},
+        aliases: givenNames(endpoint).aliases.filter((alias) => alias !== names.name),
+        endpointId: endpoint.id,
+        networkId: endpoint.networkId,
+        containerId: id,
+        keepsData: await this.#inspections.keepData(members).catch((thrown) => this.#log(thrown)),
+        dependencies: containers
+          .filter(({ Id }) => settings?.dependencies.includes(Id))
+          .flatMap((required) => namesOf(required).service ?? []),
+        siblings: listed.filter((other) => project && projectNameOf(other) === project),
+      });
       const description = {
         host,
         network: endpoint.networkId,
         endpointId: endpoint.id,
-        name: names.name,
+        name: nameInNetwork(names.name, { ...labels, ...standing }),
         service: names.service,
-        labels: labelsOf(container, members, hostnameLabels(hostname)),
+        labels: Object.keys(standing).length > 0 ? { ...labels, ...standing } : labels,
         readiness: readinessOf(container, members),
         ...(await this.#listingsOf(endpoint, members, containers)),
       };
@@ -215,6 +238,10 @@ function nameOf({ IsInfra: isInfra, PodName: pod, Names: [name = ''] }: Containe
   return isInfra ? pod : name;
 }
 
+function namesOf(container: Container): ContainerNames {
+  return endpointNames({ name: nameOf(container), labels: container.Labels ?? {} }).names;
+}
+
 /** Leaves out the endpoints of other runtimes. */
 function withContainers(
   endpoints: readonly ShareEndpoint[],
@@ -269,7 +296,17 @@ export function openPodmanReporter(
   endpoints: HostEndpoints,
   logger: Logger,
   names: NameFeed,
+  _bridge: unknown,
+  standings: ContainerStandings,
 ): PodmanReporter | undefined {
   if (socket === undefined) return undefined;
-  return new PodmanReporter({ hostId, socket, endpoints, names, logger, time: systemTime });
+  return new PodmanReporter({
+    hostId,
+    socket,
+    endpoints,
+    names,
+    standings,
+    logger,
+    time: systemTime,
+  });
 }

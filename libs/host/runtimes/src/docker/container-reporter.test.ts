@@ -3,6 +3,7 @@
 
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import { systemTime } from '@skein/machine';
+import { noStandings } from '../../test/no-standings';
 import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
 import type { EngineEvent } from './engine-api';
 
@@ -25,6 +26,7 @@ beforeEach(() => {
   });
   reporter = new ContainerReporter({
     api: { container },
+    standings: noStandings(),
     time: systemTime,
     sandboxes: { isNamespace: () => false, routesField: async () => ({}) },
     pluginState: {

@@ -13,10 +13,18 @@ import {
 } from '@skein/contracts';
 import { cidrAround, cidrText, parseAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
-import { hostnameLabels, ignoredOptionsLabels, isNamedByCompose } from '@skein/share';
+import {
+  hostnameLabels,
+  ignoredOptionsLabels,
+  isNamedByCompose,
+  nameInNetwork,
+  projectNameOf,
+} from '@skein/share';
 import { report, type Report } from '@skein/problems';
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
+import { keepsData } from '../projects/kept-data';
+import type { ContainerStandings } from '../projects/container-standings';
 import { portLabels } from '../services/published-ports';
 import { faultsOfPorts } from './bridge/port-faults';
 import type { DockerPorts } from './docker-ports';
@@ -34,6 +42,8 @@ import {
   type Hold,
   type PluginState,
 } from './plugin-core';
+import { namesOfListed, namesOnBridges, ProjectContainers } from './project-containers';
+import type { Sibling } from './project-containers';
 import { StopSignals } from './stop-signals';
 import { isJobPolicy } from '../restart-policy';
 import { settingProblems } from './container-settings';
@@ -44,6 +54,7 @@ export interface ContainerReporterOptions extends Pick<DockerPorts, 'sandboxes' 
   readonly describe: ClusterSide['describe'];
   readonly endpoints: Pick<HostEndpoints, 'name'>;
   readonly pluginState: PluginState;
+  readonly standings: ContainerStandings;
   /** Saves the plugin's state if it can, and passes it to the resolver. */
   readonly save: () => void;
   /** Undefined until the registry has sent this host its share. */
@@ -83,9 +94,13 @@ export class ContainerReporter {
   #guests = new Map<string, string>();
   readonly #due = new Set<string>();
   readonly #timers = new Map<string, () => void>();
+  readonly #projects: ProjectContainers;
   #isStopped = false;
 
-  constructor(private readonly options: ContainerReporterOptions) {}
+  constructor(private readonly options: ContainerReporterOptions) {
+    this.#projects = new ProjectContainers(options.api);
+    options.standings.onChange = (containerId) => this.#reportAfter(0, containerId);
+  }
 
   stop(): void {
     this.#isStopped = true;
@@ -101,6 +116,14 @@ export class ContainerReporter {
 
   forgetSent(): void {
     this.#sent.clear();
+  }
+
+  /** To be called when a container with these labels has been created or removed. */
+  projectChanged(labels: Readonly<Record<string, string>>): void {
+    const project = projectNameOf({ labels });
+    if (project === undefined) return;
+    this.#projects.forget();
+    for (const id of this.options.standings.containersOf(project)) this.#reportAfter(finishMs, id);
   }
 
   handle({ Type: type, Action: action, Actor: actor, timeNano }: EngineEvent): void {
@@ -127,6 +150,8 @@ export class ContainerReporter {
     for (const known of [this.#sent, this.#warnings, this.#problems, this.#leftGuests]) {
       for (const id of known.keys()) if (!pluginState.holds.has(id)) known.delete(id);
     }
+    this.#projects.forget();
+    this.options.standings.keepOnly(containers.map(namesOfListed));
     this.#signals.forgetOld(this.options.time.monotonicMs());
     this.#paused = new Set(containers.filter(isPaused).map(({ Id }) => Id));
     this.#guests = new Map(
@@ -191,14 +216,17 @@ export class ContainerReporter {
       return this.#reportAfter(0, owner);
     }
     if (container?.State.Running !== true) return;
+    const { names } = endpointNames({ name: container.Name, labels: container.Config.Labels });
+    const isOnSkein = engineIdsOf(container).some((id) => this.#holdOf(id));
+    const siblings = isOnSkein ? await this.#projects.of(projectNameOf(names)) : [];
     // First, because the container's queries wait only for its description.
-    this.#noteSettings(container);
+    this.#noteSettings(container, siblings);
     this.#name(container);
     for (const attachment of container.NetworkSettings.Networks) {
       const { EndpointID: engineId } = attachment;
       const hold = this.#holdOf(engineId);
       if (hold === undefined) continue;
-      await this.#describe(hold, container, attachment).catch((thrown: unknown) => {
+      await this.#describe(hold, container, attachment, siblings).catch((thrown: unknown) => {
         // Otherwise the container has just left the network.
         if (this.#holdOf(engineId) !== undefined) throw thrown;
       });
@@ -247,17 +275,25 @@ export class ContainerReporter {
           id,
           isFixed,
           isJob,
+          yieldsRoute: hold.yieldsRoute,
         });
     }
   }
 
-  #noteSettings({ NetworkSettings: { Networks }, HostConfig }: Container): void {
+  #noteSettings(
+    { NetworkSettings: { Networks }, HostConfig }: Container,
+    siblings: readonly Sibling[],
+  ): void {
     const { pluginState, save } = this.options;
     const others = Networks.filter(({ EndpointID }) => this.#holdOf(EndpointID) === undefined);
     const settings = {
       dns: HostConfig.dns ?? [],
       hasOtherNetworks: others.length > 0,
       otherSubnets: others.flatMap(subnetsOf),
+      ownNames: namesOnBridges(
+        siblings,
+        others.map(({ network }) => network),
+      ),
     };
     for (const { EndpointID: engineId, NetworkID, network, Links, GwPriority = 0 } of Networks) {
       const hold = this.#holdOf(engineId);
@@ -295,7 +331,12 @@ export class ContainerReporter {
     return true;
   }
 
-  async #describe(hold: Hold, container: Container, attachment: Attachment): Promise<void> {
+  async #describe(
+    hold: Hold,
+    container: Container,
+    attachment: Attachment,
+    siblings: readonly Sibling[],
+  ): Promise<void> {
     const { hostId: host, describe, committed, share, sandboxes } = this.options;
     const { Id: id, Name: name, Config: config } = container;
     const aliases = [...(attachment.Aliases ?? []), ...(attachment.DNSNames ?? [])];
@@ -314,17 +355,30 @@ export class ContainerReporter {
     const ignored = attachment.IPAMConfig?.LinkLocalIPs?.length ? ['--link-local-ip'] : [];
     if (network && !network.internal && !hold.isInternal)
       ignored.push(...faultsOfPorts(container, network, this.options.bridge?.()));
+    const labels = {
+      ...names.labels,
+      ...hostnameLabels(config.Hostname),
+      ...portLabels(container.NetworkSettings.Ports),
+    };
+    const standing = this.options.standings.labelsOf({
+      ...names,
+      labels,
+      endpointId: hold.id,
+      networkId: hold.network,
+      containerId: id,
+      keepsData: keepsData(container.Mounts),
+      siblings,
+    });
     const description: Description = {
       host,
       network: hold.network,
       endpointId: hold.id,
       ...names,
       // Otherwise a container that gets an unusable name would keep its former one.
-      name: names.name ?? `ep-${hold.id.slice(0, 8)}`,
+      name: nameInNetwork(names.name, { ...labels, ...standing }) ?? `ep-${hold.id.slice(0, 8)}`,
       labels: {
-        ...names.labels,
-        ...hostnameLabels(config.Hostname),
-        ...portLabels(container.NetworkSettings.Ports),
+        ...labels,
+        ...standing,
         ...ignoredOptionsLabels(ignored),
       },
       container: { runtime: 'docker', id },

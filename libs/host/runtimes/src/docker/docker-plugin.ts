@@ -13,6 +13,7 @@ import {
 import { SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
+import { ContainerStandings } from '../projects/container-standings';
 import { RefusedStarts } from '../refused-starts';
 import type { DownContainer, RuntimePlugin } from '../runtime-plugin';
 import {
@@ -76,6 +77,7 @@ export class DockerPlugin implements RuntimePlugin {
   /** The networks with discovery and their variables, as last seen. */
   #discoveryOptions = '';
   readonly #refused: RefusedStarts;
+  readonly #standings: ContainerStandings;
   readonly #failedStarts: FailedStarts | undefined;
   /** Who has asked for the addresses of each endpoint that is not joined yet, as far as that is known. */
   readonly #askers = new Map<string, Pick<AttachRequest, 'containers' | 'isGuess' | 'addresses'>>();
@@ -93,6 +95,10 @@ export class DockerPlugin implements RuntimePlugin {
       replicasFile: options.noteFile('docker-replicas'),
     });
     this.#refused = refused;
+    this.#standings = new ContainerStandings({
+      ...options,
+      file: options.noteFile('docker-standings'),
+    });
     this.#failedStarts =
       connectToEngine && new FailedStarts({ connectToEngine, endpoints, refused, time, logger });
     this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
@@ -156,6 +162,7 @@ export class DockerPlugin implements RuntimePlugin {
   shareChanged(changes?: ShareChanges | null): void {
     this.#cluster?.engine?.noteActivity();
     this.#refused.shareChanged();
+    this.#standings.shareChanged(changes);
     if (changes) return;
     const listed = (this.#cluster?.share().networks ?? []).filter(({ discovery }) => discovery);
     const options = listed.map(({ id, discoveryEnv }) => `${id} ${discoveryEnv}`).join();
@@ -212,6 +219,7 @@ export class DockerPlugin implements RuntimePlugin {
       committed,
       pluginState: this.#plugin.pluginState,
       usedNetworks,
+      standings: this.#standings,
       endpoints: this.options.endpoints,
       share: () => (isShareKnown() ? share() : undefined),
       time,
@@ -256,6 +264,7 @@ export class DockerPlugin implements RuntimePlugin {
   async #answer(call: Call, deadline: TimeLimit): Promise<object> {
     this.#cluster?.engine?.noteActivity();
     try {
+      if (call.method === 'NetworkDriver.Join') await this.#cluster?.engine?.chooseRoute(call.body);
       const body = await this.#execute(call, deadline);
       let bridged: string | undefined;
       if (call.method === 'NetworkDriver.Join') {
@@ -327,7 +336,7 @@ export class DockerPlugin implements RuntimePlugin {
     const endpoint = { id: hold.id, networkId: hold.network };
     await this.options.endpoints.introduce(
       endpoint,
-      () => engine.joiningContainer(joining),
+      () => engine.joiningContainer(joining, hold),
       deadline,
     );
   }
@@ -426,13 +435,15 @@ export class DockerPlugin implements RuntimePlugin {
     if (name !== undefined) await this.#endAbandonedStart(network, name);
     const guess = () =>
       engine?.starting.find(endpoints.idleContainers(network), !endpoints.cluster.hasManager);
+    const found = name === undefined ? await guess() : [{ name }];
     const asker = {
-      containers: name === undefined ? await guess() : [{ name }],
+      containers: found === 'booting' ? undefined : found,
       isGuess: name === undefined,
       ...(addresses === undefined ? {} : { addresses: [...addresses] }),
     };
     this.#askers.set(id, asker);
     const more = {
+      isRepeatable: found === 'booting',
       ...(mac === undefined ? {} : { mac }),
       ...(ranges === undefined ? {} : { ranges: [...ranges] }),
     };

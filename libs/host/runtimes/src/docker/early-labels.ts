@@ -3,8 +3,11 @@
 // lists need no lock. Neither has the aliases.
 
 import type { Description } from '@skein/agent';
+import { nameInNetwork, projectLabel, projectOf } from '@skein/share';
+import { keepsData } from '../projects/kept-data';
+import type { Standing, ContainerStandings } from '../projects/container-standings';
 import type { ContainerSummary, EngineApi } from './engine-api';
-import { driverName, endpointNames, type Hold } from './plugin-core';
+import { driverName, endpointNames, type EngineNetwork, type Hold } from './plugin-core';
 
 export interface JoiningEndpoint {
   readonly NetworkID: string;
@@ -19,10 +22,49 @@ type Lists = Pick<EngineApi, 'containerNamesOn' | 'listed'>;
 export async function joiningContainer(
   api: Lists,
   endpoint: JoiningEndpoint,
+  standings: ContainerStandings,
+  place: Pick<Standing, 'endpointId' | 'networkId'>,
 ): Promise<Partial<Description>> {
   const { name, container } = await findJoining(api, endpoint);
   const { names } = endpointNames({ name, labels: container.Labels });
-  return { ...names, readiness: 'starting' };
+  const standing = standings.labelsOf({
+    ...names,
+    ...place,
+    containerId: container.Id,
+    // A list lacks the hostname, which may show that the service is meant to be spread.
+    keepsData: keepsData(container.Mounts) ? undefined : false,
+    siblings: undefined,
+  });
+  const labels = { ...names.labels, ...standing };
+  return { ...names, name: nameInNetwork(names.name, labels), labels, readiness: 'starting' };
+}
+
+/**
+ * Whether the container's default route belongs to another network: one of its own
+ * Compose project that leads outside. Docker would choose by the alphabet. `gw_priority` wins.
+ */
+export async function isRoutedElsewhere(
+  api: Lists & Pick<EngineApi, 'networks'>,
+  endpoint: JoiningEndpoint,
+  leadsOutside: (object: EngineNetwork) => boolean,
+): Promise<boolean> {
+  const idle = { label: [projectLabel], status: ['created', 'exited', 'restarting'] };
+  const networksOf = ({ NetworkSettings }: ContainerSummary) => NetworkSettings?.Networks ?? [];
+  // Most starts end here, after one short call.
+  if ((await api.listed(idle, answerMs)).every((listed) => networksOf(listed).length < 2))
+    return false;
+  const [{ name, container }, objects] = await Promise.all([
+    findJoining(api, endpoint),
+    api.networks(),
+  ]);
+  const project = projectOf(endpointNames({ name, labels: container.Labels }).names);
+  const attachments = networksOf(container);
+  if (project === '' || attachments.some(({ GwPriority }) => GwPriority)) return false;
+  const own = objects
+    .filter((object) => attachments.some(({ network }) => network === object.name))
+    .filter((object) => projectOf(object) === project);
+  const isOwn = own.some(({ id }) => id === endpoint.NetworkID);
+  return !isOwn && own.some(leadsOutside);
 }
 
 /** Returns the ranks of the container's Skein networks, by the engine's ids of their objects. */

@@ -4,6 +4,7 @@
 import { tryOr } from '@skein/basics';
 import { swarmDriver } from '@skein/contracts';
 import * as z from 'zod';
+import { mountsSchema } from '../projects/kept-data';
 import type { PublishedPort } from '../services/published-ports';
 import type { EngineNetwork, NetworkObject, SwarmObject } from './plugin-core';
 
@@ -150,13 +151,16 @@ const containerSummarySchema = z.object({
   State: z.string().default(''),
   Labels: textMap,
   HostConfig: hostConfigSchema,
+  Mounts: mountsSchema,
   NetworkSettings: z.object({ Networks: attachmentsSchema }).nullish(),
 });
 export type ContainerSummary = z.output<typeof containerSummarySchema>;
 const summariesSchema = z.array(containerSummarySchema);
 
 /** The engine's ids of the container's endpoints. */
-export function engineIdsOf({ NetworkSettings: settings }: ContainerSummary): string[] {
+export function engineIdsOf({
+  NetworkSettings: settings,
+}: Pick<ContainerSummary, 'NetworkSettings'>): string[] {
   return (settings?.Networks ?? []).map(({ EndpointID }) => EndpointID);
 }
 
@@ -201,7 +205,7 @@ const containerSchema = z.object({
     StopTimeout: z.int().nullish(),
   }),
   HostConfig: hostConfigSchema,
-  Mounts: z.array(z.object({ Destination: z.string().optional() })).nullish(),
+  Mounts: mountsSchema,
   NetworkSettings: z.object({
     SandboxKey: z.string().default(''),
     Networks: attachmentsSchema,

@@ -9,6 +9,7 @@ import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
+import { noStandings } from '../../test/no-standings';
 import { EngineLink } from './engine-link';
 import { EngineSocket } from './engine-socket';
 import type { Enrolment } from '../enrolment';
@@ -125,7 +126,13 @@ beforeEach(async () => {
     pluginState,
     mustSave: () => undefined,
     logger: silentLogger,
-    endpoints: { name: () => undefined, stopped: [], giveBack: async () => undefined },
+    endpoints: {
+      name: () => undefined,
+      stopped: [],
+      giveBack: async () => undefined,
+      containerOf: () => undefined,
+    },
+    standings: noStandings(),
     usedNetworks: { report: async () => undefined, reportAgain: () => undefined } as never,
     describe: async (body) => (asked.push(body), []),
     enrolment: { networks: null, find } as unknown as Enrolment,

@@ -11,7 +11,8 @@ import { createBridgeApart } from './bridge/bridge-subnet';
 import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
 import { DataRoots } from './data-roots';
 import type { ConnectToEngine } from './docker-ports';
-import { joiningContainer, joiningRanks, type JoiningEndpoint } from './early-labels';
+import { isRoutedElsewhere, joiningContainer, joiningRanks } from './early-labels';
+import type { JoiningEndpoint } from './early-labels';
 import {
   deviceOfBridge,
   EngineApi,
@@ -29,6 +30,7 @@ import {
   type EngineNetwork,
   type Hold,
 } from './plugin-core';
+import { namesOfListed } from './project-containers';
 import { withoutFuture } from './removed-containers';
 import { StartingContainers } from './starting-containers';
 import { restoreSwarmPlugin } from './swarm-plugin';
@@ -40,7 +42,7 @@ export interface EngineLinkOptions
     Omit<OrphanSearchOptions, 'api'>,
     Omit<ContainerReporterOptions, 'api' | 'bridge' | 'onRunning' | 'onFault'> {
   readonly connectToEngine: ConnectToEngine;
-  readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'giveBack'>;
+  readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'giveBack' | 'containerOf'>;
   /** Called when a container has started or was removed. */
   readonly onContainers?: () => void;
   readonly hostRoutes?: (() => Promise<readonly string[] | null>) | undefined;
@@ -177,8 +179,32 @@ export class EngineLink {
     });
   }
 
-  joiningContainer(endpoint: JoiningEndpoint): ReturnType<typeof joiningContainer> {
-    return joiningContainer(this.#promptApi, endpoint);
+  joiningContainer(endpoint: JoiningEndpoint, hold: Hold): ReturnType<typeof joiningContainer> {
+    const place = { endpointId: hold.id, networkId: hold.network };
+    return joiningContainer(this.#promptApi, endpoint, this.options.standings, place);
+  }
+
+  /**
+   * To be called before a join is answered. An engine that is starting answers no request, so the
+   * container's last start decides then. Never rejects.
+   */
+  async chooseRoute(joining: JoiningEndpoint): Promise<void> {
+    const { pluginState, enrolment, endpoints } = this.options;
+    const id = pluginState.byEngineId(joining.EndpointID)?.id ?? '';
+    const leadsOutside = (object: EngineNetwork): boolean => {
+      const network = enrolment.find(pluginState.bindings.get(object.id)?.network ?? '');
+      return !object.internal && (!network || (network.outbound === true && !network.internal));
+    };
+    let yieldsRoute = endpoints.containerOf(id)?.yieldsRoute === true;
+    if (this.#isEngineUp) {
+      try {
+        yieldsRoute = await isRoutedElsewhere(this.#promptApi, joining, leadsOutside);
+      } catch (thrown) {
+        this.options.logger.debug({ fault: String(thrown) }, 'failed to choose a default route');
+      }
+    }
+    const hold = pluginState.holds.get(id);
+    if (hold && yieldsRoute) pluginState.put({ ...hold, yieldsRoute });
   }
 
   /**
@@ -283,6 +309,8 @@ export class EngineLink {
     this.noteActivity();
     if (type === 'container' && ['start', 'destroy'].includes(action))
       this.options.onContainers?.();
+    if (type === 'container' && ['create', 'destroy'].includes(action))
+      this.#reporter.projectChanged(attributes);
     if (this.objects.handle(event)) return;
     if (type === 'plugin') {
       if (attributes['name'] === swarmDriver) this.compare();
@@ -333,7 +361,9 @@ export class EngineLink {
     const { stopped } = endpoints;
     if (!stopped.some(({ engine }) => engine === 'docker')) return;
     try {
-      const unneeded = withoutFuture(stopped, await this.#api.containers(), pluginState);
+      const containers = await this.#api.containers();
+      this.options.standings.keepOnly(containers.map(namesOfListed));
+      const unneeded = withoutFuture(stopped, containers, pluginState);
       await Promise.all(unneeded.map(({ id }) => endpoints.giveBack(id)));
     } catch (thrown) {
       this.#fault('removed containers', thrown);

@@ -1,9 +1,12 @@
 // Repeats the restarts that got no address because the agent or the cluster was away or the host
 // was drained, and starts the containers that share the networks of those. The engine tries each
-// start only once, and keeps the error with the container.
+// start only once, and keeps the error with the container. Before Docker 29, a booting engine does
+// not tell whose start it is. Those starts are refused, and repeated here one after the other (P16).
 
+import { repeatedStartText } from '@skein/agent';
 import { errorCodes } from '@skein/contracts';
-import { elapsed } from '@skein/basics';
+import { elapsed, Mutex } from '@skein/basics';
+import { EngineNotRunning } from '@skein/machine';
 import type { Needs } from '../needs';
 import type { RefusedStarts } from '../refused-starts';
 import type { DownContainer } from '../runtime-plugin';
@@ -20,6 +23,7 @@ interface IdleContainer extends LastStart {
 }
 
 const checkEveryMs = 2_000;
+const checkBootingEveryMs = 250;
 /** Without a manager, a start that has failed again is repeated only this often. */
 const repeatAloneMs = 15_000;
 /** The engine saves the error some time after the call has failed, which includes releasing the container's other addresses. */
@@ -34,6 +38,7 @@ export class FailedStarts {
   /** When a start last failed, by the container's id. */
   readonly #failedAtMs = new Map<string, number>();
   readonly #api: EngineApi;
+  readonly #oneAtATime = new Mutex();
   /** Checks continue until one after this time has found nothing. */
   #dueUntil = 0;
   #state: 'new' | 'checking' | 'idle' | 'stopped' = 'new';
@@ -72,10 +77,11 @@ export class FailedStarts {
     while (this.#state === 'checking') {
       const beganAt = time.monotonicMs();
       // An engine that does not answer may be starting.
-      const found = await this.#startFailed().catch(() => undefined);
+      const found = await this.#startFailed().catch((thrown: unknown) => thrown);
+      const isBooting = found instanceof EngineNotRunning && found.isStarting;
       const isDone = found === 0;
       if (isDone && beganAt > this.#dueUntil && this.#state === 'checking') this.#state = 'idle';
-      else await elapsed(time, checkEveryMs);
+      else await elapsed(time, isBooting ? checkBootingEveryMs : checkEveryMs);
     }
   }
 
@@ -95,7 +101,9 @@ export class FailedStarts {
       }
       // Only the share tells whether the container has moved.
       const hasShare = endpoints.side.isShareKnown();
-      const reason = refused.obstacleOf(id, name, status === 'exited');
+      const reason = error.includes(repeatedStartText)
+        ? undefined
+        : refused.obstacleOf(id, name, status === 'exited');
       if (reason !== undefined) return void down.push({ name, state: 'left', reason });
       tried += 1;
       const guests = idle.filter((guest) => awaitsContainer(guest, container));
@@ -133,8 +141,9 @@ export class FailedStarts {
     try {
       // Its user may have started and stopped it while other containers were started.
       if ((await this.#api.lastStart(id))?.error !== error) return false;
-      await this.#api.startContainer(id);
-      refused.started(container);
+      const start = (): Promise<void> => this.#api.startContainer(id);
+      if (error.includes(repeatedStartText)) await this.#oneAtATime.pass(start);
+      else await start().then(() => refused.started(container));
       return true;
     } catch (thrown) {
       logger.failed('start a container', { container, fault: String(thrown) });

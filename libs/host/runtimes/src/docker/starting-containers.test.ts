@@ -30,7 +30,8 @@ function engine(locked: readonly string[]): Api {
 async function found(api: Api, isThorough = false): Promise<string[] | undefined> {
   const known = ['a', 'b', 'running', ...many].map((name) => ({ name }));
   const starting = new StartingContainers({ api, isEngineUp: () => true });
-  return (await starting.find(known, isThorough))?.map(({ name }) => name);
+  const locked = await starting.find(known, isThorough);
+  return locked === 'booting' ? [locked] : locked?.map(({ name }) => name);
 }
 
 it.each([

@@ -3,6 +3,7 @@
 // container gets. Its names and rights come from the engine when it runs.
 
 import type { KnownContainer } from '@skein/agent';
+import { EngineNotRunning } from '@skein/machine';
 import type { ContainerSummary, EngineApi } from './engine-api';
 
 export interface StartingContainersOptions {
@@ -22,13 +23,13 @@ export class StartingContainers {
   constructor(private readonly options: StartingContainersOptions) {}
 
   /**
-   * The containers that the engine is starting, if one of `known` may be among them. Undefined if the engine does not answer. Unless
+   * The containers that the engine is starting, if one of `known` may be among them. If the engine does not answer, `booting` if systemd says that it is starting, and otherwise undefined. Unless
    * `isThorough`, the search ends with the first batch that has any. Never rejects.
    */
   async find(
     known: readonly KnownContainer[],
     isThorough: boolean,
-  ): Promise<KnownContainer[] | undefined> {
+  ): Promise<KnownContainer[] | 'booting' | undefined> {
     if (known.length === 0) return [];
     try {
       const listed = await this.#list(idle);
@@ -47,8 +48,8 @@ export class StartingContainers {
       while (left.length > 0 && (isThorough || locked.length === 0))
         locked.push(...(await this.#locked(left.splice(0, batchSize))));
       return locked.map((each) => ({ id: each.Id, name: nameOf(each) }));
-    } catch {
-      return undefined;
+    } catch (thrown) {
+      return thrown instanceof EngineNotRunning && thrown.isStarting ? 'booting' : undefined;
     }
   }
 

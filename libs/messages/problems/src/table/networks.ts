@@ -215,11 +215,25 @@ export const networkProblems = {
       other: `${leftOn} run: skein network update NETWORK {flag}`,
     },
   },
-  definitions_differ: {
-    text: 'One name leads to containers of different applications.',
-    remedy: 'Rename a project or a service.',
-    message: '{warning}',
-    patienceMs: rebootMs,
+  second_copy: {
+    severity: 'broken',
+    text: 'A service that keeps data has a second copy on another host. That copy gets no clients, and the containers that have started beside it reach neither copy.',
+    remedy:
+      'Remove the copy, or create it again once the first has stopped. If it is staging, give its project another name. If all copies are meant to share the clients, give them the label skein.spread=true.',
+    facts:
+      'NAME keeps data, so its second copy on {hosts} gets no clients, and the containers {containers} there cannot reach NAME',
+  },
+  data_spread: {
+    text: 'A service that keeps data has backends on several hosts, and nobody has asked for that.',
+    remedy:
+      'Remove all copies but one. If they are meant to share the clients, give them the label skein.spread=true.',
+    facts: 'NAME keeps data, and its clients are spread over the copies on {hosts}',
+  },
+  projects_hit: {
+    text: 'Compose projects have containers on a host that is down.',
+    remedy: 'Start the host, or run their services on another.',
+    facts: 'has containers of the projects {projects}',
+    followsOnHost: ['host_down', 'host_off', 'host_stopped'],
   },
   hostname_twice: {
     text: 'A hostname runs on two hosts.',
@@ -227,12 +241,6 @@ export const networkProblems = {
     message:
       'The hostname {hostname} runs on both {first} and {second}, so its peers may reach either container. If one has replaced the other, remove the old one. If they are replicas, give them no hostname',
     patienceMs: rebootMs,
-  },
-  container_returned: {
-    text: 'A container runs again beside the one that has replaced it.',
-    remedy: 'Remove the old one.',
-    message:
-      'Container {container} runs again on {host}. While that host was down, another {name} was started on {other}, so the name leads to both. If that one has replaced it, remove the old one{removal}. If both are meant to run, recreate the old one to end this warning',
   },
   service_alone: {
     text: 'A service has one container, but keeps the address that it got for several. Only `doctor` shows this, since it harms only some clustered systems.',

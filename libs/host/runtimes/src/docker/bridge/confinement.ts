@@ -43,10 +43,10 @@ export function confinementOf({ endpoints }: JoinedSandbox, share: ShareFacts): 
   );
   const confining = external.filter(({ network }) => network.confined === true);
   const candidates = (confining.length === 0 ? [] : external).map(
-    ({ joined: { gatewayRank }, endpoint, network }): Candidate => ({
+    ({ joined: { gatewayRank, yieldsRoute }, endpoint, network }): Candidate => ({
       exits: endpoint ? exitsOf(network, endpoint) : [],
       // A network that has just been connected must not take the route before its rank is known.
-      priority: gatewayRank?.priority ?? Number.MIN_SAFE_INTEGER,
+      priority: !yieldsRoute && gatewayRank ? gatewayRank.priority : Number.MIN_SAFE_INTEGER,
       name: gatewayRank?.network ?? network.name,
     }),
   );

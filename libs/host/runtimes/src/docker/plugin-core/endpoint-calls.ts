@@ -145,7 +145,7 @@ export function join(body: CallOf<'NetworkDriver.Join'>, known: CallContext): Ac
 /** The engine adds its own bridge as the gateway of a network without one. It publishes ports only on that bridge. */
 function gatewaysOf(
   { NetworkID, Options }: CallOf<'NetworkDriver.Join'>,
-  { addresses }: Hold,
+  { addresses, yieldsRoute }: Hold,
   network: KnownNetwork | undefined,
   { pluginState }: CallContext,
 ): object {
@@ -153,6 +153,7 @@ function gatewaysOf(
   const ports = Options[portMapOption];
   if (network?.outbound !== true || (Array.isArray(ports) && ports.length > 0)) return {};
   if (pluginState.bindings.get(NetworkID)?.isInternal === true) return {};
+  if (yieldsRoute) return { DisableGatewayService: true };
   const gateways = addresses.flatMap((text) => {
     const subnet = network.subnets.find((each) => isInside(each, validAddress(text) ?? ''));
     return subnet === undefined

@@ -66,6 +66,8 @@ export const holdSchema = z.object({
   isInternal: z.literal(true).optional(),
   /** The reply to its join has told the engine that it needs no bridge of Docker. */
   needsNoBridge: z.literal(true).optional(),
+  /** The container's default route belongs to its project's own network, which is another. */
+  yieldsRoute: z.literal(true).optional(),
   /** What Docker chooses a gateway by: the network's `gw_priority`, and Docker's name of it. */
   gatewayRank: z.object({ priority: z.int(), network: z.string() }).optional(),
   /** The container's settings that concern its outbound traffic. `Sandbox` describes them. */
@@ -74,6 +76,7 @@ export const holdSchema = z.object({
       dns: z.array(z.string()),
       hasOtherNetworks: z.boolean(),
       otherSubnets: z.array(z.string()).optional(),
+      ownNames: z.record(z.string(), z.string()).optional(),
     })
     .optional(),
   /** Set during the attach: the endpoint that this one replaces. */
@@ -83,7 +86,7 @@ export type Hold = z.output<typeof holdSchema>;
 
 export interface JoinedSandbox extends Sandbox {
   readonly endpoints: readonly (Sandbox['endpoints'][number] &
-    Pick<Hold, 'needsNoBridge' | 'gatewayRank'>)[];
+    Pick<Hold, 'needsNoBridge' | 'gatewayRank' | 'yieldsRoute'>)[];
 }
 
 export class PluginState {
@@ -151,7 +154,7 @@ export class PluginState {
       const { id, sandbox: key = '', engineId, network: networkId, localNames, isInternal } = hold;
       if (key === '' || engineId === undefined) continue;
       const { endpoints = [], settings = hold.settings } = found.get(key) ?? {};
-      const { needsNoBridge, gatewayRank } = hold;
+      const { needsNoBridge, gatewayRank, yieldsRoute } = hold;
       const endpoint = {
         id,
         engineId,
@@ -160,6 +163,7 @@ export class PluginState {
         isInternal,
         needsNoBridge,
         gatewayRank,
+        yieldsRoute,
       };
       found.set(key, { key, endpoints: [...endpoints, endpoint], settings });
     }

@@ -1,0 +1,135 @@
+// What a name means where projects share networks, and while its containers do not run (P16).
+
+import { expect, it } from '@jest/globals';
+import type { NamedEndpoint } from './zone-index';
+import { RefusedSearches } from './refused-searches';
+import { lookUp, type View } from './view';
+import { Zone } from './zone';
+
+type Fields = Partial<NamedEndpoint>;
+
+/** The container has the address 10.1.0.N. */
+function container(number: number, project: string | undefined, fields: Fields): NamedEndpoint {
+  return {
+    name: `c${number}`,
+    aliases: [],
+    project,
+    addresses: [`10.1.0.${number}/24`],
+    ...fields,
+  };
+}
+
+const client = (project?: string, fields: Fields = {}) =>
+  container(99, project, { sandbox: { netns: 'client' }, ...fields });
+const zoneOf = (name: string, ...endpoints: NamedEndpoint[]): Zone =>
+  new Zone({ name, subnets: [], hasAutoServices: true }, endpoints);
+
+function ask(name: string, [home, ...others]: Zone[], more: Partial<View> = {}): string {
+  const view = { home: home ?? null, others, forwards: true, asker: 'client', ...more };
+  const answer = lookUp({ name, type: 'A' }, view, 0);
+  if (answer.code === 'unserved') return `only on a bridge: ${answer.onBridge}`;
+  return answer.code === 'found'
+    ? answer.records.map(({ data }) => data.slice(7)).join()
+    : answer.code;
+}
+
+const ofShop = container(1, 'shop', { service: 'app' });
+const ofBlog = container(2, 'blog', { service: 'app.blog', plainName: 'app' });
+
+it.each([
+  ['shop', 'app', '1'],
+  ['blog', 'app', '2'],
+  ['blog', 'APP.proxy', '2'],
+  ['blog', 'tasks.app', '2'],
+  ['blog', 'app.shop', '1'],
+  ['wiki', 'app', '1'],
+  [undefined, 'app', '1'],
+  [undefined, 'app.blog.proxy', '2'],
+  [undefined, 'app.blog.skein.internal', '2'],
+  [undefined, 'app.wiki', 'forward'],
+])('in a shared network, a client of %s finds %s at %s', (project, name, expected) => {
+  expect(ask(name, [zoneOf('proxy', ofShop, ofBlog, client(project))])).toBe(expected);
+});
+
+it("a client's own service wins over the name of another project's container", () => {
+  const named = container(2, 'blog', { name: 'app' });
+  expect(ask('app', [zoneOf('proxy', ofShop, named, client('shop'))])).toBe('1');
+});
+
+it("a client's own project wins over the alphabet, also while its service is stopped", () => {
+  const own = container(3, 'wiki', { service: 'app' });
+  const zones = [zoneOf('proxy', ofShop, client('wiki')), zoneOf('wiki', own, client('wiki'))];
+  expect(ask('app', zones)).toBe('3');
+  zones[1]?.remove(own);
+  zones[1]?.stopped.replace([own]);
+  expect(ask('app', zones)).toBe('only on a bridge: app');
+});
+
+it("a client's own project wins on a bridge", () => {
+  const bridges = { subnets: [], ownNames: { app: 'wiki_default' } };
+  const zones = [zoneOf('proxy', ofShop, client('wiki'))];
+  expect(ask('app', zones, { bridges })).toBe('only on a bridge: app.wiki_default');
+  expect(ask('constructor', zones, { bridges })).toBe('forward');
+});
+
+it("the engine is not asked for another project's service when the owner has gone", () => {
+  expect(ask('app', [zoneOf('proxy', ofBlog, client())])).toBe('only on a bridge: app');
+});
+
+it.each(['db', 'db.shop', 'db.front', 'c1'])('%s is not forwarded during a redeploy', (name) => {
+  const zone = zoneOf('front', client());
+  zone.stopped.noteEnded(container(1, 'shop', { service: 'db' }), 0);
+  zone.stopped.forgetOld(59_000);
+  expect(ask(name, [zone])).toBe(`only on a bridge: ${name}`);
+  zone.stopped.forgetOld(60_000);
+  expect(ask(name, [zone])).toBe('forward');
+});
+
+it('every name of a service that keeps data leads to the highest turn', () => {
+  const copy = (number: number, turn: number) =>
+    container(number, 'shop', {
+      service: 'db',
+      aliases: ['pg'],
+      host: `h${number}`,
+      copy: { of: 'db.shop', turn },
+    });
+  const moved = copy(2, 8);
+  const zone = zoneOf('shop', copy(1, 7), moved, copy(3, 0), client('shop'));
+  expect(['db', 'pg', 'tasks.db'].map((name) => ask(name, [zone]))).toEqual(['2', '2', '2']);
+  const beside = zoneOf('shop', moved, client('shop', { withheld: ['db.shop'] }));
+  expect(['db', 'pg', 'c2'].map((name) => ask(name, [beside]))).not.toContain('2');
+});
+
+it('a second copy is still found by its id, as the proxy of a deploy tool needs it', () => {
+  const second = container(1, undefined, {
+    aliases: ['0123456789ab'],
+    copy: { of: 'c1', turn: 0 },
+  });
+  expect(ask('0123456789ab', [zoneOf('kamal', second)])).toBe('1');
+});
+
+it('the name of a container leads to its service address if a label asks for one', () => {
+  const zone = zoneOf('shop', container(1, undefined, { name: 'app', wantsAddress: true }));
+  expect(ask('app', [zone])).toBe('1');
+  zone.putService({ name: 'app', addresses: ['10.1.0.191'], serving: ['10.1.0.1'] });
+  expect(ask('app', [zone])).toBe('191');
+});
+
+it('a stopped name is not found with a search domain of its client either', () => {
+  const searches = new RefusedSearches();
+  const stopped = { code: 'unserved', name: 'db', onBridge: 'db', vacant: undefined } as const;
+  searches.check('client', 'db', stopped, 0);
+  const codeOf = (asker: string, name: string, atMs: number) =>
+    searches.check(asker, name, { code: 'forward' }, atMs).code;
+  expect(codeOf('client', 'DB.corp.example', 1)).toBe('nameUnknown');
+  expect(codeOf('client', 'dbx.example', 1)).toBe('forward');
+  expect(codeOf('other', 'db.corp.example', 1)).toBe('forward');
+  expect(codeOf('client', 'db.corp.example', 2_000)).toBe('forward');
+});
+
+it('a container name that another project had first still leads its own project to it', () => {
+  const owner = container(1, 'shop', { name: 'server', service: 'app' });
+  const zone = (project?: string) =>
+    zoneOf('proxy', owner, { ...ofBlog, name: 'server.blog' }, client(project));
+  expect([ask('server', [zone()]), ask('server', [zone('blog')])]).toEqual(['1', '2']);
+});

@@ -1,0 +1,22 @@
+// Finds in a share the containers whose names lead nowhere now, and stay reserved for them (P16).
+
+import { append } from '@skein/basics';
+import type { Share } from '@skein/share';
+import { claimedNamesOf } from './zone-index';
+import type { ClaimedNames } from './stopped-names';
+
+/** By network. Without a manager, the committed share still has a stopped container as running. */
+export function stoppedContainers(
+  { hosts, endpoints }: Share,
+  isRunning: (endpointId: string) => boolean,
+): Map<string, ClaimedNames[]> {
+  const down = new Set(hosts.flatMap(({ id, live }) => (live ? [] : id)));
+  const stopped = new Map<string, ClaimedNames[]>();
+  for (const endpoint of endpoints) {
+    const { id, networkId, host, use, isSpare, lastNames: given = endpoint.given } = endpoint;
+    // Only the endpoints of containers have a use.
+    if (use === undefined || isSpare || (isRunning(id) && !down.has(host))) continue;
+    append(stopped, networkId, claimedNamesOf({ ...endpoint, given }));
+  }
+  return stopped;
+}

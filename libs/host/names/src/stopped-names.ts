@@ -1,0 +1,62 @@
+// The names of a network's containers that do not run now. Such a name leads to no other project,
+// and not to the internet (P16).
+
+import { append } from '@skein/basics';
+
+/** A container that has a name, whether or not the name leads to it. */
+export interface Claim {
+  readonly project?: string | undefined;
+  readonly service?: string | undefined;
+  /** The name of the service within its project, if that is another. */
+  readonly plainName?: string | undefined;
+}
+
+export interface ClaimedNames extends Claim {
+  readonly name: string;
+  readonly aliases: readonly string[];
+}
+
+/** A redeploy removes a container some time before its replacement has the names. */
+const redeployMs = 60_000;
+
+/** Returns the name of the container's service with its project, such as `app.shop`. */
+export function nameWithProject({ project, service, plainName = service }: Claim): string[] {
+  return project === undefined || plainName === undefined ? [] : [`${plainName}.${project}`];
+}
+
+export function allNames(container: ClaimedNames): Set<string> {
+  const { name, aliases, service = name, plainName = name } = container;
+  return new Set([name, ...aliases, service, plainName, ...nameWithProject(container)]);
+}
+
+export class StoppedNames {
+  #stopped = new Map<string, Claim[]>();
+  /** The names of the containers that have just ended. */
+  readonly #ended = new Map<string, (Claim & { readonly atMs: number })[]>();
+
+  replace(stopped: readonly ClaimedNames[]): void {
+    this.#stopped = new Map();
+    for (const container of stopped)
+      for (const name of allNames(container)) append(this.#stopped, name, container);
+  }
+
+  noteEnded(container: ClaimedNames, atMs: number): void {
+    const { project, service, plainName } = container;
+    for (const name of allNames(container)) {
+      const others = this.#ended.get(name)?.filter((claim) => claim.project !== project) ?? [];
+      this.#ended.set(name, [...others, { project, service, plainName, atMs }]);
+    }
+  }
+
+  forgetOld(nowMs: number): void {
+    for (const [name, claims] of this.#ended) {
+      const recent = claims.filter(({ atMs }) => nowMs - atMs < redeployMs);
+      if (recent.length === 0) this.#ended.delete(name);
+      else this.#ended.set(name, recent);
+    }
+  }
+
+  claimsOf(name: string): Claim[] {
+    return [...(this.#stopped.get(name) ?? []), ...(this.#ended.get(name) ?? [])];
+  }
+}
