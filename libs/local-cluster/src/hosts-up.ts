@@ -40,6 +40,8 @@ async function listHosts(url: string, token: string): Promise<ListedHost[] | str
   // Not `fetch`: loading it would take CPU time from the services that are starting.
   const request = get(`${url}/v1/hosts?limit=1000`, {
     headers: { authorization: `Bearer ${token}` },
+    // Node's own agent can follow HTTP_PROXY.
+    agent: false,
   });
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   const body = (await json(response)) as { hosts?: ListedHost[]; detail?: string };

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { readOwnFile, replaceFile, stateFolder } from '@skein/machine';
+import { demandTrustedFile, readOwnFile, replaceFile, stateFolder } from '@skein/machine';
 import { ensurePrivateFolder } from './private-files';
 
 export interface RunRecord {
@@ -57,6 +57,7 @@ export function ensureRunsDir(home: string): void {
       cause,
     });
   }
+  demandTrustedFile(folder);
 }
 
 const recordFile = (dataDir: string): string => join(dataDir, 'run.json');
@@ -85,6 +86,8 @@ export function liveRuns(home: string): RunRecord[] {
 /** All cluster folders, with their record if there is one. */
 export function listRuns(home: string): { dataDir: string; record: RunRecord | null }[] {
   if (!existsSync(runsDir(home))) return [];
+  // A record names the processes that `down` kills.
+  demandTrustedFile(runsDir(home));
   return readdirSync(runsDir(home), { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map((entry) => join(runsDir(home), entry.name))

@@ -1,11 +1,12 @@
-// Finds the gateway's address and token for a command: SKEIN_URL and SKEIN_TOKEN, else the context in SKEIN_CONTEXT, else the first
-// `.skein/client.json` in this folder or a parent folder, else the `client.json` that `up` and `demo` of this copy of Skein write, else
-// the current context, else a manager's /etc/skein/client.env.
+// Finds the gateway's address and token for a command. A command never guesses between two clusters,
+// and a saved token goes only to the address with which it was saved.
 
 import { accessSync, constants } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { closest, distance } from 'fastest-levenshtein';
 import { SkeinError } from '@skein/errors';
 import {
+  demandTrustedFile,
   fileError,
   isMissingFile,
   readCertificates,
@@ -14,7 +15,7 @@ import {
   settingsIn,
   stateFolder,
 } from '@skein/machine';
-import { plainValue, succeeds } from '@skein/basics';
+import { plainValue, succeeds, tryOr } from '@skein/basics';
 import { findContext, readContexts, type Context } from './contexts';
 
 export interface GatewayAddress {
@@ -41,30 +42,66 @@ export function findGateway(
   folder: string,
   ofManager = managerFile,
 ): GatewayAddress {
-  const givenUrl = given(environment['SKEIN_URL']);
-  const givenToken = given(environment['SKEIN_TOKEN']);
-  const givenCa = given(environment['SKEIN_CA']);
-  const isGiven = givenUrl !== undefined && givenToken !== undefined;
-  const own = isGiven ? undefined : findOwn(environment, folder);
-  const found = own ??
-    readManagerFile(ofManager) ?? { url: defaultUrl, token: undefined, source: 'default' };
-  const ca = givenCa === undefined ? {} : { ca: readCertificates(givenCa, 'SKEIN_CA') };
-  if (givenUrl === undefined) return { ...found, ...ca, token: givenToken ?? found.token };
-  const url = gatewayUrl(givenUrl, 'SKEIN_URL');
-  const place = { url, token: givenToken, source: 'SKEIN_URL', ...ca };
-  const { urls = [found.url] } = found;
-  if (urls.some((each) => new URL(each).origin === new URL(url).origin))
-    return { ca: found.ca, ...place, token: givenToken ?? found.token };
-  const isWithheld = givenToken === undefined && found.token !== undefined;
-  return isWithheld ? { ...place, tokenElsewhere: found.source } : place;
+  refuseMisspelt(environment);
+  const typed = given(environment['SKEIN_URL']);
+  const url = typed && gatewayUrl(typed, 'SKEIN_URL');
+  const token = given(environment['SKEIN_TOKEN']);
+  const caFile = given(environment['SKEIN_CA']);
+  const name = given(environment['SKEIN_CONTEXT']);
+  const ca = caFile === undefined ? {} : { ca: readCertificates(caFile, 'SKEIN_CA') };
+  if (caFile !== undefined) demandTrustedFile(caFile);
+  const isComplete = name === undefined && url !== undefined && token !== undefined;
+  const chosen =
+    (isComplete ? undefined : readContext(environment, name)) ?? readManagerFile(ofManager);
+  // A local cluster takes commands from a context or a manager only if SKEIN_URL names it.
+  const home = chosen === undefined || url !== undefined ? environment['SKEIN_HOME'] : undefined;
+  const file = isComplete || name !== undefined ? undefined : findClientFile(folder, home);
+
+  if (url === undefined) {
+    if (chosen && file && !hasUrl(chosen, file.url)) throw twoClusters(chosen, file);
+    // The file may have come with a cloned repository.
+    if (token !== undefined && !chosen && file && !isLoopback(file.url))
+      throw refusal(`SKEIN_TOKEN is not sent to ${file.url}, from ${file.source}`, 'Set SKEIN_URL.');
+    const found = chosen ?? file ?? { url: defaultUrl, token: undefined, source: 'default' };
+    return { ...found, ...ca, token: token ?? found.token };
+  }
+  const place = { url, token, source: 'SKEIN_URL', ...ca };
+  const saved = [chosen, file].find((address) => address && hasUrl(address, url));
+  if (saved !== undefined) return { ca: saved.ca, ...place, token: token ?? saved.token };
+  if (name !== undefined)
+    throw refusal(`SKEIN_URL is no gateway of context ${name}`, 'Unset SKEIN_URL or SKEIN_CONTEXT.');
+  const other = chosen ?? file;
+  return token === undefined && other?.token ? { ...place, tokenElsewhere: other.source } : place;
 }
 
-function findOwn(environment: NodeJS.ProcessEnv, folder: string): GatewayAddress | undefined {
-  const chosen = given(environment['SKEIN_CONTEXT']);
-  const file = chosen === undefined ? findClientFile(folder, environment['SKEIN_HOME']) : undefined;
-  if (file !== undefined) return file;
+const hasUrl = ({ url, urls = [url] }: GatewayAddress, wanted: string) => urls.includes(wanted);
+
+export const isLoopback = (url: string): boolean =>
+  /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
+
+const refusal = (message: string, hint: string): SkeinError =>
+  new SkeinError('invalid_request', message, { facts: { hint } });
+
+const twoClusters = (one: GatewayAddress, other: GatewayAddress): SkeinError =>
+  refusal(
+    `${one.source} and ${other.source} name different clusters`,
+    `Choose one with SKEIN_URL=${one.url} or SKEIN_URL=${other.url}.`,
+  );
+
+/** A command that ignored such a variable would use another cluster or another token. */
+function refuseMisspelt(environment: NodeJS.ProcessEnv): void {
+  for (const name of Object.keys(environment)) {
+    // SKEIN_TOKENS is a setting of the gateway.
+    const meant = closest(name, ['SKEIN_URL', 'SKEIN_CONTEXT', 'SKEIN_TOKEN', 'SKEIN_TOKENS']);
+    if (name !== meant && distance(name, meant) <= 2 && !(meant in environment))
+      throw refusal(`Unknown variable ${name}`, `Write ${meant}, or unset it.`);
+  }
+}
+
+/** The context of this name, by default the current one. */
+function readContext(environment: NodeJS.ProcessEnv, typed?: string): GatewayAddress | undefined {
   const contexts = readContexts(environment);
-  const name = chosen ?? contexts.current;
+  const name = typed ?? contexts.current;
   return name === undefined ? undefined : addressOfContext(findContext(contexts, name));
 }
 
@@ -98,9 +135,10 @@ function given(text: string | undefined): string | undefined {
   return plainValue(text ?? '') || undefined;
 }
 
-/** Also accepts addresses such as `localhost:8480`. */
+/** An address without a scheme, such as `h1:8480`, means HTTPS unless it is of this machine. */
 export function gatewayUrl(text: string, source: string): string {
-  const full = text.includes('://') ? text : `http://${text}`;
+  const isLocal = tryOr(() => isLoopback(`http://${text}`), false);
+  const full = text.includes('://') ? text : `${isLocal ? 'http' : 'https'}://${text}`;
   if (!URL.canParse(full) || !/^https?:/i.test(full)) {
     const message = `${source}: invalid URL '${text}'; expected for example ${defaultUrl}`;
     throw new SkeinError('invalid_request', message, { field: source });
@@ -126,9 +164,11 @@ function findClientFile(folder: string, home: string | undefined): GatewayAddres
 /** Undefined only if the file does not exist. If an unreadable file were ignored, the command might use another cluster. */
 function readClientFile(path: string): GatewayAddress | undefined {
   try {
-    const content = readJson(path) as Record<string, unknown> | null;
-    const url = gatewayUrl(textOf(path, content, 'url') ?? defaultUrl, path);
-    return { url, token: textOf(path, content, 'token'), source: path };
+    const { url, token = '' } = (readJson(path) ?? {}) as Record<string, unknown>;
+    demandTrustedFile(path);
+    if (typeof url !== 'string' || typeof token !== 'string')
+      throw fileError(path, undefined, "must be a JSON object with the strings 'url' and 'token'");
+    return { url: gatewayUrl(plainValue(url), path), token: given(token), source: path };
   } catch (cause) {
     if (isMissingFile(cause)) return undefined;
     throw new SkeinError('invalid_request', (cause as Error).message, {
@@ -136,15 +176,4 @@ function readClientFile(path: string): GatewayAddress | undefined {
       cause,
     });
   }
-}
-
-function textOf(
-  path: string,
-  content: Record<string, unknown> | null,
-  name: string,
-): string | undefined {
-  const value = content?.[name];
-  if (typeof value === 'string') return given(value);
-  if (content !== null && typeof content === 'object' && value === undefined) return undefined;
-  throw fileError(path, undefined, `must be a JSON object with the string '${name}'`);
 }

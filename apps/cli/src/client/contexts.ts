@@ -3,7 +3,7 @@
 import { isAbsolute, join } from 'node:path';
 import { plainValue } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
-import { fileError, isMissingFile, readJson } from '@skein/machine';
+import { demandTrustedFile, fileError, isMissingFile, readJson } from '@skein/machine';
 
 /** What `skein context export` prints. */
 export interface ClusterLogin {
@@ -47,6 +47,7 @@ export function readContexts(environment: NodeJS.ProcessEnv): Contexts {
     if (isMissingFile(thrown) || code === 'EACCES') return { contexts: [] };
     throw thrown;
   }
+  demandTrustedFile(path);
   const isContext = (each: Context): boolean => isLogin(each) && typeof each.name === 'string';
   if (Array.isArray(content?.contexts) && content.contexts.every(isContext))
     return content as Contexts;

@@ -1,12 +1,15 @@
 // Sends requests with Node's own HTTP client. Loading `fetch` would take more CPU time than all else that a short command does.
 
-import { request as requestPlain, type IncomingMessage } from 'node:http';
+import { Agent, request as requestPlain, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { HttpReply, HttpRequest } from '@skein/gateway-client';
 import type { GatewayAddress } from './address';
 
 /** As many as `fetch` follows. */
 const maxRedirects = 20;
+
+/** Node's own agent can follow HTTP_PROXY, which would get the token in clear. */
+const directAgent = new Agent({ keepAlive: true, timeout: 5_000 });
 
 type Connection = Pick<GatewayAddress, 'ca' | 'localAddress'>;
 
@@ -37,8 +40,11 @@ async function sendOnce(
   { method, headers, body, signal }: HttpRequest,
   { ca, localAddress }: Connection,
 ): Promise<IncomingMessage> {
-  const request = url.startsWith('https:') ? (await import('node:https')).request : requestPlain;
-  const options = { method, headers, signal, ca, localAddress };
+  const isTls = url.startsWith('https:');
+  const request = isTls ? (await import('node:https')).request : requestPlain;
+  // NODE_TLS_REJECT_UNAUTHORIZED=0, set for another program, must not turn the check off.
+  const route = isTls ? { ca, rejectUnauthorized: true } : { agent: directAgent };
+  const options = { method, headers, signal, localAddress, ...route };
   return new Promise((resolve, reject) => {
     request(url, options, resolve).on('error', reject).end(body);
   });

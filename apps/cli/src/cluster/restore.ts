@@ -12,6 +12,7 @@ import { localName } from '../local/cluster';
 import { loadBackup, markRestored, type LoadedBackup } from '../backup/restore-directory';
 import { planProtections, protectionsText } from '../backup/restore-protections';
 import { recordsOfBackup } from '../backup/restore-records';
+import { findGateway } from '../client/address';
 import { demandConsent } from '../framework/session';
 import { demandRootAndSystemd } from '../machine/machine-checks';
 import {
@@ -33,8 +34,11 @@ export async function restore(json: boolean, home: string, file: string, options
   };
   const isInstalled =
     options.dataDir === undefined && existsSync(join(configFolder, descriptionName));
-  // A clone on such a machine may still have a local cluster.
-  if (isInstalled && !existsSync(join(runsDir(home), localName))) {
+  // Such a machine may also have a local cluster. Only that has a gateway without TLS.
+  const isLocal = (): boolean =>
+    existsSync(join(runsDir(home), localName)) &&
+    findGateway(process.env, process.cwd()).url.startsWith('http:');
+  if (isInstalled && !isLocal()) {
     demandRootAndSystemd();
     const { reachedRevision, restoreCluster } = await import('./restore-cluster');
     return restoreCluster(out, readSetup()!, await load(await reachedRevision()), options);

@@ -98,12 +98,12 @@ it('keeps tokens from other users, from its output and from other gateways', asy
   expect(found({ SKEIN_URL: gateways.ready })).toMatchObject({ token: 'secret-prod', ca });
 });
 
-it('prefers a local cluster to the current context, and says so', async () => {
+it('says that commands fail in the folder of another cluster, unless they name the context', async () => {
   mkdirSync(join(folder, '.skein'));
   writeFileSync(join(folder, '.skein/client.json'), '{ "url": "127.0.0.1:1", "token": "local" }');
   await addText('prod', login('prod'));
-  expect(printed).toContain('but commands here use http://127.0.0.1:1');
-  expect(found().token).toBe('local');
+  expect(printed).toContain('but commands here fail: context prod and');
+  expect(() => found()).toThrow('name different clusters');
   expect(found({ SKEIN_CONTEXT: 'prod' }).token).toBe('secret-prod');
 });
 

@@ -6,7 +6,7 @@ import { Output, parseDuration } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { hostAndPort, putFile, readDescription } from '@skein/install';
 import { readText, stdout } from '@skein/machine';
-import { addressOfContext, findGateway, gatewayUrl, managerFile } from '../client/address';
+import { addressOfContext, gatewayUrl, isLoopback, managerFile } from '../client/address';
 import { Api } from '../client/api';
 import {
   contextName,
@@ -17,6 +17,7 @@ import {
   type ClusterLogin,
   type Contexts,
 } from '../client/contexts';
+import { otherTarget } from '../client/other-target';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
 
@@ -85,8 +86,7 @@ function readLogin(file = '-'): ClusterLogin {
 /** Plain HTTP only to this machine, as through a tunnel. */
 function checkedUrl(text: string): string {
   const url = gatewayUrl(text, 'urls');
-  const { protocol, hostname } = new URL(url);
-  if (protocol === 'https:' || /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)) return url;
+  if (url.startsWith('https:') || isLoopback(url)) return url;
   throw invalidField('urls', `${url} would get the token without encryption; use https://`);
 }
 
@@ -120,9 +120,8 @@ export function remove(typed: string, { json = false }: Options): void {
 }
 
 function usage(name: string): string {
-  const { url, source } = findGateway(process.env, process.cwd());
-  if (source === `context ${name}`) return `commands now use ${name}`;
-  return `${name} is the current context, but commands here use ${url} (${source})`;
+  const other = otherTarget(({ source }) => source === `context ${name}`);
+  return other ? `${name} is the current context, but ${other}` : `commands now use ${name}`;
 }
 
 function write(contexts: Contexts): void {

@@ -15,7 +15,7 @@ import {
 } from '@skein/local-cluster';
 import { pageLink } from '../local/page-link';
 import { portNotes } from '../local/port-notes';
-import { targetNote } from '../local/target-note';
+import { targetLines } from '../local/target-note';
 import { createProgress, type Progress } from '../local/progress';
 import {
   type DemoReport,
@@ -201,9 +201,9 @@ async function stayUp(
   progress.note(`the cluster keeps running on ${cluster.url}; stop it with Ctrl-C`);
   progress.note(`dashboard: ${pageLink(cluster)}`);
   progress.note('try in another terminal:');
+  printTarget(cluster, progress);
   for (const command of ['network list', 'cluster status', 'host list'])
     progress.note(`  ${commandName()} ${command}`);
-  printTarget(cluster, progress);
   const tick = setInterval(() => undefined, 60_000);
   try {
     await ended;
@@ -213,6 +213,5 @@ async function stayUp(
 }
 
 function printTarget(cluster: LocalCluster, progress: Progress): void {
-  const note = targetNote(cluster);
-  if (note !== undefined) progress.note(note);
+  for (const line of targetLines(cluster)) progress.note(`  ${line}`);
 }

@@ -23,7 +23,7 @@ import { createProgress, type Progress } from './progress';
 import { nextCommands } from './next-commands';
 import { pageLink } from './page-link';
 import { portNotes } from './port-notes';
-import { noClusterNote, targetNote } from './target-note';
+import { noClusterNote, targetLines } from './target-note';
 import { invalidOption } from '../framework/invalid-field';
 
 export const localName = 'local';
@@ -99,10 +99,9 @@ export async function up(home: string, path: string, options: UpOptions): Promis
   progress.note(`dashboard: ${pageLink(cluster)}`);
   for (const note of portNotes(cluster.record, options)) progress.note(note);
   progress.note('next:');
-  for (const command of await nextCommands(cluster)) progress.note(`  ${command}`);
+  for (const command of [...targetLines(cluster), ...(await nextCommands(cluster))])
+    progress.note(`  ${command}`);
   progress.note(`stop it with ${commandName(home)} down`);
-  const note = targetNote(cluster);
-  if (note !== undefined) progress.note(note);
 }
 
 function storeTexts({ store }: { readonly store?: string | undefined }): string {

@@ -1,19 +1,13 @@
 // Messages of `up` and `status` if other commands use another cluster than a local one.
 
-import { SkeinError } from '@skein/errors';
 import type { LocalCluster } from '@skein/local-cluster';
 import { findGateway } from '../client/address';
+import { otherTarget } from '../client/other-target';
 
-/** Undefined if commands in this folder use the cluster at `url`. */
-export function targetNote({ url, token }: LocalCluster): string | undefined {
-  const here = `to use the new cluster, set SKEIN_URL=${url} and SKEIN_TOKEN=${token}`;
-  try {
-    const target = findGateway(process.env, process.cwd());
-    if (target.url === url) return undefined;
-    return `commands in this folder use another cluster, ${target.url} (${target.source}); ${here}`;
-  } catch (thrown) {
-    return `commands in this folder will fail: ${SkeinError.from(thrown).message}; ${here}`;
-  }
+/** The lines to type before commands for this cluster. None if commands here use it anyway. */
+export function targetLines({ url, token }: Pick<LocalCluster, 'url' | 'token'>): string[] {
+  const other = otherTarget((target) => target.url === url);
+  return other ? [`# ${other}`, `export SKEIN_URL=${url} SKEIN_TOKEN=${token}`] : [];
 }
 
 /** `skein` is the command that starts this copy of Skein, such as `./skein`. */

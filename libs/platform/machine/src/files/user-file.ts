@@ -1,7 +1,8 @@
 // Files that people hand in. `field` is the setting (`SKEIN_TLS_KEY`) or option (`key-file`) that names the file, for errors.
 // The path `-` is standard input. Errors never quote a file, since many hold secrets.
 
-import { createReadStream, readFileSync, readSync } from 'node:fs';
+import { createReadStream, lstatSync, readFileSync, readSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { decodeText, plainValue, succeeds } from '@skein/basics';
 
@@ -37,6 +38,24 @@ function unreadable(path: string, field: string | undefined, cause: unknown): Sk
 export function isMissingFile(thrown: unknown): boolean {
   const { code } = ((thrown as Error).cause ?? {}) as NodeJS.ErrnoException;
   return code === 'ENOENT' || code === 'ENOTDIR';
+}
+
+/**
+ * Throws if another user controls a file that decides where commands and tokens go. Call it after
+ * reading, so that no file can appear between the check and the read.
+ */
+export function demandTrustedFile(path: string): void {
+  const { SUDO_UID: caller, SKEIN_HOME: program = '/' } = process.env;
+  const user = process.getuid?.();
+  // The owner of the program could change its code anyway.
+  const programOwner = statSync(program, { throwIfNoEntry: false })?.uid;
+  const trusted = [0, user, programOwner, user === 0 ? Number(caller || 0) : user];
+  const file = statSync(path);
+  const entries = [file, lstatSync(path), lstatSync(dirname(path))];
+  const foreign = entries.find(({ uid }) => !trusted.includes(uid));
+  if (foreign === undefined && (file.mode & 0o002) === 0) return;
+  const users = foreign === undefined ? 'all users' : `user ${foreign.uid}`;
+  throw fileError(path, undefined, `can be changed by ${users}; use one that only you can change`);
 }
 
 /** For content that is stored as it is. */
