@@ -5,6 +5,7 @@ import { describe, expect, it } from '@jest/globals';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { z } from 'zod';
+import { documentedSettings } from '@skein/machine';
 import { consensusSchema } from '../../apps/consensus/src/consensus.config';
 import { gatewayConfigSchema } from '../../apps/gateway/src/gateway.config';
 import { hostAgentConfigSchema } from '../../apps/host-agent/src/host-agent.config';
@@ -46,6 +47,11 @@ describe.each([
 
   it('names every setting, and no others', () => {
     expect(namesBelow(heading).toSorted()).toEqual([...fields.keys()].toSorted());
+  });
+
+  it('gives `doctor` and the services the names of the settings', () => {
+    const found = documentedSettings(read('docs/reference/configuration.md')).get(heading);
+    expect(found).toEqual(namesBelow(heading).filter((name) => name.startsWith('SKEIN_')));
   });
 
   it.each(rowsBelow(heading).map(([name, values, fallback]) => [bare(name), values, fallback]))(

@@ -25,6 +25,7 @@ import { checkEngines } from './engine-checks';
 import { failed, passed, type Finding } from './finding';
 import { clusterNotes, firewallNotes } from './notes';
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
+import { checkSettings } from './setting-checks';
 import { limitMs } from './time-limits';
 import { checkServices } from './unit-checks';
 
@@ -42,6 +43,7 @@ export async function doctor({ api: { address }, out }: Session, options: { all?
     examined('address', checkAddress),
     examined('host', () => (host ? examineHost(api, host) : examineFromOutside(api))),
     examined('engines', checkEngines),
+    checkSettings(),
   ]);
   const noting = Promise.all([
     options.all && host?.role !== 'worker' ? clusterNotes(api) : [],

@@ -26,6 +26,7 @@ import {
   ConfigurationError,
   ignoredSettings,
   parseConfiguration,
+  unknownSettings,
   type CommonConfiguration,
   type Environment,
 } from './configuration';
@@ -112,8 +113,8 @@ export function service<S extends z.ZodObject, Prepared = undefined>(
     const common = parseConfiguration(commonSchema, environment);
     const config = parseConfiguration(options.configSchema, environment);
     const logger = createLogger(options.name, common.logLevel);
-    for (const setting of ignoredSettings(commonSchema, environment))
-      logger.warn({ setting }, 'setting ignored');
+    const ignored = [...ignoredSettings(commonSchema, environment), ...unknownSettings(environment)];
+    for (const setting of ignored) logger.warn({ setting }, 'setting ignored');
     const closers: Closer[] = [];
     return {
       logger,

@@ -6,6 +6,7 @@ import {
   ConfigurationError,
   environmentName,
   parseConfiguration,
+  unknownSettings,
   wholeNumber,
 } from './configuration';
 
@@ -56,6 +57,11 @@ describe('configuration', () => {
     };
     const known = { logLevel: 'warn', checkReplies: true, natsUrl: ['a', 'b'] };
     expect(parseConfiguration(commonSchema, common)).toMatchObject(known);
+  });
+
+  it('names a variable that no program knows, without its value', () => {
+    const environment = { SKEIN_LOG_LEVL: 'debug', SKEIN_LOG_LEVEL: 'info', PATH: '/bin' };
+    expect(unknownSettings(environment, ['SKEIN_LOG_LEVEL'])).toEqual(['SKEIN_LOG_LEVL: unknown']);
   });
 
   it('keeps a password unchanged except for its line end', () => {

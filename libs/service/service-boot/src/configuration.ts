@@ -1,6 +1,7 @@
 // Reads the configuration from environment variables and reports all errors at once. The variable of a field
 // `dataDir` is SKEIN_DATA_DIR; variables with a standard name keep it. Services read the environment only here.
 
+import { documentedSettings } from '@skein/machine';
 import { defaultConnectTimeoutMs } from '@skein/messaging';
 import { parseEtcdAddress, plainValue } from '@skein/basics';
 import * as z from 'zod';
@@ -51,6 +52,16 @@ export function parseConfiguration<S extends z.ZodObject>(
  */
 export function ignoredSettings(schema: z.ZodObject, environment: Environment): string[] {
   return standardFaults(schema, givenValues(schema, environment)).map(describeFault);
+}
+
+/** One line for each `SKEIN_…` variable that no program knows. Not an error: Kubernetes sets such variables. */
+export function unknownSettings(
+  environment: Environment,
+  known = [...documentedSettings().values()].flat(),
+): string[] {
+  const isUnknown = (name: string) => name.startsWith(environmentPrefix) && !known.includes(name);
+  const names = known.length === 0 ? [] : Object.keys(environment).filter(isUnknown);
+  return names.map((name) => `${name}: unknown`);
 }
 
 function standardFaults(schema: z.ZodObject, given: object): z.core.$ZodIssue[] {

@@ -91,6 +91,15 @@ export const upkeepProblems = {
     message: 'its upkeep has failed: {fault}',
     title: 'manager HOST',
   },
+  setting_ignored: {
+    text: 'A setting in `/etc/skein` on this host has no effect.',
+    remedy: 'Correct the line, and restart its service.',
+    facts: {
+      unknown: '{name} in line {line} of {path} is no setting; the nearest one is {nearest}',
+      misplaced: '{name} in line {line} of {path} is ignored. Move it to the file of its service',
+      form: '{name} in line {line} of {path} must have the form NAME=value, without `export` or a byte-order mark',
+    },
+  },
   backup_overdue: {
     text: 'No backup has succeeded for too long.',
     remedy: 'On a manager, see `journalctl -u skein-upkeep`.',
