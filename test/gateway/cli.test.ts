@@ -1,8 +1,12 @@
 // The CLI as a real process with a real gateway and manager. The registry and ipam are simulated.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { once } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { createCertificateAuthority, createServerCertificate } from '@skein/authority';
 import {
   builtProgram,
   CommandHost,
@@ -111,6 +115,20 @@ describe('skein', () => {
     const low = await skein('network create low', { env: { SKEIN_TOKEN: tokens.viewer } });
     expect(low).toMatchObject({ code: 6 });
     expect(low.stderr).toContain('requiredRole operator');
+  });
+
+  it('sends no token to an unknown server, although NODE_TLS_REJECT_UNAUTHORIZED is 0', async () => {
+    const nowMs = Date.now();
+    const root = await createCertificateAuthority(nowMs);
+    const made = await createServerCertificate(root, { names: ['127.0.0.1'], nowMs });
+    const server = createServer({ cert: made.certificate, key: made.key }, (_request, answer) =>
+      answer.end('{"hosts":[]}'),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const env = { SKEIN_URL: url, SKEIN_TOKEN: 'secret', NODE_TLS_REJECT_UNAUTHORIZED: '0' };
+    const { stderr } = await skein('host list', { env }).finally(() => server.close());
+    expect(stderr).toContain('UNABLE_TO_VERIFY_LEAF_SIGNATURE');
   });
 
   it('prints errors as JSON if asked to', async () => {

@@ -1,6 +1,6 @@
-import { createServer, type RequestListener, type Server } from 'node:http';
+import { createServer, globalAgent, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterEach, expect, it } from '@jest/globals';
+import { afterEach, expect, it, jest } from '@jest/globals';
 import { Api } from './api';
 
 let server: Server | undefined;
@@ -50,6 +50,14 @@ it('follows a redirect of a proxy, but does not send the token to another server
   expect(await api.get('/v1/hosts')).toEqual({ hosts: [] });
   await expect(api.get('/v1/cluster')).rejects.toMatchObject({ code: 'internal' });
   expect(asked).toEqual(['/v1/hosts', '/skein/v1/hosts', '/v1/cluster']);
+});
+
+it("sends plain HTTP past Node's own agent, which can follow HTTP_PROXY", async () => {
+  const api = await serve((_request, answer) => answer.end('{}'));
+  const connect = jest.spyOn(globalAgent, 'createConnection');
+  await api.get('/v1/hosts');
+  expect(connect).not.toHaveBeenCalled();
+  connect.mockRestore();
 });
 
 it('reports that no gateway listens, and does not repeat the request', async () => {
