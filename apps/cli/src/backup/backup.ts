@@ -4,7 +4,7 @@ import { backupEnding, backupFrameHead, backupOpening } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import type { HttpReply } from '@skein/gateway-client';
 import { backupFolder } from '@skein/install';
-import { DraftFile, stdout } from '@skein/machine';
+import { DraftFile, makeOutputPrivate, stdout } from '@skein/machine';
 import { formatBytes, formatDuration, parseDuration } from '@skein/cli-output';
 import { BackupReader, type Backup } from './backup-reader';
 import type { Session } from '../framework/session';
@@ -24,6 +24,7 @@ export async function backup(
   const reply = await api.open('/v1/cluster/backup', query, control.signal, '*/*');
   process.once('SIGINT', () => control.abort(new SkeinError('unavailable', 'Canceled')));
   if (file === '-') {
+    makeOutputPrivate();
     await receive(session, reply.parts, control, (bytes) => stdout.data(bytes));
     return;
   }

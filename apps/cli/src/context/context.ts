@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { Output, parseDuration } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { hostAndPort, putFile, readDescription } from '@skein/install';
-import { readText, stdout } from '@skein/machine';
+import { makeOutputPrivate, readText, stdout } from '@skein/machine';
 import { addressOfContext, gatewayUrl, isLoopback, managerFile } from '../client/address';
 import { Api } from '../client/api';
 import {
@@ -38,6 +38,7 @@ export async function exportLogin(
   );
   const lifetime = ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') };
   const { token } = await api.post('/v1/tokens', { name, role, ...lifetime });
+  makeOutputPrivate();
   stdout.write(`${JSON.stringify({ urls: ofManagers ?? urls, token, ca, ttl }, null, 2)}\n`);
 }
 

@@ -6,7 +6,7 @@ import { colors, formatDuration, parseDuration, time } from '@skein/cli-output';
 import type { addDeviceContract, DeviceView, ReplyOf } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { withoutPrefix } from '@skein/ip';
-import { newWireguardKey } from '@skein/machine';
+import { makeOutputPrivate, newWireguardKey } from '@skein/machine';
 import { isPublicAddress } from '@skein/share';
 import { invalidOption } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
@@ -41,6 +41,7 @@ export async function add(session: Session, network: string, name: string, optio
   const added = await out.progress('adding the device', adding);
   const privateKey = 'privateKey' in key ? key.privateKey : undefined;
   const file = deviceFile({ ...added.settings, ...endpoint }, privateKey);
+  if (privateKey !== undefined) makeOutputPrivate();
   if (qr) out.line(await qrCodeOf(file));
   else await out.showData({ ...added, file: `${file}\n` }, file);
   tell(session, added, options);

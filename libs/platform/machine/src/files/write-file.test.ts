@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { Journal } from './journal';
 import { readOwnFile } from './own-file';
-import { DraftFile, ensureFolder, replaceFile, replaceLink } from './write-file';
+import { DraftFile, ensureFolder, makeOutputPrivate, replaceFile, replaceLink } from './write-file';
 
 let folder: string;
 let path: string;
@@ -72,4 +72,15 @@ it.each([
 ])('reads the journal %j as %j', (text, expected) => {
   fs.writeFileSync(path, text);
   expect(new Journal(path, { compactAfterBytes: 0 }).read()).toBe(expected);
+});
+
+it.each([
+  ['a new file', 'w', 0o600],
+  ['a log', 'a', 0o644],
+])('makes an output private only if it is empty: %s', (_kind, flags, mode) => {
+  fs.chmodSync(path, 0o644);
+  const output = fs.openSync(path, flags);
+  makeOutputPrivate(output);
+  fs.closeSync(output);
+  expect(modeOf(path)).toBe(mode);
 });

@@ -4,6 +4,7 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
+import { succeeds } from '@skein/basics';
 
 export interface WriteOptions {
   /** The umask does not apply. By default, only the owner can read the file. */
@@ -76,6 +77,13 @@ export function replaceLink(path: string, target: string): void {
 /** Writes an empty file, of which only the existence or the time matters. It is not synced. */
 export function writeMarker(path: string): void {
   fs.writeFileSync(path, '');
+}
+
+/** Call this before printing a secret. If the shell has made a file for the output, only its owner can then read it. */
+export function makeOutputPrivate(output = 1): void {
+  const file = fs.fstatSync(output);
+  // A file with content is a log. A file system such as FAT has no modes.
+  if (file.isFile() && file.size === 0) succeeds(() => fs.fchmodSync(output, 0o600));
 }
 
 /** Renames a file, a folder or a socket. */
