@@ -61,7 +61,10 @@ export function findGateway(
     if (chosen && file && !hasUrl(chosen, file.url)) throw twoClusters(chosen, file);
     // The file may have come with a cloned repository.
     if (token !== undefined && !chosen && file && !isLoopback(file.url))
-      throw refusal(`SKEIN_TOKEN is not sent to ${file.url}, from ${file.source}`, 'Set SKEIN_URL.');
+      throw refusal(
+        `SKEIN_TOKEN is not sent to ${file.url}, from ${file.source}`,
+        'If the token is for that gateway, set SKEIN_URL to its address.',
+      );
     const found = chosen ?? file ?? { url: defaultUrl, token: undefined, source: 'default' };
     return { ...found, ...ca, token: token ?? found.token };
   }
@@ -69,7 +72,10 @@ export function findGateway(
   const saved = [chosen, file].find((address) => address && hasUrl(address, url));
   if (saved !== undefined) return { ca: saved.ca, ...place, token: token ?? saved.token };
   if (name !== undefined)
-    throw refusal(`SKEIN_URL is no gateway of context ${name}`, 'Unset SKEIN_URL or SKEIN_CONTEXT.');
+    throw refusal(
+      `SKEIN_URL is no gateway of context ${name}`,
+      'Unset SKEIN_URL or SKEIN_CONTEXT.',
+    );
   const other = chosen ?? file;
   return token === undefined && other?.token ? { ...place, tokenElsewhere: other.source } : place;
 }

@@ -43,7 +43,7 @@ export async function doctor({ api: { address }, out }: Session, options: { all?
     examined('address', checkAddress),
     examined('host', () => (host ? examineHost(api, host) : examineFromOutside(api))),
     examined('engines', checkEngines),
-    checkSettings(),
+    examined('settings', async () => checkSettings()),
   ]);
   const noting = Promise.all([
     options.all && host?.role !== 'worker' ? clusterNotes(api) : [],

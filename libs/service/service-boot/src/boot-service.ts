@@ -113,7 +113,10 @@ export function service<S extends z.ZodObject, Prepared = undefined>(
     const common = parseConfiguration(commonSchema, environment);
     const config = parseConfiguration(options.configSchema, environment);
     const logger = createLogger(options.name, common.logLevel);
-    const ignored = [...ignoredSettings(commonSchema, environment), ...unknownSettings(environment)];
+    const ignored = [
+      ...ignoredSettings(commonSchema, environment),
+      ...unknownSettings(environment),
+    ];
     for (const setting of ignored) logger.warn({ setting }, 'setting ignored');
     const closers: Closer[] = [];
     return {
