@@ -96,7 +96,7 @@ export const upkeepProblems = {
     remedy: 'Correct the line, and restart its service.',
     facts: {
       unknown: '{name} in line {line} of {path} is no setting; the nearest one is {nearest}',
-      misplaced: '{name} in line {line} of {path} is ignored. Move it to the file of its service',
+      misplaced: '{name} in line {line} of {path} belongs in the file of another service',
       form: '{name} in line {line} of {path} must have the form NAME=value, without `export` or a byte-order mark',
     },
   },
