@@ -20,12 +20,13 @@ describeWherePossible(lacking, 'a booted host with Docker and Podman', () => {
       checks.map(({ name, passed, text }) => (passed ? name : `${name}: ${text}`)),
     );
     expect(results).toEqual(
-      only.map(() => [
+      only.map((host) => [
         'bridges',
         'install',
         'table',
         'explain',
         'outside',
+        ...(host === 'plain' ? ['side-doors'] : []),
         'egress',
         'manual',
         'device',

@@ -7,6 +7,8 @@ import {
   type NetworkChange,
   type NetworkRecord,
 } from '@skein/contracts';
+import { selects } from '@skein/share';
+import { publicPathsOf } from '../../libs/registry/src/hosts/public-paths';
 import { context, keyOf } from '../../libs/registry/test/world';
 import { root, type Cluster } from './cluster';
 
@@ -221,6 +223,24 @@ export const protections: Readonly<Record<string, Protection>> = {
     ({ policy, confined }) => policy !== 'deny' || !confined,
   ),
   encryption: option({}, { encrypted: true }, ({ encrypted }) => !encrypted),
+  'the tunnel of a public host': {
+    open: async (cluster) => {
+      await cluster.world.ipam.catalog.defaults({ change: { encrypted: false } }, context());
+    },
+    close: async (cluster) => {
+      await cluster.world.ipam.catalog.defaults({ change: { encrypted: true } }, context());
+    },
+    isOpen: async ({ world }) => {
+      const host = { vtep: '192.88.99.3' };
+      return (await publicPathsOf(world.store, host, undefined)).publicPaths === undefined;
+    },
+    warning: ofNetworks,
+  },
+  'the bridge of Docker without outbound traffic': option(
+    { outbound: false, confined: false },
+    { confined: true },
+    ({ outbound, confined }) => outbound === true || !confined,
+  ),
   'no outbound traffic': option({ outbound: true }, { outbound: false }, (it) => !!it.outbound),
   'a route through egress hosts': {
     ...option(
@@ -250,6 +270,13 @@ export const protections: Readonly<Record<string, Protection>> = {
     },
     isOpen: ({ shop }) => !shop.internal,
     warning: ofNetworks,
+  },
+  'the hosts that the port of a label opens on': {
+    ...option({}, { labels: { hosts: 'zone=a' } }, () => true),
+    isOpen: ({ world, shop }) => {
+      const port = { protocol: 'tcp', port: 22, targetPort: 22, fromLabel: true } as const;
+      return selects(port, { ...world.view.host('h1')!, labels: {} }, shop);
+    },
   },
   'an unpublished port': {
     open: async ({ world: { domain } }) => {

@@ -1,8 +1,7 @@
 // Random files for `skein apply`, and what a cluster lets through. The values are few, so that two
 // files often name the same things.
 
-import { hostsLabel, isChosen } from '@skein/contracts';
-import { RuleIndex, selects } from '@skein/share';
+import { hostsLabel, isChosen, RuleIndex, selects} from '@skein/share';
 import fc from 'fast-check';
 import type { World } from '../../../libs/registry/test/world';
 
@@ -123,7 +122,7 @@ export function openPaths({ view: { state } }: World): Set<string> {
         if (network.hostAccess) add('host', { host: true }, to, port);
       }
       for (const port of state.servicesOf(network.id).get(to)?.published?.ports ?? []) {
-        for (const host of state.hosts().filter((each) => selects(port, each)))
+        for (const host of state.hosts().filter((each) => selects(port, each, network)))
           add(`${host.id}:${port.port}`, { outside: '192.0.2.9' }, to, port.targetPort);
       }
     }

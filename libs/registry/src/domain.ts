@@ -36,6 +36,8 @@ import { HostRegistry, type Admit, type HostRegistryOptions } from './hosts/host
 import { HostRemoval, type HostRemovalOptions } from './hosts/host-removal';
 import { HostRelease } from './hosts/host-release';
 import { LivenessLoop } from './hosts/liveness-loop';
+import { PublicHosts } from './hosts/public-hosts';
+import { isEncryptionRefused } from './hosts/public-paths';
 import { Roster } from './hosts/roster';
 import { UnregisteredHosts } from './hosts/unregistered-hosts';
 import type { SendCommand } from './network-commands';
@@ -279,6 +281,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     }),
     dnsRecords: new DnsRecords({ store, view, feeds, fence, time }),
     enrolments,
+    publicHosts: new PublicHosts({ store, view, registry, messenger, time, logger }),
     sites: new HostSites({ registry, view, time }),
     declaredNetworks,
     networkSettings: new NetworkSettings({ store, view, feeds }),
@@ -294,6 +297,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       time,
       logger,
     }),
+    isEncryptionRefused: () => isEncryptionRefused(store),
     ownEndpoints,
     uses,
     runs: new ReportedRuns({ store, fence }),
@@ -361,6 +365,7 @@ export function startDomain(domain: Domain): () => void {
     domain.serviceUpkeep,
     domain.declaredNetworks,
     domain.stages,
+    domain.publicHosts,
     domain.keyRotation,
     domain.clusterTests,
     domain.unregistered,

@@ -36,6 +36,12 @@ export interface NetworkFact extends Readonly<HostOptions> {
   readonly labels?: Readonly<Record<string, string>> | undefined;
 }
 
+/**
+ * Of a host whose own address is public. `encrypted`: it reaches all others through the tunnel.
+ * `testing`: it has talked in clear so far, and waits until all others answer in the tunnel.
+ */
+export type PublicPaths = 'testing' | 'encrypted';
+
 /** A committed host. */
 export interface HostFact {
   readonly id: string;
@@ -56,6 +62,7 @@ export interface HostFact {
   readonly publicAddress?: string | undefined;
   /** By slot: the port of its tunnel outside its NAT. Absent: the same as inside. */
   readonly publicPorts?: Readonly<Partial<Record<'0' | '1', number>>> | undefined;
+  readonly publicPaths?: PublicPaths | undefined;
   readonly isRelay?: true | undefined;
   readonly isTrafficDrained?: true | undefined;
 }

@@ -98,6 +98,11 @@ export function hasPolicy({ policy }: { readonly policy?: string | undefined }):
   return policy === 'audit' || policy === 'deny';
 }
 
+/** A stricter policy has a higher number. */
+export function strictness({ policy = 'allow' }: Pick<HostOptions, 'policy'>): number {
+  return hostOptionsSchema.shape.policy.unwrap().options.indexOf(policy);
+}
+
 /** Whether services of the network can have addresses. */
 export function hasServiceAddresses({ services }: Pick<HostOptions, 'services'>): boolean {
   return services === 'vip' || services === 'auto';

@@ -36,6 +36,7 @@ export * from './policy/flows';
 export type { ServiceState } from './services/service-state';
 export { givenNames, withGivenNames } from './overlay/given-names';
 export * from './host-options';
+export * from './host-selector';
 export {
   containerNameOf,
   sharedEndpoint,
@@ -61,7 +62,7 @@ export * from './services/service-check';
 export * from './services/service-labels';
 export * from './services/service-options';
 export * from './tunnel/tunnel';
-export { isIndirect } from './tunnel/sites';
+export { crossesInternet, isIndirect, siteOf } from './tunnel/sites';
 export { canonicalJson, hashText, hashToHex } from './digest';
 export { KeptShare } from './kept-share';
 export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';

@@ -2,6 +2,7 @@
 
 import type { HostFact, NetworkFact } from './facts';
 import type { SharedNetwork } from './item-schemas';
+import { siteOf, type Placed } from './tunnel/sites';
 import { tunnelOverheadBytes, usesTunnel, type Encryption } from './tunnel/tunnel';
 
 /** Bytes that VXLAN adds to a packet: inner Ethernet 14, VXLAN 8, UDP 8 and the outer IP header. */
@@ -13,7 +14,7 @@ export const leastIpv6Mtu = 1_280;
 /** The most paths with a small MTU that one host measures and reports. */
 export const maxNarrowPaths = 64;
 
-export type HostLink = Pick<HostFact, 'underlayMtu' | 'vtep' | 'publicAddress'>;
+export type HostLink = Placed & Pick<HostFact, 'underlayMtu'>;
 type HostPaths = HostLink & Pick<HostFact, 'id' | 'pathMtus'>;
 type Sizes = Pick<SharedNetwork, 'mtu' | 'pathMtu'>;
 
@@ -21,7 +22,7 @@ type Sizes = Pick<SharedNetwork, 'mtu' | 'pathMtu'>;
 const ethernet: HostLink = { vtep: '0.0.0.0', underlayMtu: 1_500 };
 const familyOf = ({ vtep }: HostLink): 'ipv4' | 'ipv6' => (vtep.includes(':') ? 'ipv6' : 'ipv4');
 const mayTunnel = (network: Encryption, host: HostLink): boolean =>
-  usesTunnel(network) || host.publicAddress !== undefined;
+  usesTunnel(network) || siteOf(host) !== undefined;
 
 /** The MTU of the host's WireGuard devices. */
 export function tunnelMtuOf(host: HostLink): number {

@@ -33,6 +33,7 @@ const configuration = `
   skein policy allow shop --from label:role=client --to any --port 80,80/udp
   skein policy allow shop --from label:role=client --to domain=api.test --port 80,80/udp
   skein policy allow shop --from outside --to web --port 80,80/udp
+  skein policy allow shop --from outside --to mapped --port 80,80/udp
   skein policy allow shop --from device=laptop --to web --port 80,80/udp
   skein policy allow shop --from host --to web --port 80-81,80-81/udp
   skein policy allow shop --from via=forward --to web --port 80

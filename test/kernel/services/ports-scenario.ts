@@ -130,7 +130,12 @@ async function conflict() {
   const [taken, others] = [await askHere(5000), await askHere(8080)];
   await h1.run('stopListening', 5000);
   const { faults: later } = await agentOf('h1').check();
-  return { faults, taken, others, later, freed: await askHere(4999) };
+  const freed = await askHere(4999);
+  await h1.run('listen', 5000);
+  const { faults: again } = await agentOf('h1').check();
+  const restarted = await askHere(5000);
+  await h1.run('stopListening', 5000);
+  return { faults, taken, others, later, freed, again, restarted };
 }
 
 async function withoutAgents() {

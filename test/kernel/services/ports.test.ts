@@ -96,6 +96,11 @@ for (const { title, environment, lacking } of await toolReleases()) {
       expect([answersOf(others), later, answersOf(freed)]).toEqual([from('b'), [], from('b')]);
     });
 
+    it('give a port back to the program of the host when that has restarted', () => {
+      const { faults, taken, again, restarted } = observed.conflict;
+      expect([again, restarted]).toEqual([faults, taken]);
+    });
+
     it('work while the agents are dead, and keep their connections when they are back', () => {
       const { fresh, kept, changes } = observed.withoutAgents;
       const { udp4, udp6 } = flowsTo('b');

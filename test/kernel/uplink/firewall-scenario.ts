@@ -49,6 +49,29 @@ function obey(step: string, faults: readonly string[]): void {
   }
 }
 
+const copyCount = (variant: string): number =>
+  inBoth(variant, '-S').match(/skein-copy/g)?.length ?? 0;
+
+function addAddressRule(variant: string): void {
+  const rule = '-d 172.16.0.0/12 -p tcp --syn -m comment --comment "no visitors" -j DROP';
+  inside(
+    'h1',
+    `iptables-${variant} -t nat -A POSTROUTING -s 172.17.0.0/16 ! -o docker0 -j MASQUERADE
+     iptables-${variant} -A DOCKER-USER ${rule}`,
+  );
+}
+
+/** The operator closes the ports of containers by their addresses, and later opens them again. */
+async function withAddressRules(variant: string) {
+  addAddressRule(variant);
+  keep(web);
+  keep(web);
+  const closed = { copies: copyCount(variant), passing: (await passing(300))[2] };
+  inside('h1', `iptables-${variant} -D DOCKER-USER 1`);
+  keep(web);
+  return { closed, opened: { copies: copyCount(variant), passing: await passing() } };
+}
+
 const observed: Record<string, unknown> = {};
 await program(web);
 publishByHand();
@@ -64,6 +87,7 @@ for (const variant of ['nft', 'legacy']) {
   const closed = { faults: closing, passing: (await passing(300)).slice(2) };
   obey('uplink/iptables-plan: iptables -D', closing);
   const opened = { faults: keep(web), passing: await passing() };
+  const copied = await withAddressRules(variant);
   inBoth(variant, '-A FORWARD -j REJECT');
   const faults = keep(web);
   const rejected = { faults, passing: await passing(300) };
@@ -73,6 +97,7 @@ for (const variant of ['nft', 'legacy']) {
     docker,
     closed,
     opened,
+    copied,
     rejected,
     obeyed: { faults: keep(web), passing: await passing() },
   };
@@ -108,8 +133,9 @@ observed['chains when off'] = chains().length;
 // The script's own functions, without systemd. The containers have ended.
 await program(web);
 inBoth('legacy', '-P FORWARD DROP');
+addAddressRule('nft');
 keep(web);
-const chainsBefore = chains().length;
+const [chainsBefore, copiesBefore] = [chains().length, copyCount('nft')];
 for (const each of [...agents, a, b, net]) each.stop();
 sh('ip -n a link del eth0; ip -n t link del eth0; mkdir /run/cleanup');
 // As after a reload of the firewall: one jump is gone, and another is there twice.
@@ -122,6 +148,7 @@ const printed = inside(
 observed['cleanup'] = {
   printed,
   chains: [chainsBefore, chains().length],
+  copies: [copiesBefore, copyCount('nft')],
   left: inside(
     'h1',
     `{ nft list tables; ip link; ip route; ls /run/netns; } | grep -E 'sk-h1|skup' || true`,

@@ -43,6 +43,13 @@ describeWherePossible(lacking, "uplinks beside the host's firewall", () => {
       expect(seen[variant]?.['opened']).toEqual({ faults: [], passing: all });
     });
 
+    it(`obey the rules of iptables-${variant} that know containers by their addresses`, () => {
+      expect(seen[variant]?.['copied']).toEqual({
+        closed: { copies: 1, passing: false },
+        opened: { copies: 0, passing: all },
+      });
+    });
+
     it(`do not pass a later rule of the operator in iptables-${variant}, which is named with a command that helps`, () => {
       expect(seen[variant]?.['rejected']).toEqual({
         faults: naming('-A FORWARD -j REJECT'),
@@ -79,6 +86,7 @@ describeWherePossible(lacking, "uplinks beside the host's firewall", () => {
     expect(seen['cleanup']).toEqual({
       printed: '',
       chains: [4, 0],
+      copies: [1, 0],
       left: '',
       forwarding: ['0', '0', '0'],
     });

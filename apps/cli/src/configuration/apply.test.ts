@@ -1,7 +1,8 @@
 // export, diff and apply for files that can be applied. refused-plans.test.ts has the others.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { errorCodes, isChosen, SkeinError } from '@skein/contracts';
+import { errorCodes, SkeinError } from '@skein/contracts';
+import { isChosen } from '@skein/share';
 import fc from 'fast-check';
 import { settled } from '../../../../libs/registry/test/records';
 import { context, features } from '../../../../libs/registry/test/world';

@@ -3,8 +3,8 @@
 // is the rest of its steps. That lets `apply` notice foreign changes, and continue after a stop.
 
 import { parseDuration } from '@skein/cli-output';
-import { demandedKeysOf, isTrusted, SkeinError, type Mute } from '@skein/contracts';
-import { hostLabel } from '@skein/share';
+import { SkeinError, type Mute } from '@skein/contracts';
+import { demandedKeysOf, isTrusted, hostLabel} from '@skein/share';
 import type { ClusterState, NetworkState, Subject } from './cluster-state';
 import { otherHosts, type Configuration, type Labels } from './file-format';
 import { demandSameFixedParts } from './fixed-parts';

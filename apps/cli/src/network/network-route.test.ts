@@ -2,7 +2,6 @@
 // process.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { advised } from '@skein/advice';
 import { settled } from '../../../../libs/registry/test/records';
 import { context, features } from '../../../../libs/registry/test/world';
 import { applied, differences, everything, exported, gateway } from '../../test/applied-cluster';
@@ -88,15 +87,6 @@ describe('network route add --via-hosts', () => {
     await add(all, { viaHosts: ['h1'] });
     const change = update(gateway.session(), 'shop', { [option]: false });
     await expect(change).rejects.toThrow(`needs the option --${option}`);
-  });
-
-  it('tells of the family that still leaves through each host, until the advice is followed', async () => {
-    await applied({ networks: { shop: { subnets: [...shop.subnets, 'fd00:1::/64'] } } });
-    const warning = await add(all, { viaHosts: ['h1'] });
-    expect(await world.problems('egress_bypassed')).toHaveLength(1);
-    const words = advised('uplink/egress-text: skein network route add', warning).split(' ');
-    await add(words[5] ?? '', { viaHosts: words.slice(7) });
-    expect(await world.problems('egress_bypassed')).toEqual([]);
   });
 });
 

@@ -3,7 +3,7 @@
 import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { egressRouteText, heldText, openFamilyTexts, type HostOptions } from '@skein/share';
+import { egressRouteText, heldText, type HostOptions } from '@skein/share';
 import { subnetUsage } from '../client/subnet-usage';
 import { downHostAdvice, hostsText } from '../output/network-hosts';
 import { causeText, labelsText, programmedText, warn } from '../output/texts';
@@ -32,6 +32,10 @@ export interface CreateOptions extends HostOptions {
 /** The gateway's limit for `--wait`. It is checked here too, because the gateway gets the value only after the network is created. */
 export const maxWaitMs = 30_000;
 
+/** Otherwise Docker's own bridge would lead the containers outside. */
+const confinedWithoutOutbound = ({ outbound }: HostOptions): HostOptions =>
+  outbound === false ? { confined: true } : {};
+
 export async function create(session: Session, name: string, options: CreateOptions) {
   const { api, out } = session;
   const { subnet, range, gateway, reserve, label, ipv4, ipv6, wait, ...rest } = options;
@@ -44,6 +48,7 @@ export async function create(session: Session, name: string, options: CreateOpti
   );
   const body = {
     name,
+    ...confinedWithoutOutbound(rest),
     ...rest,
     subnets,
     labels: label,
@@ -90,7 +95,12 @@ export async function update(session: Session, network: string, options: UpdateO
   }
   const { mtu, label, removeLabel, ...rest } = given;
   const labels = labelChanges({ label, removeLabel });
-  const body = { ...rest, mtu: mtu === 'auto' ? null : mtu, labels };
+  const body = {
+    ...confinedWithoutOutbound(rest),
+    ...rest,
+    mtu: mtu === 'auto' ? null : mtu,
+    labels,
+  };
   // That module loads schemas, which would slow down the other commands of this file.
   const { lostAddressWarnings } = await import('./lost-addresses');
   const lostAddresses = await lostAddressWarnings(session.api, network, options.services);
@@ -115,7 +125,7 @@ export async function warnOfPolicy({ api, out }: Session, network: NetworkView):
   if (confined && !outbound && !internal) {
     warn(
       out,
-      `Under deny, no container of ${name} reaches the outside, not even through Docker's bridge. To audit and allow outbound traffic, run \`skein network update ${name} --outbound\``,
+      `No container of ${name} reaches the outside, not even through Docker's bridge. To audit and allow outbound traffic, run \`skein network update ${name} --outbound\``,
     );
   }
   for (const warning of policy === 'deny' ? await wayOutWarnings(api, name) : [])
@@ -123,8 +133,7 @@ export async function warnOfPolicy({ api, out }: Session, network: NetworkView):
 }
 
 export async function warnOfEgress({ api, out }: Session, network: NetworkView): Promise<void> {
-  const bypasses = await egressWarnings(api, network.name);
-  for (const warning of [...openFamilyTexts(network), ...bypasses]) warn(out, warning);
+  for (const warning of await egressWarnings(api, network.name)) warn(out, warning);
 }
 
 export async function change({ api, out }: Session, network: string, body: object, wait?: number) {
@@ -142,6 +151,11 @@ export async function defaults({ api, out }: Session, options: HostOptions) {
     ? api.patch(place, options)
     : api.get(place));
   out.show(found, () => fields(optionLines(found)));
+  if (options.encrypted === false)
+    warn(
+      out,
+      'Hosts with public addresses talk in clear from now on, except in encrypted networks',
+    );
 }
 
 export async function list({ api, out }: Session) {

@@ -102,18 +102,18 @@ it('names a published port that no rule opens', async () => {
   expect(await detailsOf('port_without_rule')).toBe('');
 });
 
-it("warns of Docker's -p under deny, until a rule says that it is meant", async () => {
-  await applied('networks: {shop: {policy: deny}}');
+it("names a port of Docker's -p that no rule opens", async () => {
+  await applied('networks: {shop: {policy: deny, confined: true}}');
   const labels = { 'skein.ports': '5432:5432/tcp' };
   const container = { runtime: 'docker', id: 'a' } as const;
   const place = { network: 'shop', host: 'h1', endpointId: 'e1' };
   await world.domain.ownEndpoints.attach({ ...place, engine: 'docker', waitMs: 0 }, context());
   const description = { name: 'db-1', service: 'db', labels, container };
   await world.domain.ownEndpoints.describe({ ...place, ...description }, context());
-  const detail = await detailsOf('port_bypasses_policy');
-  expect(detail).toMatch(/^Port 5432\/tcp of its host leads everybody to db-1 on h1/);
+  const detail = await detailsOf('port_without_rule');
+  expect(detail).toMatch(/^No rule allows clients from outside at the published port 5432/);
   await followRule(detail);
-  expect(await detailsOf('port_bypasses_policy')).toBe('');
+  expect(await detailsOf('port_without_rule')).toBe('');
 });
 
 it('names the devices whose host is off, or has a new address', async () => {

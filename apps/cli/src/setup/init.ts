@@ -30,6 +30,7 @@ import {
   type Ports,
 } from '@skein/install';
 import { cidr, containsCidr } from '@skein/ip';
+import { crossesInternet } from '@skein/share';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { recoveryKeyLines, replaceRecoveryKey, storedRecoveryKey } from '../backup/recovery-key';
@@ -54,7 +55,7 @@ import { checkFirewall } from '../firewall/advice';
 import { checkManagerPrograms } from '../machine/manager-programs';
 import { choosePorts, portsToOpen } from '../machine/ports';
 import { checkDnsName, checkMove, dnsNameOf, untilListed } from './move';
-import { isPublic, setDefaults } from './network-defaults';
+import { setDefaults } from './network-defaults';
 import type { RestoreHostOptions } from './restore-host';
 import { connectRuntimes, findDocker, type Docker } from './runtimes';
 import { Steps } from '../output/steps';
@@ -100,7 +101,7 @@ export async function init(given: InitOptions): Promise<void> {
   const api = new Api(managerGateway());
   if (plan.setsDefaults || options.encrypted !== undefined)
     await untilAnswered(() =>
-      setDefaults(api, steps, { ...options, ...plan.place, publicAddress: options.publicAddress }),
+      setDefaults(api, steps, { ...options, ...plan.place }),
     );
   // The recovery key is created before the list of managers, because that list starts the first backup.
   const lacksKey = host.store === undefined && !(await untilAnswered(() => storedRecoveryKey(api)));
@@ -327,7 +328,7 @@ async function create(steps: Steps, place: Place, { store, layout }: InitOptions
     voters: [hostId],
     store,
     firstPool,
-    ...((publicAddress !== undefined || isPublic(address)) && { isWide: true }),
+    ...((publicAddress !== undefined || crossesInternet(address)) && { isWide: true }),
   };
   const host = movedTo(first, { publicAddress, dnsName });
   const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), Date.now());

@@ -196,7 +196,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
 
   const chosen = choosePorts(steps, { address, options, ofCluster: enrolment.ports, isManager });
   const { ports } = chosen;
-  const { seenAddress = address, hostsWithoutTunnel } = enrolment;
+  const { seenAddress = address, hostsWithoutTunnel, needsTunnel } = enrolment;
   const publicAddress = seenAddress === address ? undefined : seenAddress;
   const dnsName = dnsNameOf(options) || undefined;
   await checkDnsName(
@@ -215,6 +215,13 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
     throw checkFailed(
       `This machine is behind NAT, at ${publicAddress}, and ${hostsWithoutTunnel.join(', ')} cannot make a tunnel to it`,
       'Install the kernel module wireguard there, or the package wireguard-go.',
+    );
+  }
+  const lacking = hasWireguard ? hostsWithoutTunnel?.join(', ') : 'this machine';
+  if (needsTunnel && lacking !== undefined) {
+    throw checkFailed(
+      `Traffic with a public address is encrypted, and WireGuard is missing on ${lacking}`,
+      'Install the kernel module wireguard, or the package wireguard-go.',
     );
   }
   const isAlone = publicAddress !== undefined && neighbors.length === 0 && !isManager;

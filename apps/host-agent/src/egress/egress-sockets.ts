@@ -1,9 +1,8 @@
 // Gives the checks of egress hosts their sockets, and the addresses of this host.
 
 import { Socket } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { egressCheckPort, isUplinkAddress, type EgressCheck } from '@skein/dataplane';
-import { inNamespace, loadLibc } from '@skein/netlink';
+import { hostAddresses, inNamespace, loadLibc, type Libc } from '@skein/netlink';
 import { clientSocket } from '@skein/resolver';
 import type { CheckAnswer } from './egress-checks';
 
@@ -42,8 +41,7 @@ function answerOf(socket: Socket, timeoutMs: number): Promise<CheckAnswer> {
   });
 }
 
-export function ownAddresses(): string[] {
-  const all = Object.values(networkInterfaces()).flatMap((ofLink = []) => ofLink);
-  const routed = all.filter(({ address, scopeid }) => !scopeid && !isUplinkAddress(address));
-  return [...new Set(routed.map(({ address }) => address))].sort();
+export function ownAddresses(libc: Libc): string[] {
+  const isRouted = (text: string): boolean => !text.startsWith('fe80:') && !isUplinkAddress(text);
+  return [...new Set(hostAddresses(libc).filter(isRouted))].sort();
 }

@@ -1,7 +1,7 @@
 // Chooses among the egress hosts of each route, and moves open connections to a changed route.
 
 import type { HostState } from '@skein/agent';
-import type { NetlinkKernel } from '@skein/netlink';
+import { loadLibc, type Libc, type NetlinkKernel } from '@skein/netlink';
 import type { HostPart } from '../host-part';
 import { EgressChecks } from './egress-checks';
 import { askEgressHost, ownAddresses } from './egress-sockets';
@@ -16,12 +16,13 @@ export function egressPart(
   { settings, share, current, mailbox, time, logger }: EgressNeeds,
   kernel: NetlinkKernel,
 ): HostPart & { egress: EgressChecks; rerouted: () => Promise<void> } {
+  let libc: Libc | undefined;
   const egress = new EgressChecks({
     settings,
     share,
     hasJoined: (id) => current.hasJoined(id),
     ask: (check, timeoutMs) => askEgressHost(check, kernel.pathOf(check.netns), timeoutMs),
-    ownAddresses,
+    ownAddresses: () => (libc ? ownAddresses(libc) : []),
     onChange: () => mailbox.post({ kind: 'program' }),
     time,
     logger,
@@ -31,6 +32,7 @@ export function egressPart(
   return {
     egress,
     rerouted: () => rerouted,
+    start: async () => void (libc = await loadLibc()),
     stop: () => egress.stop(),
     share: (changes) => {
       if (changes === null) egress.follow();

@@ -18,6 +18,7 @@ import {
 } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import type { NamesOfAddress } from '@skein/names';
+import type { RefusedLookup } from '@skein/resolver';
 import { collectedFlows, fewerFlows, flowsByService, type Flow } from '@skein/share';
 import { canonicalAddress, policyTable } from '@skein/dataplane';
 import { FlowPeers } from './flow-peers';
@@ -31,6 +32,7 @@ export interface FlowCollectorOptions {
   readonly share: () => Share;
   /** Returns for each pair of client and server the names that the client has looked up. */
   readonly namesOf?: (netns: string, pairs: [string, string][]) => Promise<NamesOfAddress[] | null>;
+  readonly refusedLookups?: (netns: string) => Promise<RefusedLookup[] | null>;
   /** While this is true, an open connection may be one of `skein explain --connect`. */
   readonly isTracing?: () => boolean;
   readonly time: Time;
@@ -201,6 +203,8 @@ export class FlowCollector {
       const domainsOf = await this.#domainsIn(request.netns, peers, [...others, ...found.open]);
       collecting.table.take({ ...found, elements: others }, time.wallMs(), domainsOf);
       collecting.called.take({ elements: called, counters: {}, open }, time.wallMs());
+      const refused = network.policy === 'deny' && (await this.options.refusedLookups?.(request.netns));
+      if (refused) collecting.table.takeLookups(refused, time.wallMs());
       done();
     });
     collecting.reading = reading.catch(() => (collecting.listedAt = undefined));

@@ -5,6 +5,7 @@
 import { maxFlows } from '@skein/contracts';
 import type { CountedFlow, FlowElement, FlowReading } from '@skein/kernel';
 import { resolverAddress, type NamesOfAddress } from '@skein/names';
+import type { RefusedLookup } from '@skein/resolver';
 import {
   addFlow,
   fewerFlows,
@@ -77,6 +78,17 @@ export class FlowTable {
       const { flows, lost } = fewerFlows(this.flows(now), shrunkFlows);
       this.#flows = new Map(flows.map((flow) => [flowKey(flow), flow]));
       this.missed += lost;
+    }
+  }
+
+  /** A refused lookup is a flow to the name, at the port of name servers. */
+  takeLookups(refused: readonly RefusedLookup[], now: number): void {
+    for (const { source, name: domain, count } of refused) {
+      const { peer: from } = this.peers.holderOf(source);
+      const to = { kind: 'outside', name: '0.0.0.0/0', domain } as const;
+      const times = { firstAt: now, lastAt: now };
+      this.#add({ from, to, protocol: 'udp', port: 53, verdict: 'denied', count, ...times });
+      this.refused.denied += count;
     }
   }
 

@@ -20,6 +20,7 @@ export function flowsPart(
     kernel,
     share,
     namesOf: (netns, pairs) => names.process.ask('namesOf', netns, pairs),
+    refusedLookups: (netns) => names.process.ask('takeRefused', netns),
     isTracing: () => traces.isTracing,
     time,
     logger,

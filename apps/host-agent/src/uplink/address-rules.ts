@@ -1,75 +1,107 @@
-// Finds the rules of iptables that know containers by their addresses, as those of ufw-docker do.
-// The host sees other addresses for Skein's containers, so such rules miss them. Pure.
+// The operator's rules in DOCKER-USER often know containers by their addresses, as those of
+// ufw-docker do. The host sees other addresses for Skein's containers, so each such rule gets a
+// copy for them, right after it. Pure.
 
 import { hostRanges } from '@skein/dataplane';
 import { containsCidr, isCatchAll, parseCidr } from '@skein/ip';
+import { hostLinkPrefix } from '@skein/kernel';
 
-const chain = 'DOCKER-USER';
-const prefixOption = / -[sd] (\S+)/g;
-const lettingPass = / -j (ACCEPT|RETURN|LOG)\b/;
+/** Before the target of each copy. deploy/skein-cleanup removes the rules that have it. */
+const copyMark = ' -m comment --comment skein-copy';
+/** iptables lists these conditions first, and in this order. */
+const optionOrder = 'sdio';
+const dockerBridges = ['docker0', 'docker+', 'br-+', 'br+'];
 
-export interface AddressRules {
-  /** The prefix that stands for containers. */
-  readonly prefix: string;
-  /** Skein's prefix in the same family. */
-  readonly range: string;
-  /** Copies of the rules for `range` that the chain lacks. */
-  readonly missing: readonly { readonly position: number; readonly conditions: string }[];
+export interface Containers {
+  /** The lines of `iptables -t nat -S`, in which the runtimes masquerade their subnets. */
+  readonly nat: readonly string[];
+  /** The uplinks of Skein's networks, by their subnets. */
+  readonly uplinks: Readonly<Record<string, string>>;
 }
 
-export const mayHaveAddressRules = (listing: readonly string[]): boolean =>
-  rulesIn(listing).some((rule) => / -[sd] /.test(rule));
+/** `listing` has the lines of `iptables -S`. */
+export const mayNeedCopies = (listing: readonly string[]): boolean =>
+  [...operatorChains(listing).values()].flat().some((rule) => / -[sd] | -[io] (br|docker)/.test(rule));
 
 /**
- * `listing` has the lines of `iptables -S`, and `nat` those of the table `nat`, in which the
- * runtimes masquerade their subnets.
+ * Returns the lines for `iptables-restore --noflush` that bring the copies up to date. Without
+ * `containers`, they remove all.
  */
-export function addressRules(
-  listing: readonly string[],
-  nat: readonly string[],
-): AddressRules | undefined {
-  const rules = rulesIn(listing);
-  if (rules.every((rule) => lettingPass.test(rule))) return undefined;
-  const subnets = nat.flatMap((line) => / -s (\S+) ! -o \S+ -j MASQUERADE/.exec(line)?.[1] ?? []);
-  const prefixes = rules.flatMap((rule) =>
-    [...rule.matchAll(prefixOption)].map(([, text]) => text),
-  );
-  const prefix = prefixes.find((text = '') => subnets.some((subnet) => covers(text, subnet)));
-  if (prefix === undefined) return undefined;
-  const range = hostRanges[prefix.includes(':') ? 'ipv6' : 'ipv4'];
-  const missing = rules.flatMap((rule, at) => {
-    const conditions = rule.replaceAll(` ${prefix} `, ` ${range} `);
-    // A rule for all other addresses covers Skein's too, and its copy would cover the containers.
-    const needsCopy = !rules.includes(conditions) && !/ ! -[sd] /.test(rule);
-    return needsCopy ? { position: at + 1, conditions } : [];
+export function copyChanges(listing: readonly string[], containers?: Containers): string[] {
+  const chains = operatorChains(listing);
+  const wanted = new Map([...chains].map(([name, rules]) => [name, withCopies(rules, containers)]));
+  const isInPlace = (name: string): boolean => wanted.get(name)?.join() === chains.get(name)?.join();
+  const outdated = listing.filter((line) => {
+    const [, name = ''] = line.split(' ');
+    return line.includes(copyMark) && !(chains.has(name) && isInPlace(name));
   });
-  return { prefix, range, missing };
+  const inserts = [...wanted].flatMap(([name, rules]) =>
+    (isInPlace(name) ? [] : rules).flatMap((rule, at) =>
+      rule.includes(copyMark) ? `-I ${name} ${at + 1}${rule}` : [],
+    ),
+  );
+  return [...outdated.map((line) => line.replace('-A', '-D')), ...inserts];
 }
 
-/** Returns the command that adds the missing copies. */
-export function copyingCommand(
-  program: string,
-  { prefix, range, missing }: AddressRules,
-  isUfw: boolean,
-): string {
-  if (!isUfw) {
-    const inserts = missing.map(
-      (copy) => `${program} -I ${chain} ${copy.position}${copy.conditions}`,
-    );
-    return inserts.reverse().join('; ');
+/** Whether the rules have copies, or need some. */
+export const knowsContainers = (listing: readonly string[], containers: Containers): boolean =>
+  listing.some((line) => line.includes(copyMark)) || copyChanges(listing, containers).length > 0;
+
+/** Returns the conditions and the target of each rule in DOCKER-USER and the chains that it calls. */
+function operatorChains(listing: readonly string[]): Map<string, string[]> {
+  const chains = new Map<string, string[]>([['DOCKER-USER', []]]);
+  for (const [name, rules] of chains) {
+    const start = `-A ${name}`;
+    for (const line of listing.filter((text) => text.startsWith(`${start} `))) {
+      rules.push(line.slice(start.length));
+      const target = / -[jg] (\S+)/.exec(line)?.[1] ?? '';
+      if (listing.includes(`-N ${target}`) && !chains.has(target)) chains.set(target, []);
+    }
   }
-  // ufw writes the chain again from this file.
-  const file = `/etc/ufw/after${prefix.includes(':') ? '6' : ''}.rules`;
-  return `sed -i '\\#^-A ${chain} .*${prefix}#{p;s#${prefix}#${range}#g}' ${file}; ufw reload`;
+  return chains;
 }
 
-/** Returns the conditions and the target of each rule. */
-function rulesIn(listing: readonly string[]): string[] {
-  const start = `-A ${chain}`;
-  return listing.flatMap((line) => (line.startsWith(`${start} `) ? line.slice(start.length) : []));
+function withCopies(rules: readonly string[], containers: Containers | undefined): string[] {
+  const own = rules.filter((rule) => !rule.includes(copyMark));
+  return own.flatMap((rule) => {
+    // An operator may have written a copy.
+    const copies = (containers ? variantsOf(rule, containers) : []).filter((copy) => !own.includes(copy));
+    return [rule, ...copies.map((copy) => copy.replace(/( -[jg] \S+.*)?$/, `${copyMark}$1`))];
+  });
+}
+
+/** Returns the rule with each choice of its conditions changed to match Skein's containers. */
+function variantsOf(rule: string, containers: Containers): string[] {
+  const [, head = '', tail = ''] = /^((?:(?: !)? -[sdio] \S+)*)(.*)$/.exec(rule) ?? [];
+  let variants: string[][] = [[]];
+  for (const [given] of head.matchAll(/(?: !)? -[sdio] \S+/g)) {
+    const choices = [given, ...counterpartsOf(given, containers)];
+    variants = variants.flatMap((chosen) => choices.map((choice) => [...chosen, choice]));
+  }
+  const optionOf = (text: string): number => optionOrder.indexOf(text.charAt(text.indexOf('-') + 1));
+  return variants
+    .filter((conditions) => new Set(conditions.map(optionOf)).size === conditions.length)
+    .map((conditions) => conditions.sort((one, other) => optionOf(one) - optionOf(other)))
+    .map((conditions) => `${conditions.join('')}${tail}`);
+}
+
+/**
+ * Skein's containers count like those on Docker's default bridge. A condition with `!` has no
+ * counterpart, since that would match Docker's containers.
+ */
+function counterpartsOf(condition: string, { nat, uplinks }: Containers): string[] {
+  const [, option = '', value = ''] = condition.split(' ');
+  const masquerading = nat.filter((line) => / -s \S+ ! -o \S+ -j MASQUERADE/.test(line));
+  const ofBridge = masquerading.find((line) => line.includes(' docker0 ')) ?? masquerading[0];
+  if (option === '!') return [];
+  if (dockerBridges.includes(value)) return [` ${option} ${hostLinkPrefix}+`];
+  if (covers(value, / -s (\S+)/.exec(ofBridge ?? '')?.[1] ?? ''))
+    return [` ${option} ${hostRanges[value.includes(':') ? 'ipv6' : 'ipv4']}`];
+  return Object.hasOwn(uplinks, value) ? [` ${option === '-s' ? '-i' : '-o'} ${uplinks[value]}`] : [];
 }
 
 function covers(prefix: string, subnet: string): boolean {
   const [outer, inner] = [parseCidr(prefix), parseCidr(subnet)];
-  return outer.ok && inner.ok && !isCatchAll(outer.value) && containsCidr(outer.value, inner.value);
+  if (!outer.ok || !inner.ok) return false;
+  return !isCatchAll(outer.value) && containsCidr(outer.value, inner.value);
 }

@@ -6,8 +6,8 @@ import { hostLinkPrefix } from '@skein/kernel';
 import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { forwardChains } from '@skein/netlink';
-import type { Fault } from '@skein/problems';
-import { addressRules, mayHaveAddressRules } from './address-rules';
+import { fault, type Fault } from '@skein/problems';
+import { copyChanges, knowsContainers, mayNeedCopies } from './address-rules';
 import {
   dropsByPolicy,
   iptablesChanges,
@@ -43,28 +43,31 @@ export async function keepFirewall(
   ] as const) {
     for (const path of programsOf(family)) {
       const program = basename(path);
-      // It refuses tables that nft has written. Those are looked at below.
-      const listing = await runProgram(path, ['-w', '-S']).catch(() => []);
+      const listing = await listingOf(path);
       if (listing.length === 0) continue;
       // The usual program gets the chain at once, since Docker may set the policy at any time.
       const isNeeded = program === `${family}tables` || dropsByPolicy(listing);
       const isWanted = mayChange && isUsed(use) && isNeeded;
-      const changes = isShared && !isWanted ? [] : iptablesChanges(listing, isWanted);
-      let hasChain = isWanted;
+      const nat = mayNeedCopies(listing) ? await listingOf(path, ['-t', 'nat']) : [];
+      const containers = { nat, uplinks: isShared ? {} : (use.uplinks ?? {}) };
+      const copies = copyChanges(listing, mayChange && isUsed(use) ? containers : undefined);
+      const changes = isShared && !isWanted ? [] : [...iptablesChanges(listing, isWanted), ...copies];
+      let isChanged = mayChange;
       try {
         if (changes.length > 0) {
-          await runProgram(`${path}-restore`, ['-w', '--noflush'], `${changes.join('\n')}\n`);
+          const input = ['*filter', ...changes, 'COMMIT', ''].join('\n');
+          await runProgram(`${path}-restore`, ['-w', '--noflush'], input);
           logger.info({ program, changes }, 'changed the forwarding rules of iptables');
         }
       } catch (thrown) {
         logger.failed('change iptables', { program, fault: (thrown as Error).message });
-        hasChain = false;
+        isChanged = false;
       }
-      const byAddress =
-        isUsed(use) && mayHaveAddressRules(listing)
-          ? addressRules(listing, await runProgram(path, ['-w', '-t', 'nat', '-S']).catch(() => []))
-          : undefined;
-      findings.push(...iptablesFindings(program, listing, use, hasChain, byAddress));
+      const current = isChanged && copies.length > 0 ? await listingOf(path) : listing;
+      const isCopied = isUsed(use) && knowsContainers(current, containers);
+      findings.push(...iptablesFindings(program, current, use, isWanted && isChanged, isCopied));
+      if (isCopied && !isChanged && copyChanges(current, containers).length > 0)
+        findings.push(fault('firewall_opened.addresses', { program }));
     }
   }
   const either = {
@@ -96,6 +99,11 @@ export async function keepFirewall(
     findings.push(...nftablesPortFindings(chain, listing, { ...either, ports }));
   }
   return findings;
+}
+
+/** iptables refuses tables that nft has written. */
+function listingOf(path: string, table: readonly string[] = []): Promise<string[]> {
+  return runProgram(path, ['-w', ...table, '-S']).catch(() => []);
 }
 
 export function hasLegacyTables(family: 'ip' | 'ip6'): boolean {

@@ -138,7 +138,11 @@ export class HostServices {
     const ids = new Set(networks.map(({ id }) => id));
     const services =
       this.options.share().services?.filter(({ networkId }) => ids.has(networkId)) ?? [];
+    const uplinks = networks.flatMap(({ vni, subnets }) =>
+      subnets.map(({ cidr }) => [cidr, hostLinkName(vni)] as const),
+    );
     return {
+      uplinks: Object.fromEntries(uplinks),
       ports: services.flatMap(({ id: serviceId, name: service, ports = [] }) =>
         ports
           .filter(({ address }) => address === undefined || address.includes(':') === isIpv6)

@@ -12,7 +12,7 @@ describe("Skein's chain", () => {
   const after = [...docker, '-N SKEIN-FORWARD', ...changes.filter((line) => line.startsWith('-A'))];
 
   it("opens no way into Docker's networks", () => {
-    expect(changes.slice(2, 4)).toEqual([
+    expect(changes.slice(1, 3)).toEqual([
       '-A SKEIN-FORWARD -o br-0123456789ab -j RETURN',
       '-A SKEIN-FORWARD -i skup+ -j ACCEPT',
     ]);

@@ -7,7 +7,6 @@ import { noNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
 import { fault, type Fault } from '@skein/problems';
 import { formatPort, type SharedPort } from '@skein/share';
-import { copyingCommand, type AddressRules } from './address-rules';
 import { asIptables } from './nftables-rules';
 import { portVerdicts, type NamedRule } from './port-rules';
 
@@ -25,14 +24,13 @@ const rulesOf = (listing: Listing, name: string): string[] =>
 
 export const dropsByPolicy = (listing: Listing): boolean => listing.includes('-P FORWARD DROP');
 
-/** The input for `iptables-restore --noflush`. Empty if nothing must change. */
+/** The lines for `iptables-restore --noflush`. Empty if nothing must change. */
 export function iptablesChanges(listing: Listing, isWanted: boolean): string[] {
   const forward = rulesOf(listing, 'FORWARD');
   const jumps = forward.filter((line) => line === jump);
   const withoutJumps = [`:${chain} - [0:0]`, ...jumps.map(() => `-D FORWARD -j ${chain}`)];
-  const table = (lines: string[]): string[] => ['*filter', ...lines, 'COMMIT'];
   if (!isWanted)
-    return listing.includes(`-N ${chain}`) ? table([...withoutJumps, `-X ${chain}`]) : [];
+    return listing.includes(`-N ${chain}`) ? [...withoutJumps, `-X ${chain}`] : [];
   // Before release 28, only the policy keeps Docker's networks closed.
   const ofDocker = forward.flatMap(
     (line) => /^-A FORWARD -o ([\w.-]+) -j DOCKER$/.exec(line)?.[1] ?? [],
@@ -48,7 +46,7 @@ export function iptablesChanges(listing: Listing, isWanted: boolean): string[] {
     jumps.length === 1 &&
     forward.at(-1) === jump &&
     rulesOf(listing, chain).join() === rules.join();
-  return isInPlace ? [] : table([...withoutJumps, ...rules, jump]);
+  return isInPlace ? [] : [...withoutJumps, ...rules, jump];
 }
 
 type Verdict = { readonly rule: string; readonly accepts: boolean };
@@ -77,6 +75,8 @@ function verdictIn(listing: Listing, name: string, side: '-i' | '-o'): Verdict |
 export interface UplinkUse {
   readonly hasOutbound: boolean;
   readonly hasPorts: boolean;
+  /** The uplinks of the networks, by their subnets. */
+  readonly uplinks?: Readonly<Record<string, string>>;
   /** The published ports that this host accepts. */
   readonly ports?: readonly { serviceId: string; service: string; port: SharedPort }[];
 }
@@ -105,13 +105,13 @@ function portFindings(
   };
 }
 
-/** `hasChain`: Skein's chain is in place. */
+/** `hasChain`: Skein's chain is in place. `hasCopies`: rules know containers by their addresses. */
 export function iptablesFindings(
   program: string,
   listing: Listing,
   use: UplinkUse,
   hasChain: boolean,
-  byAddress?: AddressRules,
+  hasCopies = false,
 ): Fault[] {
   const isUfw = listing.some((line) => /^-A FORWARD -j ufw6?-before-forward$/.test(line));
   // Docker sets the policy to protect its own networks, not because the operator wants the host closed.
@@ -144,31 +144,14 @@ export function iptablesFindings(
       return [fault(id, { ...values, rule })];
     }
     // Rules that know containers by their addresses must decide, and the advice would bypass them.
-    if (isOfDocker || byAddress) return [];
+    if (isOfDocker || hasCopies) return [];
     return [fault(isUfw ? 'firewall_opened.ufw' : 'firewall_opened.iptables', values)];
   });
-  const ofAddresses = byAddress ? addressFindings(program, listing, byAddress, isUfw) : [];
-  return [...ofAll, ...ofPorts, ...ofAddresses];
-}
-
-function addressFindings(
-  program: string,
-  listing: Listing,
-  byAddress: AddressRules,
-  isUfw: boolean,
-): Fault[] {
-  const { prefix, range, missing } = byAddress;
-  const findings: Fault[] = [];
-  if (missing.length > 0) {
-    const id = isUfw ? 'firewall_opened.ufwAddresses' : 'firewall_opened.addresses';
-    const command = copyingCommand(program, byAddress, isUfw);
-    findings.push(fault(id, { program, prefix, range, command }));
-  }
   // ufw-docker asks the rules of `ufw route` first.
-  const asksUfw = listing.includes('-A DOCKER-USER -j ufw-user-forward');
-  if (asksUfw && listing.includes(`-A ufw-user-forward -o ${uplinks} -j ACCEPT`))
-    findings.push(fault('firewall_opened.ufwRoute', { program, uplinks }));
-  return findings;
+  const asksUfw = hasCopies && listing.includes('-A DOCKER-USER -j ufw-user-forward');
+  const isOpen = asksUfw && listing.includes(`-A ufw-user-forward -o ${uplinks} -j ACCEPT`);
+  const ofRoute = isOpen ? [fault('firewall_opened.ufwRoute', { program, uplinks })] : [];
+  return [...ofAll, ...ofPorts, ...ofRoute];
 }
 
 /** A base chain of nftables at the forward hook. */

@@ -18,6 +18,7 @@ import {
   startWithBridges,
 } from './places';
 import type { NamedCells, Row } from './rows';
+import { checkSideDoors, mappedVaultPorts } from './side-doors';
 import { isClosedByDesign, type Cell, type Site } from './table';
 
 interface Check {
@@ -35,7 +36,7 @@ const startVault = `
 skein network create vault --subnet 10.84.9.0/24 --subnet fd84:9::/64 --policy deny
 skein policy allow vault --from outside --to vault --port 80
 skein policy allow vault --from host --to vault --port 81
-${runCommand('vault', `--network vault -p 8008:80 --label skein.publish=${vaultPorts.outside}:80,${vaultPorts.host}:81`)}`;
+${runCommand('vault', `--network vault -p ${mappedVaultPorts.outside}:80 -p ${mappedVaultPorts.host}:81 --label skein.publish=${vaultPorts.outside}:80,${vaultPorts.host}:81`)}`;
 
 /** Returns the cells of `found` that are wrong, given the same table with bridges. */
 function wrongCells(control: readonly Cell[], found: readonly Cell[]): Cell[] {
@@ -186,6 +187,7 @@ export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
     { name: 'explain', run: () => explainCells(site, found) },
     ...(untilMended.length > 0 ? [{ name: 'remedy', run: mend }] : []),
     { name: 'outside', run: countAsOutside },
+    ...(row.name === 'plain' ? [{ name: 'side-doors', run: () => checkSideDoors(site) }] : []),
     { name: 'egress', run: () => checkEgress(site, found) },
     { name: 'manual', run: () => followManual(site, row) },
     { name: 'device', run: () => checkDevice(site) },

@@ -115,8 +115,8 @@ export const rows: readonly Row[] = [
     afterSkein: 'ufw route allow in on skup+; ufw route allow out on skup+',
     adviceOfInit: openPorts,
     named: [pastInput, throughInput],
-    untilMended: [{ says: 'know containers as', covers: isOfSkein }],
-    remedy: 'uplink/address-rules: sed -i',
+    untilMended: [{ says: 'lets all published ports pass', covers: isOfSkein }],
+    remedy: 'table/hosts: ufw route',
     openings: {
       'ufw route allow proto tcp to any port 80': 'internet → api, published, ipv4',
       'ufw allow in on skup+ to any port 81': 'app → host, private, ipv4',
@@ -128,8 +128,6 @@ export const rows: readonly Row[] = [
     title: "rules in DOCKER-USER that keep Docker's containers from the LAN",
     setUp: `iptables -N DOCKER-USER
       iptables -A DOCKER-USER -s 172.16.0.0/12 -d 192.168.0.0/16 -m conntrack --ctstate NEW -j DROP`,
-    untilMended: [{ says: 'know containers as', covers: isOfSkein }],
-    remedy: 'uplink/address-rules: iptables -I',
   },
   {
     name: 'saved-nftables',

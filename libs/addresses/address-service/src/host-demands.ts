@@ -1,21 +1,9 @@
 // Checks, before a network is changed, that its hosts can follow the change.
 
 import { unwrittenSince } from '@skein/basics';
-import {
-  featureMissing,
-  featureNeeds,
-  featuresOf,
-  hostNames,
-  hostsLabel,
-  isChosen,
-  keys,
-  SkeinError,
-  type HostRecord,
-  type NetworkRecord,
-} from '@skein/contracts';
+import { featureMissing, featureNeeds, featuresOf, hostNames, keys, SkeinError, type HostRecord, type NetworkRecord } from '@skein/contracts';
 import type { Plan } from '@skein/ipam';
-import {
-  hostReasons,
+import { hostsLabel, isChosen, hostReasons,
   hostReasonTexts,
   lackedForPorts,
   leavingRemedy,
@@ -24,8 +12,7 @@ import {
   withAddresses,
   withTraffic,
   type HostReason,
-  type NetworkHosts,
-} from '@skein/share';
+  type NetworkHosts,} from '@skein/share';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
 import { readNetworkHosts } from './read-network-hosts';
 

@@ -40,7 +40,12 @@ export function planDefaults(
   { change, ifRevisions }: ParsedRequestOf<typeof networkDefaultsContract>,
 ): Plan<HostOptions> {
   demandRevision(modRevision, ifRevisions);
-  const after = sharedOptionsOf({ ...record, ...change });
+  const wanted = { ...record, ...change };
+  // Only an operator turns it off by name, and hosts with public addresses then talk in clear.
+  const after = {
+    ...sharedOptionsOf(wanted),
+    ...(wanted.encrypted === false && { encrypted: false }),
+  };
   const plan = replacing(keys.networkDefaults, { record, modRevision }, after);
   return { ...plan, reply: { ...optionsOff, ...after } };
 }

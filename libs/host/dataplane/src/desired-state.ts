@@ -2,7 +2,7 @@
 // parts that were added or removed.
 
 import { withPrefix } from '@skein/ip';
-import { KernelState, type KernelObject, type Opening } from '@skein/kernel';
+import { KernelState, type KernelObject, type MappedAddress, type Opening } from '@skein/kernel';
 import { egressHostsOf, hasEgress, usesTunnel } from '@skein/share';
 import { canonical, canonicalAddress } from './address-text';
 import { bridgeNetfilter } from './bridge-netfilter';
@@ -13,6 +13,7 @@ import { egressChoiceObjects } from './uplink/egress-choice';
 import { emptyEgressView, routeTaken, type EgressView } from './uplink/egress-plan';
 import { uplinkHost } from './uplink/uplink-host';
 import { Policies } from './policy/policies';
+import { proxiedPortObjects } from './policy/proxied-ports';
 import { hasPort } from './share';
 import type {
   HostedNetwork,
@@ -78,6 +79,7 @@ export class DesiredState {
   /** Undefined if the networks have changed since `#ofBridge` was derived. */
   #bridgeGuard: BridgeGuard | undefined;
   #ofBridge: readonly KernelObject[] = [];
+  #ofProxies: readonly KernelObject[] = [];
   #egressView = emptyEgressView;
   /** All by id. */
   readonly #networks = new Map<string, KnownNetwork>();
@@ -186,6 +188,16 @@ export class DesiredState {
       }),
     ];
     for (const object of this.#ofBridge) this.kernel.want(object);
+  }
+
+  /** Call after the policies have settled. */
+  followMappedPorts(mapped: readonly MappedAddress[] = []): void {
+    if (mapped.length + this.#ofProxies.length === 0) return;
+    const objects = proxiedPortObjects(this.networks, mapped, this.policies, this.#settings);
+    if (JSON.stringify(objects) === JSON.stringify(this.#ofProxies)) return;
+    for (const object of this.#ofProxies) this.kernel.drop(object);
+    this.#ofProxies = objects;
+    for (const object of objects) this.kernel.want(object);
   }
 
   setEgressView(view: EgressView): void {

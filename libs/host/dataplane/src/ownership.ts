@@ -4,6 +4,7 @@ import { hostNetns, isMarked, isTunnelNetns, type Ownership } from '@skein/kerne
 import { fastPathPurpose } from './fast-path';
 import { memberTable } from './overlay/member-filter';
 import { probeDevice, probePurpose } from './overlay/probes';
+import { proxiesTable } from './policy/proxied-ports';
 import { mappedPortsLink } from './services/mapped-ports';
 import { portsTable } from './services/published-ports';
 import { uplinkTable } from './uplink/uplink-host';
@@ -24,6 +25,7 @@ export function ownershipOf(netnsPrefix: string): Ownership {
       if (isTunnelNetns(object.netns)) return 'tunnel';
       if (object.netns !== hostNetns) return object.kind === 'chain' ? 'source' : 'filter';
       if (object.table === portsTable(netnsPrefix)) return 'published';
+      if (object.table === proxiesTable(netnsPrefix)) return 'mapped ports';
       if (bridgeGuardTables(netnsPrefix).includes(object.table)) return bridgeGuardPurpose;
       if (!hostTables.includes(object.table)) return null;
       if (object.table !== memberTable(netnsPrefix)) return 'uplink';

@@ -1,4 +1,5 @@
-// What a network's namespace needs to forward packets: for services, the uplink and devices.
+// What a network's namespace needs to forward packets: for services, the uplink, mapped ports and
+// devices.
 
 import type { KernelObject } from '@skein/kernel';
 import { bridgeName } from './names';
@@ -6,7 +7,10 @@ import type { Feature, OverlayNetwork } from './share';
 import { deviceHostOf, hasUplink } from './uplink-plan';
 
 const isRouted = (network: OverlayNetwork, self: string): boolean =>
-  network.services === 'vip' || hasUplink(network) || deviceHostOf(network, self) !== undefined;
+  network.services === 'vip' ||
+  hasUplink(network) ||
+  (network.confined === true && network.internal !== true) ||
+  deviceHostOf(network, self) !== undefined;
 
 export const router: Feature = (part, { self }) => {
   if (part.type !== 'network' || !isRouted(part.network, self)) return [];

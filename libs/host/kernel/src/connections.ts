@@ -18,7 +18,17 @@ export interface MappedAddress {
   readonly bridged: string;
   /** The host's side of the bridge. */
   readonly bridge: { readonly address: string; readonly mac: string; readonly mtu: number };
+  /** The container's ports of `-p`, with the host's address of each. Absent: not known yet. */
+  readonly ports?: readonly MappedPort[] | undefined;
 }
+
+export interface MappedPort {
+  readonly address: string;
+  readonly protocol: Protocol;
+  readonly port: number;
+  readonly targetPort: number;
+}
+
 /** Whether the kernel begins to track a TCP connection whose start it has not seen. */
 export const pickUpSetting = 'net/netfilter/nf_conntrack_tcp_loose';
 

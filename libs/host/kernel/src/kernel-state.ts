@@ -111,6 +111,18 @@ export class KernelState {
       }));
   }
 
+  /** The changes that remove the elements of these claims. Call `noteRemoved` for each one made. */
+  withdrawals(claims: readonly string[]): Change[] {
+    const present = claims.length === 0 ? [] : (this.#namespaces.get(hostNetns)?.present() ?? []);
+    return present
+      .filter((object) => object.kind === 'element' && claims.includes(object.claim ?? ''))
+      .map((object) => ({ action: 'remove', object, reason: 'a program has its port' }));
+  }
+
+  noteRemoved(object: KernelObject): void {
+    this.#touch(object.netns).noteRemoved(object);
+  }
+
   /** The kernel now has this object. It is compared with the wanted one for the next changes. */
   note(found: KernelObject): void {
     this.#touch(found.netns).note(found);

@@ -20,8 +20,11 @@ export interface Change {
 export interface KernelFault {
   /** Position in the list of changes. */
   readonly at: number;
-  /** `skipped`: it was not tried, because a change that it needs has failed. */
-  readonly code: 'sandbox_not_found' | 'program_failed' | 'skipped';
+  /**
+   * `skipped`: it was not tried, because a change that it needs has failed. `port_of_host`: one of
+   * the host's own services has a port of this claim.
+   */
+  readonly code: 'sandbox_not_found' | 'program_failed' | 'skipped' | 'port_of_host';
   /** The kernel's own text. */
   readonly message: string;
 }

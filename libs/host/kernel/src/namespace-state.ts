@@ -89,6 +89,12 @@ export class NamespaceState {
     this.#found = new Map(keys.map((key, at) => [key, left[at]]));
   }
 
+  /** The wanted objects that the kernel is believed to have. */
+  present(): KernelObject[] {
+    const isAbsent = (key: string): boolean => this.#found.has(key) && !this.#found.get(key);
+    return [...this.#wanted].flatMap(([key, wanted]) => (isAbsent(key) ? [] : wanted));
+  }
+
   /** The wanted ports that the kernel is believed to have up. */
   upPorts(): Port[] {
     return [...this.#wanted].flatMap(([key, wanted]) => {
@@ -108,6 +114,10 @@ export class NamespaceState {
   /** Takes note of a change that was made beside the wanted ones. */
   note(found: KernelObject): void {
     this.#found.set(keyOf(found), found);
+  }
+
+  noteRemoved(object: KernelObject): void {
+    this.#found.set(keyOf(object), undefined);
   }
 
   /** Returns what was wanted so far. */

@@ -9,7 +9,7 @@ export {
   replyTo,
   type Question,
 } from './dns-message';
-export { isAddressTarget, lookupsIn, type Lookup, type NamesOfAddress } from './lookups';
+export { isAddressTarget, isPlainName, namesInQuestion, lookupsIn, type Lookup, type NamesOfAddress } from './lookups';
 export { nameserversOf, searchDomainsOf } from './nameservers';
 export {
   nameserversFor,

@@ -32,8 +32,13 @@ const serviceLabels = /^(_[^.]*\.)+/;
 export const isAddressTarget = (target: string): boolean => /:|\.\d+$/.test(target);
 
 /** Names get into suggested rules, so a container must not write a pattern or other text there. */
-const isPlainName = (name: string): boolean =>
+export const isPlainName = (name: string): boolean =>
   isDomainPattern(name) && !name.includes('*') && !isAddressTarget(name);
+
+/** Returns the names of which a rule must match one: the asked one, and that of its service. */
+export const namesInQuestion = (name: string): string[] => [
+  ...new Set([name.toLowerCase(), name.toLowerCase().replace(serviceLabels, '')]),
+];
 
 export function lookupsIn(answer: Buffer, question: Pick<Question, 'name' | 'type'>): Lookup[] {
   const name = question.name.toLowerCase();

@@ -83,6 +83,12 @@ function inHost<T>(libc: Libc, work: (host: OpenNamespace) => T): T {
   }
 }
 
+/** Also those of links without a carrier, such as an idle bridge, which Node does not list. */
+export function hostAddresses(libc: Libc): string[] {
+  const found = inHost(libc, ({ socket }) => listByFamily(socket, getAddresses, parseAddress));
+  return found.map(({ address }) => withoutPrefix(address));
+}
+
 /** Makes the host ask again who has these addresses on its bridge. */
 export function forgetNeighbors(libc: Libc, bridge: string, addresses: readonly string[]): void {
   inHost(libc, (host) => {

@@ -10,7 +10,7 @@ import {
   type KernelFault,
   type Link,
 } from '@skein/kernel';
-import { refusedClaims } from './claims';
+import { PortOfHost, refusedClaims } from './claims';
 import type { Request } from './codec';
 import type { FastPath } from './fast-path/fast-path';
 import type { Firewalls } from './firewalls';
@@ -142,7 +142,8 @@ export class ChangeRun {
   #fail(change: Change | undefined, thrown: unknown): void {
     if (change === undefined || this.#faults.has(change)) return;
     this.#failures.add(change);
-    const code = thrown instanceof SandboxNotFound ? 'sandbox_not_found' : 'program_failed';
+    const otherwise = thrown instanceof PortOfHost ? 'port_of_host' : 'program_failed';
+    const code = thrown instanceof SandboxNotFound ? 'sandbox_not_found' : otherwise;
     this.#faults.set(change, { code, message: (thrown as Error).message });
   }
 
@@ -179,7 +180,7 @@ export class ChangeRun {
         );
         for (const change of puts) {
           const reason = refused.get(change.object as Claim);
-          if (reason !== undefined) this.#fail(change, new Error(reason));
+          if (reason !== undefined) this.#fail(change, reason);
         }
         return;
       }

@@ -1,6 +1,6 @@
 // Finds out whether a program has a socket at the ports of a claim.
 
-import type { Claim, Protocol } from '@skein/kernel';
+import { firstClientPort, type Claim, type Protocol } from '@skein/kernel';
 import { familyOf } from './codec';
 import type { OpenNamespace } from './open-namespace';
 import { socketsOf, TCP } from './socket-messages';
@@ -13,23 +13,36 @@ interface BoundSocket {
   /** Two for a socket on all addresses of both families. */
   readonly addresses: readonly string[];
   readonly port: number;
+  readonly uid: number;
 }
+
+/** A service of the host has the port. It wins even if the port was published before. */
+export class PortOfHost extends Error {}
+
+/** Users who log in, and their rootless containers. systemd's dynamic users lie between the two. */
+const isOrdinaryUser = (uid: number): boolean => (uid >= 1_000 && uid <= 60_000) || uid > 65_535;
+
+/** A UDP client gets its port by chance, and looks like a server. */
+export const isOfHost = ({ uid, protocol, port }: Omit<BoundSocket, 'addresses'>): boolean =>
+  !isOrdinaryUser(uid) && (protocol === 'tcp' || port < firstClientPort);
 
 /** For each claim whose ports are not all free, the reason. */
 export async function refusedClaims(
   namespace: OpenNamespace,
   claims: readonly Claim[],
-): Promise<Map<Claim, string>> {
-  const refused = new Map<Claim, string>();
+): Promise<Map<Claim, Error>> {
+  const refused = new Map<Claim, Error>();
   const sockets = claims.length === 0 ? [] : await boundSockets(namespace);
   for (const claim of claims) {
     const { protocol, first, count } = claim.ports;
-    for (const { port, addresses } of sockets.filter((each) => each.protocol === protocol)) {
+    for (const socket of sockets.filter((each) => each.protocol === protocol)) {
+      const { port, addresses } = socket;
       if (port < first || port >= first + count) continue;
       const address = addresses.find((each) => overlap(each, claim.address));
-      if (address === undefined) continue;
+      if (address === undefined || refused.get(claim) instanceof PortOfHost) continue;
       const reason = `A program on this host uses the published port ${port}/${protocol} at ${address}`;
-      refused.set(claim, `${reason}; stop the program, or publish another port`);
+      const Refusal = isOfHost(socket) ? PortOfHost : Error;
+      refused.set(claim, new Refusal(`${reason}; stop the program, or publish another port`));
     }
   }
   return refused;
@@ -43,9 +56,9 @@ function overlap(one: string, other: string): boolean {
 async function boundSockets(namespace: OpenNamespace): Promise<BoundSocket[]> {
   const bound: BoundSocket[] = [];
   for (const protocol of ['tcp', 'udp'] as const) {
-    for (const { local, isDual } of await socketsOf(namespace, protocol, waiting[protocol])) {
+    for (const { local, isDual, uid } of await socketsOf(namespace, protocol, waiting[protocol])) {
       const { address, port } = local;
-      bound.push({ protocol, addresses: isDual ? ['0.0.0.0', address] : [address], port });
+      bound.push({ protocol, addresses: isDual ? ['0.0.0.0', address] : [address], port, uid });
     }
   }
   return bound;

@@ -29,6 +29,6 @@ export type { TraceTarget } from './trace-rules';
 export { listenersOf, tracedSocket, type TracedSocket } from './traced-socket';
 export { OpenNamespace } from './open-namespace';
 export * from './sandbox-links';
-export { BridgedSandbox, forgetNeighbors, type Exit } from './bridged-sandbox';
+export { BridgedSandbox, forgetNeighbors, hostAddresses, type Exit } from './bridged-sandbox';
 export { wireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

@@ -49,8 +49,8 @@ function openingsOf(connection: Connection): Opening[] {
  * The kernel does not translate its reset for a bridged packet, and not every host may write the
  * header instead. Without its entry, a connection to a service is reset by the balancer.
  */
-function isToService({ client, source, target }: Connection): boolean {
-  return target !== undefined && client.address === source.address;
+function isToService({ client, source, target, isMapped }: Connection): boolean {
+  return target !== undefined && !isMapped && client.address === source.address;
 }
 
 /**
@@ -80,10 +80,7 @@ export async function endRefused(
         const parse = (body: Buffer) => parseConnection(body, () => true, true);
         for await (const part of listing.parts(getConnections, parse)) {
           if (untracked.size > 0) for (const tracked of part) forgetSockets(untracked, tracked);
-          const refused = await judge.refusedAmong(
-            part.filter(({ isMapped }) => !isMapped),
-            openingsOf,
-          );
+          const refused = await judge.refusedAmong(part, openingsOf);
           if (refused.length === 0) continue;
           // An entry that stays would keep the other end from opening a flow with the same ports.
           const removed = refused.filter((one) => one.protocol === 'udp' || isToService(one));

@@ -63,8 +63,8 @@ async function openFlows(
     const parse = (body: Buffer) => parseConnection(body, () => true);
     for await (const part of socket.parts(getConnections, parse)) {
       for (const { protocol, client, target, destination, ...state } of part) {
-        if (state.isPickedUp || state.isOpening || state.isMapped) continue;
-        if (target !== undefined) asCalled.add('tracked', protocol, client, destination);
+        if (state.isPickedUp || state.isOpening) continue;
+        if (target !== undefined && !state.isMapped) asCalled.add('tracked', protocol, client, destination);
         flows.add('tracked', protocol, client, target ?? destination);
       }
     }

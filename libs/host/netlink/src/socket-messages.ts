@@ -10,6 +10,7 @@ import type { OpenNamespace } from './open-namespace';
 const SOCK_DIAG_BY_FAMILY = 20;
 const INET_DIAG_SKV6ONLY = 11;
 const sockidBytes = 48;
+const uidOffset = 64;
 const diagMessageBytes = 72;
 const protocolNumbers = { tcp: 6, udp: 17 };
 /** UDP uses them too. */
@@ -27,6 +28,8 @@ export interface FoundSocket {
   readonly state: number;
   /** How often it has repeated its oldest segment that has no answer. */
   readonly retransmits: number;
+  /** Of the user who has opened it. */
+  readonly uid: number;
   readonly local: SocketAddress;
   readonly remote: SocketAddress;
   /** It is bound to all addresses of both families. */
@@ -72,6 +75,7 @@ function parseSocket(body: Buffer): FoundSocket {
   return {
     state: body[1] ?? 0,
     retransmits: body[3] ?? 0,
+    uid: body.readUInt32LE(uidOffset),
     local: { address, port: body.readUInt16BE(4) },
     remote: { address: addressAt(24), port: body.readUInt16BE(6) },
     isDual:

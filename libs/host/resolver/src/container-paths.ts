@@ -11,6 +11,8 @@ import type { Upstream } from './responder';
 
 export type Path = 'direct' | 'tunnel' | 'blocked';
 
+/** Only its route is looked up. */
+const someOutsideAddress = '198.51.100.1';
 const SOCK_RAW = 3;
 const IPPROTO_RAW = 255;
 /** The types of the links that Docker gives to a container. */
@@ -41,6 +43,17 @@ export function pathsTo(libc: Libc, netns: string, servers: readonly string[]): 
     return servers.filter(isIPv4).map((server) => pathTo(libc, sandbox, server));
   } finally {
     sandbox.close();
+  }
+}
+
+/** Whether the container's route to the internet uses a link that has none of these MACs. */
+export function leavesPast(libc: Libc, netns: string, macs: readonly string[]): boolean {
+  const sandbox = OpenNamespace.at(libc, netns);
+  try {
+    const index = sandbox && outgoingLinkOf(sandbox, someOutsideAddress);
+    return index !== undefined && !macs.includes(sandbox?.link(index)?.mac ?? '');
+  } finally {
+    sandbox?.close();
   }
 }
 

@@ -28,6 +28,10 @@ export class ContainerUpstream implements Upstream {
     servers: () => this.#otherServers(),
     open: (via, server) => this.#open(via, server),
   });
+  readonly #inside = new Forwarder({
+    servers: () => this.serversIn('network'),
+    open: (via, server) => this.#open(via, server),
+  });
   readonly #fromHost = new Forwarder({ servers: () => this.serversIn('outside') });
 
   constructor(private readonly options: ContainerUpstreamOptions) {
@@ -38,6 +42,12 @@ export class ContainerUpstream implements Upstream {
     await this.#wait.untilNamed();
     const upstream = this.#otherServers().length === 0 ? this.options.ofHost : this.#forwarder;
     return upstream.ask(question, via);
+  }
+
+  /** Asks only the servers that are containers, under the policy. Undefined: there is none. */
+  async askInside(question: Buffer, via: Via): Promise<Buffer | null | undefined> {
+    await this.#wait.untilNamed();
+    return this.isAskedFromHost ? undefined : this.#inside.ask(question, via);
   }
 
   get isAskedFromHost(): boolean {

@@ -15,3 +15,4 @@ export { NameserversFile } from './nameservers-file';
 export { engineResolver } from './query-redirect';
 export { resolverPort } from './resolver';
 export type { Sandbox } from './resolver-protocol';
+export type { RefusedLookup } from './resolver-protocol';

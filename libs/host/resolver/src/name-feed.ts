@@ -14,7 +14,7 @@ import {
 } from '@skein/names';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
-import { isEnding } from '@skein/share';
+import { isEnding, type LookupRule } from '@skein/share';
 import { RecordFeed } from './record-feed';
 import { ResolverLink } from './resolver-link';
 import type { ResolverChange, Sandbox } from './resolver-protocol';
@@ -43,6 +43,7 @@ interface Entry {
   isOpen: boolean;
   /** The patterns of its domain rules. Undefined until the agent has told them. */
   patterns?: readonly string[];
+  lookupRules?: readonly LookupRule[] | undefined;
   stopped?: readonly ClaimedNames[];
 }
 
@@ -199,6 +200,17 @@ export class NameFeed implements Names {
     }
   }
 
+  async limitLookups(byNetns: ReadonlyMap<string, readonly LookupRule[]>): Promise<void> {
+    const changed = [...this.#entries.values()].filter(
+      ({ netns, lookupRules }) => JSON.stringify(lookupRules) !== JSON.stringify(byNetns.get(netns)),
+    );
+    for (const entry of changed) {
+      entry.lookupRules = byNetns.get(entry.netns);
+      this.#link.send({ kind: 'lookups', netns: entry.netns, rules: entry.lookupRules });
+    }
+    if (changed.length > 0) await atMost(systemTime, waitLimitMs, this.#link.applied());
+  }
+
   open(netns: string): Promise<void> {
     this.#setOpen(netns, true);
     return this.#link.applied();
@@ -264,11 +276,12 @@ export class NameFeed implements Names {
     for (const [netns, servers] of this.#servers) changes.push({ kind: 'servers', netns, servers });
     if (this.#isAnnounced) changes.push({ kind: 'keepNetworks', kept: [...this.#entries.keys()] });
     for (const entry of this.#entries.values()) {
-      const { netns, network, endpoints, isOpen, patterns, stopped } = entry;
+      const { netns, network, endpoints, isOpen, patterns, lookupRules: rules, stopped } = entry;
       changes.push(this.#networkChange(netns, network));
       if (endpoints !== null)
         changes.push(wholeServices(entry), wholeNames(netns, endpoints), entry.records.whole);
       if (patterns !== undefined) changes.push({ kind: 'domains', netns, patterns });
+      if (rules !== undefined) changes.push({ kind: 'lookups', netns, rules });
       if (stopped !== undefined) changes.push({ kind: 'stopped', netns, names: stopped });
       if (isOpen) changes.push({ kind: 'sockets', netns, isOpen });
     }

@@ -18,15 +18,17 @@ import {
 import { changeLoopbackAddress, NETLINK, NetlinkSocket } from '@skein/netlink';
 import { isUplinkAddress } from '@skein/dataplane';
 import type { BindRequest } from './bind-sockets';
-import { byOwnPath, pathsTo } from './container-paths';
+import { byOwnPath, leavesPast, pathsTo } from './container-paths';
 import { ContainerUpstream, type ServerPlace } from './container-upstream';
 import { EngineNames } from './engine-names';
 import { FormerNames } from './former-names';
 import { Forwarder } from './forwarder';
+import { LookupGuard, type Attachment as Guarded } from './lookup-guard';
 import { NameserversFile } from './nameservers-file';
 import { Resolver, resolverPort, type ResolverOptions } from './resolver';
 import type {
   FoundAddress,
+  RefusedLookup,
   ResolverChange,
   ResolverQuestions,
   ResolverSettings,
@@ -71,11 +73,9 @@ interface Entry extends Place, KnownNetwork {
 }
 
 /** A container in one of its networks. */
-interface Attachment {
+interface Attachment extends Guarded {
   readonly entry: Entry;
-  readonly endpoint: ShareEndpoint | undefined;
   readonly names?: LocalNames | undefined;
-  readonly isInternal?: true | undefined;
 }
 
 export class NameService implements ResolverQuestions {
@@ -89,6 +89,7 @@ export class NameService implements ResolverQuestions {
   readonly #responder = new Responder();
   readonly #formerNames = new FormerNames();
   readonly #domains: HostDomains;
+  readonly #guard: LookupGuard;
   /** The host's own name servers. */
   readonly #servers: NameserversFile;
   readonly #upstream: Upstream;
@@ -102,6 +103,7 @@ export class NameService implements ResolverQuestions {
       folder: lookupsFolderOf(options.settings),
       networks: () => this.#entries.values(),
     });
+    this.#guard = new LookupGuard(this.#domains);
     this.#servers = new NameserversFile(options.settings.resolvConf);
     this.#upstream = new Forwarder(this.#servers);
     this.#beyondResolved = new Forwarder(new NameserversFile(resolvedServers));
@@ -122,6 +124,11 @@ export class NameService implements ResolverQuestions {
     return pairs.map(
       ([client, server]) => domains?.namesOf(client, server) ?? { asked: [], all: [] },
     );
+  }
+
+  takeRefused(netns: string): RefusedLookup[] {
+    const entry = this.#entries.get(netns);
+    return entry === undefined ? [] : this.#guard.takeRefused(entry);
   }
 
   patternsAt(
@@ -174,6 +181,7 @@ export class NameService implements ResolverQuestions {
     else if (change.kind === 'stopped')
       this.#entries.get(change.netns)?.zone.stopped.replace(change.names);
     else if (change.kind === 'domains') this.#putPatterns(change.netns, change.patterns);
+    else if (change.kind === 'lookups') this.#putLookupRules(change);
     else if (change.kind === 'sockets') this.#setWanted(change.netns, change.isOpen);
     else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
     else if (change.kind === 'servers') this.#putServers(change.netns, change.servers);
@@ -199,7 +207,7 @@ export class NameService implements ResolverQuestions {
       if (this.#host.resolver?.isOpen !== true) {
         changeLoopbackAddress(libc, 'put', resolverPrefix);
         const place = { netns: ownNetns, addresses: [resolverAddress], port: hostPort };
-        this.#host.resolver = this.#resolverAt(place, (from) => this.#viewOfHost(from));
+        this.#host.resolver = this.#resolverAt(place);
       }
       redirectHostQueries((this.#hostFirewall ??= new NetlinkSocket(libc, NETLINK.NETFILTER)));
     });
@@ -250,6 +258,11 @@ export class NameService implements ResolverQuestions {
   #putPatterns(netns: string, patterns: readonly string[]): void {
     const entry = this.#entries.get(netns);
     if (entry !== undefined) entry.patterns = patterns;
+  }
+
+  #putLookupRules({ netns, rules }: Extract<ResolverChange, { kind: 'lookups' }>): void {
+    const entry = this.#entries.get(netns);
+    if (entry !== undefined) entry.lookupRules = rules;
   }
 
   #changeNames({ netns, put, removed }: Extract<ResolverChange, { kind: 'names' }>): void {
@@ -314,7 +327,7 @@ export class NameService implements ResolverQuestions {
         addresses: addressesOf(entry.network),
         port: resolverPort,
       };
-      entry.resolver = this.#resolverAt(place, (from) => this.#viewOf(entry, from));
+      entry.resolver = this.#resolverAt(place, entry);
     });
   }
 
@@ -330,21 +343,46 @@ export class NameService implements ResolverQuestions {
     }
   }
 
-  #resolverAt(place: BindRequest, viewFor: (from: string) => View): Resolver {
+  /** Without `home`, it is the host's resolver. */
+  #resolverAt(place: BindRequest, home?: Entry): Resolver {
     return new Resolver(this.options, place, (message, via, from) => {
-      const view = viewFor(from);
-      return this.#responder.respond(message, via, view, () =>
-        isUplinkAddress(from) ? this.#beyondResolved : this.#upstreamOf(view.asker ?? ''),
-      );
+      const view = home ? this.#viewOf(home, from) : this.#viewOfHost(from);
+      return this.#responder.respond(message, via, view, () => {
+        if (isUplinkAddress(from)) return this.#beyondResolved;
+        return home ? this.#upstreamOf(home, from) : this.#upstream;
+      });
     });
   }
 
-  /** For a container that asks the resolver of a network. */
-  #upstreamOf(sandbox: string): Upstream {
+  /** For a client that asks the resolver of a network. A device has its own way to the internet. */
+  #upstreamOf(home: Entry, from: string): Upstream {
+    const endpoint = home.zone.holderOf(from);
+    if (endpoint?.device !== undefined) return this.#upstream;
+    const sandbox = endpoint?.sandbox?.netns ?? '';
     const own = this.#containerUpstreams.get(sandbox);
-    const learners = this.#learnersAmong(this.#attachmentsIn(sandbox));
-    if (learners.length === 0) return own ?? this.#upstream;
-    return new PolicyUpstream({ learners, ofHost: this.#upstream, own });
+    const attachments = sandbox === '' ? [{ entry: home, endpoint }] : this.#attachmentsIn(sandbox);
+    const learners = this.#learnersAmong(attachments);
+    const ofHost = this.#upstream;
+    const upstream = learners.length === 0 ? (own ?? ofHost) : new PolicyUpstream({ learners, ofHost, own });
+    const leavesElsewhere = () => own !== undefined && this.#leavesPast(attachments);
+    return this.#guard.around(upstream, { attachments, own, hasOtherNetworks: false, leavesElsewhere });
+  }
+
+  #guardedOfDocker(sandbox: Sandbox, upstreams: SandboxUpstreams): Upstream {
+    const attachments = this.#attachmentsOf(sandbox);
+    const hasOtherNetworks = sandbox.settings?.hasOtherNetworks === true;
+    return this.#guard.around(this.#upstreamOfDocker(sandbox, upstreams), {
+      attachments,
+      own: upstreams.own,
+      hasOtherNetworks,
+      leavesElsewhere: () => hasOtherNetworks && this.#leavesPast(attachments),
+    });
+  }
+
+  #leavesPast(attachments: readonly Attachment[]): boolean {
+    const endpoints = attachments.flatMap(({ endpoint }) => endpoint ?? []);
+    const [netns] = endpoints.flatMap(({ sandbox }) => sandbox?.netns ?? []);
+    return netns !== undefined && leavesPast(this.options.libc, netns, endpoints.map(({ mac }) => mac));
   }
 
   /** Without a policy, Docker forwards outside names as it does on a bridge. */
@@ -392,7 +430,7 @@ export class NameService implements ResolverQuestions {
         upstreamsIn: (netns, engine) => this.#upstreamsIn(netns, engine, () => resolver.sandbox),
         respond: (message, via, upstreams) =>
           this.#responder.respond(message, via, this.#viewOfSandbox(resolver.sandbox), () =>
-            this.#upstreamOfDocker(resolver.sandbox, upstreams),
+            this.#guardedOfDocker(resolver.sandbox, upstreams),
           ),
       });
     this.#sandboxes.set(sandbox.key, resolver);

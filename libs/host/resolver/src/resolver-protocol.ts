@@ -4,6 +4,7 @@
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import type { Failure } from '@skein/messaging';
 import type { ClaimedNames, LocalNames, NamedService, NamesOfAddress } from '@skein/names';
+import type { LookupRule } from '@skein/share';
 import type { FailedLookup } from './failed-lookups';
 
 /** The argument of the program. */
@@ -76,6 +77,8 @@ export type ResolverChange =
   | { readonly kind: 'stopped'; readonly netns: string; readonly names: readonly ClaimedNames[] }
   /** The patterns of the network's domain rules. */
   | { readonly kind: 'domains'; readonly netns: string; readonly patterns: readonly string[] }
+  /** Which outside names its containers may look up. Absent: all. */
+  | { readonly kind: 'lookups'; readonly netns: string; readonly rules?: readonly LookupRule[] | undefined }
   | { readonly kind: 'sockets'; readonly netns: string; readonly isOpen: boolean }
   /** `isJoining`: the engine is about to create the namespace, if it does not exist yet. */
   | { readonly kind: 'sandbox'; readonly sandbox: Sandbox; readonly isJoining: boolean }
@@ -98,6 +101,13 @@ export interface ResolverTroubles {
   readonly unserved: Readonly<Record<string, string>>;
 }
 
+export interface RefusedLookup {
+  /** The address of the container. */
+  readonly source: string;
+  readonly name: string;
+  readonly count: number;
+}
+
 /** What the agent can ask about the endpoints of a network. */
 export interface ResolverQuestions {
   troubles(): ResolverTroubles;
@@ -106,6 +116,8 @@ export interface ResolverQuestions {
     netns: string,
     pairs: readonly (readonly [client: string, server: string])[],
   ): NamesOfAddress[];
+  /** Returns the lookups that the network's rules have refused since the last call. */
+  takeRefused(netns: string): RefusedLookup[];
   /** Looks a name up as the endpoint would. Null: no server answers. */
   addressesOf(netns: string, endpointId: string, name: string): Promise<FoundAddress[] | null>;
   /** Returns the patterns under which an address is open, or would be after a lookup of `name`. */

@@ -32,7 +32,6 @@ export * from './restore';
 export * from './runtimes';
 export * from './metrics';
 export * from './host-protocol';
-export * from './host-selector';
 export * from './network-changes';
 export * from './idempotency';
 export * from './ipam';

@@ -130,6 +130,8 @@ export const checkJoinContract = defineContract({
     peers: z.array(
       z.object({ host: idSchema, gossip: z.string(), publicAddress: z.string().optional() }),
     ),
+    /** It or another host has a public address, and the cluster encrypts such paths. */
+    needsTunnel: z.literal(true).optional(),
     /** Names of some hosts that are up and cannot make a tunnel. Absent: none. */
     hostsWithoutTunnel: z.array(z.string()).optional(),
     /** Networks with a subnet that the host routes elsewhere. */

@@ -162,6 +162,8 @@ export const hostRecordSchema = z.object({
   /** Its address outside its NAT. Absent: it is not behind NAT. */
   publicAddress: addressSchema.optional(),
   publicPorts: publicPortsSchema.optional(),
+  /** Its own address is public. `testing`: it talks in clear until all hosts answer in the tunnel. */
+  publicPaths: z.enum(['testing', 'encrypted']).optional(),
   /** It forwards the encrypted packets of hosts that do not reach each other. */
   isRelay: z.literal(true).optional(),
   /** It accepts no new endpoints. */

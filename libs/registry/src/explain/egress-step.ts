@@ -23,6 +23,10 @@ export function egressSteps(
   }
   const { prefix, host } = taken;
   const { hosts = [], source } = egressRoutes[prefix] ?? {};
+  if (host === undefined && !(prefix in egressRoutes)) {
+    const detail = `The default route of the other address family refuses it. To allow it, add a route to ${prefix} too`;
+    return [step('egress', false, detail, { prefix })];
+  }
   if (host === undefined) {
     const having = source === undefined ? '' : ` with the address ${source}`;
     const detail = `The route to ${prefix} refuses it, since ${home} reaches no egress host${having}: ${hosts.map(nameOf).join(', ')}`;

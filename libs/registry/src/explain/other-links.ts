@@ -14,6 +14,7 @@ import {
 } from '@skein/share';
 import { cidr, contains, parseAddress } from '@skein/ip';
 import { isRunning, type Inspections, type WaysOut } from '../policy/ways-out';
+import { dockerBridge } from '@skein/dataplane';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import { hasSeveralProjects } from '../services/project-services';
 import type { FreshView } from '../state/fresh-view';
@@ -141,15 +142,14 @@ export class OtherLinks {
       return [step('port', false, detail, facts)];
     }
     const inspections = await this.waysOut.inspect([endpoint], context);
-    const carrier = [endpoint, ...this.#siblingsOf([endpoint], inspections)].find(
-      ({ hostPorts, defaultRoutes }) => hostPorts?.length && defaultRoutes?.length,
-    );
+    const links = inspections.get(endpoint.id)?.links;
+    const carrier = this.#carrierAmong([endpoint, ...this.#siblingsOf([endpoint], inspections)], links);
     const carrying = this.view.state.network(carrier?.networkId ?? '');
     if (carrier !== undefined && carrying !== undefined) {
       const port = { protocol: mapped.protocol, port: mapped.targetPort };
       return [
         step('port', true, `${published}, through network ${carrying.name}`, facts),
-        uplinkStep(carrying, false),
+        ...(carrier.hostPorts ? [uplinkStep(carrying, false)] : []),
         ...this.rules(
           { network: carrying, port, context },
           { outside: client },
@@ -157,7 +157,6 @@ export class OtherLinks {
         ),
       ];
     }
-    const links = inspections.get(endpoint.id)?.links;
     if (links === undefined)
       return [unknownStep('port', `${published}, and that host has not told its links`, facts)];
     const hasBridge = links.some(({ bridge }) => bridge !== undefined);
@@ -165,6 +164,17 @@ export class OtherLinks {
       ? `Its runtime's bridge carries it, so the rules of ${network.name} do not apply`
       : 'It needs a bridge of its runtime for that, or must start in a network with --outbound';
     return [step('port', hasBridge, `${published}. ${detail}`, facts)];
+  }
+
+  /** Returns the endpoint of a container at which its mapped ports arrive, if no bridge has them. */
+  #carrierAmong(own: readonly EndpointEntry[], links: InspectedContainer['links'] = []) {
+    const routed = own.filter(({ defaultRoutes }) => defaultRoutes?.length);
+    const bridges = links.flatMap(({ bridge }) => bridge ?? []);
+    if (bridges.join() !== dockerBridge) return routed.find(({ hostPorts }) => hostPorts?.length);
+    return [...routed, ...own].find(({ networkId }) => {
+      const { confined, internal } = this.view.state.network(networkId) ?? {};
+      return confined === true && !internal;
+    });
   }
 
   #along(

@@ -48,6 +48,7 @@ import {
 } from './host-record';
 import type { HostRelease } from './host-release';
 import { noteMovedDevices } from './moved-devices';
+import { publicPathsOf } from './public-paths';
 import type { Heartbeat } from './roster';
 import type { UntrustedHosts } from './untrusted-hosts';
 
@@ -297,6 +298,7 @@ export class HostRegistry {
     const pending = admission?.pending;
     const record = {
       ...registered(registration, known, removed?.record, time.wallMs()),
+      ...(await publicPathsOf(store, registration, known)),
       ...(known && noteMovedDevices(view.state, known, registration, time.wallMs())),
       ...(pending && { trustedLabels: pending.trustedLabels }),
     };

@@ -5,7 +5,8 @@
 
 import { unlessRestored } from '@skein/address-service';
 import { Rounds } from '@skein/basics';
-import { demandsTrust, isTrusted, keys, maxBatch } from '@skein/contracts';
+import { keys, maxBatch } from '@skein/contracts';
+import { demandsTrust, isTrusted } from '@skein/share';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import type { Needs } from '../needs';
 import type { HostEntry, NetworkEntry } from '../state/entries';

@@ -9,13 +9,18 @@ import {
 import { cidr, overlaps } from '@skein/ip';
 import type { RequestContext } from '@skein/messaging';
 import type { Domain } from '../domain';
+import { isOnInternet } from '../hosts/public-paths';
 
 /** Enough to see whether a firewall blocks gossip. */
 const maxPeers = 3;
 const maxOverlaps = 20;
 
 export async function checkNewHost(
-  { registry, view }: Pick<Domain, 'registry' | 'view'>,
+  {
+    registry,
+    view,
+    isEncryptionRefused,
+  }: Pick<Domain, 'registry' | 'view' | 'isEncryptionRefused'>,
   { host, vtep, bootId = '', routes = [] }: ParsedRequestOf<typeof checkJoinContract>,
   context: RequestContext,
 ): Promise<ReplyOf<typeof checkJoinContract>> {
@@ -31,7 +36,9 @@ export async function checkNewHost(
       );
     }),
   );
+  const isAnyPublic = up.length > 0 && [{ vtep }, ...up].some(isOnInternet);
   return {
+    ...(isAnyPublic && !(await isEncryptionRefused()) && { needsTunnel: true }),
     peers: up
       .slice(0, maxPeers)
       .map(({ id, gossip, publicAddress }) => ({ host: id, gossip, publicAddress })),

@@ -11,8 +11,10 @@ import {
   ignoredOptionWarnings,
   localPortsLabel,
   projectOf,
+  formatPort,
   runtimePortsLabel,
   runtimePortsOf,
+  type PublishedPort,
   serviceNameOf,
   sharedHostnames,
 } from '@skein/share';
@@ -78,18 +80,16 @@ function mappedPortProblems(
     ({ container, labels }) => container?.runtime === 'docker' && labels[runtimePortsLabel],
   );
   if (mapping.length === 0 || network.internal) return [];
-  // Under deny, `policy_bypassed` names the command below, and the rules that it needs first.
-  if (network.policy === 'deny') return openPortProblems(state, network, mapping);
-  if (network.confined) return [];
+  if (network.confined)
+    return network.policy === 'deny' ? closedPortProblems(state, network, mapping) : [];
+  // `policy_bypassed` names the command below, and the rules that it needs first.
+  if (network.policy === 'deny') return [];
   const flags = network.outbound ? '--confined' : '--confined --outbound';
   const names = listed(mapping.map(containerNameOf), maxNames);
   return [raise('second_address', ofNetwork(network.name), { names, flags })];
 }
 
-/**
- * No rule holds for the clients of Docker's `-p`. A rule for everybody shows that this is meant.
- */
-function openPortProblems(
+function closedPortProblems(
   state: EntryState,
   network: NetworkEntry,
   mapping: readonly EndpointEntry[],
@@ -98,12 +98,24 @@ function openPortProblems(
   return mapping.flatMap((endpoint) => {
     const local = endpoint.labels[localPortsLabel]?.split(',').map(Number) ?? [];
     return runtimePortsOf(endpoint.labels)
-      .filter((mapped) => !local.includes(mapped.port) && !rules.allowEverybody(endpoint, mapped))
-      .map(({ port, targetPort, protocol }) => {
-        const rule = rules.remedyValues(endpoint, { targetPort, protocol });
-        const values = { ...rule, mapped: `${port}/${protocol}`, place: placeOf(state, endpoint) };
-        return raise('port_bypasses_policy', subjectOf(network.name, endpoint), values);
+      .filter((mapped) => !rules.allowMapped(endpoint, mapped))
+      .filter((mapped) => !mayEnterElsewhere(state, endpoint, mapped))
+      .map((mapped) => {
+        const from = local.includes(mapped.port) ? 'host' : 'outside';
+        const values = { ...rules.remedyValues(endpoint, mapped), from, published: formatPort(mapped) };
+        return raise('port_without_rule', subjectOf(network.name, endpoint), values);
       });
+  });
+}
+
+/** The port arrives in the network that has the default route, which only its host knows. */
+function mayEnterElsewhere(state: EntryState, own: EndpointEntry, port: PublishedPort): boolean {
+  return [...state.networksOf(own.host)].some((id) => {
+    const network = state.network(id);
+    if (network === undefined || network.internal || id === own.networkId) return false;
+    const endpoints = [...state.endpointsOf(id).values()];
+    const other = endpoints.find(({ container }) => container?.id === own.container?.id);
+    return other && (network.policy !== 'deny' || new OutsideRules(state, network).allowMapped(other, port));
   });
 }
 

@@ -14,6 +14,7 @@ import {
   reportedProblem,
   type RaisedProblem,
 } from '@skein/problems';
+import { defaultTunnelPort } from '@skein/share';
 import type { Domain } from '../domain';
 import { missingNameProblem } from './missing-names';
 import { projectsOn } from './project-problems';
@@ -41,6 +42,7 @@ export class HostProblems {
       ...hosts.flatMap((host) => (host.state === 'up' ? this.#ofUp(host) : this.#ofDown(host))),
       ...hosts.flatMap(faultProblems),
       ...this.#ofPaths(hosts),
+      ...this.#ofPublicHosts(),
       // A host that is too old has a problem of its own, with another step to take.
       ...versionProblems(hosts.filter((host) => !isTooOld(host))),
       ...unregisteredProblems(this.domain.unregistered.list(), this.time.wallMs()),
@@ -91,6 +93,17 @@ export class HostProblems {
     if (count > 0) this.#spoofed.set(id, { count, risenAtMs: times });
     else this.#spoofed.delete(id);
     return times.length === 2 && times.every((atMs) => nowMs - atMs < spoofingLastsMs);
+  }
+
+  #ofPublicHosts(): RaisedProblem[] {
+    const { publicHosts, view } = this.domain;
+    return [...publicHosts.awaited].flatMap(([id, silent]) => {
+      const host = view.state.host(id);
+      if (host === undefined) return [];
+      const { port = defaultTunnelPort } = host.tunnel ?? {};
+      const names = listed(silent.map((other) => view.state.host(other)?.name ?? other));
+      return raise('public_in_clear', ofHost(host), { names, ports: `${port}/udp ${port + 1}/udp` });
+    });
   }
 
   #ofPaths(hosts: readonly HostView[]): RaisedProblem[] {

@@ -8,7 +8,7 @@ import { cidr, overlaps } from '@skein/ip';
 import type { RequestContext } from '@skein/messaging';
 import { ofNetwork, raise, rebootMs, wayOutTexts, type RaisedProblem } from '@skein/problems';
 import { heldText, isAddress, recordFor, shortNameIn, withAddresses } from '@skein/share';
-import { lackedForEgress, openFamilyTexts } from '@skein/share';
+import { lackedForEgress } from '@skein/share';
 import type { Domain } from '../domain';
 import type { EntryState, NetworkEntry } from '../state/entries';
 
@@ -63,16 +63,13 @@ function egressProblems(state: EntryState, network: NetworkView): RaisedProblem[
     const [lacked] = lackedForEgress(host, network);
     return lacked === undefined ? [] : `${host.name} lacks the feature ${lacked}`;
   };
-  const unusable = Object.entries(egressRoutes).flatMap(([prefix, { hosts }]) => {
+  return Object.entries(egressRoutes).flatMap(([prefix, { hosts }]) => {
     const reasons = hosts.flatMap(reasonOf);
     if (reasons.length === 0) return [];
     const id = reasons.length === hosts.length ? 'egress_refused.unusable' : 'egress_host_unusable';
     return raise(id, subject, { prefix, reasons: listed(reasons) });
   });
-  const open = openFamilyTexts(network).map((warning) =>
-    raise('egress_bypassed', subject, { warning }),
-  );
-  return [...unusable, ...open];
+
 }
 
 function recordProblems(state: EntryState, { id, name }: NetworkView): RaisedProblem[] {

@@ -1,6 +1,6 @@
 // Tells which clients from outside the rules of a network allow at a container's port.
 
-import { prefixesOf, RuleIndex, type SharedPort } from '@skein/share';
+import { prefixesOf, RuleIndex, type Peer, type SharedPort } from '@skein/share';
 import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
 
 type Target = Pick<SharedPort, 'protocol' | 'targetPort'>;
@@ -18,12 +18,14 @@ export class OutsideRules {
     this.#prefixes = rules.flatMap(({ from }) => ('outside' in from ? prefixesOf(from) : []));
   }
 
-  allowEverybody(endpoint: EndpointEntry, target: Target): boolean {
-    return this.#allow(everybody, endpoint, target);
+  /** A port of `-p` is often meant only for the programs of its host. */
+  allowMapped(endpoint: EndpointEntry, target: Target): boolean {
+    return this.allowSomebody(endpoint, target) || this.#allow([{ host: true }], endpoint, target);
   }
 
   allowSomebody(endpoint: EndpointEntry, target: Target): boolean {
-    return this.#allow([...everybody, ...this.#prefixes], endpoint, target);
+    const clients = [...everybody, ...this.#prefixes].map((outside) => ({ outside }));
+    return this.#allow(clients, endpoint, target);
   }
 
   /** Returns the words of the rule that would allow everybody. */
@@ -34,11 +36,9 @@ export class OutsideRules {
     };
   }
 
-  #allow(prefixes: readonly string[], endpoint: EndpointEntry, target: Target): boolean {
+  #allow(clients: readonly Peer[], endpoint: EndpointEntry, target: Target): boolean {
     const to = this.#index.peerOf(endpoint);
     const { protocol, targetPort: port } = target;
-    return prefixes.some((outside) =>
-      this.#index.allowing({ from: { outside }, to, protocol, port }),
-    );
+    return clients.some((from) => this.#index.allowing({ from, to, protocol, port }));
   }
 }

@@ -20,7 +20,7 @@ type Network = Pick<
   'name' | 'mtu' | 'effectiveMtu' | 'hosts' | 'hostsWithoutEndpoints'
 > &
   Encryption;
-type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu' | 'pathMtus'> &
+type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu' | 'pathMtus' | 'publicPaths'> &
   Partial<Pick<HostView, 'state'>>;
 
 const maxWaysOut = 3;
@@ -97,15 +97,17 @@ export function stageProblems(network: Network, hosts: readonly Host[]): RaisedP
 /** A cluster that encrypts nothing needs no WireGuard. */
 export function wireguardProblems(
   state: EntryState,
-  hosts: readonly Pick<HostView, 'id' | 'name' | 'features'>[],
+  hosts: readonly Pick<HostView, 'id' | 'name' | 'features' | 'publicPaths'>[],
 ): RaisedProblem[] {
   const encrypted = state.networks().filter(usesTunnel);
   const members = new Set(encrypted.flatMap(({ id }) => state.hostsOf(id).ids()));
+  const hasPublic = hosts.length > 1 && hosts.some(({ publicPaths }) => publicPaths);
   const has = (host: (typeof hosts)[number], feature: Feature) => host.features?.includes(feature);
   const slow = hosts.filter(
     (host) => members.has(host.id) && has(host, 'encryption') && !has(host, 'wireguard-module'),
   );
-  const unable = encrypted.length === 0 ? [] : hosts.filter((host) => !has(host, 'encryption'));
+  const unable =
+    encrypted.length === 0 && !hasPublic ? [] : hosts.filter((host) => !has(host, 'encryption'));
   return [
     ...(slow.length > 0 ? [raise('wireguard_slow', ofCluster, { names: named(slow) })] : []),
     ...(unable.length > 0 ? [raise('wireguard_missing', ofCluster, { names: named(unable) })] : []),

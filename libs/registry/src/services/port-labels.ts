@@ -24,6 +24,7 @@ import {
 import { append, every, Rounds } from '@skein/basics';
 import type { Needs } from '../needs';
 import type { EndpointEntry, KnownService, NetworkEntry } from '../state/entries';
+import { inChosenNetworks } from './label-networks';
 import type { PortRecords } from './port-records';
 import type { PortRefusals, Refusal } from './port-refusals';
 import { areSamePorts, hasContainers, planPorts, type PortsChange } from './port-rules';
@@ -90,9 +91,11 @@ export class PortLabels {
   /** The endpoints whose labels ask for ports, by the id of their service. `compose run` copies the label, but publishes no ports. */
   asking(): Map<string, Asking> {
     const asking = new Map<string, EndpointEntry[]>();
-    const all = this.options.view
+    const { view } = this.options;
+    const labeled = view
       .endpointsWithPublishLabel()
       .filter((endpoint) => !isOneOff(endpoint) && copyOf(endpoint)?.turn !== 0);
+    const all = inChosenNetworks(view.state, labeled, (endpoint) => portsOfLabels([endpoint]));
     all.sort((a, b) => b.created.at - a.created.at || (a.id < b.id ? -1 : 1));
     const ids = new Map<string, string>();
     for (const endpoint of all) {
@@ -238,7 +241,7 @@ export class PortLabels {
       const askers = isHeld ? [] : askersOf(port, endpoints);
       const refusal = this.#refusalOf(network, name, [...ports, port], port, askers);
       if (refusal === undefined) ports.push(port);
-      else if (!this.#isPublishedElsewhere(port, endpoints, asking)) {
+      else {
         refused.faults.push(...refusal.faults);
         refused.refusals.push(...refusal.refusals);
       }
@@ -302,16 +305,6 @@ export class PortLabels {
     if (wishes.length === 0 || wishes.some((wish) => !refusals.isFinal(wish))) return undefined;
     const fault = `Port ${formatPort(port)} was taken when ${askers[0]?.name} first asked for it. If it is meant for this service, create the container again`;
     return { faults: [fault], refusals: wishes };
-  }
-
-  /** A container has its labels in each of its networks, and one of them is enough. */
-  #isPublishedElsewhere(port: PublishedPort, own: Asking, asking: ReadonlyMap<string, Asking>) {
-    const containers = new Set(own.flatMap(({ container }) => container?.id ?? []));
-    return [...this.options.view.state.publishedServices()].some(
-      ({ id, published }) =>
-        published?.ports.some((held) => formatPort(held) === formatPort(port)) &&
-        asking.get(id)?.some(({ container }) => containers.has(container?.id ?? '')),
-    );
   }
 }
 

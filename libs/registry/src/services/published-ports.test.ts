@@ -436,6 +436,24 @@ describe('the label skein.publish', () => {
     expect(await run('v1', '80', 'web')).toEqual(['n2/app 80:80/tcp']);
   });
 
+  it.each([
+    ['front', 'web'],
+    ['web', 'front'],
+  ])('opens in the network with deny, if a container joins %s and then %s', async (one, other) => {
+    for (const id of ['h1', 'h2']) await world.host(id, { features: [...features, 'policy'] });
+    await world.network('n4', 'front', { policy: 'deny' });
+    await run('v1', '80', one);
+    expect(await run('v1', '80', other)).toEqual(['n4/app 80:80/tcp']);
+    expect(world.domain.portLabels.faults.size).toBe(0);
+  });
+
+  it('opens only on the hosts that its network admits', async () => {
+    await world.host('h1', { features, labels: { role: 'edge' } });
+    await world.network('n4', 'edge', { labels: { hosts: 'role=edge' } });
+    expect(await run('v1', '80', 'edge')).toEqual([]);
+    expect(acceptedOn('h3')).toEqual(['n4/app 80:80/tcp']);
+  });
+
   it('publishes nothing in an internal network', async () => {
     expect(await run('v1', '80', 'closed')).toEqual([]);
     expect((await show('closed', 'app'))?.labelFaults).toEqual([

@@ -62,7 +62,7 @@ export class PublishedPorts {
         name,
         withPublished(known, added),
       );
-      const chosen = this.#chosenHosts(added);
+      const chosen = this.#chosenHosts(network, added);
       const lacked = chosen.map((host) => lackedForPorts(host, network)[0]);
       const [feature] = lacked;
       if (feature === undefined || lacked.includes(undefined)) return changes;
@@ -109,7 +109,7 @@ export class PublishedPorts {
     const { ports } = service.published;
     const endpoints = service.describe().backends.map(({ endpoint }) => endpoint);
     const needed = [
-      ...this.#chosenHosts(ports),
+      ...this.#chosenHosts(network, ports),
       ...endpoints.flatMap(({ host }) => view.state.host(host) ?? []),
     ];
     const unsupported = needed.filter((host) => lackedForPorts(host, network).length > 0);
@@ -183,10 +183,10 @@ export class PublishedPorts {
     };
   }
 
-  #chosenHosts(ports: readonly PublishedPort[]) {
+  #chosenHosts(network: NetworkEntry, ports: readonly PublishedPort[]) {
     return this.options.view.state
       .hosts()
-      .filter((host) => ports.some((port) => selects(port, host)));
+      .filter((host) => ports.some((port) => selects(port, host, network)));
   }
 }
 

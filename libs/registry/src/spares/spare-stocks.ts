@@ -3,9 +3,9 @@
 
 import { unlessRestored } from '@skein/address-service';
 import { every, Rounds } from '@skein/basics';
-import { isTooOld, goesWithLastUser, isChosen, keys, unmetNeeds } from '@skein/contracts';
+import { isTooOld, goesWithLastUser, keys, unmetNeeds } from '@skein/contracts';
 import { poolSizeOf } from '@skein/ipam';
-import { suitsAnyContainer } from '@skein/share';
+import { isChosen, suitsAnyContainer} from '@skein/share';
 import { parseValue } from '@skein/store-client';
 import { askToRelease, isResumable } from '../hosts/kept-endpoints';
 import type { Needs } from '../needs';

@@ -85,6 +85,20 @@ export function domainsOf(rules: Iterable<Pick<PolicyRule, 'to'>>): string[] {
   return [...new Set([...rules].flatMap(({ to }) => domainOf(to) ?? []))].sort();
 }
 
+/** Lets some containers look up outside names. */
+export interface LookupRule {
+  /** The key of their selector. */
+  readonly from: string;
+  /** Absent: all names, since any of them may lead into the rule's prefix. */
+  readonly pattern?: string | undefined;
+}
+
+export function lookupRulesOf(rules: Iterable<PolicyRule>): LookupRule[] {
+  return [...rules]
+    .filter(({ to }) => 'outside' in to || domainOf(to) !== undefined)
+    .map(({ from, to }) => ({ from: selectorKey(from), pattern: domainOf(to) }));
+}
+
 const devicePrefix = 'device:';
 
 /** `name` may be `*`. No container has such a name. */

@@ -3,11 +3,13 @@
 import type { HostFact, NetworkFact } from '../facts';
 import { hostLabel } from '../host-labels';
 import { hasPolicy } from '../host-options';
+import { isChosen } from '../host-selector';
 import type { PublishedPort, SharedPort } from './published-port';
 import { usesTunnel } from '../tunnel/tunnel';
 
-/** Whether the port is meant for this host. */
-export function selects({ hosts = {} }: PublishedPort, host: HostFact): boolean {
+/** Whether the port is meant for this host. A label opens none where its network is not admitted. */
+export function selects({ hosts = {}, fromLabel }: PublishedPort, host: HostFact, network: NetworkFact): boolean {
+  if (fromLabel && !isChosen(network, host)) return false;
   return Object.entries(hosts).every(([name, value]) =>
     value === '' ? hostLabel(host, name) !== undefined : hostLabel(host, name) === value,
   );
@@ -32,7 +34,7 @@ export function acceptedPorts(
   if (host === undefined || network === undefined || network.internal) return [];
   if (lackedForPorts(host, network).length > 0) return [];
   return ports
-    .filter((port) => selects(port, host))
+    .filter((port) => selects(port, host, network))
     .map(
       ({ hosts: _hosts, fromLabel: _fromLabel, project: _project, ofService: _of, ...port }) =>
         port,

@@ -24,6 +24,8 @@ export const withheldLabel = 'skein.withheld';
 export const wasSpreadLabel = 'skein.was-spread';
 /** The agent notes the hostname in this label, if the user has chosen one. */
 export const hostnameLabel = 'skein.hostname';
+/** The agent notes in this label which labels of the image it has left out. */
+export const ignoredImageLabel = 'skein.ignored-of-image';
 const booleans: ReadonlyMap<string, boolean> = new Map([
   ...['true', 'yes', 'on', '1', ''].map((word) => [word, true] as const),
   ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
@@ -88,6 +90,8 @@ export function optionsOfLabels(labels: Labels = {}, alias?: string): ServiceOpt
  */
 export function faultsOfLabels(labels: Labels, names?: readonly string[]): string[] {
   return Object.entries(labels).flatMap(([key, value]) => {
+    if (key === ignoredImageLabel)
+      return `Label ${value} has no effect: it comes from the image. Give the container a label of its own, with a value that is spelt differently`;
     if (!key.startsWith(prefix) || ofAgent.includes(key)) return [];
     const alias = optionLabel.exec(key)?.groups?.['alias'];
     const isLacking = alias !== undefined && names?.every((name) => !isSameAlias(name, alias));

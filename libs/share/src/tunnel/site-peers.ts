@@ -1,14 +1,15 @@
 // Makes peers of the hosts of different sites, which need the tunnel for gossip, and of each relay and all hosts. A change of one host costs
-// one look at each other host, and nothing while no host is behind NAT.
+// one look at each other host, and nothing while all hosts are in one site.
 
 import type { HostFact } from '../facts';
 import type { PeerShares } from './peer-shares';
-import { chooseRelay, isIndirect } from './sites';
+import { chooseRelay, isIndirect, siteOf } from './sites';
 import type { TouchedByHost } from '../touched';
 
 export class SitePeers {
   readonly #hosts = new Map<string, HostFact>();
-  readonly #behindNat = new Set<string>();
+  readonly #inSites = new Set<string>();
+  readonly #testing = new Set<string>();
   readonly #relays = new Map<string, HostFact>();
 
   constructor(private readonly peers: PeerShares) {}
@@ -16,14 +17,18 @@ export class SitePeers {
   /** To be called when the committed state has the record. Undefined: the host was removed. */
   hostChanged(id: string, after: HostFact | undefined, touched?: TouchedByHost): void {
     const before = this.#hosts.get(id);
-    const hadSites = this.#behindNat.size > 0;
+    const hadSites = this.#inSites.size > 0;
     if (after === undefined) this.#hosts.delete(id);
     else this.#hosts.set(id, after);
-    if (after?.publicAddress === undefined) this.#behindNat.delete(id);
-    else this.#behindNat.add(id);
+    if (after === undefined || siteOf(after) === undefined) this.#inSites.delete(id);
+    else this.#inSites.add(id);
     if (after?.isRelay === true) this.#relays.set(id, after);
     else this.#relays.delete(id);
-    const hasSites = this.#behindNat.size > 0;
+    const wasTesting = this.#testing.size > 0;
+    this.#testing[after?.publicPaths === 'testing' ? 'add' : 'delete'](id);
+    const tested = this.#testing.size > 0 ? this.#hosts.keys() : [];
+    if (wasTesting || this.#testing.size > 0) this.peers.setGroup('testing', this.#testing, tested, touched);
+    const hasSites = this.#inSites.size > 0;
     if (!hadSites && !hasSites) return;
 
     const relay = hasSites ? chooseRelay([...this.#relays.values()]) : undefined;
@@ -38,6 +43,6 @@ export class SitePeers {
       const relays = hasSites ? [...this.#relays.keys()] : [];
       this.peers.setGroup('relays', relays, relays.length > 0 ? this.#hosts.keys() : [], touched);
     }
-    for (const each of isRelayNew ? this.#behindNat : []) this.peers.hostChanged(each, touched);
+    for (const each of isRelayNew ? this.#inSites : []) this.peers.hostChanged(each, touched);
   }
 }

@@ -36,19 +36,42 @@ export function egressHostsOf({ egressRoutes = {} }: WithEgress): string[] {
   return [...new Set(Object.values(egressRoutes).flatMap(({ hosts }) => hosts))];
 }
 
-/** Returns the routes in the order in which they are tried: the longest prefix first. */
-export function orderedEgressRoutes({ egressRoutes = {} }: WithEgress): [string, EgressRoute][] {
-  return Object.entries(egressRoutes).sort(
+/** `isClosing`: it only refuses, because the other family has a default route. */
+export type OrderedRoute = [prefix: string, route: EgressRoute & { readonly isClosing?: true }];
+
+const otherDefaults = { '0.0.0.0/0': '::/0', '::/0': '0.0.0.0/0' };
+
+/**
+ * Returns the routes in the order in which they are tried: the longest prefix first. Invariant
+ * (P13): the containers of a default route do not leave through their own host in the other family.
+ */
+export function orderedEgressRoutes({ egressRoutes = {} }: WithEgress): OrderedRoute[] {
+  const given = Object.entries(egressRoutes).sort(
     ([one], [other]) =>
       cidr(other).prefixLength - cidr(one).prefixLength || one.localeCompare(other),
   );
+  const closing = Object.entries(otherDefaults).flatMap(([own, other]): OrderedRoute[] => {
+    const route = egressRoutes[own];
+    if (route === undefined || !leavesOutSenders(route, egressRoutes[other])) return [];
+    return [[other, { hosts: [], from: route.from, isClosing: true }]];
+  });
+  return [...given, ...closing];
 }
 
 export function isRouteFor({ from }: EgressRoute, selectors: readonly string[] = []): boolean {
   return from?.some((key) => selectors.includes(key)) ?? true;
 }
 
-const special = specialPrefixes.map((text) => cidr(text));
+/** The metadata services of Alibaba, Azure, Oracle, AWS, Google and Scaleway that are not link-local. */
+const metadataServices = [
+  ...['100.100.100.200/32', '168.63.129.16/32', '192.0.0.192/32'],
+  ...['fd00:ec2::254/128', 'fd20:ce::254/128', 'fd00:42::42/128'],
+];
+
+/** These mean something else on each host, so no route leads them to another. */
+export const hostLocalPrefixes = [...specialPrefixes, ...metadataServices];
+
+const special = hostLocalPrefixes.map((text) => cidr(text));
 export const isSpecialAddress = (text: string): boolean =>
   special.some((own) => contains(own, address(text)));
 
@@ -57,7 +80,7 @@ export function egressRouteTo(
   network: WithEgress,
   destination: string,
   selectors: readonly string[] | undefined,
-): [prefix: string, route: EgressRoute] | undefined {
+): OrderedRoute | undefined {
   if (isSpecialAddress(destination)) return undefined;
   return orderedEgressRoutes(network).find(
     ([prefix, route]) =>

@@ -1,7 +1,6 @@
 // Routes through egress hosts as people read them.
 
-import { cidr } from '@skein/ip';
-import type { EgressRoute, WithEgress } from './egress-routes';
+import type { EgressRoute } from './egress-routes';
 
 /** Returns the options of `skein network route add` that make this route. */
 export function egressRouteText({ hosts, from = [], source }: EgressRoute): string {
@@ -19,22 +18,4 @@ export function egressSentence({ hosts, from, source }: EgressRoute): string {
     `leaves through ${hosts.join(' or ')}`,
     ...(source ? [`as ${source}`] : []),
   ].join(' ');
-}
-
-/** Tells of a family that has no default route through egress hosts, while the other has one. */
-export function openFamilyTexts(
-  network: WithEgress & { readonly name: string; readonly subnets: readonly { cidr: string }[] },
-): string[] {
-  const { name, subnets, egressRoutes = {} } = network;
-  const families = [
-    { family: 'IPv4', own: '0.0.0.0/0', other: '::/0' },
-    { family: 'IPv6', own: '::/0', other: '0.0.0.0/0' },
-  ];
-  return families.flatMap(({ family, own, other }) => {
-    const route = egressRoutes[other];
-    const isUsed = subnets.some((subnet) => cidr(subnet.cidr).family === cidr(own).family);
-    if (route === undefined || own in egressRoutes || !isUsed) return [];
-    const command = `skein network route add ${name} ${own} ${egressRouteText({ ...route, source: undefined })}`;
-    return `The ${family} traffic of ${name} still leaves through each container's own host: run \`${command}\``;
-  });
 }

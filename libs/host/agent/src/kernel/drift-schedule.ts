@@ -4,11 +4,17 @@
 export const namespacesPerCheck = 16;
 /** An unchanged namespace is still read once in this many rounds, since the kernel does not announce counters and sysctls. */
 const roundsPerIdleRead = 16;
+/** Nor does it announce that a program has begun to listen at a published port. */
+const checksPerPortsRead = 4;
 
 export class DriftSchedule {
   /** The longest waiting first. */
   readonly #due = new Set<string>();
   #checksSinceAll = 0;
+
+  get arePortsDue(): boolean {
+    return this.#checksSinceAll % checksPerPortsRead === 0;
+  }
 
   /** A namespace is returned again until `done` is called for it. */
   next(all: ReadonlySet<string>, changed: Iterable<string>): string[] {

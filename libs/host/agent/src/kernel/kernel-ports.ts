@@ -3,6 +3,7 @@
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import type { BridgeGuard, KernelLimits } from '@skein/dataplane';
 import type { KernelObject } from '@skein/kernel';
+import type { LookupRule } from '@skein/share';
 import type { RecordChange, ServiceChange } from '../share/share-intake';
 
 /** The objects that were found, by namespace. */
@@ -57,6 +58,8 @@ export interface Names {
   addDomains?(domains: Domains): Promise<void>;
   /** Call after the kernel has lost the former rules. The other networks have no patterns. */
   keepDomains?(domains: Domains): void;
+  /** Call together with the names. Takes the rules of each network with `deny`, by its namespace. */
+  limitLookups?(rules: ReadonlyMap<string, readonly LookupRule[]>): Promise<void>;
   /** Opens the resolver of a network whose namespace exists. Never rejects. */
   open(netns: string): Promise<void>;
   openAll(): Promise<void>;

@@ -101,6 +101,7 @@ describe('a new share', () => {
       'apply',
       'keepDomains',
       'announce',
+      'limitLookups',
       'open',
     ]);
     forget();

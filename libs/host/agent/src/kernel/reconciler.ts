@@ -174,6 +174,7 @@ export class Reconciler {
     // The last policy of this host may have ended.
     names.keepDomains?.(this.#desired.policies.domains);
     names.announce(share);
+    await names.limitLookups?.(this.#desired.policies.lookupRules);
     await this.#openResolvers(changes);
   }
 
@@ -207,6 +208,7 @@ export class Reconciler {
     if (services.length > 0) names.changeServices(services);
     if (records.length > 0) names.changeRecords?.(records);
     names.announceEndpoints(changed.flatMap(({ after }) => after ?? []));
+    if (rules.length > 0) await names.limitLookups?.(this.#desired.policies.lookupRules);
     await this.#openResolvers(changes);
     return true;
   }
@@ -220,6 +222,7 @@ export class Reconciler {
     // P1 depends on guards, so they are read whether or not a change was announced.
     const always = [...this.#failed.keys(), ...this.guarded.map(({ netns }) => netns)];
     always.push(...this.#desired.devices.dueAt(time.wallMs()));
+    if (this.#schedule.arePortsDue && this.#hasPorts) always.push(hostNetns);
     const read = new Set([...due, ...always]);
     if (read.size > 0) return this.#readAll(read);
     void names.openAll();
@@ -297,6 +300,11 @@ export class Reconciler {
     return found.filter((each) => !isFirewall(each) || ownership(each, found) !== null);
   }
 
+  get #hasPorts(): boolean {
+    const { self } = this.options.settings;
+    return this.#desired.networks.some(({ network }) => network.entryHosts?.includes(self));
+  }
+
   #namespaces(): Set<string> {
     return new Set([...this.#underlays(), ...this.#desired.networks.map(({ netns }) => netns)]);
   }
@@ -369,6 +377,7 @@ export class Reconciler {
     for (const part of parts) part.desire?.(this.#desired);
     if (dockerBridge !== undefined) this.#desired.setBridgeGuard(dockerBridge.guard);
     const narrowed = this.#desired.policies.settle();
+    this.#desired.followMappedPorts(dockerBridge?.guard.mapped);
     this.#desired.devices.settle();
     const byNetns = this.#desired.kernel.takeChanges();
     const changes = [...byNetns.values()].flat();
@@ -405,6 +414,7 @@ export class Reconciler {
       else this.#failed.delete(netns);
     }
     await this.#closeUnfiltered();
+    await this.#yieldPorts();
     for (const part of parts) part.applied?.(changes, this.#desired);
     trackOlderConnections(kernel.connections, this.#desired, made).catch((thrown: unknown) =>
       logger.failed('track open connections', { fault: String(thrown) }),
@@ -426,6 +436,18 @@ export class Reconciler {
     }
     const facts = { ports: closings.length, failed: refused.size };
     logger.warn(facts, 'set ports down, because their filters cannot be written');
+  }
+
+  /** A port is published again with the changes that are repeated while its claim fails. */
+  async #yieldPorts(): Promise<void> {
+    const failed = this.#failed.get(hostNetns) ?? [];
+    const claims = failed.flatMap(({ change, code }) => (code === 'port_of_host' ? change : []));
+    const removals = this.#desired.kernel.withdrawals(claims.map(({ object }) => keyOf(object)));
+    if (removals.length === 0) return;
+    const refused = new Set((await this.options.kernel.apply(removals)).map(({ at }) => at));
+    for (const [at, { object }] of removals.entries()) {
+      if (!refused.has(at)) this.#desired.kernel.noteRemoved(object);
+    }
   }
 
   /** An open socket keeps its namespace and VNI in use, so sockets are closed before their namespace is created again or removed. */

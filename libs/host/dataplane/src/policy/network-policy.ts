@@ -6,9 +6,11 @@ import type { KernelObject, KernelState, Opening } from '@skein/kernel';
 import {
   domainOf,
   isDeviceKey,
+  lookupRulesOf,
   prefixesOf,
   RuleIndex,
   selectorKey,
+  type LookupRule,
   type Peer,
   type PolicyRule,
   type Selector,
@@ -64,6 +66,7 @@ export class NetworkPolicy {
   readonly #domains = new Uses<string>();
   /** For `refusedAmong`, until a rule changes. */
   #judge: { index: RuleIndex; patterns: ReadonlyMap<number, string> } | undefined;
+  #lookupRules: readonly LookupRule[] | undefined;
   #lookup: readonly KernelObject[] = [];
   /** Since the last call of `settle`: the earlier selectors of changed addresses, and what else has changed. */
   readonly #before = new Map<string, Keys | undefined>();
@@ -79,6 +82,11 @@ export class NetworkPolicy {
   /** The patterns of its rules. */
   get domains(): string[] {
     return [...this.#domains.keys()];
+  }
+
+  /** The same list until a rule changes. */
+  get lookupRules(): readonly LookupRule[] {
+    return (this.#lookupRules ??= lookupRulesOf(this.#rules));
   }
 
   /** It has lost a rule, or is new, since the last call of `settle`. */
@@ -105,7 +113,7 @@ export class NetworkPolicy {
   }
 
   deriveRule(verb: Verb, rule: PolicyRule): void {
-    this.#judge = undefined;
+    this.#judge = this.#lookupRules = undefined;
     if (verb === 'want') this.#rules.add(rule);
     else this.#hasLostRule = this.#rules.delete(rule);
     const servers = this.#deriveSide(verb, 'servers', rule.to);

@@ -1,7 +1,7 @@
 // The rules of a host's share, and the policy of each network that checks them.
 
 import type { Change, KernelObject, KernelState, Opening } from '@skein/kernel';
-import { hasPolicy, type SharedRule } from '@skein/share';
+import { hasPolicy, type LookupRule, type SharedRule } from '@skein/share';
 import { NetworkPolicy, type Verb } from './network-policy';
 import { policyPurpose, policyTable } from './policy';
 import { learnedMaps } from './policy-lookup';
@@ -87,6 +87,12 @@ export class Policies {
   get domains(): Map<string, readonly string[]> {
     const checking = [...this.#known.values()].filter(({ isOnlyForDevices }) => !isOnlyForDevices);
     return new Map(checking.map(({ netns, policy }) => [netns, policy.domains]));
+  }
+
+  /** By the namespace of each network with `deny`. */
+  get lookupRules(): Map<string, readonly LookupRule[]> {
+    const denying = [...this.#known.values()].filter(({ isDeny }) => isDeny);
+    return new Map(denying.map(({ netns, policy }) => [netns, policy.lookupRules]));
   }
 
   isDenying(netns: string): boolean {

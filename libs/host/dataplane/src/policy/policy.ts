@@ -14,9 +14,9 @@ import {
 } from '@skein/kernel';
 import { hasPolicy } from '@skein/share';
 import type { Feature, OverlayNetwork } from '../share';
-import { familyOfAddress, hasEntries, isWatched, nftNames, uplinkName } from '../uplink-plan';
+import { familyOfAddress, hasUplink, isWatched, nftNames, uplinkName } from '../uplink-plan';
 import { noteMidway, trackingSettings } from '../services/balancer';
-import { isMapped } from '../services/mapped-ports';
+import { mappedPortsLink } from '../services/mapped-ports';
 import { marks, priorities } from '../marks';
 import { probePrefix } from '../overlay/probes';
 import { tableWith } from '../tables';
@@ -48,7 +48,7 @@ export const policy: Feature = (part, { self, lacksHeaderWrites }) => {
     : hasPolicy(network)
       ? auditing
       : [noteMidway];
-  const exempt = [`${isMapped} accept`, ...transitExemptions(part, self)];
+  const exempt = transitExemptions(part, self);
   const passed = [
     ...exempt,
     ...(countsAllowed ? [`${isFirstPacket} meta mark != ${audited} jump sk-count-allowed`] : []),
@@ -77,7 +77,7 @@ export function policyChains(netns: string, chains: Record<string, string[]>): K
 
 const [midway, audited] = [markText(midwayMark), markText(marks.audited)];
 const isFirstPacket = 'ct status & confirmed == 0';
-const isToService = `ct status dnat iifname != "${uplinkName}"`;
+const isToService = `ct status dnat iifname != "${uplinkName}" iifname != "${mappedPortsLink}"`;
 const toClientPort = `th sport < ${firstClientPort} th dport >= ${firstClientPort}`;
 
 /** These return only if no rule allows the packet. */
@@ -150,11 +150,16 @@ const restoring = families.flatMap((family) => {
 /** An ICMP error passes NAT, but ends only a connection that is being opened. */
 const refusingByIcmp = ['tcp flags & (syn | ack) == syn ct status dnat reject'];
 
-/** The client of a published port may have the address of an endpoint. */
+/** The client of a published or mapped port may have the address of an endpoint. */
 function impostors(network: OverlayNetwork): string[] {
-  return (hasEntries(network) ? network.subnets : []).map(
-    ({ cidr }) =>
-      `iifname "${uplinkName}" ${nftNames[familyOfAddress(cidr)].header} saddr ${cidr} drop`,
+  const links = [
+    ...(hasUplink(network) ? [uplinkName] : []),
+    ...(network.confined ? [mappedPortsLink] : []),
+  ];
+  return links.flatMap((link) =>
+    network.subnets.map(
+      ({ cidr }) => `iifname "${link}" ${nftNames[familyOfAddress(cidr)].header} saddr ${cidr} drop`,
+    ),
   );
 }
 

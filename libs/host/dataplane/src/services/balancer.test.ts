@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { keyOf } from '@skein/kernel';
 import { a, b, hosts, settings, share, web } from '../../test';
 import { slotsOf } from './backend-slots';
+import { trackingSettings } from './balancer';
 import { DesiredState } from '../desired-state';
 import { entriesOf } from './entry-plan';
 import type { OverlayBackend, OverlayService } from '../share';
@@ -117,4 +118,9 @@ it('each protocol, port and address of a subnet has an entry address of its own'
   const entries = entriesOf({ ...web, entryHosts: ['h1'] }, service(0, { ports }), 'h1');
   expect(new Set(entries.map(({ address }) => address)).size).toBe(ports.length);
   expect(entries.filter(({ address }) => !/^24[0-3]\./.test(address))).toEqual([]);
+});
+
+it('tracks a half-closed connection for as long as a bridge does', () => {
+  const timeWait = { name: 'net/netfilter/nf_conntrack_tcp_timeout_time_wait', value: '120' };
+  expect(trackingSettings('skein-1')).toContainEqual(expect.objectContaining(timeWait));
 });

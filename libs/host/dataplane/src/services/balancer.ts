@@ -125,8 +125,8 @@ export function trackingSettings(netns: string): KernelObject[] {
     'netfilter/nf_conntrack_tcp_timeout_established': idleSeconds,
     // The default of a minute would break a connection that is closed in one direction only.
     'netfilter/nf_conntrack_tcp_timeout_close_wait': 3_600,
-    // With the default of two minutes, 2,000 connections a second fill the table.
-    'netfilter/nf_conntrack_tcp_timeout_time_wait': 10,
+    // The kernel's default. One repeated FIN leads a half-closed connection into this state.
+    'netfilter/nf_conntrack_tcp_timeout_time_wait': 120,
     // A packet outside the window would reach the client from the backend's own address, and the client would reset the connection.
     'netfilter/nf_conntrack_tcp_be_liberal': 1,
     // Refusals of UDP are ICMP errors, which must not be rate limited. IPv6 can't take an empty list, and nothing sends type 0.

@@ -17,7 +17,7 @@ import { gatewayMac } from '../names';
 import { clampSegments } from '../segment-size';
 import type { InNetwork } from '../share';
 import { tableWith } from '../tables';
-import { defaultPrefix, familyOfAddress, nftNames } from '../uplink-plan';
+import { defaultPrefix, familyOfAddress, nftNames, uplinkRanges } from '../uplink-plan';
 
 /** It is named like the veth of an endpoint, so that the agent takes it for its own. */
 export const mappedPortsLink = 'v000000000000';
@@ -25,7 +25,7 @@ const purpose = 'mapped ports';
 const table = 'inet skein-mapped';
 const routeTable = 81;
 const [from, to] = [`iifname "${mappedPortsLink}"`, `oifname "${mappedPortsLink}"`];
-export const isMapped = `ct mark ${markText(mappedMark)}`;
+const isMapped = `ct mark ${markText(mappedMark)}`;
 
 /** A new namespace copies the host's settings, which may be stricter. */
 const settings = {
@@ -113,7 +113,9 @@ function firewall(
       translate: `${from} ct mark set ${markText(mappedMark)} dnat ${ip} to ${ip} daddr map @sk-${family}`,
       clamp: `${isMapped} meta nfproto ${family} ${clamp}`,
       // On a bridge, the host's own programs come from the container's gateway.
-      masquerade: `${isMapped} ${ip} saddr ${address} masquerade`,
+      masquerade: [address, uplinkRanges[family]].map(
+        (source) => `${isMapped} ${ip} saddr ${source} masquerade`,
+      ),
     };
   });
   const markReplies = [`${isMapped} ct direction reply meta mark set ct mark`];
@@ -139,7 +141,7 @@ function firewall(
         'nat',
         'postrouting',
         priorities.sourceNat,
-        rules.map(({ masquerade }) => masquerade),
+        rules.flatMap(({ masquerade }) => masquerade),
       ],
     },
   );

@@ -31,6 +31,7 @@ export interface EgressView {
 export const emptyEgressView: EgressView = { states: new Map(), ownAddresses: [] };
 
 export interface PlannedRoute extends EgressRoute {
+  readonly isClosing?: true;
   readonly prefix: string;
   readonly family: Family;
   /** `ip` or `ip6`. */
@@ -49,7 +50,7 @@ export function plannedRoutes(network: OverlayNetwork): PlannedRoute[] {
   return orderedEgressRoutes(network).flatMap(([prefix, route]) => {
     const family = familyOfAddress(prefix);
     if (!familiesOf(network).includes(family)) return [];
-    const number = hash32(`${network.id} ${prefix} ${route.source ?? ''}`);
+    const number = hash32(`${network.id} ${prefix} ${route.source ?? route.isClosing ?? ''}`);
     const vni = firstTransitVni + (number % firstTransitVni);
     const { inner } = uplinkAddresses({ ...network, vni }, '0.0.0.0', family);
     const name = number.toString(16);
@@ -151,6 +152,8 @@ export function routeTaken(
   { server, selectors }: { server: string; selectors: readonly string[] | undefined },
 ): PlannedRoute | undefined {
   if (localAddresses(network, ownAddresses).includes(server)) return undefined;
-  const [prefix] = egressRouteTo(network, server, selectors) ?? [];
-  return plannedRoutes(network).find((route) => route.prefix === prefix);
+  const [prefix, taken] = egressRouteTo(network, server, selectors) ?? [];
+  return plannedRoutes(network).find(
+    (route) => route.prefix === prefix && route.isClosing === taken?.isClosing,
+  );
 }

@@ -10,7 +10,7 @@
 
 import { cidr, cidrText, withPrefix } from '@skein/ip';
 import { hostLinkPrefix, hostNetns, markText, type KernelObject } from '@skein/kernel';
-import { hasEgress, isRouteFor, specialPrefixes } from '@skein/share';
+import { hasEgress, isRouteFor, hostLocalPrefixes } from '@skein/share';
 import { marks, priorities } from '../marks';
 import { gatewayMac } from '../names';
 import { trackingSettings } from '../services/balancer';
@@ -117,7 +117,7 @@ function sorting({ network }: InNetwork, routes: readonly PlannedRoute[]): strin
     `ct mark & ${markText(marks.outside)} != 0 goto sk-transit`,
     // The frame goes to a container that routes.
     `ether daddr != ${gatewayMac(network.id)} accept`,
-    ...specialPrefixes.map((prefix) => `${destinationIn(prefix)} ${toUplink}`),
+    ...hostLocalPrefixes.map((prefix) => `${destinationIn(prefix)} ${toUplink}`),
     ...familiesOf(network).map(
       (family) => `${nftNames[family].header} daddr @sk-own-${family} ${toUplink}`,
     ),
@@ -149,7 +149,7 @@ function transitRules(part: InNetwork, { self, vtep, arePortsClosed }: OverlaySe
     // It is for a published port without a backend, and the balancer refuses it.
     `iifname "${uplinkName}" ${toUplink}`,
     ...new Set(checks),
-    ...specialPrefixes.map((prefix) => `${destinationIn(prefix)} drop`),
+    ...hostLocalPrefixes.map((prefix) => `${destinationIn(prefix)} drop`),
     ...served.map(
       ({ header, transitAddress, prefix }) =>
         `${header} saddr ${transitAddress} ${destinationIn(prefix)} ${toUplink}`,

@@ -17,7 +17,7 @@ import {
   NetlinkSocket,
   type Libc,
 } from '@skein/netlink';
-import { hasPolicy } from '@skein/share';
+import { hasPolicy, type LookupRule } from '@skein/share';
 import { LookupFiles } from './lookup-files';
 import { NetworkDomains } from './network-domains';
 
@@ -32,6 +32,8 @@ export interface KnownNetwork {
   isWhole?: true;
   /** The patterns of its domain rules. */
   patterns?: readonly string[];
+  /** Set under `deny`. */
+  lookupRules?: readonly LookupRule[] | undefined;
 }
 
 export interface HostDomainsOptions {

@@ -1,6 +1,7 @@
 // Requests to Podman over the socket of its API.
 
 import { Client, type Dispatcher } from 'undici';
+import { ImageLabels } from '../image-labels';
 
 const callTimeoutMs = 10_000;
 
@@ -30,4 +31,11 @@ export async function callPodman(
 
 export async function getFromPodman(client: Client, route: string): Promise<unknown> {
   return JSON.parse(await callPodman(client, route));
+}
+
+export function podmanImages(client: Client): ImageLabels {
+  return new ImageLabels(async (image) => {
+    const route = `images/${encodeURIComponent(image)}/json`;
+    return JSON.parse((await callPodman(client, route, { mayBeGone: true })) || 'null') as unknown;
+  });
 }

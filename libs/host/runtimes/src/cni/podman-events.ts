@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import * as z from 'zod';
-import { callPodman, podmanClient } from './podman-api';
+import { callPodman, podmanClient, podmanImages } from './podman-api';
 
 const eventSchema = z.object({
   Actor: z.object({ Attributes: z.record(z.string(), z.string()) }),
@@ -30,7 +30,9 @@ export async function podmanLabels(
       const events =
         text === '' ? [] : text.split('\n').map((line) => eventSchema.parse(JSON.parse(line)));
       const all = events.flatMap(({ Actor }) => Object.entries(Actor.Attributes));
-      if (all.length > 0) return Object.fromEntries(all.filter(([key]) => !added.includes(key)));
+      if (all.length === 0) continue;
+      const labels = Object.fromEntries(all.filter(([key]) => !added.includes(key)));
+      return await podmanImages(client).written(labels, Object.fromEntries(all)['image']);
     }
     return undefined;
   } finally {

@@ -16,11 +16,12 @@ import { containerReadiness } from '../container-readiness';
 import { listingsField } from '../container-listing';
 import type { Needs } from '../needs';
 import type { ContainerNames, ContainerStandings } from '../projects/container-standings';
+import type { ImageLabels } from '../image-labels';
 import { portLabels } from '../services/published-ports';
 import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { interfaceDigest, interfaceDigestIn } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
-import { getFromPodman, podmanClient } from './podman-api';
+import { getFromPodman, podmanClient, podmanImages } from './podman-api';
 import { PodmanInspections } from './podman-inspections';
 import { isJobPolicy } from '../restart-policy';
 
@@ -37,6 +38,7 @@ const containerSchema = z.object({
   State: z.string(),
   /** The result of its health check. */
   Status: z.string().default(''),
+  ImageID: z.string().optional(),
   Labels: z.record(z.string(), z.string()).nullish(),
   Ports: z.array(portsSchema).nullish(),
   Networks: z.array(z.string()).nullish(),
@@ -58,6 +60,7 @@ export class PodmanReporter implements RuntimePlugin {
   problems: readonly Report[] = [];
   readonly #client: Client;
   readonly #inspections: PodmanInspections;
+  readonly #images: ImageLabels;
   #cancel: (() => void) | undefined;
   #listed = 0;
   /** When the next list is due if no container runs. */
@@ -69,6 +72,7 @@ export class PodmanReporter implements RuntimePlugin {
 
   constructor(private readonly options: PodmanReporterOptions) {
     this.#client = podmanClient(options.socket);
+    this.#images = podmanImages(this.#client);
     this.#inspections = new PodmanInspections(this.#client);
   }
 
@@ -221,6 +225,8 @@ export class PodmanReporter implements RuntimePlugin {
       .array(containerSchema)
       .parse(await getFromPodman(this.#client, 'containers/json?all=true'));
     this.#listed = containers.length;
+    for (const container of containers)
+      container.Labels &&= await this.#images.written(container.Labels, container.ImageID);
     return containers;
   }
 

@@ -12,6 +12,7 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import { cidrAround, cidrText, parseAddress } from '@skein/ip';
+import type { MappedPort } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import {
   hostnameLabels,
@@ -19,13 +20,14 @@ import {
   isNamedByCompose,
   nameInNetwork,
   projectNameOf,
+  strictness,
 } from '@skein/share';
 import { report, type Report } from '@skein/problems';
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
 import { keepsData } from '../projects/kept-data';
 import type { ContainerStandings } from '../projects/container-standings';
-import { portLabels } from '../services/published-ports';
+import { portLabels, type PublishedPort } from '../services/published-ports';
 import { faultsOfPorts } from './bridge/port-faults';
 import type { DockerPorts } from './docker-ports';
 import {
@@ -222,7 +224,7 @@ export class ContainerReporter {
     // First, because the container's queries wait only for its description.
     this.#noteSettings(container, siblings);
     this.#name(container);
-    for (const attachment of container.NetworkSettings.Networks) {
+    for (const attachment of this.#strictestFirst(container.NetworkSettings.Networks)) {
       const { EndpointID: engineId } = attachment;
       const hold = this.#holdOf(engineId);
       if (hold === undefined) continue;
@@ -233,6 +235,15 @@ export class ContainerReporter {
     }
     onRunning(container);
     await this.#noteLeftGuests(container);
+  }
+
+  /** Invariant (P10): no port of a label opens in one network before a stricter one is known. */
+  #strictestFirst(attachments: readonly Attachment[]): Attachment[] {
+    const strictnessOf = ({ EndpointID }: Attachment): number => {
+      const networkId = this.#holdOf(EndpointID)?.network;
+      return strictness(this.options.share()?.networks.find(({ id }) => id === networkId) ?? {});
+    };
+    return attachments.toSorted((one, other) => strictnessOf(other) - strictnessOf(one));
   }
 
   /** Last, since the inspection of a guest waits while that one starts. */
@@ -281,7 +292,7 @@ export class ContainerReporter {
   }
 
   #noteSettings(
-    { NetworkSettings: { Networks }, HostConfig }: Container,
+    { NetworkSettings: { Networks, Ports }, HostConfig }: Container,
     siblings: readonly Sibling[],
   ): void {
     const { pluginState, save } = this.options;
@@ -305,6 +316,7 @@ export class ContainerReporter {
         gatewayRank: { priority: GwPriority, network },
         isInternal,
         settings,
+        mappedPorts: Ports.length > 0 ? Ports.flatMap(mappedPortOf) : undefined,
       };
       if (JSON.stringify(next) === JSON.stringify(hold)) continue;
       pluginState.put(next);
@@ -503,6 +515,12 @@ function sandboxPath(
   { isNamespace }: DockerPorts['sandboxes'],
 ): string | null {
   return [key, `/proc/${pid}/ns/net`].find(isNamespace) ?? null;
+}
+
+function mappedPortOf(mapping: PublishedPort): MappedPort | [] {
+  const { hostAddress, protocol, hostPort: port, containerPort: targetPort } = mapping;
+  if (protocol !== 'tcp' && protocol !== 'udp') return [];
+  return { address: hostAddress || '0.0.0.0', protocol, port, targetPort };
 }
 
 function subnetsOf(attachment: Attachment): string[] {

@@ -20,13 +20,13 @@ const answerMs = 2_000;
 type Lists = Pick<EngineApi, 'containerNamesOn' | 'listed'>;
 
 export async function joiningContainer(
-  api: Lists,
+  api: Lists & Pick<EngineApi, 'writtenLabelsOf'>,
   endpoint: JoiningEndpoint,
   standings: ContainerStandings,
   place: Pick<Standing, 'endpointId' | 'networkId'>,
 ): Promise<Partial<Description>> {
   const { name, container } = await findJoining(api, endpoint);
-  const { names } = endpointNames({ name, labels: container.Labels });
+  const { names } = endpointNames({ name, labels: await api.writtenLabelsOf(container) });
   const standing = standings.labelsOf({
     ...names,
     ...place,

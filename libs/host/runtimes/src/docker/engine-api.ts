@@ -4,6 +4,7 @@
 import { tryOr } from '@skein/basics';
 import { swarmDriver } from '@skein/contracts';
 import * as z from 'zod';
+import { ImageLabels } from '../image-labels';
 import { mountsSchema } from '../projects/kept-data';
 import type { PublishedPort } from '../services/published-ports';
 import type { EngineNetwork, NetworkObject, SwarmObject } from './plugin-core';
@@ -149,6 +150,7 @@ const containerSummarySchema = z.object({
   /** Each begins with a slash. */
   Names: z.array(z.string()).nullish(),
   State: z.string().default(''),
+  ImageID: z.string().optional(),
   Labels: textMap,
   HostConfig: hostConfigSchema,
   Mounts: mountsSchema,
@@ -187,6 +189,8 @@ const containerSchema = z.object({
   Id: z.string(),
   Name: z.string(),
   Created: z.string().default(''),
+  /** The id of its image. */
+  Image: z.string().optional(),
   State: z.object({
     Running: z.boolean(),
     Paused: z.boolean().default(false),
@@ -275,6 +279,8 @@ export interface EngineConnection {
 }
 
 export class EngineApi {
+  readonly #images = new ImageLabels((id) => this.#call('GET', `/images/${id}/json`, { or404: true }));
+
   constructor(private readonly connection: EngineConnection) {}
 
   /** Rejects requests in progress. */
@@ -333,7 +339,14 @@ export class EngineApi {
     const found = await this.#call('GET', `/containers/${encodeURIComponent(id)}/json`, {
       or404: true,
     });
-    return found === null ? null : containerSchema.parse(found);
+    if (found === null) return null;
+    const container = containerSchema.parse(found);
+    container.Config.Labels = await this.#images.written(container.Config.Labels, container.Image);
+    return container;
+  }
+
+  writtenLabelsOf({ Labels, ImageID }: ContainerSummary): Promise<Record<string, string>> {
+    return this.#images.written(Labels, ImageID);
   }
 
   /** Null if the container does not exist. */

@@ -21,8 +21,6 @@ const noFrames =
 const closedPort = '`{rule}` blocks {part}the port {port} of {service}: to open it,';
 const trustUplinks =
   'run `firewall-cmd --permanent --zone=trusted --add-interface={uplinks}; firewall-cmd --reload`';
-const missedAddresses =
-  'the rules of {program} in DOCKER-USER know containers as {prefix}, and miss those of Skein, which the host sees as {range}: run `{command}`';
 export const foreignNetwork =
   "{host} has a network {name} that is not Skein's, so its containers do not reach those of other hosts";
 
@@ -325,11 +323,18 @@ export const hostProblems = {
       iptables:
         'Skein lets {traffic} pass the DROP policy of {program}: run `{command}` to confirm it, or set SKEIN_IPTABLES=false',
       firewalld: `published ports pass firewalld, whatever its zones allow: ${trustUplinks} to confirm it`,
-      ufwAddresses: missedAddresses,
-      addresses: `${missedAddresses}, and save the rules`,
+      addresses:
+        "the rules of {program} in DOCKER-USER miss Skein's containers, since the agent may not copy them: remove SKEIN_IPTABLES=false, or copy them for 240.0.0.0/5 and fd53:6b65:6970::/48",
       ufwRoute:
         '`ufw route allow out on {uplinks}` lets all published ports pass the rules of {program} in DOCKER-USER: run `ufw route delete allow out on {uplinks}`',
     },
+  },
+  public_in_clear: {
+    severity: 'broken',
+    text: 'A host with a public address talks in clear, since other hosts do not answer it in the tunnel.',
+    remedy:
+      'On these hosts, install WireGuard, start the agent, and run `skein firewall open {ports}`. To stay in clear, run `skein cluster defaults --no-encrypted`.',
+    facts: 'talks in clear to {names}, until the tunnel between them works',
   },
   uplink_diverted: {
     severity: 'broken',

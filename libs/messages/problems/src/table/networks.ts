@@ -152,10 +152,10 @@ export const networkProblems = {
     },
   },
   port_without_rule: {
-    text: 'The policy refuses all clients of a published port.',
+    text: 'The policy refuses all clients of a published or mapped port.',
     remedy:
-      'To let everybody in, run `skein policy allow NETWORK --from outside --to {name} --port {port}`.',
-    facts: 'No rule allows clients from outside at the published port {published} of NAME',
+      'To let them in, run `skein policy allow NETWORK --from {from} --to {name} --port {port}`.',
+    facts: 'No rule allows clients from {from} at the published port {published} of NAME',
     title: 'policy of NETWORK',
   },
   port_refuses_ipv6: {
@@ -164,14 +164,6 @@ export const networkProblems = {
       'To serve them, create the network with IPv6. If the port is meant for IPv4 only, publish it on 0.0.0.0.',
     facts:
       'The published port {ports} of {name} refuses IPv6 clients, since the network has no IPv6 subnet',
-  },
-  port_bypasses_policy: {
-    text: "Docker's `-p` or `ports:` opens a container to everybody, although the policy is `deny`.",
-    remedy:
-      'Map the port only on 127.0.0.1, or publish it with the label skein.publish, for which the rules hold. If it is meant for everybody, say so with `skein policy allow NETWORK --from outside --to {name} --port {port}`.',
-    facts:
-      "Port {mapped} of its host leads everybody to {place}, since rules do not hold for Docker's -p",
-    title: 'policy of NETWORK',
   },
   policy_bypassed: {
     text: 'Containers have a link that the policy does not see, or could not be checked for one.',
@@ -275,7 +267,7 @@ export const networkProblems = {
     patienceMs: rebootMs,
   },
   egress_bypassed: {
-    text: 'Containers leave without the egress hosts: through another network, or by the other address family.',
+    text: 'Containers leave without the egress hosts, through another network.',
     remedy: 'Add the same route there, or disconnect them from that network.',
     message: '{warning}',
   },

@@ -181,7 +181,8 @@ it("forgets a saved ruleset's ports of an earlier boot", () => {
 
 it.each<[Partial<ShareNetwork>, boolean, string | undefined]>([
   [{}, false, '10.1.0.1'],
-  [{ outbound: false }, false, undefined],
+  [{ outbound: false }, false, '10.1.0.1'],
+  [{ outbound: false, policy: 'allow' }, false, '10.1.0.1'],
   [{ policy: 'audit' }, true, '10.1.0.1'],
   [{ policy: 'allow' }, true, '10.1.0.1'],
   [{ confined: false }, true, undefined],

@@ -1,6 +1,7 @@
 // Confines the containers that Docker gives its own bridge: those with `-p`, and all of a network
 // without outbound traffic. In a confined network, their address and their default route are
-// Skein's. Under `deny` or with egress routes, their port on that bridge may only reply.
+// Skein's. Under `deny`, with egress routes or without outbound traffic, their port on that bridge
+// may only reply.
 //
 // Docker creates a port after its last call to the plugin, and without any call when it disconnects
 // one of its own networks. So while a container must be closed, the kernel holds each new port
@@ -324,7 +325,9 @@ export class DockerBridge implements BridgeGuardSource, Part {
       this.#ports.flatMap(({ index, name }) => (indexes.has(index) ? name : []));
     // `lo` keeps the list from being empty.
     const earlier = open && ['lo', ...namesOf(new Set(open))];
-    const mapped = [...this.#containers.values()].flatMap((container) => container.mapped);
+    const mapped = [...this.#containers.values()].flatMap(({ mapped: own, wanted: { ports } }) =>
+      own.map((address) => ({ ...address, ports })),
+    );
     const guard = { device: this.#device, mapped, closed: namesOf(this.#closed), earlier };
     if (JSON.stringify(guard) === JSON.stringify(this.guard)) return;
     const moved = movedAddresses(this.guard.mapped ?? [], mapped);

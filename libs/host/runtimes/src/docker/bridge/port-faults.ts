@@ -17,5 +17,5 @@ export function faultsOfPorts(
     each?.subnets.some(({ cidr }) => cidr.includes(':')),
   );
   if (isInNetwork) return isOnBridge ? [] : ['-p/ipv6-sources'];
-  return isOnBridge && network.confined && network.outbound ? ['-p/ipv6'] : [];
+  return isOnBridge && network.confined ? ['-p/ipv6'] : [];
 }

@@ -4,6 +4,7 @@
 import type { ErrorCode } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
 import type { Sandbox } from '@skein/resolver';
+import { sharedPortSchema } from '@skein/share';
 import * as z from 'zod';
 import type { NetworkObject } from './object-body';
 
@@ -79,6 +80,8 @@ export const holdSchema = z.object({
       ownNames: z.record(z.string(), z.string()).optional(),
     })
     .optional(),
+  /** The container's ports of `-p`. */
+  mappedPorts: z.array(sharedPortSchema.required({ address: true })).optional(),
   /** Set during the attach: the endpoint that this one replaces. */
   instead: z.string().optional(),
 });
@@ -86,7 +89,7 @@ export type Hold = z.output<typeof holdSchema>;
 
 export interface JoinedSandbox extends Sandbox {
   readonly endpoints: readonly (Sandbox['endpoints'][number] &
-    Pick<Hold, 'needsNoBridge' | 'gatewayRank' | 'yieldsRoute'>)[];
+    Pick<Hold, 'needsNoBridge' | 'gatewayRank' | 'yieldsRoute' | 'mappedPorts'>)[];
 }
 
 export class PluginState {
@@ -154,7 +157,7 @@ export class PluginState {
       const { id, sandbox: key = '', engineId, network: networkId, localNames, isInternal } = hold;
       if (key === '' || engineId === undefined) continue;
       const { endpoints = [], settings = hold.settings } = found.get(key) ?? {};
-      const { needsNoBridge, gatewayRank, yieldsRoute } = hold;
+      const { needsNoBridge, gatewayRank, yieldsRoute, mappedPorts } = hold;
       const endpoint = {
         id,
         engineId,
@@ -163,6 +166,7 @@ export class PluginState {
         isInternal,
         needsNoBridge,
         gatewayRank,
+        mappedPorts,
         yieldsRoute,
       };
       found.set(key, { key, endpoints: [...endpoints, endpoint], settings });

@@ -1,13 +1,13 @@
 // Decides which hosts' container engines may use a network.
 
-import { hostLabel, isTrustedKey } from '@skein/share';
-import type { HostRecord, NetworkRecord } from './state';
+import type { HostFact, NetworkFact } from './facts';
+import { hostLabel, isTrustedKey } from './host-labels';
 
 /** Label of a network that selects hosts: `key=value` or `key`, separated by commas. All must match. */
 export const hostsLabel = 'hosts';
 
-type Network = Pick<NetworkRecord, 'labels'>;
-type Host = Pick<HostRecord, 'labels' | 'trustedLabels'>;
+type Network = Pick<NetworkFact, 'labels'>;
+type Host = Pick<HostFact, 'labels' | 'trustedLabels'>;
 
 export function isChosen(network: Network, host: Host): boolean {
   return termsOf(network).every((term) => matches(term, host));
@@ -28,7 +28,7 @@ export function isTrusted(network: Network, host: Host): boolean {
 }
 
 function termsOf({ labels }: Network): string[] {
-  return labels[hostsLabel]?.split(',').map((term) => term.trim()) ?? [];
+  return labels?.[hostsLabel]?.split(',').map((term) => term.trim()) ?? [];
 }
 
 function matches(term: string, host: Host): boolean {

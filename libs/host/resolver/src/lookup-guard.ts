@@ -1,0 +1,100 @@
+// A query carries data to whoever owns the name. So a container looks up only the outside names
+// that it could connect to. All others do not exist for it.
+
+import type { ShareEndpoint } from '@skein/contracts';
+import { canonicalAddress, hasOutbound } from '@skein/dataplane';
+import { isPlainName, namesInQuestion, readMessage, replyTo } from '@skein/names';
+import { patternsOf } from '@skein/share';
+import type { ContainerUpstream } from './container-upstream';
+import type { HostDomains, KnownNetwork } from './domains/host-domains';
+import type { RefusedLookup } from './resolver-protocol';
+import type { Upstream } from './responder';
+
+/** A container in one of its networks. */
+export interface Attachment {
+  readonly entry: KnownNetwork;
+  readonly endpoint: ShareEndpoint | undefined;
+  readonly isInternal?: true | undefined;
+}
+
+export interface Asker {
+  readonly attachments: readonly Attachment[];
+  /** The servers of its option `--dns`. */
+  readonly own: Pick<ContainerUpstream, 'askInside'> | undefined;
+  /** Only Docker knows the names of its other networks. */
+  readonly hasOtherNetworks: boolean;
+  /** Whether its default route uses a link that is not Skein's. */
+  readonly leavesElsewhere: () => boolean;
+}
+
+/** Between two readings of the flows. */
+const maxRefused = 256;
+
+export class LookupGuard {
+  /** By network, and then by client and name. */
+  readonly #refused = new WeakMap<KnownNetwork, Map<string, RefusedLookup>>();
+
+  constructor(private readonly domains: Pick<HostDomains, 'of'>) {}
+
+  around(upstream: Upstream, asker: Asker): Upstream {
+    const external = asker.attachments.filter((one) => !one.isInternal && !one.entry.network.internal);
+    // Nothing forwards the queries of a container that has only internal networks.
+    if (external.length === 0 || external.some(isUnlimited)) return upstream;
+    return {
+      ask: async (message, via) => {
+        const read = readMessage(message, via);
+        if (read.kind !== 'question') return null;
+        const { question } = read;
+        const names = namesInQuestion(question.name);
+        const mayBeOfDocker = asker.hasOtherNetworks && !question.name.includes('.');
+        const isAllowed = external.some((attachment) => this.#allows(attachment, names));
+        if (isAllowed || mayBeOfDocker || asker.leavesElsewhere()) return upstream.ask(message, via);
+        const ofContainer = await asker.own?.askInside(message, via);
+        if (ofContainer !== undefined) return ofContainer;
+        for (const attachment of external) this.#note(attachment, names.at(-1) ?? '');
+        return replyTo(question, { code: 'nameUnknown', forwards: true });
+      },
+    };
+  }
+
+  takeRefused(network: KnownNetwork): RefusedLookup[] {
+    const refused = [...(this.#refused.get(network)?.values() ?? [])];
+    this.#refused.delete(network);
+    return refused;
+  }
+
+  /** A rule also covers the names that its answers have led to. */
+  #allows({ entry, endpoint }: Attachment, names: readonly string[]): boolean {
+    if (endpoint === undefined || !leadsOutside(entry)) return false;
+    const selectors = ['any', ...(endpoint.selectors ?? [])];
+    const patterns = names.flatMap((name) => [
+      ...patternsOf(name),
+      ...(this.domains.of(entry)?.patternsFor(endpoint.id, name) ?? []),
+    ]);
+    return (entry.lookupRules ?? []).some(
+      ({ from, pattern }) => selectors.includes(from) && (!pattern || patterns.includes(pattern)),
+    );
+  }
+
+  #note({ entry, endpoint }: Attachment, name: string): void {
+    const [address] = endpoint?.addresses ?? [];
+    if (address === undefined || entry.lookupRules === undefined || !isPlainName(name)) return;
+    const refused = this.#refused.get(entry) ?? new Map<string, RefusedLookup>();
+    const key = `${address} ${name}`;
+    const count = (refused.get(key)?.count ?? 0) + 1;
+    if (count > 1 || refused.size < maxRefused)
+      refused.set(key, { source: canonicalAddress(address), name, count });
+    this.#refused.set(entry, refused);
+  }
+}
+
+/** Unless the network is confined, Docker's own bridge leads outside. */
+function leadsOutside({ network }: KnownNetwork): boolean {
+  return hasOutbound(network) || network.confined !== true || (network.routes ?? []).length > 0;
+}
+
+/** The rules arrive together with the first endpoints. */
+function isUnlimited({ entry }: Attachment): boolean {
+  const areRulesDue = entry.network.policy === 'deny' && !entry.isWhole;
+  return leadsOutside(entry) && entry.lookupRules === undefined && !areRulesDue;
+}
