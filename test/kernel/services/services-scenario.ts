@@ -112,25 +112,37 @@ async function changes() {
   return { othersAdded, drained: await say(), fresh: await ask(20) };
 }
 
-/** Clients that send nothing more: one waits for an answer, one has also closed its side, and one is still connecting. */
+let lastClientPort = 5_000;
+
+/**
+ * Clients that send nothing more: one waits for an answer, one has also closed its side, one has
+ * had to repeat its FIN, and one is still connecting.
+ */
 async function losing(backend: 'a' | 'b', change: () => Promise<void>) {
+  const fromPort = ++lastClientPort;
   await program(vip, service({ [backend]: 'serving' }));
   await open();
   await one.run('open', 'half', ways.tcp4);
   await one.run('say', 'half');
+  await one.run('open', 'repeating', { ...ways.tcp4, fromPort });
+  await one.run('say', 'repeating');
   await forEach(streams, (_, id) => one.run('send', id, 'wait'));
   await one.run('end', 'half');
   // Its answer comes after the acknowledgements of the others, so they have nothing to send again.
   await one.run('ask', ways.tcp4);
   silence(backend, true);
+  await one.run('end', 'repeating');
+  const repeated = `grep 'LAST_ACK .* sport=${fromPort} ' /proc/net/nf_conntrack`;
+  await eventually(() => sh(`nsenter --net=/run/netns/sk-h1-100 ${repeated}`));
   await one.run('open', 'connecting', ways.tcp4);
   await one.run('send', 'connecting', 'who');
   await change();
   const waiting = await forEach({ ...streams, connecting: null }, (_, id) => one.run('next', id));
   const flows = await forEach({ udp4: null, udp6: null }, (_, id) => one.run('say', id));
   const half = await one.run('next', 'half');
+  const repeating = await one.run('next', 'repeating');
   silence(backend, false);
-  return { ...waiting, half, ...flows };
+  return { ...waiting, half, repeating, ...flows };
 }
 
 /** Clients use their ports again, and move to a backend that still has its sockets for those. */

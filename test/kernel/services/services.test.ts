@@ -15,7 +15,12 @@ const one = (backend: string) => ({
   udp4: `${backend} ${client4} 80`,
   udp6: `${backend} ${client6} 80`,
 });
-const resets = { tcp4: 'ECONNRESET', tcp6: 'ECONNRESET', half: 'ECONNRESET' };
+const resets = {
+  tcp4: 'ECONNRESET',
+  tcp6: 'ECONNRESET',
+  half: 'ECONNRESET',
+  repeating: 'ECONNRESET',
+};
 
 for (const { title, environment, lacking } of await toolReleases()) {
   describeWherePossible(lacking ?? noModule, `service addresses with the nftables ${title}`, () => {

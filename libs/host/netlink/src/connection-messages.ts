@@ -99,16 +99,28 @@ export function getUdpFlows(family: number): Request {
   return request(IPCTNL_MSG.GET, family, nested(CTA.TUPLE_ORIG, udp), filter);
 }
 
-/** Only connections of TCP that are not closed and flows of UDP, and only those to an address that `matters`. */
+/**
+ * Returns an open TCP connection or a UDP flow, if its destination `matters`.
+ *
+ * `also` adds connections that look closed. 'reset' are those that an end has reset. 'halfClosed'
+ * are those that the client has closed first: the kernel takes a repeated FIN for the server's, so
+ * such a client may still wait for its answer.
+ */
 export function parseConnection(
   body: Buffer,
   matters: (destination: string) => boolean,
-  takesReset = false,
+  also?: 'reset' | 'halfClosed',
 ): Connection | undefined {
   const found = new Attributes(body, nfgenmsgBytes);
   const tcp = found.nested(CTA.PROTOINFO).nested(CTA_PROTOINFO_TCP);
   const state = tcp.number(CTA_TCP.STATE) ?? 0;
-  if (state > TCP_STATE.CLOSE_WAIT && !(takesReset && state === TCP_STATE.CLOSE)) return undefined;
+  const flags = tcp.bytes(CTA_TCP.FLAGS_ORIGINAL)?.[0] ?? 0;
+  const hasClientClosed = (flags & IP_CT_TCP_FLAG_CLOSE_INIT) !== 0;
+  const isTaken =
+    state <= TCP_STATE.CLOSE_WAIT ||
+    (also === 'reset' && state === TCP_STATE.CLOSE) ||
+    (also === 'halfClosed' && state < TCP_STATE.CLOSE && hasClientClosed);
+  if (!isTaken) return undefined;
   const original = found.nested(CTA.TUPLE_ORIG);
   const number = original.nested(CTA_TUPLE.PROTO).number(CTA_PROTO.NUM);
   if (number !== protocolNumbers.tcp && number !== protocolNumbers.udp) return undefined;
@@ -116,8 +128,6 @@ export function parseConnection(
   if (!matters(destination.address)) return undefined;
   const status = found.bigEndian(CTA.STATUS) ?? 0;
   const isTranslated = (status & IPS_DST_NAT) !== 0;
-  const flags = tcp.bytes(CTA_TCP.FLAGS_ORIGINAL)?.[0] ?? 0;
-  const hasClientClosed = flags & IP_CT_TCP_FLAG_CLOSE_INIT;
   const reply = found.nested(CTA.TUPLE_REPLY);
   return {
     protocol: number === protocolNumbers.tcp ? 'tcp' : 'udp',
@@ -128,7 +138,7 @@ export function parseConnection(
     isMidway: found.bigEndian(CTA.MARK) === midwayMark,
     isMapped: found.bigEndian(CTA.MARK) === mappedMark,
     target: isTranslated ? endOf(reply, 'SRC') : undefined,
-    isWaiting: state >= TCP_STATE.FIN_WAIT ? hasClientClosed !== 0 : state >= TCP_STATE.SYN_RECV,
+    isWaiting: state >= TCP_STATE.FIN_WAIT ? hasClientClosed : state >= TCP_STATE.SYN_RECV,
     isPickedUp: (flags & IP_CT_TCP_FLAG_BE_LIBERAL) !== 0,
     isOpening: number === protocolNumbers.tcp && state < TCP_STATE.ESTABLISHED,
     id: found.bigEndian(CTA.ID) ?? 0,

@@ -77,7 +77,7 @@ export async function endRefused(
       const untracked = await refusedSockets(machine, scope, judge);
       await namespace.withSocket(NETLINK.NETFILTER, async (listing) => {
         // With those that were just reset: one end may not know yet.
-        const parse = (body: Buffer) => parseConnection(body, () => true, true);
+        const parse = (body: Buffer) => parseConnection(body, () => true, 'reset');
         for await (const part of listing.parts(getConnections, parse)) {
           if (untracked.size > 0) for (const tracked of part) forgetSockets(untracked, tracked);
           const refused = await judge.refusedAmong(part, openingsOf);

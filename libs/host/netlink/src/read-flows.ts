@@ -64,7 +64,8 @@ async function openFlows(
     for await (const part of socket.parts(getConnections, parse)) {
       for (const { protocol, client, target, destination, ...state } of part) {
         if (state.isPickedUp || state.isOpening) continue;
-        if (target !== undefined && !state.isMapped) asCalled.add('tracked', protocol, client, destination);
+        if (target !== undefined && !state.isMapped)
+          asCalled.add('tracked', protocol, client, destination);
         flows.add('tracked', protocol, client, target ?? destination);
       }
     }

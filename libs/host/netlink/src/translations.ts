@@ -151,7 +151,7 @@ export class Translations {
       const candidates = await byDestination(namespace, checked);
       const parse = (body: Buffer): Stale | undefined => {
         count();
-        const connection = parseConnection(body, (destination) => candidates.has(destination));
+        const connection = parseConnection(body, (to) => candidates.has(to), 'halfClosed');
         if (connection === undefined) return undefined;
         const [key] =
           candidates.get(connection.destination.address)?.find(([own, earlier]) => {
