@@ -110,6 +110,7 @@ export async function limitWayOut(docker: DockerStack): Promise<void> {
   const { stack, engines } = docker;
   await useOutsideServer(docker, stack.dataDir);
   await stack.skein('policy allow open --from any --to domain=example.com --port 80');
+  await stack.skein('policy allow open --from any --to domain=wiki.corp.test --port 1');
   await stack.skein('network update open --policy deny');
   const fetches = async (name: string, site: string): Promise<boolean> =>
     (await engines.h2.try('exec', name, ...wget(`http://${site}/group`))).code === 0;
@@ -128,6 +129,8 @@ export async function limitWayOut(docker: DockerStack): Promise<void> {
     );
     // The agent needs a moment to notice the host's new name server.
     await eventually(() => engines.h2.run('exec', name, 'nslookup', '-type=a', 'wiki.corp.test.'));
+    const secret = await engines.h2.try('exec', name, 'nslookup', '-type=a', 'secret.corp.test.');
+    expect(secret.stdout).toContain('NXDOMAIN');
     const fetched: boolean[] = [];
     for (const site of [internet, 'example.com', internet, router])
       fetched.push(await fetches(name, site));

@@ -1,7 +1,7 @@
 // Random files for `skein apply`, and what a cluster lets through. The values are few, so that two
 // files often name the same things.
 
-import { hostsLabel, isChosen, RuleIndex, selects} from '@skein/share';
+import { hostsLabel, isChosen, RuleIndex, selects } from '@skein/share';
 import fc from 'fast-check';
 import type { World } from '../../../libs/registry/test/world';
 

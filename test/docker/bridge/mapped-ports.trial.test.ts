@@ -252,6 +252,7 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
   it('keeps the connections to its ports when the policy becomes deny', async () => {
     const answers = await inside.keepAsking('internet', `tcp ${host.ipv4} ${inside.portOf('app')}`);
     await untilAnswered([answers]);
+    await docker.stack.skein('policy allow shop --from outside --to any');
     await docker.stack.skein('network update shop --policy deny');
     await untilAnswered([answers]);
     expect(new Set(answers()).size).toBe(1);
@@ -274,7 +275,7 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
     await inside.remove('app');
   });
 
-  it("keeps Docker's interface until its network gets outbound traffic", async () => {
+  it('answers at its ports, but gets out only when its network has outbound traffic', async () => {
     await docker.network('inward', '10.84.3.0/24', { confined: true });
     await inside.start('db', 'inward');
     const targets = ['tcp', 'udp'].map((each) => `${each} ${host.ipv4} ${inside.portOf('db')}`);
@@ -283,7 +284,8 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
         expect.stringMatching(subnet),
         'answered',
       ]);
-    await expectAt(/^172\./);
+    await expectAt(/^10\.84\.3\./);
+    expect(await inside.ask('db', ...toInternet)).not.toContain('answered');
     await docker.stack.skein('network update inward --outbound');
     await expectAt(/^10\.84\.3\./);
     await inside.remove('db', 'control');
@@ -303,10 +305,9 @@ describeWherePossible(engine.lacking ?? lackingForEngines(path), 'a container wi
     await inside.start('own', 'shop');
     await expectLikeBridge('own');
     expect(await inside.ask('own', ...toInternet)).toEqual(['refused', 'refused']);
-    // Without outbound traffic, it keeps Docker's interface.
     await docker.stack.skein('network update shop --no-outbound');
-    expect(await inside.sh('own', 'ip route')).toContain('default via 172.29.0.1');
-    expect(await inside.ask('own', ...toInternet)).toEqual(['refused', 'refused']);
+    expect(await inside.sh('own', 'ip route')).not.toContain('via 172.29.0.1');
+    expect(await inside.ask('own', ...toInternet)).not.toContain('answered');
     await docker.stack.skein('network update shop --outbound');
     await expectLikeBridge('own');
     await inside.start('narrow', 'inward');

@@ -12,7 +12,7 @@ import {
 import { chosenEngine } from '../tested-engine';
 import { compareLookups } from './lookup-paths';
 import { RandomEvents } from './random-events';
-import { Sites } from './sites';
+import { lookupsRule, Sites } from './sites';
 
 const engine = chosenEngine();
 const [api, www] = ['198.18.0.6', '198.18.0.7'];
@@ -37,11 +37,13 @@ describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain 
   itWherePossible(lackingProgram('apt-get', 'apt'))('let apt follow an SRV record', async () => {
     await sites.network('ci', 'deny');
     await sites.start('builder', '--network', 'ci');
-    await expect(sites.aptUpdate('builder')).rejects.toThrow('Connection refused');
+    await expect(sites.aptUpdate('builder')).rejects.toThrow('Could not resolve');
     await sites.stack.skein('policy allow ci --from any --to domain=*.debian.org --port 80,443');
     expect(await sites.aptUpdate('builder')).toContain('Package: hello');
     // The CDN's name opens nothing for a container that no answer has sent there.
     await sites.start('stranger', '--network', 'ci');
+    await expect(sites.lookUp('stranger', 'mirror.cdn.test')).rejects.toThrow();
+    await sites.setRules('ci', 'any domain=*.debian.org', lookupsRule);
     const [mirror] = await sites.lookUp('stranger', 'mirror.cdn.test');
     expect(await sites.reached('stranger', `${mirror} 80`)).toEqual([]);
     await sites.setRules('ci');
@@ -109,11 +111,13 @@ describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain 
     await sites.engine.run('network', 'connect', bridge, `${name}-app`);
     const resolved = (site: string) => sites.lookUp(`${name}-app`, `${site}.corp.example`);
     await eventually(async () => expect(await resolved('api')).toEqual([`${prefix}.9`]));
-    await sites.setRules(name, 'service=another domain=*.corp.example');
+    await sites.setRules(name, 'service=another domain=*.corp.example', lookupsRule);
     for (const policy of ['audit', 'deny'] as const) {
       await sites.setPolicy(name, policy);
       expect([await resolved('www'), await resolved('api')]).toEqual([[www], [`${prefix}.9`]]);
     }
+    await sites.setRules(name);
+    expect(await resolved('api')).toEqual([`${prefix}.9`]);
     const told = await sites.stack.skein(
       `explain ${name} ${name}-app api.corp.example --port 8081`,
     );

@@ -2,7 +2,7 @@
 // Skein exactly when it gets one on a bridge, under each policy.
 
 import { expect } from '@jest/globals';
-import type { Sites } from './sites';
+import { lookupsRule, type Sites } from './sites';
 
 const site = { name: 'api.corp.example', address: '198.18.0.6' };
 
@@ -47,6 +47,7 @@ export async function compareLookups(sites: Sites): Promise<void> {
   expect(onBridge).toMatchObject({ 'kill-switch': isFromHost, 'dead-tunnel': isFromHost });
   for (const policy of ['allow', 'audit', 'deny'] as const) {
     await sites.network(`paths-${policy}`, policy);
+    if (policy === 'deny') await sites.setRules('paths-deny', lookupsRule);
     expect([policy, await answersIn(sites, `paths-${policy}`)]).toEqual([policy, onBridge]);
   }
   await sites.setRules('paths-deny', `any domain=${site.name}`);

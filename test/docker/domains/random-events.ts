@@ -3,7 +3,7 @@
 
 import { expect } from '@jest/globals';
 import { seededRandom } from '@skein/swim';
-import type { Policy, Sites } from './sites';
+import { lookupsRule, type Policy, type Sites } from './sites';
 
 const network = 'random';
 const containers = ['plain', 'bridged'] as const;
@@ -49,6 +49,7 @@ export class RandomEvents {
   async run(rounds: number): Promise<{ open: number; closed: number }> {
     const { sites } = this;
     await sites.network(network, this.#policy);
+    await sites.setRules(network, lookupsRule);
     await sites.engine.run('network', 'create', '--internal', 'random-bridge');
     for (const name of containers) await sites.start(name, '--network', network);
     await sites.engine.run('network', 'connect', 'random-bridge', 'bridged');
@@ -82,7 +83,7 @@ export class RandomEvents {
         patterns.map((pattern) => ({ container, pattern })),
       );
       this.#rules = all.filter(() => this.#random() < 0.3);
-      await sites.setRules(network, ...this.#ruleTexts());
+      await sites.setRules(network, lookupsRule, ...this.#ruleTexts());
       return `rules: ${this.#ruleTexts().join(', ')}`;
     }
     if (chance < 0.87) {

@@ -19,6 +19,9 @@ const mirroredPackage = 'Package: hello\nVersion: 1\nArchitecture: all\nFilename
 
 export type Policy = 'allow' | 'audit' | 'deny';
 
+/** Lets each container look up all names, and opens none of the sites. */
+export const lookupsRule = 'any 192.0.2.99/32';
+
 export class Sites {
   readonly stack: Stack;
   readonly engine: DockerClient;

@@ -1,13 +1,23 @@
 // Closes in a backup what has been closed in the cluster's networks since (P13): afterwards, only what both allow is allowed. Networks are
 // compared by name, because Compose may have created one again with another id. Pure.
 
-import { fromStoredNetwork, keys, storedNetwork, type NetworkRecord, type PolicyRecord, type PortsRecord } from '@skein/contracts';
-import { hostsLabel, canonicalJson,
+import {
+  fromStoredNetwork,
+  keys,
+  storedNetwork,
+  type NetworkRecord,
+  type PolicyRecord,
+  type PortsRecord,
+} from '@skein/contracts';
+import {
+  hostsLabel,
+  canonicalJson,
   egressRouteText,
   formatPort,
   portsOverlap,
   type HostOptions,
-  type PolicyRule,} from '@skein/share';
+  type PolicyRule,
+} from '@skein/share';
 import {
   put,
   remove,

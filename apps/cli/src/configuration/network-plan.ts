@@ -1,12 +1,15 @@
 // Plans the steps for one network. Pure.
 
 import { SkeinError, type NetworkChange } from '@skein/contracts';
-import { hostsLabel, hasPolicy,
+import {
+  hostsLabel,
+  hasPolicy,
   leadsToDevices,
   optionsOff,
   parseRules,
   ruleLine,
-  ruleText,} from '@skein/share';
+  ruleText,
+} from '@skein/share';
 import type { PolicyRule } from '@skein/share';
 import type { NetworkContent, NetworkState } from './cluster-state';
 import { planDevices, planRecords } from './device-plan';

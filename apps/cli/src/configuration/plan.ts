@@ -4,7 +4,7 @@
 
 import { parseDuration } from '@skein/cli-output';
 import { SkeinError, type Mute } from '@skein/contracts';
-import { demandedKeysOf, isTrusted, hostLabel} from '@skein/share';
+import { demandedKeysOf, isTrusted, hostLabel } from '@skein/share';
 import type { ClusterState, NetworkState, Subject } from './cluster-state';
 import { otherHosts, type Configuration, type Labels } from './file-format';
 import { demandSameFixedParts } from './fixed-parts';

@@ -100,9 +100,7 @@ export async function init(given: InitOptions): Promise<void> {
   const host = readDescription()!;
   const api = new Api(managerGateway());
   if (plan.setsDefaults || options.encrypted !== undefined)
-    await untilAnswered(() =>
-      setDefaults(api, steps, { ...options, ...plan.place }),
-    );
+    await untilAnswered(() => setDefaults(api, steps, { ...options, ...plan.place }));
   // The recovery key is created before the list of managers, because that list starts the first backup.
   const lacksKey = host.store === undefined && !(await untilAnswered(() => storedRecoveryKey(api)));
   const recoveryKey = lacksKey ? await replaceRecoveryKey(api) : undefined;

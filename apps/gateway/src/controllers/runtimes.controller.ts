@@ -1,7 +1,15 @@
 // The route that waits until Docker and Podman on the hosts have a network. It asks the agents themselves, and stores nothing.
 
 import { Controller, Inject } from '@nestjs/common';
-import { awaitNetworkContract, getNetworkContract, listHostsContract, networkInRuntimesSchema, SkeinError, type HostView, type NetworkInRuntimes } from '@skein/contracts';
+import {
+  awaitNetworkContract,
+  getNetworkContract,
+  listHostsContract,
+  networkInRuntimesSchema,
+  SkeinError,
+  type HostView,
+  type NetworkInRuntimes,
+} from '@skein/contracts';
 import { isChosen } from '@skein/share';
 import { Messenger } from '@skein/messaging';
 import * as z from 'zod';

@@ -203,7 +203,8 @@ export class FlowCollector {
       const domainsOf = await this.#domainsIn(request.netns, peers, [...others, ...found.open]);
       collecting.table.take({ ...found, elements: others }, time.wallMs(), domainsOf);
       collecting.called.take({ elements: called, counters: {}, open }, time.wallMs());
-      const refused = network.policy === 'deny' && (await this.options.refusedLookups?.(request.netns));
+      const refused =
+        network.policy === 'deny' && (await this.options.refusedLookups?.(request.netns));
       if (refused) collecting.table.takeLookups(refused, time.wallMs());
       done();
     });

@@ -21,7 +21,9 @@ export interface Containers {
 
 /** `listing` has the lines of `iptables -S`. */
 export const mayNeedCopies = (listing: readonly string[]): boolean =>
-  [...operatorChains(listing).values()].flat().some((rule) => / -[sd] | -[io] (br|docker)/.test(rule));
+  [...operatorChains(listing).values()]
+    .flat()
+    .some((rule) => / -[sd] | -[io] (br|docker)/.test(rule));
 
 /**
  * Returns the lines for `iptables-restore --noflush` that bring the copies up to date. Without
@@ -30,7 +32,8 @@ export const mayNeedCopies = (listing: readonly string[]): boolean =>
 export function copyChanges(listing: readonly string[], containers?: Containers): string[] {
   const chains = operatorChains(listing);
   const wanted = new Map([...chains].map(([name, rules]) => [name, withCopies(rules, containers)]));
-  const isInPlace = (name: string): boolean => wanted.get(name)?.join() === chains.get(name)?.join();
+  const isInPlace = (name: string): boolean =>
+    wanted.get(name)?.join() === chains.get(name)?.join();
   const outdated = listing.filter((line) => {
     const [, name = ''] = line.split(' ');
     return line.includes(copyMark) && !(chains.has(name) && isInPlace(name));
@@ -65,7 +68,9 @@ function withCopies(rules: readonly string[], containers: Containers | undefined
   const own = rules.filter((rule) => !rule.includes(copyMark));
   return own.flatMap((rule) => {
     // An operator may have written a copy.
-    const copies = (containers ? variantsOf(rule, containers) : []).filter((copy) => !own.includes(copy));
+    const copies = (containers ? variantsOf(rule, containers) : []).filter(
+      (copy) => !own.includes(copy),
+    );
     return [rule, ...copies.map((copy) => copy.replace(/( -[jg] \S+.*)?$/, `${copyMark}$1`))];
   });
 }
@@ -78,7 +83,8 @@ function variantsOf(rule: string, containers: Containers): string[] {
     const choices = [given, ...counterpartsOf(given, containers)];
     variants = variants.flatMap((chosen) => choices.map((choice) => [...chosen, choice]));
   }
-  const optionOf = (text: string): number => optionOrder.indexOf(text.charAt(text.indexOf('-') + 1));
+  const optionOf = (text: string): number =>
+    optionOrder.indexOf(text.charAt(text.indexOf('-') + 1));
   return variants
     .filter((conditions) => new Set(conditions.map(optionOf)).size === conditions.length)
     .map((conditions) => conditions.sort((one, other) => optionOf(one) - optionOf(other)))
@@ -97,7 +103,9 @@ function counterpartsOf(condition: string, { nat, uplinks }: Containers): string
   if (dockerBridges.includes(value)) return [` ${option} ${hostLinkPrefix}+`];
   if (covers(value, / -s (\S+)/.exec(ofBridge ?? '')?.[1] ?? ''))
     return [` ${option} ${hostRanges[value.includes(':') ? 'ipv6' : 'ipv4']}`];
-  return Object.hasOwn(uplinks, value) ? [` ${option === '-s' ? '-i' : '-o'} ${uplinks[value]}`] : [];
+  return Object.hasOwn(uplinks, value)
+    ? [` ${option === '-s' ? '-i' : '-o'} ${uplinks[value]}`]
+    : [];
 }
 
 function covers(prefix: string, subnet: string): boolean {

@@ -51,7 +51,8 @@ export async function keepFirewall(
       const nat = mayNeedCopies(listing) ? await listingOf(path, ['-t', 'nat']) : [];
       const containers = { nat, uplinks: isShared ? {} : (use.uplinks ?? {}) };
       const copies = copyChanges(listing, mayChange && isUsed(use) ? containers : undefined);
-      const changes = isShared && !isWanted ? [] : [...iptablesChanges(listing, isWanted), ...copies];
+      const changes =
+        isShared && !isWanted ? [] : [...iptablesChanges(listing, isWanted), ...copies];
       let isChanged = mayChange;
       try {
         if (changes.length > 0) {

@@ -29,8 +29,7 @@ export function iptablesChanges(listing: Listing, isWanted: boolean): string[] {
   const forward = rulesOf(listing, 'FORWARD');
   const jumps = forward.filter((line) => line === jump);
   const withoutJumps = [`:${chain} - [0:0]`, ...jumps.map(() => `-D FORWARD -j ${chain}`)];
-  if (!isWanted)
-    return listing.includes(`-N ${chain}`) ? [...withoutJumps, `-X ${chain}`] : [];
+  if (!isWanted) return listing.includes(`-N ${chain}`) ? [...withoutJumps, `-X ${chain}`] : [];
   // Before release 28, only the policy keeps Docker's networks closed.
   const ofDocker = forward.flatMap(
     (line) => /^-A FORWARD -o ([\w.-]+) -j DOCKER$/.exec(line)?.[1] ?? [],

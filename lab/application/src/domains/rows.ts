@@ -58,7 +58,7 @@ export const learn: Row = async (scene) => {
   await demandDownloads(scene);
   demandText(
     await operator.skein(`flows ${network} --denied`),
-    /web +outside other.test +8081\/tcp .* denied/,
+    /web +outside other.test +53\/udp .* denied/,
   );
   // One rule takes the place of three in a single change.
   const rules =

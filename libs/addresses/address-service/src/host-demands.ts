@@ -1,9 +1,21 @@
 // Checks, before a network is changed, that its hosts can follow the change.
 
 import { unwrittenSince } from '@skein/basics';
-import { featureMissing, featureNeeds, featuresOf, hostNames, keys, SkeinError, type HostRecord, type NetworkRecord } from '@skein/contracts';
+import {
+  featureMissing,
+  featureNeeds,
+  featuresOf,
+  hostNames,
+  keys,
+  SkeinError,
+  type HostRecord,
+  type NetworkRecord,
+} from '@skein/contracts';
 import type { Plan } from '@skein/ipam';
-import { hostsLabel, isChosen, hostReasons,
+import {
+  hostsLabel,
+  isChosen,
+  hostReasons,
   hostReasonTexts,
   lackedForPorts,
   leavingRemedy,
@@ -12,7 +24,8 @@ import { hostsLabel, isChosen, hostReasons,
   withAddresses,
   withTraffic,
   type HostReason,
-  type NetworkHosts,} from '@skein/share';
+  type NetworkHosts,
+} from '@skein/share';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
 import { readNetworkHosts } from './read-network-hosts';
 

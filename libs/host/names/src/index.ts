@@ -9,7 +9,14 @@ export {
   replyTo,
   type Question,
 } from './dns-message';
-export { isAddressTarget, isPlainName, namesInQuestion, lookupsIn, type Lookup, type NamesOfAddress } from './lookups';
+export {
+  isAddressTarget,
+  isPlainName,
+  namesInQuestion,
+  lookupsIn,
+  type Lookup,
+  type NamesOfAddress,
+} from './lookups';
 export { nameserversOf, searchDomainsOf } from './nameservers';
 export {
   nameserversFor,

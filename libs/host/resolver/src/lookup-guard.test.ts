@@ -14,15 +14,17 @@ const networkWith = (lookupRules?: LookupRule[], options: object = {}) =>
   ({ network: { outbound: true, confined: true, ...options }, lookupRules }) as KnownNetwork;
 const [open, closed] = [networkWith(), networkWith([])];
 const stripe = networkWith([{ from: 'service=web', pattern: 'api.stripe.com' }]);
+const forwarded = Buffer.alloc(0);
+const bridgeWith = (answer: Buffer | null): Partial<Asker> => ({
+  engine: { ask: async () => ({ answer, isOfEngine: true }) },
+});
 const guard = new LookupGuard({ of: () => undefined });
 
 async function isForwarded(name: string, networks: KnownNetwork[], more: Partial<Asker> = {}) {
-  const forwarded = Buffer.alloc(0);
   const attachments = networks.map((entry) => ({ entry, endpoint }));
   const asker = {
     attachments,
     own: undefined,
-    hasOtherNetworks: false,
     leavesElsewhere: () => false,
   };
   const upstream = guard.around({ ask: async () => forwarded }, { ...asker, ...more });
@@ -58,8 +60,8 @@ it.each<[string, string, KnownNetwork[], boolean, Partial<Asker>?]>([
     true,
     { leavesElsewhere: () => true },
   ],
-  ['with an internal bridge', 'secret.example', [closed], false, { hasOtherNetworks: true }],
-  ['on its bridge', 'db', [closed], true, { hasOtherNetworks: true }],
+  ['with an internal bridge', 'secret.example', [closed], false, bridgeWith(null)],
+  ['on its bridge', 'db.example', [closed], true, bridgeWith(forwarded)],
 ])('a container %s looks up %s', async (_title, name, networks, wanted, more) => {
   expect(await isForwarded(name, networks, more)).toBe(wanted);
 });

@@ -7,6 +7,7 @@ import { isPlainName, namesInQuestion, readMessage, replyTo } from '@skein/names
 import { patternsOf } from '@skein/share';
 import type { ContainerUpstream } from './container-upstream';
 import type { HostDomains, KnownNetwork } from './domains/host-domains';
+import type { EngineNames } from './engine-names';
 import type { RefusedLookup } from './resolver-protocol';
 import type { Upstream } from './responder';
 
@@ -21,8 +22,8 @@ export interface Asker {
   readonly attachments: readonly Attachment[];
   /** The servers of its option `--dns`. */
   readonly own: Pick<ContainerUpstream, 'askInside'> | undefined;
-  /** Only Docker knows the names of its other networks. */
-  readonly hasOtherNetworks: boolean;
+  /** Docker's resolver, if the container is also on networks whose names only Docker knows. */
+  readonly engine?: Pick<EngineNames, 'ask'> | undefined;
   /** Whether its default route uses a link that is not Skein's. */
   readonly leavesElsewhere: () => boolean;
 }
@@ -37,7 +38,9 @@ export class LookupGuard {
   constructor(private readonly domains: Pick<HostDomains, 'of'>) {}
 
   around(upstream: Upstream, asker: Asker): Upstream {
-    const external = asker.attachments.filter((one) => !one.isInternal && !one.entry.network.internal);
+    const external = asker.attachments.filter(
+      (one) => !one.isInternal && !one.entry.network.internal,
+    );
     // Nothing forwards the queries of a container that has only internal networks.
     if (external.length === 0 || external.some(isUnlimited)) return upstream;
     return {
@@ -46,9 +49,10 @@ export class LookupGuard {
         if (read.kind !== 'question') return null;
         const { question } = read;
         const names = namesInQuestion(question.name);
-        const mayBeOfDocker = asker.hasOtherNetworks && !question.name.includes('.');
         const isAllowed = external.some((attachment) => this.#allows(attachment, names));
-        if (isAllowed || mayBeOfDocker || asker.leavesElsewhere()) return upstream.ask(message, via);
+        if (isAllowed || asker.leavesElsewhere()) return upstream.ask(message, via);
+        const ofEngine = await asker.engine?.ask({ message, via, question }, async () => null);
+        if (ofEngine?.answer) return ofEngine.answer;
         const ofContainer = await asker.own?.askInside(message, via);
         if (ofContainer !== undefined) return ofContainer;
         for (const attachment of external) this.#note(attachment, names.at(-1) ?? '');

@@ -202,7 +202,8 @@ export class NameFeed implements Names {
 
   async limitLookups(byNetns: ReadonlyMap<string, readonly LookupRule[]>): Promise<void> {
     const changed = [...this.#entries.values()].filter(
-      ({ netns, lookupRules }) => JSON.stringify(lookupRules) !== JSON.stringify(byNetns.get(netns)),
+      ({ netns, lookupRules }) =>
+        JSON.stringify(lookupRules) !== JSON.stringify(byNetns.get(netns)),
     );
     for (const entry of changed) {
       entry.lookupRules = byNetns.get(entry.netns);

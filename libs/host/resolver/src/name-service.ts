@@ -363,26 +363,36 @@ export class NameService implements ResolverQuestions {
     const attachments = sandbox === '' ? [{ entry: home, endpoint }] : this.#attachmentsIn(sandbox);
     const learners = this.#learnersAmong(attachments);
     const ofHost = this.#upstream;
-    const upstream = learners.length === 0 ? (own ?? ofHost) : new PolicyUpstream({ learners, ofHost, own });
+    const upstream =
+      learners.length === 0 ? (own ?? ofHost) : new PolicyUpstream({ learners, ofHost, own });
     const leavesElsewhere = () => own !== undefined && this.#leavesPast(attachments);
-    return this.#guard.around(upstream, { attachments, own, hasOtherNetworks: false, leavesElsewhere });
+    return this.#guard.around(upstream, { attachments, own, leavesElsewhere });
   }
 
   #guardedOfDocker(sandbox: Sandbox, upstreams: SandboxUpstreams): Upstream {
     const attachments = this.#attachmentsOf(sandbox);
     const hasOtherNetworks = sandbox.settings?.hasOtherNetworks === true;
+    // At its start, a confined container has Docker's default route for a moment.
+    const mayLeave = hasOtherNetworks || attachments.every(({ entry }) => !entry.network.confined);
     return this.#guard.around(this.#upstreamOfDocker(sandbox, upstreams), {
       attachments,
       own: upstreams.own,
-      hasOtherNetworks,
-      leavesElsewhere: () => hasOtherNetworks && this.#leavesPast(attachments),
+      engine: hasOtherNetworks ? upstreams.engineNames : undefined,
+      leavesElsewhere: () => mayLeave && this.#leavesPast(attachments),
     });
   }
 
   #leavesPast(attachments: readonly Attachment[]): boolean {
     const endpoints = attachments.flatMap(({ endpoint }) => endpoint ?? []);
     const [netns] = endpoints.flatMap(({ sandbox }) => sandbox?.netns ?? []);
-    return netns !== undefined && leavesPast(this.options.libc, netns, endpoints.map(({ mac }) => mac));
+    return (
+      netns !== undefined &&
+      leavesPast(
+        this.options.libc,
+        netns,
+        endpoints.map(({ mac }) => mac),
+      )
+    );
   }
 
   /** Without a policy, Docker forwards outside names as it does on a bridge. */

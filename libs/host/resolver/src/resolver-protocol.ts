@@ -78,7 +78,11 @@ export type ResolverChange =
   /** The patterns of the network's domain rules. */
   | { readonly kind: 'domains'; readonly netns: string; readonly patterns: readonly string[] }
   /** Which outside names its containers may look up. Absent: all. */
-  | { readonly kind: 'lookups'; readonly netns: string; readonly rules?: readonly LookupRule[] | undefined }
+  | {
+      readonly kind: 'lookups';
+      readonly netns: string;
+      readonly rules?: readonly LookupRule[] | undefined;
+    }
   | { readonly kind: 'sockets'; readonly netns: string; readonly isOpen: boolean }
   /** `isJoining`: the engine is about to create the namespace, if it does not exist yet. */
   | { readonly kind: 'sandbox'; readonly sandbox: Sandbox; readonly isJoining: boolean }

@@ -55,7 +55,12 @@ export class Runtimes implements Part {
     bridge: DockerBridge,
   ): Promise<void> {
     const file = noteFile(config.stateDir, 'podman-standings', logger);
-    const standings = new ContainerStandings({ hostId: config.hostId, endpoints, file, time: systemTime });
+    const standings = new ContainerStandings({
+      hostId: config.hostId,
+      endpoints,
+      file,
+      time: systemTime,
+    });
     for (const open of pluginTable) {
       const plugin = await open(config, endpoints, logger, names, bridge, standings);
       if (plugin !== undefined) this.#plugins.push(plugin);

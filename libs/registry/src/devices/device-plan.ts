@@ -1,13 +1,23 @@
 // Decides through which host and port a new device enters, and what its file must say. Pure.
 
-import { featureMissing, featuresOf, needOf, SkeinError, type DeviceSettings, type DeviceSpec } from '@skein/contracts';
+import {
+  featureMissing,
+  featuresOf,
+  needOf,
+  SkeinError,
+  type DeviceSettings,
+  type DeviceSpec,
+} from '@skein/contracts';
 import { withoutPrefix, withPrefix } from '@skein/ip';
 import { firstVni } from '@skein/ipam';
-import { isTrusted, allNamesOf,
+import {
+  isTrusted,
+  allNamesOf,
   deviceLimits,
   deviceMtuOf,
   firstDevicePort,
-  internalDomain,} from '@skein/share';
+  internalDomain,
+} from '@skein/share';
 import type { Device, DeviceHost } from '@skein/share';
 import type { EndpointEntry, EntryState, HostEntry, NetworkEntry } from '../state/entries';
 

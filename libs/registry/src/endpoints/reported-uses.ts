@@ -3,9 +3,15 @@
 // are a MAC that another running container has, and a start on a host that the network does not
 // trust. The host then shows a fault, and repeats the report.
 
-import { keys, SkeinError, type EndpointRecord, type ParsedRequestOf, type reportUseContract } from '@skein/contracts';
+import {
+  keys,
+  SkeinError,
+  type EndpointRecord,
+  type ParsedRequestOf,
+  type reportUseContract,
+} from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
-import { isTrusted, allowedByLabel, stampOf} from '@skein/share';
+import { isTrusted, allowedByLabel, stampOf } from '@skein/share';
 import { isRunning, judgeReport } from '@skein/uses';
 import { outdated, withAttempts } from '../attempts';
 import { demandEnrolled } from '../hosts/enrolments';

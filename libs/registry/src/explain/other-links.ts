@@ -143,7 +143,10 @@ export class OtherLinks {
     }
     const inspections = await this.waysOut.inspect([endpoint], context);
     const links = inspections.get(endpoint.id)?.links;
-    const carrier = this.#carrierAmong([endpoint, ...this.#siblingsOf([endpoint], inspections)], links);
+    const carrier = this.#carrierAmong(
+      [endpoint, ...this.#siblingsOf([endpoint], inspections)],
+      links,
+    );
     const carrying = this.view.state.network(carrier?.networkId ?? '');
     if (carrier !== undefined && carrying !== undefined) {
       const port = { protocol: mapped.protocol, port: mapped.targetPort };

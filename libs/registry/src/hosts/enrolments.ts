@@ -1,8 +1,16 @@
 // The networks that each host may know before it has endpoints on them (P5).
 
-import { partOfList, SkeinError, type EnrolledNetwork, type enrolmentContract, type HostRecord, type NetworkRecord, type ReplyOf } from '@skein/contracts';
+import {
+  partOfList,
+  SkeinError,
+  type EnrolledNetwork,
+  type enrolmentContract,
+  type HostRecord,
+  type NetworkRecord,
+  type ReplyOf,
+} from '@skein/contracts';
 import type { Deadline } from '@skein/messaging';
-import { isChosen, canonicalJson, hashText, hashToHex, sharedOptionsOf} from '@skein/share';
+import { isChosen, canonicalJson, hashText, hashToHex, sharedOptionsOf } from '@skein/share';
 import type { HostEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { Heartbeat } from './roster';

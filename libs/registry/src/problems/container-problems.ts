@@ -102,7 +102,11 @@ function closedPortProblems(
       .filter((mapped) => !mayEnterElsewhere(state, endpoint, mapped))
       .map((mapped) => {
         const from = local.includes(mapped.port) ? 'host' : 'outside';
-        const values = { ...rules.remedyValues(endpoint, mapped), from, published: formatPort(mapped) };
+        const values = {
+          ...rules.remedyValues(endpoint, mapped),
+          from,
+          published: formatPort(mapped),
+        };
         return raise('port_without_rule', subjectOf(network.name, endpoint), values);
       });
   });
@@ -115,7 +119,10 @@ function mayEnterElsewhere(state: EntryState, own: EndpointEntry, port: Publishe
     if (network === undefined || network.internal || id === own.networkId) return false;
     const endpoints = [...state.endpointsOf(id).values()];
     const other = endpoints.find(({ container }) => container?.id === own.container?.id);
-    return other && (network.policy !== 'deny' || new OutsideRules(state, network).allowMapped(other, port));
+    return (
+      other &&
+      (network.policy !== 'deny' || new OutsideRules(state, network).allowMapped(other, port))
+    );
   });
 }
 

@@ -69,7 +69,6 @@ function egressProblems(state: EntryState, network: NetworkView): RaisedProblem[
     const id = reasons.length === hosts.length ? 'egress_refused.unusable' : 'egress_host_unusable';
     return raise(id, subject, { prefix, reasons: listed(reasons) });
   });
-
 }
 
 function recordProblems(state: EntryState, { id, name }: NetworkView): RaisedProblem[] {

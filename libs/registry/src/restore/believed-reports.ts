@@ -1,7 +1,7 @@
 // Leaves out of the hosts' reports what a host could not have got by asking (P5, P13). Root on a worker can report anything. Pure.
 
 import { type ShareEndpoint, type VouchedRecord } from '@skein/contracts';
-import { isChosen, withAddresses} from '@skein/share';
+import { isChosen, withAddresses } from '@skein/share';
 import type { EntryState } from '../state/entries';
 import type { HostReport, ReportedEndpoint } from './merge-plan';
 

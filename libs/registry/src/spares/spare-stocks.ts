@@ -5,7 +5,7 @@ import { unlessRestored } from '@skein/address-service';
 import { every, Rounds } from '@skein/basics';
 import { isTooOld, goesWithLastUser, keys, unmetNeeds } from '@skein/contracts';
 import { poolSizeOf } from '@skein/ipam';
-import { isChosen, suitsAnyContainer} from '@skein/share';
+import { isChosen, suitsAnyContainer } from '@skein/share';
 import { parseValue } from '@skein/store-client';
 import { askToRelease, isResumable } from '../hosts/kept-endpoints';
 import type { Needs } from '../needs';

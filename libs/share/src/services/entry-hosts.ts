@@ -8,7 +8,11 @@ import type { PublishedPort, SharedPort } from './published-port';
 import { usesTunnel } from '../tunnel/tunnel';
 
 /** Whether the port is meant for this host. A label opens none where its network is not admitted. */
-export function selects({ hosts = {}, fromLabel }: PublishedPort, host: HostFact, network: NetworkFact): boolean {
+export function selects(
+  { hosts = {}, fromLabel }: PublishedPort,
+  host: HostFact,
+  network: NetworkFact,
+): boolean {
   if (fromLabel && !isChosen(network, host)) return false;
   return Object.entries(hosts).every(([name, value]) =>
     value === '' ? hostLabel(host, name) !== undefined : hostLabel(host, name) === value,

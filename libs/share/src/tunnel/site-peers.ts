@@ -27,7 +27,8 @@ export class SitePeers {
     const wasTesting = this.#testing.size > 0;
     this.#testing[after?.publicPaths === 'testing' ? 'add' : 'delete'](id);
     const tested = this.#testing.size > 0 ? this.#hosts.keys() : [];
-    if (wasTesting || this.#testing.size > 0) this.peers.setGroup('testing', this.#testing, tested, touched);
+    if (wasTesting || this.#testing.size > 0)
+      this.peers.setGroup('testing', this.#testing, tested, touched);
     const hasSites = this.#inSites.size > 0;
     if (!hadSites && !hasSites) return;
 

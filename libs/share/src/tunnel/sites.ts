@@ -25,8 +25,7 @@ export const siteOf = ({ vtep, publicAddress, publicPaths }: Placed): string | u
   publicAddress ?? (publicPaths === 'encrypted' ? `host ${vtep}` : undefined);
 
 /** Whether the two have no direct clear path. */
-export const isIndirect = (one: Placed, other: Placed): boolean =>
-  siteOf(one) !== siteOf(other);
+export const isIndirect = (one: Placed, other: Placed): boolean => siteOf(one) !== siteOf(other);
 
 /** The fields in which the item of `peer` differs for this viewer because of their sites. `relay`: that of the cluster. */
 export function siteFields(

@@ -158,7 +158,8 @@ function impostors(network: OverlayNetwork): string[] {
   ];
   return links.flatMap((link) =>
     network.subnets.map(
-      ({ cidr }) => `iifname "${link}" ${nftNames[familyOfAddress(cidr)].header} saddr ${cidr} drop`,
+      ({ cidr }) =>
+        `iifname "${link}" ${nftNames[familyOfAddress(cidr)].header} saddr ${cidr} drop`,
     ),
   );
 }

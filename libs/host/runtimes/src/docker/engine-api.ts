@@ -279,7 +279,9 @@ export interface EngineConnection {
 }
 
 export class EngineApi {
-  readonly #images = new ImageLabels((id) => this.#call('GET', `/images/${id}/json`, { or404: true }));
+  readonly #images = new ImageLabels((id) =>
+    this.#call('GET', `/images/${id}/json`, { or404: true }),
+  );
 
   constructor(private readonly connection: EngineConnection) {}
 
