@@ -82,6 +82,37 @@ describeWherePossible(
       );
     });
 
+    it('shows no verdict of a former pair, and traces the path again without an event', async () => {
+      const { page } = browser;
+      let answer = (): void => undefined;
+      const isAllowed = new Promise<void>((resolve) => (answer = resolve));
+      const steps = [{ step: 'sandbox', ok: false, detail: 'is gone', facts: {} }];
+      await page.route('**/v1/explain?*', async (route) => {
+        await isAllowed;
+        await route.fulfill({ json: { revision: 1, ok: false, firstWrong: 0, steps } });
+      });
+      await page
+        .getByRole('combobox', { name: /^To/ })
+        .selectOption({ label: 'shop-worker-1 · shop-back' });
+      await page.getByText('Checking the hosts on the path').waitFor();
+      answer();
+      await page.getByText('Broken at: sandbox').waitFor();
+      await page.unrouteAll({ behavior: 'wait' });
+      await page.getByText('The path is complete').waitFor();
+    });
+
+    it('shows an error instead of an empty cluster while a list fails, and tries again', async () => {
+      const { page } = browser;
+      const json = { code: 'unavailable', detail: 'The registry does not answer' };
+      await page.route('**/endpoints?*', (route) => route.fulfill({ status: 503, json }));
+      await page.reload();
+      await page.getByText('The registry does not answer').waitFor();
+      expect(await page.getByText(/^(Live|No endpoints|No networks)$/).count()).toBe(0);
+      await page.unrouteAll({ behavior: 'wait' });
+      await page.getByText('18 of 18').waitFor();
+      await page.getByText('Live', { exact: true }).waitFor();
+    });
+
     it('shows a problem above every view, until its cause has gone', async () => {
       const { page } = browser;
       const service = '/v1/networks/shop-front/services/admin';
@@ -113,6 +144,22 @@ describeWherePossible(
       await eventually(() => inGraph(isReadable));
       await browser.screenshot('200-containers');
       expect(browser.faults).toEqual([]);
+    });
+
+    it('says why a token does not work', async () => {
+      const { page } = browser;
+      const { body } = await stack.call('POST', '/v1/tokens', { name: 'page', role: 'viewer' });
+      await stack.call('DELETE', `/v1/tokens/${body.id}`);
+      await page.getByRole('link', { name: 'Sign out' }).click();
+      for (const [token, cause] of [
+        [`${body.token.slice(0, 30)}…`, 'The token is cut off'],
+        [body.token.slice(0, 30), 'it is incomplete'],
+        [body.token, 'it was revoked'],
+      ]) {
+        await page.getByLabel('Token').fill(token);
+        await page.getByRole('button', { name: 'Sign in' }).click();
+        await page.getByRole('alert').getByText(cause).waitFor();
+      }
     });
   },
 );

@@ -61,6 +61,16 @@ export class Browser {
     await this.page.screenshot({ path: join(folder, `${name}.png`) });
   }
 
+  /** Opens a view by its link. */
+  async view(title: string): Promise<void> {
+    const { page } = this;
+    await page
+      .getByRole('navigation', { name: 'Views' })
+      .getByRole('link', { name: title })
+      .click();
+    await page.getByRole('heading', { level: 1, name: title }).waitFor();
+  }
+
   /** By how many pixels the page is wider than the window. */
   overflow(): Promise<number> {
     return this.page.evaluate(`document.documentElement.scrollWidth - window.innerWidth`);

@@ -150,6 +150,7 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
   it('shows a service with its address, its port and its backends', async () => {
     await stack.call('PATCH', '/v1/networks/db', { services: 'vip' });
     const { page } = await view('Services');
+    await page.getByRole('button', { name: 'db', exact: true }).click();
     await page.getByText('No services').waitFor();
     for (const host of ['h1', 'h2'])
       await stack.call('POST', '/v1/networks/db/endpoints', {
@@ -194,6 +195,7 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     );
     await inJob('ping -c 1 -W 1 198.18.0.2');
     const { page } = await view('Flows');
+    await page.getByRole('button', { name: 'audited', exact: true }).click();
     await page.getByRole('row', { name: /^job outside other\.test/ }).waitFor();
     await browser.screenshot('domains');
   });

@@ -4,7 +4,8 @@ import { lazy, Suspense, useCallback, useEffect, useState, type ComponentType } 
 import { GatewayClient } from '@skein/gateway-client';
 import { Frame, type ViewEntry } from './frame';
 import { Live } from './gateway/live';
-import { SourceContext, type Source } from './gateway/live-context';
+import { SourceContext, useLive, type Source } from './gateway/live-context';
+import { Loading } from './parts/card';
 import { ErrorBoundary } from './parts/error-boundary';
 import {
   AddressesIcon,
@@ -16,7 +17,7 @@ import {
   TopologyIcon,
 } from './parts/icons';
 import { SignIn } from './session/sign-in';
-import { forgetToken, keepToken, loadToken } from './session/token';
+import { forgetToken, keepToken, loadToken, tokenFault } from './session/token';
 
 interface View extends ViewEntry {
   readonly Component: ComponentType;
@@ -77,15 +78,16 @@ export function App() {
   const [token, setToken] = useState(loadToken);
   const [refusal, setRefusal] = useState<string>();
   const [source, setSource] = useState<Source>();
+  const fault = token === undefined ? undefined : tokenFault(token);
 
   useEffect(() => {
-    if (token === undefined) return undefined;
+    if (token === undefined || fault !== undefined) return undefined;
     const client = new GatewayClient({ url: window.location.origin, token, name: 'page' });
     const live = new Live(client);
     setSource({ client, live });
     live.start();
     return () => live.close();
-  }, [token]);
+  }, [token, fault]);
 
   const enter = useCallback((given: string) => {
     keepToken(given);
@@ -99,7 +101,8 @@ export function App() {
     setSource(undefined);
   }, []);
 
-  if (token === undefined) return <SignIn problem={refusal} onEnter={enter} />;
+  if (token === undefined || fault !== undefined)
+    return <SignIn problem={fault ?? refusal} onEnter={enter} />;
   if (source === undefined) return null;
   return (
     <SourceContext value={source}>
@@ -110,12 +113,12 @@ export function App() {
 
 function Shown({ onLeave }: { readonly onLeave: (why?: string) => void }) {
   const view = useView();
+  // The managers may answer while the services that list the hosts and networks do not.
+  const hasData = useLive().isLoaded || view.path === 'raft';
   return (
     <Frame views={views} view={view} onLeave={onLeave}>
       <ErrorBoundary key={view.path}>
-        <Suspense fallback={<p className="unseen">Loading</p>}>
-          <view.Component />
-        </Suspense>
+        <Suspense fallback={<Loading />}>{hasData ? <view.Component /> : <Loading />}</Suspense>
       </ErrorBoundary>
     </Frame>
   );

@@ -1,13 +1,11 @@
 // The frame around each view: navigation, state of the cluster, and connection to the gateway.
 
 import { useEffect, useRef, type ComponentType, type ReactNode } from 'react';
-import { useLive, useSource } from './gateway/live-context';
-import type { Connection } from './gateway/live';
+import { useLive } from './gateway/live-context';
+import { ConnectionMark, outageOf, OutageNotice } from './parts/connection';
 import { Mark, MoonIcon, SunIcon } from './parts/icons';
 import { ProblemList } from './parts/problem-list';
-import { StateMark } from './parts/state-mark';
 import { useTheme } from './parts/theme';
-import { durationText, useNow } from './parts/time';
 
 export interface ViewEntry {
   readonly path: string;
@@ -22,7 +20,8 @@ export function Frame(props: {
   readonly children: ReactNode;
 }) {
   const { views, view, onLeave } = props;
-  const { connection } = useLive();
+  const state = useLive();
+  const { refusal } = state;
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   useEffect(() => {
@@ -32,23 +31,18 @@ export function Frame(props: {
     isFirst.current = false;
   }, [view]);
   useEffect(() => {
-    if (connection.kind === 'refused') onLeave(connection.why);
-  }, [connection, onLeave]);
+    if (refusal !== undefined) onLeave(refusal);
+  }, [refusal, onLeave]);
 
   return (
-    <div className="frame">
+    <div className={`frame ${outageOf(state) ? 'stale' : ''}`}>
       <header className="top">
         <h1>{view.title}</h1>
-        <ClusterFacts />
-        <ConnectionMark connection={connection} />
+        {state.isLoaded && <ClusterFacts />}
+        <ConnectionMark />
         <ThemeButton />
       </header>
-      <main
-        className={`main ${connection.kind === 'away' ? 'stale' : ''}`}
-        ref={main}
-        tabIndex={-1}
-        aria-label={view.title}
-      >
+      <main className="main" ref={main} tabIndex={-1} aria-label={view.title}>
         <ProblemList />
         <div className="view">{props.children}</div>
       </main>
@@ -76,7 +70,7 @@ export function Frame(props: {
           </a>
         </div>
       </aside>
-      {connection.kind === 'away' ? <Away {...connection} /> : null}
+      <OutageNotice />
     </div>
   );
 }
@@ -102,36 +96,6 @@ function ClusterFacts() {
         revision <b>{Math.max(world.revision, raft.revision)}</b>
       </span>
     </>
-  );
-}
-
-function ConnectionMark({ connection }: { readonly connection: Connection }) {
-  return (
-    <span className="connection state" role="status">
-      {connection.kind === 'open' ? (
-        <StateMark tone="good">Live</StateMark>
-      ) : connection.kind === 'away' ? (
-        <StateMark tone="bad">Disconnected</StateMark>
-      ) : (
-        <StateMark tone="idle">Connecting</StateMark>
-      )}
-    </span>
-  );
-}
-
-function Away({ since, retryAt, why }: Extract<Connection, { kind: 'away' }>) {
-  const { live } = useSource();
-  const now = useNow(500);
-  const left = Math.max(0, retryAt - now);
-  return (
-    <aside className="away" aria-label="Connection">
-      <span>
-        <strong>Gateway unreachable</strong>
-        {why}. This data is {durationText(now - since)} old;{' '}
-        {left === 0 ? 'reconnecting' : `next attempt in ${Math.ceil(left / 1_000)} s`}.
-      </span>
-      <button onClick={() => live.retryNow()}>Retry now</button>
-    </aside>
   );
 }
 

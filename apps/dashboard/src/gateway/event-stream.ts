@@ -12,8 +12,8 @@ export interface StreamListener {
   /** The stream is open. */
   readonly opened: () => void;
   readonly heard: (events: readonly StreamedEvent[]) => void;
-  /** The stream ended or could not be opened. The next attempt is at `retryAt`. */
-  readonly lost: (error: SkeinError, retryAt: number) => void;
+  /** The stream ended or could not be opened. */
+  readonly lost: (error: SkeinError) => void;
 }
 
 export class EventStream {
@@ -37,7 +37,7 @@ export class EventStream {
       if (this.#closed.signal.aborted) return;
       const waitMs = backoffMs(this.#attempt, Math.random());
       this.#attempt += 1;
-      this.#listener.lost(error, Date.now() + waitMs);
+      this.#listener.lost(error);
       await this.#pause(waitMs);
     }
   }

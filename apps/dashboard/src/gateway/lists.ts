@@ -1,6 +1,6 @@
 // Reads complete lists from the gateway, page by page, up to the number of items that a browser can show.
 
-import type { EndpointView, HistoryEvent } from '@skein/contracts';
+import { undefinedIf, type EndpointView, type HistoryEvent } from '@skein/contracts';
 import type { GatewayClient, NetworkUsage } from '@skein/gateway-client';
 import type { Snapshot } from '../model/world';
 
@@ -14,17 +14,19 @@ export const readHosts = (client: GatewayClient) => client.listUpTo(Infinity, '/
 export const readNetworks = (client: GatewayClient) =>
   client.listUpTo(Infinity, '/v1/networks', 'networks');
 
-export const readEndpoints = (client: GatewayClient, network: string) =>
-  client.listUpTo(maxEndpoints, '/v1/networks/{network}/endpoints', 'endpoints', { network });
+/** A network that was deleted in the meantime has none. An event reports its end. */
+export async function readEndpoints(client: GatewayClient, network: string) {
+  const path = '/v1/networks/{network}/endpoints';
+  const listing = client.listUpTo(maxEndpoints, path, 'endpoints', { network });
+  return (await listing.catch(undefinedIf('network_not_found')))?.items ?? [];
+}
 
 export async function readSnapshot(client: GatewayClient): Promise<Snapshot> {
   const [hosts, networks] = await Promise.all([readHosts(client), readNetworks(client)]);
   const endpoints: EndpointView[] = [];
   for (const { id } of networks.items) {
     if (endpoints.length >= maxEndpoints) break;
-    // If the network was deleted in the meantime, an event reports it.
-    const listed = await readEndpoints(client, id).catch(() => ({ items: [] }));
-    endpoints.push(...listed.items);
+    endpoints.push(...(await readEndpoints(client, id)));
   }
   return {
     revision: Math.min(hosts.revision, networks.revision),

@@ -9,8 +9,7 @@ import {
   type reachabilityContract,
   type Role,
 } from '@skein/contracts';
-import { GatewayUnreachable, type GatewayClient, type StreamedEvent } from '@skein/gateway-client';
-import { backoffMs } from '../model/backoff';
+import type { GatewayClient, StreamedEvent } from '@skein/gateway-client';
 import { afterObservation, emptyRaft, type Raft, type RaftObservation } from '../model/raft';
 import {
   afterEvents,
@@ -23,20 +22,9 @@ import {
 } from '../model/world';
 import { EventStream } from './event-stream';
 import { readEndpoints, readHosts, readNetworks, readSnapshot } from './lists';
-import { Repeat } from './repeat';
+import { Repeat, type Failure } from './repeat';
 
 export type Reachability = ReplyOf<typeof reachabilityContract>;
-
-export type Connection =
-  | { readonly kind: 'opening' }
-  | { readonly kind: 'open' }
-  | {
-      readonly kind: 'away';
-      readonly since: number;
-      readonly retryAt: number;
-      readonly why: string;
-    }
-  | { readonly kind: 'refused'; readonly why: string };
 
 /** An event with a key and a time to show. Events that are not in the history have no revision. */
 export interface Heard extends StreamedEvent {
@@ -45,7 +33,12 @@ export interface Heard extends StreamedEvent {
 }
 
 export interface LiveState {
-  readonly connection: Connection;
+  /** The data is old while there is one. The oldest is first. */
+  readonly failures: readonly Failure[];
+  /** Why the gateway refuses the token. */
+  readonly refusal: string | undefined;
+  /** Until then, `world` is empty. */
+  readonly isLoaded: boolean;
   readonly world: World;
   readonly raft: Raft;
   readonly reachability: Reachability | undefined;
@@ -59,10 +52,9 @@ export interface LiveState {
 export type Interest = 'raft' | 'hosts';
 
 const maxHeard = 500;
-const listsAfterMs = 250;
 /** Timeout of polled requests. */
 const limitMs = 10_000;
-const restMs = { cluster: 2_000, raft: 700, hosts: 2_500, role: 5_000, details: 1_500 };
+const restMs = { world: 500, cluster: 2_000, raft: 700, hosts: 2_500, role: 2_000, details: 1_500 };
 /** A runtime reports the names of a container after the attach, and no event follows. They are polled for this long. */
 const detailsForMs = 10_000;
 
@@ -70,11 +62,36 @@ export class Live {
   readonly #client: GatewayClient;
   readonly #listeners = new Set<() => void>();
   readonly #interests: Interest[] = [];
-  readonly #repeats: Readonly<Record<'cluster' | 'hosts' | 'role' | 'details', Repeat>>;
-  /** When each network last got an endpoint. */
+  readonly #repeats = {
+    world: this.repeat(
+      () => this.#askWorld(),
+      () => (this.#state.failures.length > 0 ? restMs.cluster : restMs.world),
+    ),
+    cluster: this.repeat(
+      () => this.#askCluster(),
+      () => (this.#wants('raft') ? restMs.raft : restMs.cluster),
+    ),
+    hosts: this.repeat(
+      () => this.#askHosts(),
+      () => restMs.hosts,
+    ),
+    role: this.repeat(
+      () => this.#askRole(),
+      () => restMs.role,
+    ),
+    details: this.repeat(
+      () => this.#askDetails(),
+      () => restMs.details,
+    ),
+  };
+  /** By the stream or the repeated request that has failed. */
+  readonly #failures = new Map<EventStream | Repeat, Failure>();
+  /** When each network last got an endpoint, or another container in one. */
   readonly #attachedAt = new Map<string, number>();
   #state: LiveState = {
-    connection: { kind: 'opening' },
+    failures: [],
+    refusal: undefined,
+    isLoaded: false,
     world: emptyWorld,
     raft: emptyRaft,
     reachability: undefined,
@@ -82,30 +99,12 @@ export class Live {
     heard: [],
   };
   #stream: EventStream | undefined;
-  #listsTimer: number | undefined;
+  #needsLists = false;
   #looseCount = 0;
   #closed = false;
 
   constructor(client: GatewayClient) {
     this.#client = client;
-    this.#repeats = {
-      cluster: new Repeat(
-        () => this.#askCluster(),
-        () => (this.#wants('raft') ? restMs.raft : restMs.cluster),
-      ),
-      hosts: new Repeat(
-        () => this.#askHosts(),
-        () => restMs.hosts,
-      ),
-      role: new Repeat(
-        () => this.#askRole(),
-        () => restMs.role,
-      ),
-      details: new Repeat(
-        () => this.#askDetails(),
-        () => restMs.details,
-      ),
-    };
   }
 
   readonly state = (): LiveState => this.#state;
@@ -116,21 +115,24 @@ export class Live {
   };
 
   start(): void {
-    this.#repeats.cluster.now();
-    this.#repeats.role.now();
-    this.#repeats.details.now();
-    void this.#begin(0);
+    for (const repeat of Object.values(this.#repeats)) repeat.now();
   }
 
   close(): void {
     this.#closed = true;
     this.#stream?.close();
-    window.clearTimeout(this.#listsTimer);
     for (const repeat of Object.values(this.#repeats)) repeat.close();
   }
 
   retryNow(): void {
     this.#stream?.retryNow();
+    for (const source of this.#failures.keys()) if (source instanceof Repeat) source.now();
+  }
+
+  /** Returns a repeated request whose failure marks the page as old. */
+  repeat(ask: () => Promise<unknown>, everyMs: () => number): Repeat {
+    const repeat: Repeat = new Repeat(ask, everyMs, (failure) => this.#note(repeat, failure));
+    return repeat;
   }
 
   /** Polls this data until the returned function is called. */
@@ -144,41 +146,52 @@ export class Live {
     return this.#interests.includes(interest);
   }
 
-  async #begin(attempt: number): Promise<void> {
-    try {
-      const world = worldOf(await readSnapshot(this.#client));
-      if (this.#closed) return;
-      this.#set({ world });
-      this.#stream = new EventStream(this.#client, world.revision, {
-        opened: () => this.#opened(),
-        heard: (events) => this.#heard(events),
-        lost: (problem, retryAt) => this.#lost(problem, retryAt),
-      });
-      void this.#stream.run();
-    } catch (thrown) {
-      const waitMs = backoffMs(attempt, Math.random());
-      this.#lost(SkeinError.from(thrown), Date.now() + waitMs);
-      if (this.#closed || this.#state.connection.kind === 'refused') return;
-      window.setTimeout(() => void this.#begin(attempt + 1), waitMs);
+  /** Reads the snapshot, and later the lists whenever events have made them old. */
+  async #askWorld(): Promise<void> {
+    if (this.#stream === undefined) return this.#begin();
+    if (!this.#needsLists) return;
+    this.#needsLists = false;
+    const lists = Promise.all([readHosts(this.#client), readNetworks(this.#client)]);
+    const { world: before } = this.#state;
+    const [hosts, networks] = await lists.catch((thrown: unknown) => {
+      this.#needsLists = true;
+      throw thrown;
+    });
+    // The store was replaced or restored, so the known state is no longer valid.
+    if (Math.max(hosts.revision, networks.revision) < before.revision) {
+      this.#stream.close();
+      this.#note(this.#stream, undefined);
+      this.#stream = undefined;
+      return this.#begin();
     }
+    const parts = { hosts: hosts.items, networks: networks.items };
+    this.#set({ world: withParts(this.#state.world, parts) });
   }
 
-  #opened(): void {
-    const wasAway = this.#state.connection.kind === 'away';
-    this.#set({ connection: { kind: 'open' } });
-    if (wasAway) void this.#askLists();
-    this.#repeats.cluster.now();
+  async #begin(): Promise<void> {
+    const world = worldOf(await readSnapshot(this.#client));
+    if (this.#closed) return;
+    this.#set({ world, isLoaded: true });
+    const stream: EventStream = new EventStream(this.#client, world.revision, {
+      opened: () => this.#note(stream, undefined),
+      heard: (events) => this.#heard(events),
+      lost: (error) => {
+        this.#needsLists = true;
+        this.#note(stream, { since: Date.now(), error });
+      },
+    });
+    this.#stream = stream;
+    void stream.run();
   }
 
-  #lost({ code, message }: SkeinError, retryAt: number): void {
-    if (isDenied(code)) {
-      this.#set({ connection: { kind: 'refused', why: message } });
-      this.close();
-      return;
-    }
-    const { connection } = this.#state;
-    const since = connection.kind === 'away' ? connection.since : Date.now();
-    this.#set({ connection: { kind: 'away', since, retryAt, why: message } });
+  /** `failure`: undefined if the source works again, or has ended. */
+  #note(source: EventStream | Repeat, failure: Failure | undefined): void {
+    const earlier = this.#failures.get(source);
+    if (failure === undefined && earlier === undefined) return;
+    if (failure === undefined) this.#failures.delete(source);
+    else this.#failures.set(source, { ...failure, since: earlier?.since ?? failure.since });
+    if (failure && isDenied(failure.error.code)) this.#set({ refusal: failure.error.message });
+    this.#set({ failures: [...this.#failures.values()] });
   }
 
   #heard(events: readonly StreamedEvent[]): void {
@@ -197,38 +210,15 @@ export class Live {
     });
     for (const event of events) if (event.type === 'cluster.leader-changed') this.#told(event);
     for (const { type, body } of events)
-      if (type === 'endpoint.attached') this.#attachedAt.set(String(body['networkId']), now);
-    if (needsLists(events)) this.#askListsSoon();
+      if (type === 'endpoint.attached' || type === 'endpoint.updated')
+        this.#attachedAt.set(String(body['networkId']), now);
+    this.#needsLists ||= needsLists(events);
   }
 
   #told({ body }: StreamedEvent): void {
     const leaderId = typeof body['leaderId'] === 'string' ? body['leaderId'] : null;
     this.#see({ kind: 'leaderChanged', at: Date.now(), term: Number(body['term']), leaderId });
     this.#repeats.cluster.now();
-  }
-
-  #askListsSoon(): void {
-    window.clearTimeout(this.#listsTimer);
-    this.#listsTimer = window.setTimeout(() => void this.#askLists(), listsAfterMs);
-  }
-
-  async #askLists(): Promise<void> {
-    try {
-      const [hosts, networks] = await Promise.all([
-        readHosts(this.#client),
-        readNetworks(this.#client),
-      ]);
-      const { world } = this.#state;
-      // The store was replaced or restored, so the known state is no longer valid.
-      if (Math.max(hosts.revision, networks.revision) < world.revision) {
-        this.#stream?.close();
-        await this.#begin(0);
-        return;
-      }
-      this.#set({ world: withParts(world, { hosts: hosts.items, networks: networks.items }) });
-    } catch {
-      // Ignored: the event stream reports a lost connection, and the lists are read again after the next event.
-    }
   }
 
   async #askHosts(): Promise<void> {
@@ -242,10 +232,11 @@ export class Live {
   }
 
   async #askDetails(): Promise<void> {
-    for (const [network, at] of [...this.#attachedAt]) {
-      if (Date.now() - at > detailsForMs) this.#attachedAt.delete(network);
-      const { items } = await readEndpoints(this.#client, network);
-      this.#set({ world: withDetails(this.#state.world, items) });
+    for (const network of [...this.#attachedAt.keys()]) {
+      const endpoints = await readEndpoints(this.#client, network);
+      this.#set({ world: withDetails(this.#state.world, endpoints) });
+      if (Date.now() - (this.#attachedAt.get(network) ?? 0) > detailsForMs)
+        this.#attachedAt.delete(network);
     }
   }
 
@@ -279,15 +270,18 @@ export class Live {
   }
 
   #set(change: Partial<LiveState>): void {
-    if (this.#closed && change.connection === undefined) return;
+    if (this.#closed) return;
     this.#state = { ...this.#state, ...change };
     for (const listener of this.#listeners) listener();
   }
 }
 
-/** Null if the gateway answered with an error. If it is unreachable, the state of the managers is unknown, so this throws. */
+/** Null if the gateway got no answer from the managers. Other errors say nothing about them, so this throws. */
 function noAnswer(thrown: unknown): null {
-  if (thrown instanceof GatewayUnreachable) throw thrown;
+  const { code, facts } = SkeinError.from(thrown);
+  // The error of a proxy, or of a connection, has no request id.
+  const isFromGateway = facts['requestId'] !== undefined;
+  if (!isFromGateway || isDenied(code) || code === 'overloaded') throw thrown;
   return null;
 }
 

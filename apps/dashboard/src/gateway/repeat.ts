@@ -1,30 +1,49 @@
 // Repeats a request at an interval: one request at a time, and none while the page is hidden.
 
+import { SkeinError } from '@skein/contracts';
+
+export interface Failure {
+  /** When the failed request was sent. */
+  readonly since: number;
+  readonly error: SkeinError;
+}
+
 export class Repeat {
-  readonly #ask: () => Promise<unknown>;
-  readonly #everyMs: () => number;
   #timer: number | undefined;
+  #isAsking = false;
   #closed = false;
 
-  constructor(ask: () => Promise<unknown>, everyMs: () => number) {
-    this.#ask = ask;
-    this.#everyMs = everyMs;
-  }
+  /** `report` gets the outcome of each request: undefined for a success, and at the close. */
+  constructor(
+    private readonly ask: () => Promise<unknown>,
+    private readonly everyMs: () => number,
+    private readonly report: (failure: Failure | undefined) => void,
+  ) {}
 
   /** Sends the request now, and then at the interval. */
   now(): void {
+    if (this.#closed || this.#isAsking) return;
     window.clearTimeout(this.#timer);
-    if (this.#closed) return;
-    const asked = document.hidden ? Promise.resolve() : this.#ask().catch(() => undefined);
-    void asked.then(() => {
-      if (this.#closed) return;
+    void (document.hidden ? Promise.resolve() : this.#askOnce()).then(() => {
       window.clearTimeout(this.#timer);
-      this.#timer = window.setTimeout(() => this.now(), this.#everyMs());
+      this.#timer = window.setTimeout(() => this.now(), this.everyMs());
     });
   }
 
   close(): void {
     this.#closed = true;
     window.clearTimeout(this.#timer);
+    this.report(undefined);
+  }
+
+  async #askOnce(): Promise<void> {
+    const since = Date.now();
+    this.#isAsking = true;
+    const failure = await this.ask().then(
+      () => undefined,
+      (thrown: unknown) => ({ since, error: SkeinError.from(thrown) }),
+    );
+    this.#isAsking = false;
+    if (!this.#closed) this.report(failure);
   }
 }

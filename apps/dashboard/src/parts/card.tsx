@@ -44,6 +44,8 @@ export function Figures({ figures }: { readonly figures: readonly Figure[] }) {
   );
 }
 
+export const Loading = () => <p className="nothing running">Loading</p>;
+
 export function Nothing({
   title,
   children,

@@ -15,17 +15,11 @@ const poll: Poll<Problem[]> = {
 const toneOf = ({ severity }: Problem) => (severity === 'broken' ? 'bad' : 'warn');
 
 export function ProblemList() {
-  const { value: problems = [], fault } = usePolled('cluster', poll);
+  const problems = usePolled('cluster', poll) ?? [];
   const audible = problems.filter(({ isMuted }) => !isMuted);
   const causes = audible.filter(({ followsFrom }) => followsFrom === undefined);
   const [first] = causes;
-  if (first === undefined) {
-    return fault === undefined ? null : (
-      <p className="problems warn">
-        <StateMark tone="warn">The list of problems is not available: {fault}</StateMark>
-      </p>
-    );
-  }
+  if (first === undefined) return null;
   const mutedCount = problems.length - audible.length;
   return (
     <details className={`problems ${toneOf(first)}`} data-testid="problems">

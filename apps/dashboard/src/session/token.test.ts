@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { takeToken } from './token';
+import { takeToken, tokenFault } from './token';
 
 describe("a link's token", () => {
   it.each([
@@ -11,4 +11,15 @@ describe("a link's token", () => {
   ])('%s', (fragment, token, rest) => {
     expect(takeToken(fragment)).toEqual({ token, rest });
   });
+});
+
+it.each([
+  ['skein-abcdefgh-Ab_…', 'is cut off'],
+  ['skein-abcd…Ab_c', 'is cut off'],
+  ['skein-abcdefgh-Ab_...', 'is cut off'],
+  ['skein–abcdefgh', 'contains "–"'],
+  ['Bearer skein-abcdefgh', 'contains a space'],
+  ['skein-abcdefgh\u200b', 'an invisible character'],
+])('says why %s is no token', (text, fault) => {
+  expect(tokenFault(text)).toContain(fault);
 });

@@ -11,6 +11,15 @@ export function takeToken(fragment: string): { token: string | undefined; rest: 
   return { token: decodeURIComponent(match[1] ?? '') || undefined, rest };
 }
 
+/** Returns why the text cannot be a token. A browser would not even send most of these. */
+export function tokenFault(token: string): string | undefined {
+  if (/…|\.{3}$/.test(token)) return 'The token is cut off at "…". Copy all of it.';
+  const [foreign] = /[^!-~]/u.exec(token) ?? [];
+  if (foreign === undefined) return undefined;
+  const name = /[\s\p{C}]/u.test(foreign) ? 'a space or an invisible character' : `"${foreign}"`;
+  return `The token contains ${name}. Copy it again.`;
+}
+
 export function loadToken(): string | undefined {
   const { token, rest } = takeToken(window.location.hash);
   if (token !== undefined) {

@@ -82,7 +82,8 @@ export class TokenCache {
     const record = this.#records.get(id);
     const known = Buffer.from(record?.digest ?? '0'.repeat(64), 'hex');
     if (!timingSafeEqual(known, sha256(token)) || record === undefined) {
-      throw new SkeinError('unauthenticated', 'Invalid token');
+      const message = 'Invalid token: it was revoked, is mistyped, or belongs to another cluster';
+      throw new SkeinError('unauthenticated', message);
     }
     const caller = this.#callerOf(record);
     this.#used.set(id, this.#now());

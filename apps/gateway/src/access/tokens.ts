@@ -73,7 +73,7 @@ export function authenticator(grants: readonly TokenGrant[], stored?: StoredToke
     for (const each of known) if (timingSafeEqual(each.digest, digest)) caller = each.caller;
     if (caller !== undefined) return caller;
     if (stored?.isOurs(token) === true) return stored.find(token);
-    throw new SkeinError('unauthenticated', 'Invalid token');
+    throw new SkeinError('unauthenticated', 'Invalid token: it is incomplete, or is no API token');
   };
 }
 

@@ -8,7 +8,7 @@ import { useSource } from '../../gateway/live-context';
 import { usePolled, type Poll } from '../../gateway/use-polled';
 import { isRefused, maxDrawnFlows } from '../../model/flow-map';
 import { Permitted, useActions } from '../../parts/actions';
-import { Card, Nothing } from '../../parts/card';
+import { Card, Loading, Nothing } from '../../parts/card';
 import { FoundRows } from '../../parts/found-rows';
 import { useNetworkChoice } from '../../parts/network-legend';
 import { NoNetworks } from '../../parts/no-networks';
@@ -28,7 +28,7 @@ export default function FlowsView() {
   const { client } = useSource();
   const { mayChange, open, dialog } = useActions();
   const { network, choice } = useNetworkChoice(() => undefined);
-  const { value: list, fault } = usePolled(network?.id, poll);
+  const list = usePolled(network?.id, poll);
   if (network === undefined)
     return (
       <Card title="Flows">
@@ -45,11 +45,13 @@ export default function FlowsView() {
     <div className="grid">
       <Card className="wide" title="Flows" note={`of network ${network.name}${since}`}>
         {choice}
-        {[fault ?? [], list ? coverageWarnings(list) : []].flat().map((warning) => (
-          <p key={warning}>
-            <StateMark tone="warn">{warning}</StateMark>
-          </p>
-        ))}
+        {list === undefined && <Loading />}
+        {list &&
+          coverageWarnings(list).map((warning) => (
+            <p key={warning}>
+              <StateMark tone="warn">{warning}</StateMark>
+            </p>
+          ))}
         {list && flows.length === 0 && <NoFlows list={list} network={network.name} />}
         {flows.length > 0 && (
           <>

@@ -6,7 +6,7 @@ import { Card, Figures, Nothing } from '../../parts/card';
 import { StateMark } from '../../parts/state-mark';
 import { agoText, dateText, useNow } from '../../parts/time';
 import { useInterest, useLive, useSource } from '../../gateway/live-context';
-import type { Heard } from '../../gateway/live';
+import type { Heard, Reachability } from '../../gateway/live';
 import { byName, type Host, type World } from '../../model/world';
 import { isLargeMatrix, ReachabilityMatrix } from './reachability-matrix';
 import '../../style/hosts.css';
@@ -19,7 +19,6 @@ export default function HostsView() {
   const hosts = byName(world.hosts.values());
   const up = hosts.filter(({ state }) => state === 'up').length;
   const repairs = hosts.reduce((sum, { repairs: count = 0 }) => sum + count, 0);
-  const troubled = (reachability?.pairs ?? []).filter(({ state }) => state !== 'ok').length;
   const width = isLargeMatrix(reachability) ? 'wide' : 'half';
   return (
     <>
@@ -30,7 +29,7 @@ export default function HostsView() {
           {
             name: 'Tested paths',
             value: reachability?.pairs.length ?? '–',
-            note: troubled === 0 ? 'all work with full-size frames' : `${troubled} with problems`,
+            note: pathsNote(hosts.length - up, reachability),
           },
           { name: 'Repairs', value: repairs, note: 'of changed kernel state' },
         ]}
@@ -235,6 +234,14 @@ function HostEvents({ heard }: { readonly heard: readonly Heard[] }) {
       ))}
     </ol>
   );
+}
+
+function pathsNote(downCount: number, reachability: Reachability | undefined): string {
+  const { pairs = [] } = reachability ?? {};
+  const troubled = pairs.filter(({ state }) => state !== 'ok').length;
+  if (downCount > 0) return downCount === 1 ? '1 host is down' : `${downCount} hosts are down`;
+  if (troubled > 0) return `${troubled} with problems`;
+  return pairs.length === 0 ? '' : 'all work with full-size frames';
 }
 
 function gossipNote(hosts: readonly Host[]): string {

@@ -1,7 +1,7 @@
 // The reachability between hosts in the overlay, tested from the host of the row to the host of the column.
 
 import { Fragment } from 'react';
-import { Nothing } from '../../parts/card';
+import { Loading, Nothing } from '../../parts/card';
 import type { Reachability } from '../../gateway/live';
 import { Table } from '../../parts/table';
 
@@ -28,13 +28,14 @@ export const isLargeMatrix = (reachability: Reachability | undefined): boolean =
 
 export function ReachabilityMatrix(props: { readonly reachability: Reachability | undefined }) {
   const { reachability } = props;
-  if (reachability === undefined || reachability.pairs.length === 0)
+  if (reachability === undefined) return <Loading />;
+  const { hosts, pairs } = reachability;
+  if (pairs.length === 0 && hosts.every(({ state }) => state === 'up'))
     return (
-      <Nothing title="No two hosts share a network">
+      <Nothing title="No paths tested">
         hosts test the path to each other when they share a network
       </Nothing>
     );
-  const { hosts, pairs } = reachability;
   const found = new Map(pairs.map((pair) => [`${pair.from} ${pair.to}`, pair]));
   const isLarge = isLargeMatrix(reachability);
   return (
@@ -59,6 +60,7 @@ export function ReachabilityMatrix(props: { readonly reachability: Reachability 
                 <Way
                   key={to.id}
                   isSelf={from.id === to.id}
+                  down={[from, to].find(({ state }) => state === 'down')?.name}
                   pair={found.get(`${from.id} ${to.id}`)}
                   isShort={isLarge}
                 />
@@ -112,15 +114,23 @@ function pathText({ path, relay, handshakeAgoMs }: Pair): string {
 
 function Way(props: {
   readonly isSelf: boolean;
+  /** The name of a host of the pair that is down. */
+  readonly down: string | undefined;
   readonly pair: Pair | undefined;
   readonly isShort: boolean;
 }) {
-  const { isSelf, pair, isShort } = props;
+  const { isSelf, down, pair, isShort } = props;
+  if (!isSelf && down !== undefined)
+    return (
+      <td className="way none" title={`${down} is down`}>
+        {signs.none} <span className={isShort ? 'unseen' : ''}>{down} is down</span>
+      </td>
+    );
   if (isSelf || pair === undefined)
     return (
       <td className="soft">
         {isSelf ? '' : '·'}
-        <span className="unseen">{isSelf ? 'itself' : 'no shared network'}</span>
+        <span className="unseen">{isSelf ? 'itself' : 'not tested'}</span>
       </td>
     );
   const { state, rttMs, network, path, handshakeAgoMs } = pair;

@@ -1,7 +1,7 @@
 // The live state of the managers: leader, replication of the log, elections, and tolerated failures.
 
 import { Permitted } from '../../parts/actions';
-import { Card, Figures, Nothing } from '../../parts/card';
+import { Card, Figures, Loading } from '../../parts/card';
 import { StateMark } from '../../parts/state-mark';
 import { dateText, durationText, timeText } from '../../parts/time';
 import { useInterest, useLive } from '../../gateway/live-context';
@@ -15,8 +15,7 @@ import '../../style/raft.css';
 export default function RaftView() {
   useInterest('raft');
   const { raft } = useLive();
-  if (raft.seenAt === 0 && raft.leaderlessSince === null)
-    return <Nothing title="Loading">status of the managers</Nothing>;
+  if (raft.seenAt === 0) return <Loading />;
   return (
     <>
       <RaftFigures raft={raft} />

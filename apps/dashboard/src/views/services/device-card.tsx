@@ -24,7 +24,7 @@ const tones = {
 const columns = ['Device', 'Addresses', 'Enters at', 'State', 'Last handshake', 'Expires'];
 
 export function DeviceCard({ networkId }: { readonly networkId: string }) {
-  const { value: devices = [] } = usePolled(networkId, poll);
+  const devices = usePolled(networkId, poll) ?? [];
   const now = useNow();
   if (devices.length === 0) return null;
   return (

@@ -5,7 +5,7 @@ import type { ServiceView } from '@skein/contracts';
 import { portsText, serviceWarnings } from '@skein/gateway-client';
 import { useLive } from '../../gateway/live-context';
 import { usePolled, type Poll } from '../../gateway/use-polled';
-import { Card, Nothing } from '../../parts/card';
+import { Card, Loading, Nothing } from '../../parts/card';
 import { FoundRows } from '../../parts/found-rows';
 import { useNetworkChoice } from '../../parts/network-legend';
 import { NoNetworks } from '../../parts/no-networks';
@@ -26,7 +26,7 @@ export default function ServicesView() {
   const { world } = useLive();
   const [selected, setSelected] = useState<string>();
   const { network, choice } = useNetworkChoice(() => setSelected(undefined));
-  const { value: services } = usePolled(network?.id, poll);
+  const services = usePolled(network?.id, poll);
   if (network === undefined)
     return (
       <Card title="Services">
@@ -38,7 +38,7 @@ export default function ServicesView() {
     <div className="grid">
       <Card className="wide" title="Services" note={`of network ${network.name}`}>
         {choice}
-        {services && <ServiceTable services={services} onSelect={setSelected} />}
+        {services ? <ServiceTable services={services} onSelect={setSelected} /> : <Loading />}
       </Card>
       {shown && <ServiceDetails service={shown} world={world} />}
       <DeviceCard networkId={network.id} />

@@ -1,13 +1,14 @@
 // All past events, with a slider that shows the topology and the addresses at any earlier time.
 
-import { useEffect, useMemo, useState } from 'react';
+import { useMemo, useState } from 'react';
 import type { HistoryEvent } from '@skein/contracts';
 import { readEvents } from '../../gateway/lists';
-import { useLive, useSource } from '../../gateway/live-context';
+import { useLive } from '../../gateway/live-context';
+import { usePolled } from '../../gateway/use-polled';
 import { holdingsOf } from '../../model/address-map';
 import { joinEvents, placeOf, worldUpTo } from '../../model/past';
 import { byName, type World } from '../../model/world';
-import { Card, Nothing } from '../../parts/card';
+import { Card, Loading, Nothing } from '../../parts/card';
 import { dateText } from '../../parts/time';
 import { AddressGrid } from '../addresses/address-grid';
 import { AddressStory } from '../addresses/address-story';
@@ -18,10 +19,16 @@ import '../../style/addresses.css';
 import '../../style/timeline.css';
 
 const none: readonly string[] = [];
+/** Live events are appended in between. */
+const poll = { read: readEvents, everyMs: (last: unknown) => (last ? 600_000 : 2_000) };
 
 export default function TimelineView() {
-  const { world } = useLive();
-  const { events, note } = useHistory();
+  const { world, heard } = useLive();
+  const read = usePolled('history', poll);
+  const events = useMemo(() => {
+    const live = heard.filter((each) => each.revision !== undefined) as unknown as HistoryEvent[];
+    return read?.isWhole ? joinEvents(read.events, live) : (read?.events ?? []);
+  }, [read, heard]);
   /** Number of events up to the selected time. Undefined: all, including new ones. */
   const [chosen, setChosen] = useState<number>();
   const count = Math.min(chosen ?? events.length, events.length);
@@ -31,11 +38,12 @@ export default function TimelineView() {
   );
   const at = events[count - 1];
   const isNow = count === events.length;
+  if (read === undefined) return <Loading />;
   return (
     <>
       <Card
         title="Time"
-        note={note ?? `${events.length} events`}
+        note={`${read.isWhole ? '' : 'the first '}${events.length} events`}
         end={
           <button className="plain" disabled={isNow} onClick={() => setChosen(undefined)}>
             Back to live
@@ -138,35 +146,4 @@ function PastAddresses({ world, at }: { readonly world: World; readonly at: numb
       </Card>
     </div>
   );
-}
-
-/** The past events are read once, and live events are appended. */
-function useHistory(): { events: readonly HistoryEvent[]; note: string | undefined } {
-  const { client } = useSource();
-  const { heard } = useLive();
-  const [read, setRead] = useState<{ events: HistoryEvent[]; isWhole: boolean }>();
-  const [problem, setProblem] = useState<string>();
-  useEffect(() => {
-    let isOver = false;
-    readEvents(client).then(
-      (found) => isOver || setRead(found),
-      (thrown: unknown) => isOver || setProblem(String(thrown)),
-    );
-    return () => {
-      isOver = true;
-    };
-  }, [client]);
-  const events = useMemo(() => {
-    if (read === undefined) return [];
-    const live = heard.filter((each) => each.revision !== undefined) as unknown as HistoryEvent[];
-    return read.isWhole ? joinEvents(read.events, live) : read.events;
-  }, [read, heard]);
-  const note =
-    problem ??
-    (read === undefined
-      ? 'loading'
-      : read.isWhole
-        ? undefined
-        : `the first ${events.length} events`);
-  return { events, note };
 }

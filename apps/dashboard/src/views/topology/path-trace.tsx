@@ -1,9 +1,9 @@
 // Traces the path between two endpoints, and highlights the first step that has failed.
 
-import { useEffect, useState } from 'react';
-import { notCheckedText, type ReplyOf, type explainContract } from '@skein/contracts';
+import { notCheckedText, SkeinError, type ReplyOf, type explainContract } from '@skein/contracts';
 import { tryConnection } from '../../actions/connection-actions';
 import { useSource } from '../../gateway/live-context';
+import { usePolled, type Poll } from '../../gateway/use-polled';
 import type { Endpoint } from '../../model/world';
 import { Permitted, useActions } from '../../parts/actions';
 import { StateMark } from '../../parts/state-mark';
@@ -13,28 +13,19 @@ type Explained = ReplyOf<typeof explainContract>;
 /** Long enough for the gateway to ask the hosts on the path. */
 const limitMs = 10_000;
 
-export function PathTrace(props: {
-  readonly from: Endpoint;
-  readonly to: Endpoint;
-  /** The path is traced again when this changes. */
-  readonly revision: number;
-}) {
-  const { from, to, revision } = props;
+/** A container that stops, or an entry that a kernel loses, causes no event. */
+const poll: Poll<Explained | Error> = {
+  read: (client, path) => {
+    const [network, from, to] = path.split(' ');
+    return client.ask('/v1/explain', { network, from, to }, limitMs).catch(SkeinError.from);
+  },
+  everyMs: () => 2_000,
+};
+
+export function PathTrace({ from, to }: { readonly from: Endpoint; readonly to: Endpoint }) {
   const { client } = useSource();
   const actions = useActions();
-  const [explained, setExplained] = useState<Explained | Error>();
-  useEffect(() => {
-    const ended = new AbortController();
-    const query = { network: from.networkId, from: from.id, to: to.id };
-    client.ask('/v1/explain', query, limitMs, ended.signal).then(
-      (found) => setExplained(found),
-      (thrown: unknown) => {
-        if (!ended.signal.aborted) setExplained(thrown as Error);
-      },
-    );
-    return () => ended.abort();
-  }, [client, from.networkId, from.id, to.id, revision]);
-
+  const explained = usePolled(`${from.networkId} ${from.id} ${to.id}`, poll);
   if (explained === undefined) return <p className="soft">Checking the hosts on the path…</p>;
   if (explained instanceof Error)
     return (

@@ -68,7 +68,7 @@ export default function TopologyView() {
             shows each step between two endpoints: addresses, hosts and forwarding entries
           </Nothing>
         ) : (
-          <PathTrace from={first} to={second} revision={world.revision} />
+          <PathTrace from={first} to={second} />
         )}
       </Card>
       <NetworkCard world={world} />

@@ -3,17 +3,16 @@
 import { useEffect, useRef, useState } from 'react';
 import type { Traffic } from '@skein/contracts';
 import { useSource } from '../../gateway/live-context';
-import { Repeat } from '../../gateway/repeat';
 import { ratesOf, type Rates } from '../../model/traffic';
 
 const everyMs = 2_500;
 
 export function useTraffic(): Rates {
-  const { client } = useSource();
+  const { client, live } = useSource();
   const [rates, setRates] = useState<Rates>(new Map());
   const former = useRef<Traffic | undefined>(undefined);
   useEffect(() => {
-    const repeat = new Repeat(
+    const repeat = live.repeat(
       async () => {
         const now = await client.ask('/v1/traffic', {}, everyMs * 4);
         setRates(ratesOf(former.current, now));
@@ -23,6 +22,6 @@ export function useTraffic(): Rates {
     );
     repeat.now();
     return () => repeat.close();
-  }, [client]);
+  }, [client, live]);
   return rates;
 }
