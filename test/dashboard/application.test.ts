@@ -5,6 +5,7 @@ import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible, skipFileIf } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
+import { containers, createNetwork } from './projects';
 import { lackingNamespaces } from '../kernel/support/run-scenario';
 
 skipFileIf(await lackingNamespaces());
@@ -12,28 +13,8 @@ skipFileIf(await lackingNamespaces());
 let stack: Stack;
 let browser: Browser;
 
-/** `replicas` has the number of containers on h1, h2 and h3. */
-function containers(project: string, service: string, replicas: readonly number[]) {
-  return replicas
-    .flatMap((count, index) => Array<string>(count).fill(`h${index + 1}`))
-    .map((host, index) => ({ host, service, name: `${project}-${service}-${index + 1}` }));
-}
-
-async function createNetwork(name: string, endpoints: readonly object[]): Promise<void> {
-  await stack.call('POST', '/v1/networks', { name });
-  const { status } = await stack.call('POST', `/v1/networks/${name}/endpoints:batch`, {
-    endpoints,
-  });
-  expect(status).toBe(201);
-}
-
-const inGraph = <Result>(expression: string): Promise<Result> =>
-  browser.page.evaluate(
-    `(({ cy }) => ${expression})(document.querySelector('.graph .canvas')._cyreg)`,
-  );
-
 const names = () =>
-  inGraph<string[]>(`cy.nodes('.group').map((node) => node.data('label')).sort()`);
+  browser.inGraph<string[]>(`cy.nodes('.group').map((node) => node.data('label')).sort()`);
 
 describeWherePossible(
   chromiumIsMissing ? 'not installed: apt install chromium' : null,
@@ -42,8 +23,8 @@ describeWherePossible(
     beforeAll(async () => {
       stack = await Stack.shared();
       const web = containers('shop', 'web', [0, 3, 2]);
-      await createNetwork('shop-front', [...containers('shop', 'nginx', [1, 0, 0]), ...web]);
-      await createNetwork('shop-back', [
+      await createNetwork(stack, 'shop-front', [...containers('shop', 'nginx', [1, 0, 0]), ...web]);
+      await createNetwork(stack, 'shop-back', [
         ...web,
         ...containers('shop', 'worker', [4, 2, 0]),
         ...containers('shop', 'redis', [0, 0, 1]),
@@ -71,13 +52,15 @@ describeWherePossible(
         .getByRole('combobox', { name: /^To/ })
         .selectOption({ label: 'shop-redis-1 · shop-back' });
       await page.getByText('The path is complete').waitFor();
-      await eventually(() => inGraph(`cy.edges().every((edge) => edge.data('label') !== '')`));
+      await eventually(() =>
+        browser.inGraph(`cy.edges().every((edge) => edge.data('label') !== '')`),
+      );
       await browser.screenshot('page');
-      const position = await inGraph<{ x: number; y: number }>(
+      const position = await browser.inGraph<{ x: number; y: number }>(
         `cy.nodes('[label ^= "shop-nginx-1"]').renderedPosition()`,
       );
       await page.locator('.graph .canvas').hover({ position });
-      expect(await inGraph(`cy.nodes('.pointed').style('label')`)).toBe(
+      expect(await browser.inGraph(`cy.nodes('.pointed').style('label')`)).toBe(
         'shop-nginx-1 · shop-front',
       );
     });
@@ -135,13 +118,14 @@ describeWherePossible(
       const services = ['api', 'auth', 'billing', 'search', 'mailer', 'thumbnails', 'scheduler'];
       for (const project of ['blog', 'warehouse', 'crm'])
         await createNetwork(
+          stack,
           project,
           services.flatMap((name) => containers(project, name, [3, 4, 2])),
         );
       await eventually(async () => expect(await names()).toHaveLength(6 + 3 * 3 * services.length));
       expect(await names()).toContain('warehouse-thumbnails ×4');
       const isReadable = `cy.nodes('.group').numericStyle('font-size') * cy.zoom() >= 10 && cy.elements().renderedBoundingBox().y2 <= cy.height()`;
-      await eventually(() => inGraph(isReadable));
+      await eventually(() => browser.inGraph(isReadable));
       await browser.screenshot('200-containers');
       expect(browser.faults).toEqual([]);
     });

@@ -71,6 +71,13 @@ export class Browser {
     await page.getByRole('heading', { level: 1, name: title }).waitFor();
   }
 
+  /** Evaluates an expression on `cy`, the library that draws the graph. */
+  inGraph<Result>(expression: string): Promise<Result> {
+    return this.page.evaluate(
+      `(({ cy }) => ${expression})(document.querySelector('.graph .canvas')._cyreg)`,
+    );
+  }
+
   /** By how many pixels the page is wider than the window. */
   overflow(): Promise<number> {
     return this.page.evaluate(`document.documentElement.scrollWidth - window.innerWidth`);

@@ -1,15 +1,18 @@
 // The frame around each view: navigation, state of the cluster, and connection to the gateway.
 
-import { useEffect, useRef, type ComponentType, type ReactNode } from 'react';
+import { useEffect, useRef, useState, type ComponentType, type ReactNode } from 'react';
 import { useLive } from './gateway/live-context';
 import { ConnectionMark, outageOf, OutageNotice } from './parts/connection';
 import { Mark, MoonIcon, SunIcon } from './parts/icons';
 import { ProblemList } from './parts/problem-list';
+import { SelectionContext } from './parts/selection';
 import { useTheme } from './parts/theme';
 
 export interface ViewEntry {
   readonly path: string;
   readonly title: string;
+  /** What the search finds in this view. */
+  readonly searchHint: string;
   readonly Icon: ComponentType;
 }
 
@@ -22,6 +25,9 @@ export function Frame(props: {
   const { views, view, onLeave } = props;
   const state = useLive();
   const { refusal } = state;
+  const [networkId, chooseNetwork] = useState<string>();
+  const [search, setSearch] = useState('');
+  const words = search.toLowerCase().match(/\S+/g) ?? [];
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   useEffect(() => {
@@ -29,6 +35,8 @@ export function Frame(props: {
     // With the focus here, screen readers start at the beginning of the new view, as after a change of page.
     if (!isFirst.current) main.current?.focus();
     isFirst.current = false;
+    main.current?.scrollTo(0, 0);
+    setSearch('');
   }, [view]);
   useEffect(() => {
     if (refusal !== undefined) onLeave(refusal);
@@ -44,7 +52,18 @@ export function Frame(props: {
       </header>
       <main className="main" ref={main} tabIndex={-1} aria-label={view.title}>
         <ProblemList />
-        <div className="view">{props.children}</div>
+        <div className={`view ${words.length > 0 ? 'searching' : ''}`}>
+          <input
+            type="search"
+            aria-label="Search"
+            placeholder={view.searchHint}
+            value={search}
+            onChange={({ target }) => setSearch(target.value)}
+          />
+          <SelectionContext value={{ networkId, chooseNetwork, words }}>
+            {props.children}
+          </SelectionContext>
+        </div>
       </main>
       <aside className="rail" aria-label="Skein">
         <div className="brand">

@@ -1,18 +1,18 @@
 // The networks with their colours, as buttons to select one.
 
-import { useState } from 'react';
 import { useLive } from '../gateway/live-context';
 import { networkColors } from '../model/palette';
 import { byName, type Network } from '../model/world';
+import { useSelection } from './selection';
 
-/** For views that always show one network, at first the first one. `choice` has the buttons. */
+/** For views that always show one network, by default the first one. `choice` has the buttons. */
 export function useNetworkChoice(onChange: () => void) {
   const { world } = useLive();
-  const [wanted, setWanted] = useState<string>();
+  const { networkId, chooseNetwork } = useSelection();
   const networks = byName(world.networks.values());
-  const network = world.networks.get(wanted ?? '') ?? networks[0];
+  const network = world.networks.get(networkId ?? '') ?? networks[0];
   const choose = (id: string | undefined) => {
-    setWanted(id ?? network?.id);
+    chooseNetwork(id ?? network?.id);
     onChange();
   };
   return {

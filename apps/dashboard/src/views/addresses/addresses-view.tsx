@@ -8,6 +8,7 @@ import { usePolled, type Poll } from '../../gateway/use-polled';
 import { Card, Loading } from '../../parts/card';
 import { useNetworkChoice } from '../../parts/network-legend';
 import { NoNetworks } from '../../parts/no-networks';
+import { useFound, useSelection } from '../../parts/selection';
 import { AddressGrid, AddressLegend } from './address-grid';
 import { AddressStory } from './address-story';
 import '../../style/topology.css';
@@ -24,6 +25,11 @@ export default function AddressesView() {
   const { network, choice } = useNetworkChoice(() => setAddress(undefined));
   const addresses = usePolled(network?.id, poll);
   const nameOf = (id: string) => world.endpoints.get(id)?.name ?? id;
+  const isSearching = useSelection().words.length > 0;
+  const found = useFound(
+    addresses?.holders ?? [],
+    ({ address: held, endpointId = '' }) => `${held} ${nameOf(endpointId)}`,
+  );
   if (network === undefined)
     return (
       <Card title="Addresses">
@@ -55,8 +61,16 @@ export default function AddressesView() {
             ),
         )}
       </Card>
-      <Card className="third follows" title="Address details">
-        <AddressStory address={address} network={network.id} revision={world.revision} />
+      <Card
+        className="third follows found"
+        title="Address details"
+        note={isSearching && `the first of ${found.length} found`}
+      >
+        <AddressStory
+          address={isSearching ? found[0]?.address : address}
+          network={network.id}
+          revision={world.revision}
+        />
       </Card>
     </div>
   );

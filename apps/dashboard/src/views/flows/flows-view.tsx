@@ -65,7 +65,7 @@ export default function FlowsView() {
         )}
       </Card>
       {flows.length > 0 && (
-        <Card className="wide" title="All flows" end={<Permitted />}>
+        <Card className="wide found" title="All flows" end={<Permitted />}>
           <FlowTable flows={flows} allowing={allowing} />
         </Card>
       )}
@@ -88,11 +88,7 @@ function FlowTable({ flows, allowing }: Parameters<typeof FlowPicture>[0]) {
   const now = useNow();
   const columns = ['From', 'To', 'Port', 'Verdict', ...numeric('Count', 'Last seen')];
   return (
-    <FoundRows
-      items={flows}
-      textsOf={(flow) => [flowTitle(flow), verdictText(flow)]}
-      placeholder="name, port, verdict"
-    >
+    <FoundRows items={flows} textsOf={(flow) => [flowTitle(flow), verdictText(flow)]}>
       {(shown) => (
         <Table label="Flows">
           <Headings columns={columns} hasActions />

@@ -3,6 +3,7 @@
 import { drainHost, undrainHost } from '../../actions/host-actions';
 import { Permitted, useActions, type Actions } from '../../parts/actions';
 import { Card, Figures, Nothing } from '../../parts/card';
+import { useFound } from '../../parts/selection';
 import { StateMark } from '../../parts/state-mark';
 import { agoText, dateText, useNow } from '../../parts/time';
 import { useInterest, useLive, useSource } from '../../gateway/live-context';
@@ -85,6 +86,7 @@ function HostTable(props: {
   const { hosts, world, actions } = props;
   const { client } = useSource();
   const now = useNow();
+  const found = useFound(hosts, ({ name, state, vtep = '' }) => `${name} ${state} ${vtep}`);
   if (hosts.length === 0)
     return (
       <Nothing title="No hosts">
@@ -98,16 +100,18 @@ function HostTable(props: {
         columns={[
           'Host',
           'State',
-          'Peers report',
-          'Lease',
-          'Address',
-          'Features',
-          ...numeric('Networks', 'Endpoints', 'Programmed', 'Repairs'),
+          ['Peers report', 'spare'],
+          ['Lease', 'spare'],
+          ['Address', 'spare'],
+          ['Features', 'spare'],
+          ...numeric('Networks', 'Endpoints', 'Programmed', 'Repairs').map(
+            ([title]) => [title, 'number spare'] as const,
+          ),
         ]}
         hasActions={actions.mayChange}
       />
       <tbody>
-        {hosts.map((host) => (
+        {found.map((host) => (
           <tr key={host.id} data-host={host.id}>
             <th scope="row">
               {host.name} {host.isDraining ? <span className="tag">drained</span> : null}
@@ -115,20 +119,25 @@ function HostTable(props: {
             <td>
               <CommittedState host={host} now={now} />
             </td>
-            <td>
+            <td className="spare">
               <PeersSay host={host} />
             </td>
-            <td>
+            <td className="spare">
               <Lease lease={host.lease} />
             </td>
-            <td className="mono">{host.vtep ?? '–'}</td>
-            <td className="soft">{host.features?.join(', ') ?? '–'} </td>
-            <td className="number">{host.networks ?? '–'}</td>
-            <td className="number">{host.endpoints ?? '–'}</td>
-            <td className="number" title={`latest revision: ${newest}`}>
+            <td className="mono spare">{host.vtep ?? '–'}</td>
+            <td className="soft spare">
+              <details>
+                <summary>{host.features?.length ?? 0}</summary>
+                {host.features?.join('\n')}
+              </details>
+            </td>
+            <td className="number spare">{host.networks ?? '–'}</td>
+            <td className="number spare">{host.endpoints ?? '–'}</td>
+            <td className="number spare" title={`latest revision: ${newest}`}>
               {host.programmed ?? '–'}
             </td>
-            <td className="number">{host.repairs ?? '–'}</td>
+            <td className="number spare">{host.repairs ?? '–'}</td>
             {actions.mayChange ? (
               <td className="number">
                 <button

@@ -5,6 +5,7 @@ import { useSource } from '../../gateway/live-context';
 import type { Manager, Raft } from '../../model/raft';
 import type { Action } from '../../parts/action-dialog';
 import { useActions } from '../../parts/actions';
+import { useFound } from '../../parts/selection';
 import { StateMark, type Tone } from '../../parts/state-mark';
 import { roleWord } from './raft-ring';
 import { Headings, numeric, Table } from '../../parts/table';
@@ -12,6 +13,7 @@ import { Headings, numeric, Table } from '../../parts/table';
 export function ManagerTable({ raft }: { readonly raft: Raft }) {
   const { client } = useSource();
   const { mayChange, open, dialog } = useActions('admin');
+  const managers = useFound(raft.managers, (manager) => `${manager.id} ${roleWord(manager)}`);
   return (
     <>
       <Table label="Managers">
@@ -25,7 +27,7 @@ export function ManagerTable({ raft }: { readonly raft: Raft }) {
           hasActions={mayChange}
         />
         <tbody>
-          {raft.managers.map((manager) => (
+          {managers.map((manager) => (
             <tr key={manager.id}>
               <th scope="row">{manager.id}</th>
               <td>

@@ -35,7 +35,7 @@ export default function RaftView() {
           <LogStrips raft={raft} />
         </Card>
         <Card
-          className="wide"
+          className="wide found"
           title={raft.store === 'etcd' ? 'Each member' : 'Each manager'}
           end={<Permitted required="admin" />}
         >

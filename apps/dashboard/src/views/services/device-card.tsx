@@ -32,7 +32,6 @@ export function DeviceCard({ networkId }: { readonly networkId: string }) {
       <FoundRows
         items={devices}
         textsOf={({ name, addresses, host }) => [name, ...addresses, host]}
-        placeholder="name, address, host"
       >
         {(shown) => (
           <Table label="Devices">

@@ -65,7 +65,6 @@ function ServiceTable(props: {
         ...addresses,
         portsText(publishing) ?? '',
       ]}
-      placeholder="name, address, port"
     >
       {(shown) => (
         <Table label="Services">

@@ -1,10 +1,14 @@
-// The events around the selected time, latest first.
+// The events up to shortly after the selected time, or all that the search finds. Latest first.
 
+import { useMemo } from 'react';
 import type { Author, HistoryEvent } from '@skein/contracts';
 import { authorText } from '@skein/gateway-client';
-import { timeText } from '../../parts/time';
+import { useLive } from '../../gateway/live-context';
+import { eventText } from '../../model/event-text';
+import { FoundRows } from '../../parts/found-rows';
+import { useSelection } from '../../parts/selection';
+import { dateText } from '../../parts/time';
 
-const shownBefore = 60;
 const shownAfter = 8;
 
 export function EventList(props: {
@@ -14,32 +18,44 @@ export function EventList(props: {
   readonly onGo: (event: HistoryEvent) => void;
 }) {
   const { events, count, onGo } = props;
-  const start = Math.max(0, count - shownBefore);
-  const shown = events.slice(start, count + shownAfter).map((event, index) => ({
-    event,
-    isPast: start + index < count,
-    isLast: start + index === count - 1,
-  }));
+  const { networks } = useLive().world;
+  const isSearching = useSelection().words.length > 0;
+  const rows = useMemo(() => {
+    const names = new Map([...networks].map(([id, { name }]) => [id, name]));
+    for (const { type, subject, body } of events)
+      if (type.startsWith('network.')) names.set(subject, String(body['name']));
+    return events.map((event, index) => {
+      const author = event.body['author'] as Author | undefined;
+      const by = author === undefined ? '' : ` · by ${authorText(author)}`;
+      return { event, index, text: eventText(event, names), by };
+    });
+  }, [events, networks]);
   return (
-    <ol className="events">
-      {shown.reverse().map(({ event, isPast, isLast }) => (
-        <li key={`${event.revision}.${event.position}`} className={isPast ? '' : 'later'}>
-          <button aria-current={isLast ? 'step' : undefined} onClick={() => onGo(event)}>
-            <b>{event.type}</b> <span>{nameOf(event)}</span>
-            <span className="soft">
-              {event.revision} · {timeText(event.at)}
-              {event.body['author'] !== undefined &&
-                ` · by ${authorText(event.body['author'] as Author)}`}
-            </span>
-          </button>
-        </li>
-      ))}
-    </ol>
+    <FoundRows
+      items={rows.slice(0, isSearching ? undefined : count + shownAfter).reverse()}
+      textsOf={({ event, text, by }) => [event.type, text, by]}
+    >
+      {(shown) => (
+        <ol className="events">
+          {shown.map(({ event, index, text, by }) => (
+            <li
+              key={`${event.revision}.${event.position}`}
+              className={index < count ? '' : 'later'}
+            >
+              <button
+                aria-current={index === count - 1 ? 'step' : undefined}
+                onClick={() => onGo(event)}
+              >
+                <b>{event.type}</b> <span>{text}</span>
+                <span className="soft">
+                  {event.revision} · {dateText(event.at)}
+                  {by}
+                </span>
+              </button>
+            </li>
+          ))}
+        </ol>
+      )}
+    </FoundRows>
   );
-}
-
-function nameOf({ subject, body }: HistoryEvent): string {
-  const name = body['name'];
-  const host = body['host'];
-  return `${typeof name === 'string' ? name : subject}${typeof host === 'string' ? ` on ${host}` : ''}`;
 }

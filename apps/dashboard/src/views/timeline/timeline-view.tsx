@@ -9,6 +9,7 @@ import { holdingsOf } from '../../model/address-map';
 import { joinEvents, placeOf, worldUpTo } from '../../model/past';
 import { byName, type World } from '../../model/world';
 import { Card, Loading, Nothing } from '../../parts/card';
+import { useSelection } from '../../parts/selection';
 import { dateText } from '../../parts/time';
 import { AddressGrid } from '../addresses/address-grid';
 import { AddressStory } from '../addresses/address-story';
@@ -79,7 +80,7 @@ export default function TimelineView() {
             endpoints
           </p>
         </Card>
-        <Card className="third" title="Events" note="select an event to go to its time">
+        <Card className="third found" title="Events" note="select an event to go to its time">
           <EventList
             events={events}
             count={count}
@@ -94,9 +95,9 @@ export default function TimelineView() {
 
 function PastAddresses({ world, at }: { readonly world: World; readonly at: number | undefined }) {
   const networks = byName(world.networks.values());
-  const [wanted, setWanted] = useState<string>();
+  const { networkId, chooseNetwork } = useSelection();
   const [address, setAddress] = useState<string>();
-  const network = world.networks.get(wanted ?? '') ?? networks[0];
+  const network = world.networks.get(networkId ?? '') ?? networks[0];
   const holdings = useMemo(
     () => (network === undefined ? [] : holdingsOf(world, network.id)),
     [world, network],
@@ -112,7 +113,7 @@ function PastAddresses({ world, at }: { readonly world: World; readonly at: numb
         end={
           <label>
             <span className="unseen">Network</span>
-            <select value={network.id} onChange={({ target }) => setWanted(target.value)}>
+            <select value={network.id} onChange={({ target }) => chooseNetwork(target.value)}>
               {networks.map(({ id, name }) => (
                 <option key={id} value={id}>
                   {name}

@@ -20,7 +20,7 @@ export function EndpointCard(props: {
   const actions = useActions();
   return (
     <Card
-      className="wide"
+      className="wide found"
       title="Endpoints"
       end={
         <Permitted>
@@ -69,7 +69,6 @@ function EndpointTable(props: {
         host,
         ...endpoint.addresses,
       ]}
-      placeholder="name, service, address, network, host"
     >
       {(shown) => (
         <Table label="Endpoints">

@@ -38,6 +38,7 @@ export function TopologyGraph(props: {
   const themeCount = useThemeCount();
   /** Whether the user has moved or zoomed the graph. It is then no longer fitted automatically. */
   const isMovedByUser = useRef(false);
+  const knownTop = useRef<number | undefined>(undefined);
   const [width, setWidth] = useState(720);
 
   const placement = useMemo(
@@ -101,10 +102,28 @@ export function TopologyGraph(props: {
     isMovedByUser.current = false;
     if (graph.current !== null) fit(graph.current);
   };
+  /** Cytoscape caches its position in the window, and misses that content above it has grown. */
+  const followPosition = () => {
+    const top = container.current?.getBoundingClientRect().top;
+    if (top !== knownTop.current) graph.current?.resize();
+    knownTop.current = top;
+  };
+  // The wheel and a single finger scroll the page, so Cytoscape must not see them.
   return (
-    <div className="graph">
+    <div
+      className="graph"
+      onPointerMove={followPosition}
+      onPointerDown={followPosition}
+      onWheelCapture={(event) => event.ctrlKey || event.metaKey || event.stopPropagation()}
+      onTouchStartCapture={(event) => event.touches.length > 1 || event.stopPropagation()}
+    >
       <div className="zoom">
-        <button className="plain" onClick={() => zoom(1.3)} aria-label="Zoom in">
+        <button
+          className="plain"
+          onClick={() => zoom(1.3)}
+          aria-label="Zoom in"
+          title="Or Ctrl with the wheel"
+        >
           +
         </button>
         <button className="plain" onClick={() => zoom(1 / 1.3)} aria-label="Zoom out">

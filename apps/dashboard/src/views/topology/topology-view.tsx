@@ -5,6 +5,7 @@ import { useInterest, useLive } from '../../gateway/live-context';
 import { byName, containerName, type Endpoint, type World } from '../../model/world';
 import { Card, Nothing } from '../../parts/card';
 import { NetworkLegend } from '../../parts/network-legend';
+import { useSelection } from '../../parts/selection';
 import { tunnelsOf } from '../../model/placement';
 import { EndpointCard } from './endpoint-table';
 import { mostTunnels } from './graph-elements';
@@ -18,7 +19,8 @@ export default function TopologyView() {
   useInterest('hosts');
   const { world, reachability } = useLive();
   const rates = useTraffic();
-  const [focus, setFocus] = useState<string>();
+  const { networkId, chooseNetwork } = useSelection();
+  const focus = world.networks.get(networkId ?? '')?.id;
   const [chosen, setChosen] = useState<readonly string[]>([]);
   const [first, second] = chosen.map((id) => world.endpoints.get(id));
 
@@ -43,7 +45,7 @@ export default function TopologyView() {
         <NetworkLegend
           networks={byName(world.networks.values())}
           focus={focus}
-          onFocus={setFocus}
+          onFocus={chooseNetwork}
         />
         <TopologyGraph
           world={world}

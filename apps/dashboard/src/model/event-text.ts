@@ -1,0 +1,55 @@
+// Says in one line what an event has changed, and where. Pure.
+
+import type { HistoryEvent } from '@skein/contracts';
+import type { RuleText } from '@skein/share';
+
+/** The fields of events that say what has changed, in the order in which they are shown. */
+const shownFields = [
+  'code',
+  'method',
+  'path',
+  'role',
+  'addresses',
+  'allowedAddresses',
+  'targets',
+  'target',
+  'port',
+  'ports',
+  'options',
+  'changed',
+  'reason',
+  'detail',
+];
+
+/** `networkNames`: by id, also those of deleted networks. */
+export function eventText(
+  { type, subject, body }: HistoryEvent,
+  networkNames: ReadonlyMap<string, string>,
+): string {
+  const { name, sharedName, host, networkId, added = [], removed = [] } = body;
+  const isInNetwork = typeof networkId === 'string' && !type.startsWith('network.');
+  const place = [
+    valueText(sharedName ?? name ?? (isInNetwork ? '' : subject)),
+    isInNetwork && `in ${networkNames.get(networkId) ?? networkId}`,
+    typeof host === 'string' && `on ${host}`,
+  ];
+  const changes = [
+    ...(removed as RuleText[]).map((rule) => `removed ${ruleText(rule)}`),
+    ...(added as RuleText[]).map((rule) => `added ${ruleText(rule)}`),
+    ...shownFields.map((field) => valueText(body[field] ?? '')),
+  ];
+  return [place.filter(Boolean).join(' '), ...changes].filter(Boolean).join(' · ');
+}
+
+function ruleText({ name, from, to, ports }: RuleText): string {
+  return `rule ${name}: ${from} → ${to}, ${ports?.join(', ') ?? 'all ports'}`;
+}
+
+function valueText(value: unknown): string {
+  if (Array.isArray(value)) return value.map(valueText).join(', ');
+  if (typeof value !== 'object' || value === null) return String(value ?? 'none');
+  return Object.entries(value)
+    .filter(([field]) => field !== 'revision')
+    .map(([field, inner]) => `${field}: ${valueText(inner)}`)
+    .join(', ');
+}
