@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { authorSchema } from './author';
 import { defineContract } from './contract';
 import { networkFaultSchema } from './faults';
+import { withMaxEntries } from './maximums';
 import {
   addressSchema,
   cidrSchema,
@@ -30,6 +31,7 @@ export const deviceSpecSchema = z.strictObject({
   name: newEndpointNameSchema,
   publicKey: z
     .string()
+    .max(256)
     .trim()
     .pipe(publicKeySchema)
     .meta({ description: 'As `wg pubkey` prints it.' }),
@@ -40,12 +42,11 @@ export const deviceSpecSchema = z.strictObject({
   port: z.int().min(1).max(65_535).optional().meta({
     description: 'The UDP port on that host, which all its devices of the network share.',
   }),
-  labels: labelsSchema
-    .refine(
-      (labels) => Object.keys(labels).length <= labelsOfDevice,
-      `a device has at most ${labelsOfDevice} labels`,
-    )
-    .optional(),
+  labels: withMaxEntries(
+    labelsSchema,
+    labelsOfDevice,
+    `a device has at most ${labelsOfDevice} labels`,
+  ).optional(),
   expiresAt: timeSchema
     .min(1)
     .max(latestExpiry, 'expected a time before the year 2200')

@@ -2,6 +2,8 @@
 // users see them.
 
 import * as z from 'zod';
+import { limits } from './limits';
+import { cutText } from './maximums';
 import { idSchema } from './names';
 
 export const agentFaultSchema = z.object({
@@ -13,12 +15,12 @@ export const agentFaultSchema = z.object({
    */
   vni: z.int().optional(),
   /** The service whose published port is not accepted. */
-  serviceId: z.string().optional(),
-  code: z.string(),
+  serviceId: cutText(512).optional(),
+  code: cutText(256),
   /** The kernel's error message. */
-  message: z.string(),
+  message: cutText(16_384),
   /** The names of the containers that are down. */
-  containers: z.array(z.string()).optional(),
+  containers: z.array(cutText(512)).max(limits.endpointsOfHost).optional(),
 });
 export type AgentFault = z.output<typeof agentFaultSchema>;
 

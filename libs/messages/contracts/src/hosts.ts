@@ -4,12 +4,15 @@ import * as z from 'zod';
 import { hostReasons } from '@skein/share';
 import { defineContract, type ReplyOf } from './contract';
 import { agentFaultSchema, hostFaultSchema, maxListedFaults } from './faults';
+import { limits } from './limits';
+import { withMaxEntries } from './maximums';
 import {
   addressSchema,
   cidrSchema,
   idSchema,
-  labelsSchema,
+  givenLabelsSchema,
   endpointNameSchema,
+  maxTrustedLabels,
   nameSchema,
   referenceSchema,
   revisionSchema,
@@ -114,7 +117,7 @@ export const registerHostContract = defineContract({
     machine: hostRecordSchema.shape.machine,
     /** The boot id that this one replaces, as named by an earlier refusal (`boot_unconfirmed`). */
     replaces: z.string().max(64).optional(),
-    labels: labelsSchema.default({}),
+    labels: givenLabelsSchema.default({}),
     /** Prefixes that the host routes, except its default route. No network may use them. Absent: unchanged. */
     routes: z.array(cidrSchema).max(256).optional(),
     ...releaseShape,
@@ -144,7 +147,7 @@ export const heartbeatContract = defineContract({
     bootId: z.string().max(64),
     programmed: revisionSchema,
     digest: digestSchema,
-    repairs: z.record(z.string(), z.int()),
+    repairs: withMaxEntries(z.record(z.string().max(256), z.int()), 1_024),
     opinions: z.array(opinionSchema).max(1_024),
     /** Results of probing the paths to other hosts in the overlay. Hosts without a result are omitted. */
     reachability: z.array(reachabilitySchema).max(1_024).optional(),
@@ -335,7 +338,7 @@ export const countConnectionsContract = defineContract({
   service: 'host-agent',
   verb: 'count-connections',
   description: 'Counts the open TCP connections that endpoints of this host have accepted.',
-  request: z.strictObject({ endpointIds: z.array(idSchema) }),
+  request: z.strictObject({ endpointIds: z.array(idSchema).max(limits.endpointsOfHost) }),
   /** The counts are in the order of the endpoints in the request. */
   reply: z.object({ connections: z.array(z.int()) }),
   idempotent: true,
@@ -351,7 +354,10 @@ export const setRelayContract = defineContract({
 });
 export const hostChangeSchema = z.strictObject({
   /** Labels that are left out stay, and null removes one. */
-  trustedLabels: z.record(trustedLabelSchema.name, trustedLabelSchema.value.nullable()),
+  trustedLabels: withMaxEntries(
+    z.record(trustedLabelSchema.name, trustedLabelSchema.value.nullable()),
+    2 * maxTrustedLabels,
+  ),
 });
 export const updateHostContract = defineContract({
   service,

@@ -3,11 +3,12 @@
 import * as z from 'zod';
 import { previousCreationShape, sharedOptionsShape, type Held } from '@skein/share';
 import { defineContract } from './contract';
+import { withMaxEntries } from './maximums';
 import {
   addressSchema,
   cidrSchema,
   idSchema,
-  labelsSchema,
+  givenLabelsSchema,
   macSchema,
   nameSchema,
   newNetworkNameSchema,
@@ -20,11 +21,14 @@ import { addressRecordSchema, exclusionSchema, networkRecordSchema } from './sta
 const service = 'ipam';
 export const maxBatch = 256;
 
+/** Each host of a network gets all of them. */
+const maxReserved = 4_096;
+
 export const subnetSpecSchema = z.strictObject({
   cidr: cidrSchema,
   range: cidrSchema.optional(),
   gateway: addressSchema.optional(),
-  reserved: z.record(nameSchema, addressSchema).optional(),
+  reserved: withMaxEntries(z.record(nameSchema, addressSchema), maxReserved).optional(),
 });
 
 export const familySchema = z.enum(['ipv4', 'ipv6']);
@@ -43,7 +47,7 @@ export const networkSpecSchema = z.strictObject({
   ...sharedOptionsShape,
   mtu: z.int().min(576).max(65_485).optional(),
   vni: z.int().min(1).max(0xffffff).optional(),
-  labels: labelsSchema.default({}),
+  labels: givenLabelsSchema.default({}),
 });
 export type NetworkSpec = z.output<typeof networkSpecSchema>;
 

@@ -130,7 +130,10 @@ export const recordManagersContract = defineContract({
   verb: 'record-managers',
   description: 'Records the first managers of a cluster. Changes nothing if it has some.',
   request: z.strictObject({
-    managers: z.array(managerAddressSchema).min(1).max(maxManagers),
+    managers: z
+      .array(managerAddressSchema.extend({ address: z.string().max(256) }))
+      .min(1)
+      .max(maxManagers),
     layout: layoutSchema.optional(),
   }),
   reply: managersReply,

@@ -3,6 +3,7 @@
 
 import { longestEndpointName } from '@skein/share';
 import * as z from 'zod';
+import { withMaxEntries } from './maximums';
 import { whyUnusable } from './usable-name';
 
 export { addressSchema, cidrSchema, macSchema } from '@skein/share';
@@ -64,18 +65,25 @@ export const newMacSchema = z
         ?.join(':') ?? text,
   );
 export const labelsSchema = z.record(z.string().min(1).max(128), z.string().max(1024));
+/** More than fit into the labels of an endpoint. Stored labels may be older than this limit. */
+const maxLabels = 10_000;
+export const givenLabelsSchema = withMaxEntries(labelsSchema, maxLabels);
+/** Null removes a label. */
+export const labelChangesSchema = withMaxEntries(
+  z.record(labelsSchema.keyType, labelsSchema.valueType.nullable()),
+  maxLabels,
+);
 /** A label of a host that only a manager sets. A selector can name each: it has no comma, and no space at its ends. */
 export const trustedLabelSchema = {
   name: z.string().regex(/^[A-Za-z0-9][\w./-]{0,62}$/, 'expected up to 63 of A–Z a–z 0–9 _ . / -'),
   value: z.string().regex(/^[\w./:-]{0,63}$/, 'expected up to 63 of A–Z a–z 0–9 _ . / : -'),
 };
 export const maxTrustedLabels = 32;
-export const trustedLabelsSchema = z
-  .record(trustedLabelSchema.name, trustedLabelSchema.value)
-  .refine(
-    (labels) => Object.keys(labels).length <= maxTrustedLabels,
-    `expected at most ${maxTrustedLabels} labels`,
-  );
+export const trustedLabelsSchema = withMaxEntries(
+  z.record(trustedLabelSchema.name, trustedLabelSchema.value),
+  maxTrustedLabels,
+  `expected at most ${maxTrustedLabels} labels`,
+);
 /** A revision of the store, starting at 1. 0 means before the first one. */
 export const revisionSchema = z.int().min(0);
 /** Milliseconds since the epoch, by the clock of the store's leader. Shown to people, never used for ordering. */

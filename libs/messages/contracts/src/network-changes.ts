@@ -1,13 +1,18 @@
 // Requests that change a network or an endpoint in use, and the options of new networks. `ipam` commits a change; `registry` waits for the hosts.
 
-import { egressRouteSchema, sharedOptionsShape } from '@skein/share';
+import { egressRouteSchema, routingLimits, sharedOptionsShape } from '@skein/share';
 import * as z from 'zod';
 import { defineContract } from './contract';
 import { networkFaultSchema } from './faults';
-import { idSchema, labelsSchema, referenceSchema, revisionSchema } from './names';
+import { withMaxEntries } from './maximums';
+import { idSchema, labelChangesSchema, referenceSchema, revisionSchema } from './names';
 import { ifRevisionsSchema } from './precondition';
 import { allowedAddressesSchema, endpointViewSchema, networkViewSchema } from './registry';
 import { networkRecordSchema } from './state';
+
+/** One change can delete all routes of a network, and add as many. */
+const routeChanges = <Route extends z.ZodType>(route: Route) =>
+  withMaxEntries(z.record(z.string().max(64), route.nullable()), 2 * routingLimits.routesOfNetwork);
 
 /** Absent fields stay as they are. */
 export const networkChangeSchema = z.strictObject({
@@ -15,21 +20,17 @@ export const networkChangeSchema = z.strictObject({
   mtu: networkRecordSchema.shape.mtu
     .nullable()
     .meta({ description: 'Null: the largest that all its hosts support.' }),
-  labels: z
-    .record(labelsSchema.keyType, labelsSchema.valueType.nullable())
+  labels: labelChangesSchema
     .optional()
     .meta({ description: 'Sets these labels, and removes those that are null.' }),
-  routes: z.record(z.string().max(64), referenceSchema.nullable()).optional().meta({
+  routes: routeChanges(referenceSchema).optional().meta({
     description:
       'Sends each prefix through an endpoint or a floating address. Null deletes the route.',
   }),
-  egressRoutes: z
-    .record(z.string().max(64), egressRouteSchema.strict().nullable())
-    .optional()
-    .meta({
-      description:
-        'Lets the traffic to each prefix leave through the first of `hosts` that answers, and never through another host. Null deletes the route.',
-    }),
+  egressRoutes: routeChanges(egressRouteSchema.strict()).optional().meta({
+    description:
+      'Lets the traffic to each prefix leave through the first of `hosts` that answers, and never through another host. Null deletes the route.',
+  }),
 });
 export type NetworkChange = z.output<typeof networkChangeSchema>;
 

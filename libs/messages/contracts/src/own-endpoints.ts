@@ -2,16 +2,24 @@
 // container engine. The host's credential allows these requests only for the host itself.
 
 import * as z from 'zod';
-import { dockerNetworkLabel, listingsSchema, sharedOptionsShape, stampSchema } from '@skein/share';
+import {
+  dockerNetworkLabel,
+  listingsSchema,
+  maxListingBytes,
+  sharedOptionsShape,
+  stampSchema,
+} from '@skein/share';
 import { defineContract } from './contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';
 import { createNetworkContract } from './ipam';
 import { longListReply, longListRequest } from './long-list';
+import { withMaxBytes, withMaxEntries } from './maximums';
 import {
   addressSchema,
   cidrSchema,
   endpointNameSchema,
   idSchema,
+  givenLabelsSchema,
   labelsSchema,
   macSchema,
   nameSchema,
@@ -38,6 +46,8 @@ import {
 
 const service = 'registry';
 const speaker = 'host';
+/** An endpoint has one check for each service that it backs, which is far fewer. */
+const maxChecks = 1_024;
 const waitMs = z.int().min(0).max(8_000).default(3_000);
 
 /**
@@ -82,7 +92,7 @@ export const descriptionSchema = z.strictObject({
   name: newEndpointNameSchema.optional(),
   aliases: z.array(newEndpointNameSchema).max(16).optional(),
   service: newEndpointNameSchema.optional(),
-  labels: labelsSchema.optional(),
+  labels: givenLabelsSchema.optional(),
   container: containerSchema.optional(),
   sandbox: sandboxSchema.optional(),
   readiness: readinessSchema.optional(),
@@ -90,10 +100,10 @@ export const descriptionSchema = z.strictObject({
   defaultRoutes: defaultRoutesSchema.optional(),
   hostPorts: hostPortsSchema.optional(),
   /** Null removes them. */
-  listings: listingsSchema.nullish(),
+  listings: withMaxBytes(listingsSchema, maxListingBytes).nullish(),
   /** Replace all earlier results. */
-  checks: checksSchema.optional(),
-  checkFaults: checkFaultsSchema.optional(),
+  checks: withMaxEntries(checksSchema, maxChecks).optional(),
+  checkFaults: withMaxEntries(checkFaultsSchema, maxChecks).optional(),
 });
 export type EndpointDescription = z.output<typeof descriptionSchema>;
 
@@ -123,7 +133,7 @@ export const attachOwnContract = defineContract({
     /** Allocate addresses from these parts of subnets, if one is of the address's family. */
     ranges: z.array(cidrSchema).max(2).optional(),
     mac: newMacSchema.optional(),
-    labels: labelsSchema.optional(),
+    labels: givenLabelsSchema.optional(),
     waitMs,
   }),
   speaker,

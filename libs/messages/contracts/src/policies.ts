@@ -71,7 +71,7 @@ export const changePolicyContract = defineContract({
     network: referenceSchema,
     /** One of these. */
     allow: givenRuleSchema.optional(),
-    delete: z.array(z.string()).min(1).optional(),
+    delete: z.array(z.string().max(256)).min(1).max(rulesOfNetwork).optional(),
     rules: givenRulesSchema.optional(),
     dryRun: z.boolean().optional(),
     ifRevisions: ifRevisionsSchema,

@@ -8,7 +8,7 @@ import {
   anyCaseNameSchema,
   endpointNameSchema,
   idSchema,
-  labelsSchema,
+  givenLabelsSchema,
   referenceSchema,
   revisionSchema,
 } from './names';
@@ -52,7 +52,7 @@ export const publishPortsContract = defineContract({
     ...request,
     ports: portTexts,
     /** Only on hosts with all of these labels. An empty value matches any. */
-    hosts: labelsSchema.optional(),
+    hosts: givenLabelsSchema.optional(),
   }),
   reply,
   idempotent: true,

@@ -8,7 +8,7 @@ import { endpointFaultSchema, networkFaultSchema } from './faults';
 import {
   addressSchema,
   idSchema,
-  labelsSchema,
+  givenLabelsSchema,
   nameSchema,
   newEndpointNameSchema,
   newMacSchema,
@@ -77,7 +77,7 @@ export const endpointSpecSchema = z.strictObject({
   mac: newMacSchema.optional(),
   allowedAddresses: allowedAddressesSchema.optional(),
   sandbox: sandboxSchema.optional(),
-  labels: labelsSchema.optional(),
+  labels: givenLabelsSchema.optional(),
 });
 export type EndpointSpec = z.output<typeof endpointSpecSchema>;
 

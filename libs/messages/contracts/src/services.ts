@@ -10,8 +10,9 @@ import {
   anyCaseNameSchema,
   cidrSchema,
   endpointNameSchema,
+  givenLabelsSchema,
   idSchema,
-  labelsSchema,
+  labelChangesSchema,
   nameSchema,
   newEndpointNameSchema,
   referenceSchema,
@@ -111,7 +112,7 @@ export const serviceChangeSchema = z.strictObject({
       hasAddress: hasAddress.nullable(),
     })
     .optional(),
-  labels: z.record(labelsSchema.keyType, labelsSchema.valueType.nullable()).optional(),
+  labels: labelChangesSchema.optional(),
 });
 
 const one = { network: referenceSchema, service: anyCaseNameSchema };
@@ -139,7 +140,7 @@ export const declareServiceContract = defineContract({
   request: z.strictObject({
     network: referenceSchema,
     name: newEndpointNameSchema,
-    labels: serviceRecordSchema.shape.labels,
+    labels: givenLabelsSchema.default({}),
     options: newOptionsSchema.optional(),
     /** An id chosen by the caller, the same for each repetition. It makes the request safe to repeat. */
     command: idSchema.optional(),

@@ -18,4 +18,4 @@ export {
 } from '@skein/share';
 
 /** Digest of a share, in hexadecimal. Does not depend on the order of items. */
-export const digestSchema = z.string();
+export const digestSchema = z.string().max(256);

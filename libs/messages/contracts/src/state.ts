@@ -18,6 +18,7 @@ import {
   storedStageSchema,
 } from '@skein/share';
 import { authorSchema } from './author';
+import { withMaxEntries } from './maximums';
 import {
   addressSchema,
   cidrSchema,
@@ -149,10 +150,10 @@ export const hostRecordSchema = z.object({
   /** What its kernel can do. Absent: its agent is too old to tell. */
   features: featuresSchema.optional(),
   /** Why it lacks each feature. Absent: it lacks none. */
-  missingFeatures: z
-    .record(featureSchema, z.string().max(maxReasonLength))
-    .refine((reasons) => Object.keys(reasons).length <= maxFeatures, 'too many features')
-    .optional(),
+  missingFeatures: withMaxEntries(
+    z.record(featureSchema, z.string().max(maxReasonLength)),
+    maxFeatures,
+  ).optional(),
   /** The release of its agent. Absent: 0.1.0, which reports none. */
   version: versionSchema.optional(),
   /** Absent: its agent is too old to tell it. */

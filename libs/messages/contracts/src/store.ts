@@ -99,7 +99,7 @@ export const compareSchema = z.strictObject({
   ...spanShape,
   target: z.enum(['version', 'createRevision', 'modRevision', 'value', 'lease']),
   operator: z.enum(['=', '!=', '<', '>']),
-  value: z.union([z.string(), z.int()]),
+  value: z.union([valueSchema, z.int()]),
 });
 export type Compare = z.output<typeof compareSchema>;
 

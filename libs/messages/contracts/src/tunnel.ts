@@ -40,7 +40,7 @@ export const tunnelStatusContract = defineContract({
   description: "Returns the state of this host's tunnel, after waiting for first handshakes.",
   request: z.strictObject({
     /** The peers to wait for. There is no wait for one that has been without a handshake for long. */
-    peers: z.array(idSchema).default([]),
+    peers: z.array(idSchema).max(65_536).default([]),
     waitMs: z.int().min(0).max(30_000).default(0),
   }),
   reply: z.object({
