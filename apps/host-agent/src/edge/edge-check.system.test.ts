@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
@@ -27,6 +27,12 @@ function checkAt(edgeCheckPort: number | undefined): EdgeCheck {
 async function ask(path: string, method = 'GET'): Promise<string> {
   const response = await fetch(`http://127.0.0.1:${port}${path}`, { method });
   return `${response.status} ${await response.text()}`.trim();
+}
+
+async function beginRequest(localAddress: string): Promise<void> {
+  const socket = connect({ host: '127.0.0.1', port, localAddress }).on('error', () => undefined);
+  await once(socket, 'connect');
+  socket.resume().write('GET / HTTP/1.1\r\nX: ');
 }
 
 /** Returns the exit code of the script, and what it has printed. */
@@ -68,6 +74,16 @@ describe('the server of the edge check', () => {
   it.each(['HEAD', 'OPTIONS'])('answers %s, which some balancers send', async (method) => {
     await check.start();
     expect(await ask('/', method)).toMatch(/^200/);
+  });
+
+  it.each([
+    ['one machine', () => '127.0.0.2'],
+    ['the address of the balancer', () => '127.0.0.1'],
+    ['as many machines', (index: number) => `127.1.${index >> 7}.${(index % 128) + 1}`],
+  ])('answers beside 300 unfinished requests from %s', async (_, addressOf) => {
+    await check.start();
+    for (let index = 0; index < 300; index += 1) await beginRequest(addressOf(index));
+    expect([await ask('/'), await serves()]).toEqual(['200 yes', '0 yes']);
   });
 
   it('fails from the announcement of a shutdown, which must then wait', async () => {

@@ -3,6 +3,7 @@
 
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
+import { limitConnections } from '@skein/machine';
 import { fault, type Fault } from '@skein/problems';
 import { parsePorts, type SharedPort } from '@skein/share';
 import type { HostAgentConfig } from '../host-agent.config';
@@ -49,7 +50,7 @@ export class EdgeCheck {
         response.writeHead(status, { 'content-type': 'text/plain' }).end(`${text}\n`),
       );
     }));
-    server.maxConnections = maxConnections;
+    limitConnections(server, maxConnections);
     server.setTimeout(idleMs).on('error', () => undefined);
     try {
       await once(server.listen(port, address), 'listening');

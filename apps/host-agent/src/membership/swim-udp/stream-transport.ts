@@ -4,6 +4,7 @@
 
 import { once } from 'node:events';
 import { createServer, connect, type Server, type Socket } from 'node:net';
+import { limitConnections } from '@skein/machine';
 import { formatAddress, type SocketAddress } from './socket-address';
 import { FrameCollector, withLength } from './stream-frames';
 
@@ -20,7 +21,7 @@ export class StreamTransport {
 
   constructor(private readonly receive: Receive) {
     this.#server = createServer({ allowHalfOpen: true }, (socket) => this.serve(socket));
-    this.#server.maxConnections = maxStreams;
+    limitConnections(this.#server, maxStreams);
   }
 
   /** Resolves with the port. 0 lets the system choose one. */

@@ -1,4 +1,4 @@
-import { Server } from 'node:net';
+import { Server, type AddressInfo } from 'node:net';
 import { expect, it } from '@jest/globals';
 import { listenForMetrics } from './listener';
 import { PrometheusMeter } from './prometheus-meter';
@@ -12,7 +12,9 @@ function servers(): Server[] {
 it('continues after a connection that could not be accepted, for example without free file descriptors', async () => {
   const meter = new PrometheusMeter('registry');
   const listener = await listenForMetrics(meter, { address: '127.0.0.1', port: 0 });
-  const [server] = servers();
+  const server = servers().find(
+    (one) => (one.address() as AddressInfo | null)?.port === listener.port,
+  );
   server?.emit('error', new Error('accept EMFILE'));
   const { status } = await fetch(`http://127.0.0.1:${listener.port}/metrics`);
   const other = await fetch(`http://127.0.0.1:${listener.port}/`);

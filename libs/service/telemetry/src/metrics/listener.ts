@@ -1,6 +1,7 @@
 // Serves `/metrics` of one service on its own port.
 
 import { createServer } from 'node:http';
+import { limitConnections } from '@skein/machine';
 import type { PrometheusMeter } from './prometheus-meter';
 
 export interface MetricsListener {
@@ -24,7 +25,7 @@ export async function listenForMetrics(
       () => response.writeHead(500).end(),
     );
   });
-  server.maxConnections = maxConnections;
+  limitConnections(server, maxConnections);
   server.requestTimeout = 5_000;
   await new Promise<void>((resolve, reject) => {
     // The handler stays in place: if a connection can't be accepted for lack of file descriptors, only that request

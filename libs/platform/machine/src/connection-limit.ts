@@ -1,0 +1,18 @@
+// Limits the connections of a server. With Node's `maxConnections`, one client that takes them all
+// shuts out every other.
+
+import type { Server, Socket } from 'node:net';
+import { groupBy } from '@skein/basics';
+
+/** Beyond `most`, a new connection ends the oldest one of the address that has the most. */
+export function limitConnections(server: Server, most: number): void {
+  const open = new Set<Socket>();
+  server.on('connection', (socket: Socket) => {
+    open.add(socket.once('close', () => open.delete(socket)));
+    if (open.size <= most) return;
+    const byClient = [...groupBy(open, ({ remoteAddress }) => remoteAddress).values()];
+    const [oldest = socket] = byClient.sort((a, b) => b.length - a.length)[0] ?? [];
+    open.delete(oldest);
+    oldest.destroy();
+  });
+}
