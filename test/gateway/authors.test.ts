@@ -1,6 +1,7 @@
 // Walks through all routes that write, and demands an event that names the caller. Then that caller
 // leaves. A new route needs a step here, or a place in one of the two lists.
 
+import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { basename } from 'node:path';
 import { advised } from '@skein/advice';
@@ -220,3 +221,29 @@ it('removes a person with what she has created, and ends her streams', async () 
   expect(await stack.skein('access list')).not.toMatch(/monitoring|printer/);
   expect((await stack.call('GET', '/v1/tokens')).body.tokens).toMatchObject([{ name: 'bob' }]);
 });
+
+it.each(['ci$(echo ran)', "Ann O'Lee", '-x', 'a`echo ran`\nforged'])(
+  'keeps the name %j as text, in advised commands and in lists',
+  async (name) => {
+    const run = async (...words: string[]) => {
+      const { stdout, stderr } = await stack.commands.run(words);
+      return stdout + stderr;
+    };
+    /** Returns the arguments that a shell makes of the command. */
+    const pasted = (line: string) =>
+      execFileSync('bash', ['-c', `skein() { printf '%s\\0' "$@"; }; ${line}`], {
+        encoding: 'utf8',
+      })
+        .split('\0')
+        .slice(0, -1);
+    const { id } = (await stack.call('POST', '/v1/tokens', { name, role: 'viewer' })).body;
+    expect(await run('access', 'list')).not.toMatch(/^forged/m);
+    const hint = await run('token', 'revoke', id, '--yes');
+    const removal = pasted(advised('token/token: skein access remove', hint));
+    expect(removal.at(-1)).toBe(name);
+    const told = await run(...removal);
+    expect(told).not.toMatch(/^forged/m);
+    const review = pasted(advised('access/removal-plan: skein events --by', told));
+    expect(review).toEqual(['events', '--by', name]);
+  },
+);

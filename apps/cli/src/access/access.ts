@@ -4,6 +4,7 @@ import { counted, time } from '@skein/cli-output';
 import type { AccessEntry, AccessRemoval } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { authorText } from '@skein/gateway-client';
+import { printableLine } from '@skein/machine';
 import { demandConsent, type Session } from '../framework/session';
 
 interface RemoveOptions {
@@ -21,7 +22,7 @@ export async function remove({ api, out }: Session, name: string, options: Remov
   const { keep, dryRun = false, yes = false } = options;
   const send = (isDry: boolean) => api.post('/v1/access:remove', { name, keep, dryRun: isDry });
   const plan = await send(true);
-  const nothing = `${name} holds no token or device, and has created none. \`skein access list\` shows all names.`;
+  const nothing = `${printableLine(name)} holds no token or device, and has created none. \`skein access list\` shows all names.`;
   if (dryRun || plan.removed.length === 0) {
     out.show(plan, () => `${tableOf(out, plan.removed, nothing)}\n\n${remainingText(plan)}`);
     return;
@@ -78,6 +79,8 @@ function lastUseOf({ kind, lastUsedAt }: AccessEntry): string {
 }
 
 function remainingText({ remaining }: AccessRemoval): string {
-  const lines = remaining.map(({ what, step }) => `- ${what}.\n  ${step}`);
+  const lines = remaining.map(
+    ({ what, step }) => `- ${printableLine(what)}.\n  ${printableLine(step)}`,
+  );
   return ['What Skein cannot take back, or cannot know:', ...lines].join('\n');
 }

@@ -82,7 +82,7 @@ export async function restore(json: boolean, home: string, file: string, options
       ['members', plan.members.join(', ')],
       ['epoch', plan.epoch],
       ['revision', `${plan.revision} after the restore, so that revisions never decrease`],
-      ['directories', plan.directories.join('\n             ')],
+      ['directories', plan.directories],
     ]) + protectionsText({ kept: [], reopened });
   if (options.preview === true) return out.show({ ...plan, restored: false }, () => text);
   out.note(text);

@@ -1,10 +1,11 @@
 // skein firewall open: the one step that opens a port, whichever firewalls the machine has.
 
+import { shellCommand } from '@skein/basics';
 import { Output } from '@skein/cli-output';
 import { invalidField } from '../framework/invalid-field';
 import { checkFailed, demandRootAndSystemd } from '../machine/machine-checks';
 import { refusalOf } from '../machine/programs';
-import { readClusterPlace, wantedPackets, type Command } from './clients';
+import { readClusterPlace, wantedPackets } from './clients';
 import { readFirewalls } from './firewalls';
 import { clientsOf, obstaclesOf, openingsOf, type Opening } from './openings';
 
@@ -31,7 +32,7 @@ export async function open(given: readonly string[], options: OpenOptions): Prom
   const commands = isDone ? openings.flatMap((opening) => opening.commands) : [];
   for (const command of commands) {
     const refusal = await refusalOf(...command);
-    if (refusal !== undefined) throw checkFailed(`Failed to run: ${lineOf(command)}`, refusal);
+    if (refusal !== undefined) throw checkFailed(shellCommand`Failed to run: ${command}`, refusal);
   }
   const after = commands.length > 0 ? await readFirewalls(wanted) : before;
   const { drops, unsure } = obstaclesOf(after, wanted, (packet) => clientsOf(after, packet));
@@ -62,11 +63,5 @@ function portOf(text: string): string {
 function textOf({ firewall, commands, isSaved }: Opening, isDone: boolean): string {
   const lasting = isSaved ? '' : ' until the next boot, unless you save its rules';
   const heading = `${isDone ? 'Opened' : 'Would open'} in ${firewall}${lasting}:`;
-  return [heading, ...commands.map((command) => `  ${lineOf(command)}`)].join('\n');
+  return [heading, ...commands.map((command) => shellCommand`  ${command}`)].join('\n');
 }
-
-/** As a shell takes it. */
-const lineOf = (command: Command): string =>
-  command
-    .map((word) => (/^[\w./:,=+@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`))
-    .join(' ');

@@ -36,7 +36,7 @@ export async function show({ api, out }: Session, lease: string, options: { keys
       ['owner', found.owner],
       ['ttl', formatDuration(found.ttlMs)],
       ['remaining', formatDuration(found.remainingMs)],
-      ['keys', found.attached === undefined ? found.keys : found.attached.join('\n      ')],
+      ['keys', found.attached ?? found.keys],
     ]),
   );
 }

@@ -11,6 +11,7 @@ import {
   viewerCredentials,
   viewerPermissions,
 } from '@skein/authority';
+import { shellCommand } from '@skein/basics';
 import { Output, parseDuration, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { authorityPath, natsUrlsOf, readSetup, type ManagerSecrets } from '@skein/install';
@@ -52,7 +53,7 @@ export async function credentials(
   const servers = natsUrlsOf(host);
   const ca = join(root, authorityPath);
   const inboxPrefix = inboxPrefixOf('viewer');
-  const command = `nats context add skein --server ${quoted(servers)} --creds ${quoted(file)} --tlsca ${ca} --inbox-prefix ${inboxPrefix} --select`;
+  const command = shellCommand`nats context add skein --server ${servers} --creds ${file} --tlsca ${ca} --inbox-prefix ${inboxPrefix} --select`;
   const out = new Output(options.json === true);
   out.show(
     { file, expiresAt, servers: servers.split(','), ca, inboxPrefix, command },
@@ -100,7 +101,3 @@ function write(file: string, text: string): void {
     throw fileError(file, 'output', reason, cause);
   }
 }
-
-/** Quotes a word for a shell, if it needs quotes. */
-const quoted = (word: string): string =>
-  /^[\w./:,-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;

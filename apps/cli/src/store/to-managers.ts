@@ -2,6 +2,7 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellCommand } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { contentOf, differences, storeWith } from '@skein/store-etcd';
 import { writeBackup } from '../backup/backup-writer';
@@ -96,5 +97,5 @@ async function writeVerified(
 const nextText = (
   file: string,
 ): string => `written to ${file}. Copy it to each manager, and run there as root with its id:
-  skein cluster restore ${file} --data-dir /var/lib/skein-consensus --replica-id m1 --members m1,m2,m3
+  ${shellCommand`skein cluster restore ${file}`} --data-dir /var/lib/skein-consensus --replica-id m1 --members m1,m2,m3
 Remove SKEIN_STORE (with systemd: delete /etc/skein/store.env). Start the managers, then ipam, registry and gateway.`;

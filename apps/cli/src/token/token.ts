@@ -1,5 +1,6 @@
 // skein token …: API tokens for the gateway.
 
+import { shellCommand } from '@skein/basics';
 import { parseBytes, parseDuration, time } from '@skein/cli-output';
 import { demandConsent, type Session } from '../framework/session';
 import { idOfToken } from './find-token';
@@ -59,14 +60,13 @@ export async function revoke(
 ) {
   const tokens = await api.list('/v1/tokens', 'tokens');
   const id = idOfToken(typed, tokens);
-  const name = tokens.find((token) => token.id === id)?.name;
+  const name = tokens.find((token) => token.id === id)?.name ?? '';
   if (!(await demandConsent(`Revoke token ${typed}?`, yes))) return;
   const gone = await api.delete('/v1/tokens/{token}', { token: id });
   out.show(gone, () => `token ${id} revoked`);
   // That command would also end a token that has replaced this one.
   const isOnly = tokens.filter((token) => token.name === name).length === 1;
-  if (isOnly)
-    out.note(
-      `What was created with it stays. To end that too, run \`skein access remove ${name}\`.`,
-    );
+  const words = name.startsWith('-') ? ['--', name] : name;
+  const command = shellCommand`skein access remove ${words}`;
+  if (isOnly) out.note(`What was created with it stays. To end that too, run \`${command}\`.`);
 }

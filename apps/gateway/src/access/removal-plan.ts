@@ -1,6 +1,6 @@
 // Decides what the removal of a person ends, and what is left to the operator. Pure.
 
-import { listed } from '@skein/basics';
+import { listed, shellCommand } from '@skein/basics';
 import {
   SkeinError,
   type AccessEntry,
@@ -69,6 +69,7 @@ export function remainingOf(person: string, { all, kept, identities }: Findings)
   const ofKind = (kind: AccessEntry['kind']): string[] =>
     own.filter((entry) => entry.kind === kind).map(labelOf);
   const rotate = 'skein cluster rotate-secrets --all';
+  const listEvents = shellCommand`skein events --by ${person}`;
   const hosts = identities.filter(({ joined }) => isBy(person, joined.author));
   const isSimilar = ({ name }: AccessEntry): boolean =>
     fold(name)
@@ -124,7 +125,7 @@ export function remainingOf(person: string, { all, kept, identities }: Findings)
     },
     {
       what: `What ${person} has changed stays, such as rules, ports, records and the labels of devices`,
-      step: `Look through \`skein events --by ${person}\`.`,
+      step: `Look through \`${listEvents}\`.`,
     },
   ];
 }

@@ -8,6 +8,7 @@ export * from './mutex';
 export * from './rounds';
 export * from './search';
 export * from './send-window';
+export * from './shell-command';
 export * from './store-address';
 export * from './text';
 export * from './time';

@@ -35,12 +35,12 @@ describe('table', () => {
     ]);
   });
 
-  it('aligns wide characters and cells of several lines', () => {
+  it('aligns wide characters, and keeps a cell with a line feed in its row', () => {
     const rows = [
       ['東京都', 1],
       ['a\nb', 2],
     ];
-    expect(plain(table(['name', 'n'], rows, undefined))).toBe('NAME    N\n東京都  1\na       2\nb');
+    expect(plain(table(['name', 'n'], rows, undefined))).toBe('NAME    N\n東京都  1\na\\nb    2');
   });
 
   it.each([
@@ -76,6 +76,10 @@ describe('table', () => {
 });
 
 describe('fields', () => {
+  it('begins a line for each item of a list, and none for a line feed', () => {
+    expect(plain(fields([['keys', ['a\nttl   9', 'b']]]))).toBe('keys  a\\nttl   9\n      b');
+  });
+
   it('omits undefined fields, and prints - for empty ones', () => {
     expect(
       plain(

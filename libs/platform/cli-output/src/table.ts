@@ -16,7 +16,7 @@ export function table(
   columns: number | undefined,
 ): string {
   const titles = head.map((title) => colors.bold(title.toUpperCase()));
-  const lines = [titles, ...rows.flatMap(linesOf)];
+  const lines = [titles, ...rows.map((row) => row.map(cellText))];
   const natural = head.map((_, index) =>
     lines.reduce((widest, line) => Math.max(widest, widthOf(line[index] ?? '')), 0),
   );
@@ -32,13 +32,6 @@ export function table(
   return lines.map((line) => line.map(fitted).join('').trimEnd()).join('\n');
 }
 
-/** A row takes as many lines as its highest cell. */
-function linesOf(row: readonly Cell[]): string[][] {
-  const cells = row.map((cell) => cellText(cell).split('\n').map(printableLine));
-  const length = Math.max(...cells.map((lines) => lines.length));
-  return Array.from({ length }, (_, at) => cells.map((lines) => lines[at] ?? ''));
-}
-
 /** Narrows the widest columns first, but not below a readable width. */
 export function fitWidths(natural: readonly number[], available: number | undefined): number[] {
   const widths = [...natural];
@@ -52,12 +45,17 @@ export function fitWidths(natural: readonly number[], available: number | undefi
   return widths;
 }
 
-/** Prints `name  value` lines. */
-export function fields(pairs: readonly (readonly [string, Cell])[]): string {
+/** Prints `name  value` lines. A list takes a line for each of its items. */
+export function fields(pairs: readonly (readonly [string, Cell | readonly string[]])[]): string {
   const shown = pairs.filter(([, value]) => value !== undefined);
   const width = Math.max(...shown.map(([name]) => name.length));
+  const linesOf = (value: Cell | readonly string[]): string =>
+    [value]
+      .flat()
+      .map(cellText)
+      .join('\n'.padEnd(width + gap + 1)) || '-';
   return shown
-    .map(([name, value]) => `${colors.bold(name.padEnd(width))}  ${cellText(value)}`)
+    .map(([name, value]) => `${colors.bold(name.padEnd(width))}  ${linesOf(value)}`)
     .join('\n');
 }
 
@@ -65,8 +63,9 @@ export function time(ms: number | undefined): string | undefined {
   return ms === undefined ? undefined : new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }
 
+/** A line feed in a name must not begin a line that looks like another row. */
 function cellText(cell: Cell): string {
   if (cell === null || cell === undefined || cell === '') return '-';
   if (typeof cell === 'boolean') return cell ? 'yes' : 'no';
-  return String(cell);
+  return printableLine(String(cell));
 }

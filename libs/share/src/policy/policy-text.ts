@@ -1,7 +1,7 @@
 // Rules as people type and read them, in commands, files and the REST API: `service=web`, `label:tier=front`, `10.0.0.0/8`, `53/udp`.
 // Each function that reads text throws `invalid_request` for `field`.
 
-import { plainValue } from '@skein/basics';
+import { plainValue, shellCommand } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { cidrText, parseCidr, withPrefix } from '@skein/ip';
 import { canonicalJson } from '../digest';
@@ -341,8 +341,6 @@ export function policyFileText(rules: readonly RuleText[]): string {
 
 /** The command that adds the rule. */
 export function allowCommand(network: string, { from, to, ports }: Omit<RuleText, 'name'>): string {
-  const word = (text: string): string =>
-    /^[\w./=,:@+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
-  const port = (ports ?? []).map((each) => ` --port ${each}`).join('');
-  return `skein policy allow ${network} --from ${word(from)} --to ${word(to)}${port}`;
+  const portOptions = (ports ?? []).flatMap((port) => ['--port', port]);
+  return shellCommand`skein policy allow ${[network, '--from', from, '--to', to, ...portOptions]}`;
 }

@@ -1,12 +1,13 @@
 // Routes through egress hosts as people read them.
 
+import { shellCommand } from '@skein/basics';
 import type { EgressRoute } from './egress-routes';
 
 /** Returns the options of `skein network route add` that make this route. */
 export function egressRouteText({ hosts, from = [], source }: EgressRoute): string {
   return [
     `--via-hosts ${hosts.join()}`,
-    ...from.map((key) => `--from ${key}`),
+    ...from.map((key) => shellCommand`--from ${key}`),
     ...(source === undefined ? [] : [`--source ${source}`]),
   ].join(' ');
 }
