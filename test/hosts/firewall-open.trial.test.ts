@@ -57,6 +57,11 @@ const firewalls: Record<string, string> = {
   'iptables with a chain that logs and drops': `iptables -N own; iptables -A own -j DROP
     iptables -A INPUT -i lo -j ACCEPT; iptables -A INPUT -p tcp --syn -j own
     iptables -A INPUT -s ${banned} -m comment --comment 'too many logins' -j own`,
+  'iptables-legacy': `iptables-legacy -A INPUT -i lo -j ACCEPT
+    iptables-legacy -A INPUT -s ${banned} -j DROP; iptables-legacy -P INPUT DROP`,
+  'nftables with an anonymous chain': table(
+    input(`ip saddr ${banned} drop; tcp dport 22 jump { ip saddr 192.0.2.0/24 accept; }`),
+  ),
   'nftables with a comment': table(input(`comment "by Ansible"; ip saddr ${banned} drop`)),
   'nftables with a chain for each card': table(`
     set bad { type ipv4_addr; elements = { ${banned} }; }
@@ -72,6 +77,7 @@ const reset = `
   systemctl stop firewalld; rm -f /etc/firewalld/zones/* /etc/firewalld/ipsets/*
   ufw --force reset >/dev/null; rm /etc/ufw/*.rules.2*
   /lib/ufw/ufw-init flush-all
+  if grep -qs filter /proc/net/ip_tables_names; then iptables-legacy -P INPUT ACCEPT; iptables-legacy -F; fi
   for name in 'inet own' 'ip bans'; do nft add table $name; nft delete table $name; done`;
 
 for (const distribution of ['debian-13', 'debian-12'] as const) {

@@ -16,8 +16,8 @@ const ufwFiles = ['/etc/ufw/user.rules', '/etc/ufw/user6.rules'];
 export async function readFirewalls(wanted: readonly Wanted[]): Promise<Firewalls> {
   const [firewalld, ipv4, ipv6] = await Promise.all([
     readZones([...new Set(wanted.map(({ device }) => device))]),
-    readIptables('iptables', 'ip'),
-    readIptables('ip6tables', 'ip6'),
+    readBothVariants('ip'),
+    readBothVariants('ip6'),
   ]);
   const iptables = [...ipv4, ...ipv6];
   // nftables shows the rules of iptables without their extensions.
@@ -37,6 +37,17 @@ export async function readFirewalls(wanted: readonly Wanted[]): Promise<Firewall
   });
   const ufw = ufwFiles.filter(existsSync).map(readOwnFile).join('\n');
   return { firewalld, ufw, iptables, nftables: (await Promise.all(nftables)).flat() };
+}
+
+/** The rules of the nft and the legacy variant both apply, whichever is the usual program. */
+async function readBothVariants(family: 'ip' | 'ip6') {
+  const program = `${family}tables`;
+  const usual = await readIptables(program, family);
+  const other = usual[0]?.usesNftables === false ? 'nft' : 'legacy';
+  // Asking the legacy variant would load its modules and create its table.
+  const names = `/proc/net/${family}_tables_names`;
+  const isInUse = other === 'nft' || (existsSync(names) && readOwnFile(names).includes('filter'));
+  return isInUse ? [...usual, ...(await readIptables(`${program}-${other}`, family))] : usual;
 }
 
 /** Returns nothing if the program is missing, or leaves the table to nftables. */

@@ -46,7 +46,11 @@ export interface NftablesObject {
   readonly chain?: NftablesChain;
   readonly set?: NamedSet;
   readonly map?: NamedSet;
-  readonly rule?: { readonly chain: string; readonly handle: number; readonly expr: Fields[] };
+  readonly rule?: {
+    readonly chain: string;
+    readonly handle: number;
+    readonly expr: (Fields | string)[];
+  };
 }
 
 export interface NftablesRule extends Rule {
@@ -74,15 +78,19 @@ export function nftablesRuleset(
   const chains = new Map<string, NftablesRule[]>();
   for (const { chain, handle, expr } of objects.flatMap(({ rule }) => rule ?? [])) {
     if (!chains.has(chain)) chains.set(chain, []);
-    for (const statements of withoutVerdictMap(expr, elements)) {
+    // nft prints text for what it has no JSON, such as `jump { … }`. That may or may not drop.
+    const hasText = expr.some((part) => typeof part === 'string');
+    for (const statements of withoutVerdictMap(expr.map(fieldsOf), elements)) {
       chains.get(chain)?.push({
         name: `the rule with the handle ${handle} in the chain ${chain}`,
         handle,
         statements,
-        verdict: verdictOf(statements.at(-1) ?? {}),
-        isAboutSource: statements.some(({ match }) =>
-          JSON.stringify(match?.left ?? '').includes('"field":"saddr"'),
-        ),
+        verdict: verdictOf(statements.at(-1) ?? {}) ?? (hasText ? { kind: 'drop' } : undefined),
+        isAboutSource:
+          !hasText &&
+          statements.some(({ match }) =>
+            JSON.stringify(match?.left ?? '').includes('"field":"saddr"'),
+          ),
         matches: (packet) => all(statements.map((part) => passes(part, packet, elements))),
       });
     }

@@ -120,6 +120,23 @@ describe('nftables', () => {
       place === undefined ? [] : [`nft ${place} iifname "lan0" tcp dport 7946 accept`];
     expect(commandsFor({ ...none, nftables })).toEqual(commands);
   });
+
+  it.each([
+    [22, []],
+    [7_946, ['the nftables chain inet own input: the rule with the handle 3 in the chain input']],
+  ])('opens the port beside an anonymous chain for port %d, and doubts %j', (port, unsure) => {
+    const entry = { family: 'inet', table: 'own', name: 'input', policy: 'drop' };
+    const expr: (object | string)[] = [
+      is(field('tcp', 'dport'), port),
+      'jump {\n\t\t\tdrop\n\t\t}',
+    ];
+    const ruleset = nftablesRuleset(entry, [{ rule: { chain: 'input', handle: 3, expr } }]);
+    const found = { ...none, nftables: [{ entry, ruleset }] };
+    expect(commandsFor(found)).toEqual([
+      'nft add rule inet own input iifname "lan0" tcp dport 7946 accept',
+    ]);
+    expect(obstaclesOf(found, [gossip], () => [undefined]).unsure).toEqual(unsure);
+  });
 });
 
 describe('firewalld', () => {
