@@ -118,18 +118,20 @@ describeWherePossible(lacking, 'egress hosts', () => {
     await world.on(
       'h1',
       `ip route add default via ${internetAddress} dev eth0 onlink table 100
-       ip rule add from ${source} lookup 100`,
+       ip rule add from ${source} lookup 100 pref 10001`,
     );
     await soon(async () => expect(await skein('problem list')).toContain('A second uplink'));
     const { vni } = JSON.parse(await skein('network show shop --json')) as { vni: number };
     await world.on(
       'h1',
-      `ip rule add to 240.0.0.0/5 lookup main pref 31000
-       ip rule add iif skup${vni} lookup 100 pref 32000`,
+      `ip rule add to 240.0.0.0/5 lookup main pref 83 protocol kernel
+       ip rule add from 246.0.0.0/7 iif skup${vni} lookup 100 pref 84 protocol kernel`,
     );
     await soon(async () => expect(await skein('problem list')).not.toContain('egress'));
     await bank.sees('far', source);
-    await world.on('h1', 'ip rule delete pref 32000');
+    const reply = `ip route get 198.51.100.7 from 240.0.0.5 iif skup${vni} || true`;
+    expect(await world.on('h1', reply)).not.toContain('table 100');
+    await world.on('h1', 'ip rule delete pref 84');
   });
 
   it('carry what a rule by domain name allows, and count it once', async () => {

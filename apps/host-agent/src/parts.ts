@@ -18,6 +18,7 @@ import { forwardsPart } from './forwards/part';
 import type { HostAgentConfig } from './host-agent.config';
 import type { HostPart } from './host-part';
 import { lostPortsPart } from './lost-ports/part';
+import { machinePart } from './machine/part';
 import { membershipPart } from './membership/part';
 import { namesPart } from './names/part';
 import { LateMessenger } from './nats/late-messenger';
@@ -75,6 +76,7 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   const { traces } = add(explainPart(agent, kernel, names, { bridge: dockerBridge, egress }));
   const { flows } = add(flowsPart(state, kernel, names, traces));
   add(lostPortsPart(agent, gossipPort));
+  add(machinePart(config, state, messenger));
   const { problemWatch } = add(problemsPart(state, parts, names, flows));
   add({ problems: () => tasks.failures().map((failure) => report('task_failing', failure)) });
   add(statusPart(config, agent, { kernel, gossip, prober, problemWatch, edge, runtimes }));

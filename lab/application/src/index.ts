@@ -26,6 +26,7 @@ export {
   type Kernel,
   type KernelsReport,
 } from './kernels/run';
+export { runLinks } from './links';
 export { programsForRelease, releasePartNames, runRelease } from './release/run';
 export { runApplication, stepNamesOf, type ApplicationReport } from './run';
 export {

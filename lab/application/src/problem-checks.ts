@@ -5,11 +5,8 @@ import type { Problem } from '@skein/contracts';
 import { demandEqual, soon } from './checks';
 import type { Operator } from './step';
 
-/**
- * These come from the trial itself: its machine may lack WireGuard, and it replaces its only nginx
- * by a rolling deploy.
- */
-const ofTrial = ['wireguard_slow', 'wireguard_missing', 'nats_outdated', 'service_alone'];
+/** These come from the machine of the trial. */
+const ofTrial = ['wireguard_missing', 'nats_outdated'];
 /** The steps `promote` and `secrets` end these. */
 const forLaterSteps = ['too_few_managers', 'secrets_on_removed_host'];
 /** An agent remembers a failed connection for a minute. */
@@ -17,7 +14,7 @@ const endsWithinMs = 120_000;
 
 const textOf = (problems: readonly Problem[]): string =>
   problems
-    .filter(({ code }) => !ofTrial.includes(code))
+    .filter(({ code, isNote }) => !isNote && !ofTrial.includes(code))
     .map(({ code, subject, detail }) => `${code} of ${subject} (${detail})`)
     .join('; ');
 

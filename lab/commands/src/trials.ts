@@ -131,6 +131,7 @@ export const trials: readonly Trial[] = [
   },
   { name: 'consensus', command: 'verify consensus --only faults' },
   { name: 'system', command: 'verify system --seconds 120' },
+  booted('system-links', 'system --links'),
   { name: 'system-etcd', command: 'verify system --seconds 60 --store etcd', isMore: true },
   {
     name: 'encryption',

@@ -1,8 +1,10 @@
 // skein verify system and encryption: runs a whole cluster on the real kernel with faults, and checks that the promises hold. Prints
 // progress and the report. The implementation is in lab/chaos.
 
+import { runLinks } from '@skein/application';
 import { runChaos, runEncryption, type ChaosReport } from '@skein/chaos';
 import { colors, type Output } from '@skein/cli-output';
+import { checkTable } from './check-table';
 import { pathWithEtcd } from './provided';
 import { countRows, proofText, runProof, type ProofOptions, type ProofRun } from './verify-run';
 
@@ -10,6 +12,13 @@ export async function verifySystem(options: ProofOptions, store?: 'etcd'): Promi
   const path = store === 'etcd' ? await pathWithEtcd(options.path, options.home) : options.path;
   const chaos = (run: ProofRun) => runChaos({ ...run, store, fault: run.detail });
   return runProof('faults', { ...options, path }, chaos, reportText);
+}
+
+/** The local cluster has one NATS server, so these faults need booted hosts. */
+export function verifyLinks(options: ProofOptions): Promise<void> {
+  return runProof('checks', options, runLinks, (out, report) =>
+    checkTable(out, [{ name: 'result', title: 'longest pauses', ...report }], '--links'),
+  );
 }
 
 export function verifyEncryption(options: ProofOptions): Promise<void> {

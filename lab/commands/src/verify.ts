@@ -46,6 +46,7 @@ export interface VerifyOptions
   readonly seed?: number;
   readonly requests?: number;
   readonly store?: 'etcd';
+  readonly links?: boolean;
   readonly json?: boolean;
 }
 
@@ -79,7 +80,7 @@ export type Verifiable =
 const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
   all: ['only', 'skip', 'again'],
   consensus: ['seconds', 'only'],
-  system: ['seconds', 'seed', 'store'],
+  system: ['seconds', 'seed', 'store', 'links'],
   encryption: ['seconds', 'seed'],
   gateway: ['seconds', 'seed'],
   policy: ['seconds', 'seed'],
@@ -147,7 +148,8 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
     return verifyAdvice({ ...options, json });
   }
   if (what === 'system') {
-    const { verifySystem } = await import('./verify-system');
+    const { verifyLinks, verifySystem } = await import('./verify-system');
+    if (options.links === true) return verifyLinks({ home, path, json, seconds: 0 });
     const { seconds = systemSeconds, store } = options;
     return verifySystem({ home, path, seed, json, seconds }, store);
   }

@@ -25,3 +25,4 @@ export * from './settings';
 export * from './units';
 export * from './upkeep';
 export { consensusFolder } from './wipe';
+export { ignoredSettings } from './ignored-settings';

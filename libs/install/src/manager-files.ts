@@ -114,7 +114,10 @@ export function managerFiles(
 /** NATS tries to reach a dead manager every second. It logs the first failure, and then one in this many. */
 const routeErrorEvery = 600;
 
-/** Listens only on the machine's address, because a distribution's nats-server may listen on 127.0.0.1. */
+/**
+ * Listens only on the machine's address, because a distribution's nats-server may listen on
+ * 127.0.0.1. The servers must advertise each other: that tells their clients which routes work.
+ */
 function natsConfiguration(place: ManagerPlace): string {
   const { hostId, address, managers, ports, hasRoutePings = false } = place;
   const routes = managers
@@ -138,8 +141,7 @@ lame_duck_grace_period: "5s"
 tls { ${certificate}, timeout: 5 }
 cluster {
   name: skein
-  listen: "${hostAndPort(address, ports.routes)}"
-  no_advertise: true${routeOptions}
+  listen: "${hostAndPort(address, ports.routes)}"${routeOptions}
   routes: [${routes.join(', ')}]
   tls { ${certificate}, ca_file: "${natsFolder}/ca.pem", verify: true, timeout: 5 }
 }

@@ -80,7 +80,7 @@ describe('explain', () => {
     await attach('ruled', 'other');
     expect(await reaches('client', server)).toBe(false);
     const printed = await user.sees('explain ruled client server --port icmp');
-    await user.follows('policy/policy-text: skein policy allow --from', printed);
+    await user.follows('policy/policy-text: skein policy allow', printed);
     await soon(() => reaches('client', server));
     expect([await reaches('other', server), await reaches('server', client)]).not.toContain(true);
     expect(await user.sees('explain ruled client server --port 22')).toContain('No rule allows');

@@ -79,7 +79,7 @@ it('an interrupted copy is completed, and a new manager is restored from it', as
   await cluster.kill('m1');
   const printed = await user.does(`store copy --from ${placeOf('part')} --to managers`);
   const own = { '/var/lib/skein-consensus': cluster.dataDir('n1'), m1: 'n1', 'm1,m2,m3': 'n1' };
-  await user.follows('store/to-managers: skein cluster restore --data-dir', printed, own);
+  await user.follows('store/to-managers: skein cluster restore', printed, own);
   await startManager('n1');
   await eventually(() => user.does('kv put after restore'), 30_000);
   expect(await user.does('kv get /skein/kept')).toBe('yes\n');

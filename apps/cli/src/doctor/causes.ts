@@ -30,7 +30,12 @@ export function causesOf(findings: readonly Finding[]): Cause[] {
   return [...causes.filter(isBroken), ...causes.filter((cause) => !isBroken(cause))];
 }
 
-const marks = { ok: colors.green('✔'), warning: colors.yellow('!'), broken: colors.red('✘') };
+const marks = {
+  ok: colors.green('✔'),
+  warning: colors.yellow('!'),
+  broken: colors.red('✘'),
+  unknown: colors.yellow('?'),
+};
 
 export const lineOf = ({ check, state, detail }: Finding): string =>
   `${marks[state]} ${colors.bold(check)}: ${printableLine(detail)}`;

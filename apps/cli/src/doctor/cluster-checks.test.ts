@@ -13,7 +13,7 @@ async function brokenFindings(failure?: ErrorCode): Promise<Finding[]> {
   const list = async (): Promise<object[]> => [{ id: 'h1', name: 'h1', state: 'up' }];
   const address = { url: 'http://gateway', source: 'SKEIN_URL' };
   const findings = await examineCluster({ get, list, address } as unknown as Api);
-  return findings.filter(({ state }) => state === 'broken');
+  return findings.filter(({ state }) => state !== 'ok');
 }
 
 it('passes a cluster whose list of problems is empty', async () => {
@@ -21,10 +21,10 @@ it('passes a cluster whose list of problems is empty', async () => {
 });
 
 it.each<ErrorCode>(['deadline_exceeded', 'unavailable', 'route_not_found', 'internal'])(
-  'fails if the hosts are listed, but the problems end with %s (P15)',
+  'has no verdict if the hosts are listed, but the problems end with %s (P15)',
   async (code) => {
     expect(await brokenFindings(code)).toMatchObject([
-      { check: 'registry', problem: 'request_failed', detail: `No list (${code})` },
+      { check: 'problems', state: 'unknown', detail: `could not find out: No list (${code})` },
     ]);
   },
 );

@@ -8,7 +8,7 @@ import type { Api } from '../client/api';
 import { contextRenewal, readContexts, type Context } from '../client/contexts';
 import { authorityFindings } from './authority-checks';
 import { withCauseOfSilence } from './down-hosts';
-import { failed, findingOf, passed, type Finding } from './finding';
+import { failed, findingOf, passed, unknown, type Finding } from './finding';
 import { natsFindings } from './nats-checks';
 import { hostOfUrl } from './probes';
 
@@ -101,13 +101,15 @@ async function ipam(api: Api): Promise<Finding[]> {
 }
 
 /**
- * Invariant (P15): throws without the list, because nothing else tells that the cluster is well.
+ * Invariant (P15): never passes without the list, since nothing else tells that the cluster is well.
  */
 async function registry(api: Api, isHost: boolean): Promise<Finding[]> {
-  const [hosts, { problems }] = await Promise.all([
+  const [hosts, list] = await Promise.all([
     api.list('/v1/hosts', 'hosts'),
-    api.get('/v1/problems', { fresh: true }),
+    api.get('/v1/problems', { fresh: true }).catch(failureText),
   ]);
+  if (typeof list === 'string') return [unknown('problems', list)];
+  const { problems } = list;
   const exact = problems.map(async (problem) =>
     isHost ? withCauseOfSilence(problem, hosts) : problem,
   );
@@ -116,7 +118,7 @@ async function registry(api: Api, isHost: boolean): Promise<Finding[]> {
 
 /** Returns a finding for each part of the cluster in which the list has no problem. */
 function passedParts(hosts: readonly HostView[], problems: readonly Problem[]): Finding[] {
-  const audible = problems.filter(({ isMuted }) => !isMuted);
+  const audible = problems.filter(({ isMuted, isNote }) => !isMuted && !isNote);
   const hasNone = (test: (problem: Problem) => boolean): boolean => !audible.some(test);
   const areUp = hosts.every(({ state }) => state === 'up');
   const areHostsWell = areUp && hasNone(({ subjectKind }) => subjectKind === 'host');

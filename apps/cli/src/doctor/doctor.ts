@@ -1,6 +1,6 @@
 // skein doctor: prints the cluster's list of problems. By itself, it checks only what a broken
 // cluster cannot tell: this machine, and the way to the managers. Exit code 5 if something is
-// broken.
+// broken, or could not be checked.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,10 +8,12 @@ import { colors, counted } from '@skein/cli-output';
 import {
   configFolder,
   descriptionName,
+  ignoredSettings,
   readDescription,
   type HostDescription,
 } from '@skein/install';
 import { commandName, readText } from '@skein/machine';
+import { reportedProblem } from '@skein/problems';
 import { managerFile } from '../client/address';
 import { Api } from '../client/api';
 import { contextRenewal } from '../client/contexts';
@@ -19,13 +21,13 @@ import type { Session } from '../framework/session';
 import { demandRootAndSystemd } from '../machine/machine-checks';
 import { checkAddress, checkAgent, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
 import { authorityFindings } from './authority-checks';
+import { unlessHeldUp } from './busy-machine';
 import { causeLines, causesOf, lineOf, passedLines } from './causes';
 import { contextOf, examineCluster, examined } from './cluster-checks';
 import { checkEngines } from './engine-checks';
-import { failed, passed, type Finding } from './finding';
+import { failed, findingOf, passed, type Finding } from './finding';
 import { clusterNotes, firewallNotes } from './notes';
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
-import { checkSettings } from './setting-checks';
 import { limitMs } from './time-limits';
 import { checkServices } from './unit-checks';
 
@@ -39,22 +41,31 @@ export async function doctor({ api: { address }, out }: Session, options: { all?
   const host = isHost ? readDescription() : undefined;
   // One attempt only, so that problems are reported instead of retried.
   const api = new Api(address, 1, 'cli', limitMs);
-  const checks = Promise.all([
-    examined('address', checkAddress),
-    examined('host', () => (host ? examineHost(api, host) : examineFromOutside(api))),
-    examined('engines', checkEngines),
-    examined('settings', async () => checkSettings()),
-  ]);
+  const checks = unlessHeldUp(async () =>
+    withoutRepeats(
+      await Promise.all([
+        examined('address', checkAddress),
+        examined('host', () => (host ? examineHost(api, host) : examineFromOutside(api))),
+        examined('engines', checkEngines),
+        examined('settings', async () => checkSettings()),
+      ]),
+    ),
+  );
   const noting = Promise.all([
     options.all && host?.role !== 'worker' ? clusterNotes(api) : [],
     options.all && host ? firewallNotes() : [],
   ]);
-  const found = (await out.progress('checking', checks)).flat();
-  const notes = (await noting).flat();
-  const findings = found.filter(({ isMuted }) => !isMuted);
-  const muted = found.filter(({ isMuted }) => isMuted);
+  const found = await out.progress('checking', checks);
+  const notes = [
+    ...found
+      .filter(({ isNote }) => isNote)
+      .map(({ check, detail, problem }) => ({ check, detail, problem })),
+    ...(await noting).flat(),
+  ];
+  const findings = found.filter(({ isMuted, isNote }) => !isMuted && !isNote);
+  const muted = found.filter(({ isMuted, isNote }) => isMuted && !isNote);
   const causes = causesOf(findings);
-  const ok = findings.every(({ state }) => state !== 'broken');
+  const ok = findings.every(({ state }) => state === 'ok' || state === 'warning');
   const inFull = [
     ...findings.filter(({ state }) => state === 'ok').map(lineOf),
     ...muted.map(({ check, detail }) => colors.dim(`- ${check} (muted): ${detail}`)),
@@ -66,6 +77,20 @@ export async function doctor({ api: { address }, out }: Session, options: { all?
     [...causes.flatMap(causeLines), ...(options.all ? inFull : inShort)].join('\n'),
   );
   if (!ok) process.exitCode = 5;
+}
+
+function checkSettings(): Finding[] {
+  return ignoredSettings().map((reported) => {
+    const { detail, state, problem } = findingOf(reportedProblem({ id: '' }, reported));
+    return { check: 'settings', state, detail, problem };
+  });
+}
+
+/** The agent reports some of this machine's findings too. Its report wins, since it can be muted. */
+function withoutRepeats(ofChecks: readonly Finding[][]): Finding[] {
+  const findings = ofChecks.flat();
+  const reported = new Set(findings.flatMap(({ subject, detail }) => (subject ? detail : [])));
+  return findings.filter(({ subject, detail }) => subject !== undefined || !reported.has(detail));
 }
 
 async function examineHost(api: Api, host: HostDescription): Promise<Finding[]> {

@@ -4,9 +4,12 @@ import type { Problem, RemedyStep } from '@skein/contracts';
 import { ofCluster, ofHost, raise, type Circumstances } from '@skein/problems';
 import type { ReportId, ValuesOf } from '@skein/problems';
 
-export interface Finding extends Partial<Pick<Problem, 'subject' | 'since' | 'isMuted'>> {
+export interface Finding extends Partial<
+  Pick<Problem, 'subject' | 'since' | 'isMuted' | 'isNote'>
+> {
   readonly check: string;
-  readonly state: 'ok' | 'warning' | 'broken';
+  /** `unknown`: the check could not find out. */
+  readonly state: 'ok' | 'warning' | 'broken' | 'unknown';
   readonly detail: string;
   /** A code of the table, which may be that of a newer release. Absent if the state is `ok`. */
   readonly problem?: string | undefined;
@@ -18,6 +21,10 @@ export interface Finding extends Partial<Pick<Problem, 'subject' | 'since' | 'is
 }
 
 export const passed = (check: string, detail: string): Finding => ({ check, state: 'ok', detail });
+
+export function unknown(check: string, reason: string): Finding {
+  return { check, state: 'unknown', detail: `could not find out: ${reason}` };
+}
 
 /** For a check of `doctor` itself. It has no subject, so the cluster's list cannot replace it. */
 export function failed<Id extends ReportId>(
@@ -35,6 +42,6 @@ export function failed<Id extends ReportId>(
 
 export function findingOf(problem: Problem): Finding {
   const { title: check, severity: state, detail, code, hosts, remedy } = problem;
-  const { subject, since, isMuted } = problem;
-  return { check, state, detail, problem: code, hosts, remedy, subject, since, isMuted };
+  const { subject, since, isMuted, isNote } = problem;
+  return { check, state, detail, problem: code, hosts, remedy, subject, since, isMuted, isNote };
 }

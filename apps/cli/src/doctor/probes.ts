@@ -3,6 +3,7 @@
 import { createConnection } from 'node:net';
 import { withTimeout } from '@skein/gateway-client';
 import { sendWithNode } from '../client/send-http';
+import { outputOf } from '../machine/programs';
 import { limitMs, shortLimitMs } from './time-limits';
 
 /** `refused`: the machine runs, but nothing listens. `silent`: the kernel accepts the connection, but no process answers. */
@@ -33,6 +34,11 @@ export function probePort({ address: host, port, greets = false }: Port): Promis
     clearTimeout(timer);
     socket.destroy();
   });
+}
+
+/** Most firewalls let this through. False also if this machine has no `ping`. */
+export async function answersPing(address: string): Promise<boolean> {
+  return (await outputOf('ping', '-c', '1', '-W', '2', address)) !== undefined;
 }
 
 /** OpenSSL's error codes for a certificate that no trusted authority has signed. */

@@ -6,7 +6,8 @@ import type { GatewayAddress } from '../client/address';
 import type { Api } from '../client/api';
 import { movedManagersHint } from '../machine/choices';
 import { failed, type Finding } from './finding';
-import { hostOfUrl, probeGateway, probePort, type GatewayState, type PortState } from './probes';
+import { answersPing, hostOfUrl, probeGateway, probePort } from './probes';
+import type { GatewayState, PortState } from './probes';
 import { listed } from '../output/texts';
 
 export interface ProbedManager {
@@ -16,7 +17,7 @@ export interface ProbedManager {
   readonly gateway: GatewayState;
   /** Absent on a machine outside the cluster, which need not reach it. */
   readonly nats?: { readonly port: number; readonly state: PortState };
-  /** Its machine answers on another port. The number is that of its gateway. */
+  /** Its machine answers on another port, or a ping. The number is that of its gateway. */
   readonly runsBehind?: number | undefined;
   /** Its copy of the store does not answer. */
   readonly isStoreSilent?: boolean;
@@ -50,15 +51,20 @@ export async function probeManagers(
         probePort({ address, port: ports.nats, greets: true }),
         isSilent(id),
       ]);
-      const further = state === 'unreachable' ? [ports.gossip, unusedPort] : [];
-      const others = await Promise.all(further.map((port) => probePort({ address, port })));
-      const runsBehind = others.some((each) => each !== 'unreachable') ? ports.gateway : undefined;
+      const isRunning = state === 'unreachable' && (await answersElsewhere(address, ports.gossip));
+      const runsBehind = isRunning ? ports.gateway : undefined;
       return { id, address, gateway, nats: { port: ports.nats, state }, isStoreSilent, runsBehind };
     }),
   );
   // If not even this host's own copy answers, the silence of the others says nothing about them.
   const isBlind = probed.some(({ id, isStoreSilent }) => id === hostId && isStoreSilent);
   return probed.map((each) => ({ ...each, isStoreSilent: each.isStoreSilent && !isBlind }));
+}
+
+async function answersElsewhere(address: string, gossipPort: number): Promise<boolean> {
+  const answersAt = async (port: number) => (await probePort({ address, port })) !== 'unreachable';
+  const answers = [answersAt(gossipPort), answersAt(unusedPort), answersPing(address)];
+  return (await Promise.all(answers)).includes(true);
 }
 
 export function probeGateways({ url, urls = [url], ca }: GatewayAddress): Promise<ProbedManager[]> {
@@ -122,10 +128,8 @@ function troubleOf({
   const about = { hosts: [id] };
   const states = [gateway, nats?.state];
   const isClosed = gateway === 'unreachable';
-  if (isClosed && (nats?.state ?? gateway) === 'unreachable' && runsBehind === undefined) {
-    const name = nats === undefined ? 'HOST' : id;
-    return failed(check, 'host_off.manager', { address, name }, about);
-  }
+  if (isClosed && (nats?.state ?? gateway) === 'unreachable' && runsBehind === undefined)
+    return failed(check, 'host_off.manager', { address }, about);
   if (nats?.state === 'unreachable') {
     const ports = [nats.port, ...(isClosed ? [runsBehind] : [])].map((port) => `${port}/tcp`);
     const values = { dropped: ports.join(' and '), address, ports: ports.join(' ') };

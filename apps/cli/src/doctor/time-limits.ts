@@ -5,7 +5,7 @@
 const firstEndMs = 5_500;
 
 /** The timeout of a connection, and of a request that is sent late. A machine that has needed very long to load this program gets more time. */
-export const shortLimitMs = Math.max(2_500, Math.ceil(performance.now() / 2));
+export const shortLimitMs = Math.max(2_500, Math.ceil(performance.now()));
 
 /** The limit of a request that is sent now. */
 export const limitMs = (): number =>

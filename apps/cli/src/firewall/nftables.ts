@@ -128,7 +128,11 @@ function passes(statement: Fields, packet: Packet, elements: Elements): Answer {
   }
   const found = valueOf(match.left, packet);
   if (found === absent) return false;
-  const isEqual = any(elements(match.right).map((element) => isIn(found, element)));
+  // Before nftables 1.1, a list after `==` means all of these flags. No packet here has several.
+  const needsSeveralFlags =
+    match.op !== 'in' && isList(match.right) && match.right.length > 1 && found === 'syn';
+  const isEqual =
+    !needsSeveralFlags && any(elements(match.right).map((element) => isIn(found, element)));
   if (match.op === '!=') return not(isEqual);
   return match.op === '==' || match.op === 'in' ? isEqual : undefined;
 }

@@ -121,6 +121,14 @@ describe('nftables', () => {
     expect(commandsFor({ ...none, nftables })).toEqual(commands);
   });
 
+  it('does not take a rule against scans, as nftables 1.0 prints it, for one against all', () => {
+    const entry = { family: 'inet', table: 'own', name: 'input', policy: 'accept' };
+    const flags = ['fin', 'syn'];
+    const expr: object[] = [is({ '&': [field('tcp', 'flags'), flags] }, flags), { drop: null }];
+    const ruleset = nftablesRuleset(entry, [{ rule: { chain: 'input', handle: 3, expr } }]);
+    expect(commandsFor({ ...none, nftables: [{ entry, ruleset }] })).toEqual([]);
+  });
+
   it.each([
     [22, []],
     [7_946, ['the nftables chain inet own input: the rule with the handle 3 in the chain input']],

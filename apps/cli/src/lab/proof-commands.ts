@@ -95,6 +95,7 @@ export function registerProofCommands(program: SkeinCommand): void {
       '--package <file>',
       'application, changes, clusters, kernels, underlays, firewalls, advice: install this Debian package; default: one of this clone',
     )
+    .option('--links', 'system: cut single links and close single ports of booted hosts')
     .option('--separate', 'application: with a process for each service of a manager')
     .option('--swarm', 'application: on hosts that are already a Docker Swarm')
     .addOption(

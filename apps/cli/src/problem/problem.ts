@@ -29,8 +29,9 @@ export async function list({ api, out }: Session) {
   );
 }
 
-function stateText({ severity, isMuted }: Problem): string {
+function stateText({ severity, isMuted, isNote }: Problem): string {
   if (isMuted) return 'muted';
+  if (isNote) return 'note';
   return severity === 'broken' ? colors.red(severity) : colors.yellow(severity);
 }
 

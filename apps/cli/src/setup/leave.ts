@@ -11,7 +11,10 @@ import {
   removeUnfinished,
   rootKeysName,
   thisMachine,
+  type HostDescription,
 } from '@skein/install';
+import { managerGateway } from '../client/address';
+import { Api } from '../client/api';
 import { demandConsent } from '../framework/session';
 import { hostNeeds } from './host-needs';
 import { isCopyOfManager } from './move';
@@ -23,6 +26,8 @@ export interface LeaveOptions {
   readonly force?: boolean;
   readonly yes?: boolean;
 }
+
+const answerMs = 5_000;
 
 export async function leave({ json = false, force = false, yes }: LeaveOptions): Promise<void> {
   const steps = new Steps(new Output(json));
@@ -46,9 +51,9 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
       },
     });
   }
-  const { hostId, role, managers } = setup.host;
-  const isLast = role === 'manager' && managers.length === 1;
-  if (role === 'manager' && !force) throw managerStays(hostId, isLast);
+  const { hostId, role } = setup.host;
+  const isLast = role === 'manager' && (await isLastManager(setup.host));
+  if (role === 'manager' && !force) throw managerStays(hostId, isLast === true);
   const rootKeys = join(configFolder, rootKeysName);
   if (existsSync(rootKeys) && !force) {
     throw new SkeinError('host_in_use', `Host ${hostId} still has the root keys of its cluster`, {
@@ -58,7 +63,7 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
   const isCopy = await isCopyOfManager(setup);
   const ofOriginal = isLast
     ? `Delete the cluster, with its keys and all its networks?`
-    : `Remove manager ${hostId} without a demotion?`;
+    : `Remove manager ${hostId} without a demotion?${isLast === undefined ? ' If it is the last one, this deletes the cluster.' : ''}`;
   const question = isCopy ? `Delete this copy of manager ${hostId}?` : ofOriginal;
   if (role === 'manager' && !(await demandConsent(question, yes))) return;
 
@@ -72,6 +77,14 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
     if (isRemoved) return `\nHost ${hostId} has left the cluster.`;
     return `\nNo manager has removed ${hostId}. Unless the cluster is deleted or another machine has that id, wait until its containers have ended, and run on a manager: skein host remove ${hostId}`;
   });
+}
+
+/** Undefined if the cluster does not answer. This host's files may still list a demoted manager. */
+async function isLastManager({ hostId, managers }: HostDescription): Promise<boolean | undefined> {
+  const api = new Api(managerGateway(), 1, 'cli', () => answerMs);
+  const list = await api.get('/v1/managers').catch(() => undefined);
+  if (list === undefined) return managers.length === 1 || undefined;
+  return list.managers.every(({ id, state }) => id === hostId || state !== 'active');
 }
 
 function managerStays(hostId: string, isLast: boolean): SkeinError {

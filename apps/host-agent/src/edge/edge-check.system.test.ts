@@ -77,6 +77,17 @@ describe('the server of the edge check', () => {
   });
 
   it.each([
+    ['version 1', 'PROXY TCP4 192.0.2.7 192.0.2.1 40000 8481\r\n'],
+    ['version 2', '\r\n\r\n\0\r\nQUIT\n\x20\0\0\x03\x04\0\0'],
+  ])('answers after a PROXY header of %s', async (_, header) => {
+    await check.start();
+    const socket = connect(port, '127.0.0.1');
+    socket.write(`${header}GET / HTTP/1.0\r\n\r\n`);
+    expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 200/);
+    socket.destroy();
+  });
+
+  it.each([
     ['one machine', () => '127.0.0.2'],
     ['the address of the balancer', () => '127.0.0.1'],
     ['as many machines', (index: number) => `127.1.${index >> 7}.${(index % 128) + 1}`],

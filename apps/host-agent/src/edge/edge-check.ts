@@ -2,11 +2,13 @@
 // serve a published port now. It answers from memory, and needs no manager.
 
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
+import { createServer as createHttpServer } from 'node:http';
+import { createServer, type Server, type Socket } from 'node:net';
 import { limitConnections } from '@skein/machine';
 import { fault, type Fault } from '@skein/problems';
 import { parsePorts, type SharedPort } from '@skein/share';
 import type { HostAgentConfig } from '../host-agent.config';
+import { skipProxyHeader } from './proxy-header';
 import { edgeRefusal, type EdgeFacts } from './edge-verdict';
 
 export type EdgeSettings = Pick<
@@ -23,6 +25,7 @@ const portsPath = /^\/ports\/(?<ports>.+?)\/?$/;
 export class EdgeCheck {
   faults: readonly Fault[] = [];
   #server: Server | undefined;
+  #sockets: Iterable<Socket> = [];
   #state: 'new' | 'started' | 'stopped' = 'new';
   #isShuttingDown = false;
 
@@ -45,13 +48,22 @@ export class EdgeCheck {
   async open(): Promise<void> {
     const { edgeCheckPort: port, edgeCheckAddress: address } = this.settings;
     if (port === undefined || this.#state !== 'started' || this.#server !== undefined) return;
-    const server = (this.#server = createServer((request, response) => {
+    const http = createHttpServer((request, response) => {
       void this.#answer(request.url ?? '').then(([status, text]) =>
         response.writeHead(status, { 'content-type': 'text/plain' }).end(`${text}\n`),
       );
+    });
+    const server = (this.#server = createServer({ allowHalfOpen: true }, (socket) => {
+      socket.setTimeout(idleMs, () => socket.destroy()).on('error', () => undefined);
+      void skipProxyHeader(socket).then(() => {
+        http.emit('connection', socket);
+        socket.resume();
+      });
     }));
-    limitConnections(server, maxConnections);
-    server.setTimeout(idleMs).on('error', () => undefined);
+    this.#sockets = limitConnections(
+      server.on('error', () => undefined),
+      maxConnections,
+    );
     try {
       await once(server.listen(port, address), 'listening');
       this.faults = [];
@@ -74,7 +86,7 @@ export class EdgeCheck {
   stop(): void {
     this.#state = 'stopped';
     this.#server?.close();
-    this.#server?.closeAllConnections();
+    for (const socket of this.#sockets) socket.destroy();
   }
 
   async #answer(url: string): Promise<[status: number, text: string]> {

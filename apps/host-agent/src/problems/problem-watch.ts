@@ -1,14 +1,13 @@
 // Looks regularly at what this host's containers get, and keeps the problems for the heartbeat and
 // for `skein doctor` (P15). It only reads, and sends nothing to any container.
 
-import { Rounds, type Time } from '@skein/basics';
+import { groupBy, Rounds, type Time } from '@skein/basics';
 import { maxReportedLength, maxReportedProblems, type ReportedProblem } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import type { HostPart } from '../host-part';
 
 const lookEveryMs = 5_000;
-/** So that one kind of problem leaves room for the others. */
-const maxOfCode = 6;
+const maxOfSubject = 3;
 
 export class ProblemWatch {
   problems: readonly ReportedProblem[] = [];
@@ -31,11 +30,7 @@ export class ProblemWatch {
 
   async #look(): Promise<void> {
     const found = await Promise.all(this.parts.map((part) => this.#ask(part)));
-    const counts = new Map<string, number>();
-    this.problems = found
-      .flat()
-      .toSorted((a, b) => Number(a.isTentative ?? false) - Number(b.isTentative ?? false))
-      .filter(({ code }) => counts.set(code, (counts.get(code) ?? 0) + 1).get(code)! <= maxOfCode)
+    this.problems = inTurns(found.flat())
       .slice(0, maxReportedProblems)
       .map((problem) => ({ ...problem, detail: problem.detail.slice(0, maxReportedLength) }));
   }
@@ -48,4 +43,21 @@ export class ProblemWatch {
       return [];
     }
   }
+}
+
+/** Sorts the problems so that no noisy container, and no one code, takes the room of the others. */
+export function inTurns(problems: readonly ReportedProblem[]): ReportedProblem[] {
+  const byCertainty = (a: ReportedProblem, b: ReportedProblem): number =>
+    Number(a.isTentative ?? false) - Number(b.isTentative ?? false);
+  const alternating = (groups: readonly ReportedProblem[][]): ReportedProblem[] =>
+    groups
+      .flatMap((group) => [...group.entries()])
+      .sort(([one], [other]) => one - other)
+      .map(([, problem]) => problem);
+  const ofCodes = [...groupBy(problems.toSorted(byCertainty), ({ code }) => code).values()];
+  const fair = ofCodes.map((ofCode) => {
+    const bySubject = groupBy(ofCode, ({ network, name }) => `${network}/${name}`);
+    return alternating([...bySubject.values()].map((group) => group.slice(0, maxOfSubject)));
+  });
+  return alternating(fair).sort(byCertainty);
 }

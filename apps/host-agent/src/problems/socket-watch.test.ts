@@ -9,7 +9,7 @@ const loopback = [{ address: '127.0.0.1', port: 80 }];
 const published = [{ protocol: 'tcp', port: 8080, targetPort: 80 }];
 
 /** Looks at a container every five seconds, and returns the problems that are then certain. */
-async function after(looks: number, stateAt: (look: number) => Partial<TcpState>, fields = {}) {
+async function reports(looks: number, stateAt: (look: number) => Partial<TcpState>, fields = {}) {
   const web = { id: 'e1', name: 'web-1', networkId: 'n1', addresses: ['10.1.0.2/24'], ...fields };
   const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }];
   const share = {
@@ -29,11 +29,28 @@ async function after(looks: number, stateAt: (look: number) => Partial<TcpState>
   const watch = new SocketWatch({ monotonicMs: () => look * 5_000 }, read);
   const find = () => watch.problems(ownContainers(share, 'h1'), share);
   for (; look < looks; look += 1) await find();
-  return (await find()).filter(({ isTentative }) => !isTentative).map(({ detail }) => detail);
+  return (await find()).filter(({ isTentative }) => !isTentative);
 }
+
+const after = async (...given: Parameters<typeof reports>) =>
+  (await reports(...given)).map(({ detail }) => detail);
+
+it('gives a wrong port, a dead server and each published port its own subject', async () => {
+  const names = async (listeners: TcpState['listeners'], fields = {}) =>
+    (await reports(30, (refused) => ({ listeners, refused }), fields)).map(({ name }) => name);
+  const hostPorts = [...published, { protocol: 'tcp', port: 443, targetPort: 443 }];
+  expect(await names(everywhere)).toEqual(['web-1']);
+  expect(await names([])).toEqual(['web-1:all']);
+  expect(await names([], { hostPorts })).toEqual(['web-1:80', 'web-1:443']);
+});
 
 it.each([
   ['only on the loopback address', loopback, 'only on 127.0.0.1:80. Let it listen on 0.0.0.0'],
+  [
+    'only for IPv6',
+    [{ address: '::', port: 80, isIpv6Only: true }],
+    'only on [::]:80. Let it listen on 0.0.0.0',
+  ],
   [
     'at another port',
     [{ address: '::', port: 3000 }],

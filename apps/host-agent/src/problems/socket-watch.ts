@@ -64,7 +64,7 @@ export class SocketWatch {
       // A health check says better whether such a container serves.
       const isChecked = endpoint.unready !== undefined;
       return [
-        isChecked ? undefined : listenerProblem(container, seen, targets.get(endpoint.id) ?? []),
+        ...(isChecked ? [] : listenerProblems(container, seen, targets.get(endpoint.id) ?? [])),
         isChecked ? undefined : localhostProblem(container, seen),
         waitProblem(container, seen, share),
       ].filter((problem) => problem !== undefined);
@@ -86,25 +86,32 @@ export class SocketWatch {
   }
 }
 
-function listenerProblem(
+/** Each published port has a subject of its own, and so has a dead server. A mute hides no other. */
+function listenerProblems(
   { endpoint, place, subject }: OwnContainer,
   { state: { listeners }, sinceMs, readAtMs, refusedAtMs }: Seen,
   targets: readonly number[],
-): Report | undefined {
-  const own = ['0.0.0.0', '::', ...endpoint.addresses.map(withoutPrefix)];
-  const open = listeners.filter(({ address }) => own.includes(address)).map(({ port }) => port);
-  const missing = targets.find((port) => !open.includes(port));
-  const refusals = refusedAtMs.filter((atMs) => readAtMs - atMs < recentMs).length;
+): Report[] {
   const ageMs = readAtMs - sinceMs;
-  if ((missing === undefined && refusals === 0) || ageMs < shortStartMs) return undefined;
+  if (ageMs < shortStartMs) return [];
+  const own = ['0.0.0.0', '::', ...endpoint.addresses.map(withoutPrefix)];
+  const open = listeners.filter(({ address }) => own.includes(address));
+  const hasIpv6 = endpoint.addresses.some((address) => address.includes(':'));
+  const ports = open.filter(({ isIpv6Only }) => hasIpv6 || !isIpv6Only).map(({ port }) => port);
   const sockets = listeners.slice(0, maxNamed).map(socketText).join(', ');
-  const finding =
-    missing === undefined
-      ? `${place} refuses connections. It listens`
-      : `A published port leads to port ${missing} of ${place}, which listens`;
   const hasStarted = listeners.length > 0 || ageMs >= longStartMs;
-  const isCertain = hasStarted && (missing !== undefined || refusals > 1);
-  return report(listenerCase(listeners, missing), { finding, sockets }, subject, isCertain);
+  const at = (port: number | 'all') => ({ ...subject, name: `${subject.name}:${port}` });
+  const ofTargets = [...new Set(targets)]
+    .filter((port) => !ports.includes(port))
+    .map((port) => {
+      const finding = `A published port leads to port ${port} of ${place}, which listens`;
+      return report(listenerCase(listeners, port), { finding, sockets }, at(port), hasStarted);
+    });
+  const refusals = refusedAtMs.filter((atMs) => readAtMs - atMs < recentMs).length;
+  if (ofTargets.length > 0 || refusals === 0) return ofTargets;
+  const values = { finding: `${place} refuses connections. It listens`, sockets };
+  const about = ports.length === 0 ? at('all') : subject;
+  return [report(listenerCase(listeners, undefined), values, about, hasStarted && refusals > 1)];
 }
 
 function listenerCase(
@@ -112,8 +119,8 @@ function listenerCase(
   missing: number | undefined,
 ): ReportId<'not_listening'> {
   if (listeners.length === 0) return 'not_listening.nowhere';
-  const isLocal = ({ address, port }: Wait['server']): boolean =>
-    isLoopback(address) && port === (missing ?? port);
+  const isLocal = ({ address, port, isIpv6Only }: TcpState['listeners'][number]): boolean =>
+    isIpv6Only ? port === missing : isLoopback(address) && port === (missing ?? port);
   if (listeners.some(isLocal)) return 'not_listening.loopback';
   return missing === undefined ? 'not_listening.otherPort' : 'not_listening.unpublished';
 }

@@ -3,18 +3,22 @@
 // host.
 
 import type { ShareNetwork } from '@skein/contracts';
-import { hostRanges, uplinkOf } from '@skein/dataplane';
+import { hostRanges, plannedRoutes, uplinkOf } from '@skein/dataplane';
 import { detoursOf } from '@skein/netlink';
 import { fault, type Fault } from '@skein/problems';
 
 export async function divertedUplinks(
   networks: readonly ShareNetwork[],
-  vtep: string,
+  { hostId, vtep }: { readonly hostId: string; readonly vtep: string },
 ): Promise<Fault[]> {
   const targets = networks.flatMap((network) => {
     const { hostDevice, families } = uplinkOf(network, { vtep });
+    // A VPN may spare the uplink's own prefix as a LAN. Transit addresses are outside of it.
+    const transit = plannedRoutes(network)
+      .filter(({ hosts }) => hosts.includes(hostId))
+      .map(({ family, transitAddress }) => ({ family, inner: transitAddress }));
     return [
-      ...families.map(({ family, inner }) => ({
+      ...[...families, ...transit].map(({ family, inner }) => ({
         hostDevice,
         address: inner,
         prefix: hostRanges[family],
@@ -29,7 +33,7 @@ export async function divertedUplinks(
     ];
   });
   const detours = await detoursOf(targets.map(({ address }) => address));
-  return targets.flatMap(({ hostDevice, address, prefix, traffic }) => {
+  const faults = targets.flatMap(({ hostDevice, address, prefix, traffic }) => {
     const detour = detours.get(address);
     if (detour === undefined || detour.device === hostDevice) return [];
     const ipRule = prefix.includes(':') ? 'ip -6 rule' : 'ip rule';
@@ -41,4 +45,5 @@ export async function divertedUplinks(
       prefix,
     });
   });
+  return [...new Map(faults.map((found) => [found.message, found])).values()];
 }

@@ -104,7 +104,7 @@ export class HostServices {
     const hidden = hiddenNetworks(networks);
     const findings = [
       ...(await this.#keepFirewall(needs)),
-      ...(await divertedUplinks(networks, this.options.vtep)),
+      ...(await divertedUplinks(networks, this.options)),
       ...[...hidden].map(([{ name }, first]) =>
         fault('host_access_overlaps', { first: first.name, name }),
       ),

@@ -5,7 +5,7 @@ import { demand, soon } from '../checks';
 import { joinCommandIn } from '../host-setup';
 import { addressOf, hostIds, internetAddress, type HostId } from '../hosts';
 import type { Operator } from '../step';
-import { advisedStates, lostManager, type AdvisedState } from './warnings';
+import { advisedStates, type AdvisedState } from './warnings';
 
 export const worker = 'h4';
 /** A network with one container on each host. */
@@ -396,10 +396,12 @@ export const brokenStates: readonly (BrokenState | AdvisedState)[] = [
     names: [worker],
     isWarning: true,
   },
-  lostManager,
   {
-    title: 'that manager still has the secrets',
-    cause: () => Promise.resolve(),
+    title: 'a manager that is lost for good still has the secrets',
+    cause: async (operator) => {
+      await operator.hosts.cutPower(worker);
+      await soon(() => operator.skein(`host remove ${worker} --yes`));
+    },
     askedOn: ['h1'],
     problem: 'secrets_on_removed_host',
     names: [worker],

@@ -93,17 +93,3 @@ export const advisedStates = (network: string): readonly AdvisedState[] => [
     values: { LAYOUT: '$([ -e /etc/skein/combined-layout ] && echo combined || echo separate)' },
   },
 ];
-
-/** h4 is a manager. It leaves the cluster without that host, and with a warning of its secrets. */
-export const lostManager: AdvisedState = {
-  title: 'a manager is lost for good',
-  cause: ({ hosts }) => hosts.cutPower('h4'),
-  host: 'h1',
-  // `doctor` advises it for the silent manager, for its host, and for the manager that is down.
-  advice: [
-    'table/access: skein host remove',
-    'table/access: skein host remove',
-    'table/access: skein host remove',
-  ],
-  follow: ({ hosts }, command) => hosts.on('h1', `${command} --yes`),
-};

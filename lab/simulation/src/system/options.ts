@@ -1,7 +1,7 @@
 // The conditions of one simulated system. Each seed draws its own.
 
 import type { ReplicaConditions } from '../cluster/options';
-import type { NetworkConditions } from '../network';
+import { calmNetwork, type NetworkConditions } from '../network';
 import type { Random } from '../random';
 import type { PlantedSystemFault } from './planted-faults';
 
@@ -11,6 +11,8 @@ export interface SystemSimulationOptions {
   readonly planted?: PlantedSystemFault;
   /** `addresses`: many short-lived containers, and faults of the address service above all. `encryption`: encrypted networks. */
   readonly focus?: 'addresses' | 'encryption';
+  /** Cuts the routes between three NATS servers, in place of the other faults. */
+  readonly routeCuts?: 'withMoves' | 'withoutMoves';
   /** Default: Skein's managers. */
   readonly store?: 'etcd';
   /** Called with one line for each event. */
@@ -107,6 +109,8 @@ export function drawSystemConditions(
     watchCharacters: random.pick([700, 2_000, 160 * 1024]),
     managers: managerConditions(random),
   };
+  if (options.routeCuts !== undefined)
+    return { ...drawn, faultKinds: ['clockJump'], network: calmNetwork, gossip: calmNetwork };
   if (options.store === 'etcd') {
     const kinds = etcdFaultKinds.filter(() => random.chance(0.6));
     // Those of the store come as often as all others.

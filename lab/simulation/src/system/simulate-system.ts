@@ -30,6 +30,7 @@ import { Operator } from './operator';
 import type { PlantedSystemFault } from './planted-faults';
 import { PolicyOwner } from './policy-owner';
 import { Programs } from './programs';
+import { RouteCuts } from './route-cuts';
 import type { Service } from './service';
 import type { SystemRule } from './rules';
 import type { StoreCluster } from './store-cluster';
@@ -44,6 +45,7 @@ interface SystemDetails {
   /** Checked connections that rules had to refuse. */
   readonly refused: number;
   readonly revisions: number;
+  readonly routeCuts: number;
   readonly tunnel: NoClearFrames['counts'];
   readonly repairs: Readonly<Record<string, number>>;
   /** Time from the end of all faults until the system had recovered. */
@@ -85,6 +87,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   private readonly gateway: Place;
   private readonly gatewayMessenger: Conversations;
   private readonly gatewayStore: Store;
+  private readonly routeCuts: RouteCuts | undefined;
   private convergedMs = 0;
 
   constructor(
@@ -171,6 +174,22 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       answersEarly,
     });
     this.faults = this.makeFaults();
+    this.routeCuts = options.routeCuts && this.makeRouteCuts(options.routeCuts === 'withoutMoves');
+  }
+
+  private makeRouteCuts(staysOnServer: boolean): RouteCuts {
+    const { simulation, store, registries, ipams, hosts, workloads } = this;
+    const services = [...registries, ...ipams].map(({ name }) => name);
+    return new RouteCuts({
+      nats: this.nats,
+      time: this.gateway.time,
+      random: simulation.random.fork(),
+      services: [...store.members.map(({ id }) => id), ...services, 'gateway'],
+      agents: [...hosts.keys()],
+      attach: (id) => workloads.attachOne(hosts.get(id) as Host, networks[0]?.id ?? ''),
+      onPause: (message) => simulation.violations.report('liveness', message),
+      staysOnServer,
+    });
   }
 
   private committedRevision(revision: RevisionEvents): void {
@@ -303,6 +322,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     workloads.start();
     void this.networkOwner.work();
     void this.policyOwner.work();
+    void this.routeCuts?.run();
     this.lookForever();
   }
 
@@ -331,6 +351,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     workloads.stop();
     this.networkOwner.stop();
     this.policyOwner.stop();
+    this.routeCuts?.stop();
     faults.stop();
     const convergence = new Convergence({
       simulation,
@@ -357,6 +378,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       pairs: dataPlane.pairsSeen,
       refused: policies.refused,
       revisions: committed.revision,
+      routeCuts: this.routeCuts?.count ?? 0,
       tunnel: noClearFrames.counts,
       repairs: authority.repairs,
       convergedMs: Math.round(convergedMs),

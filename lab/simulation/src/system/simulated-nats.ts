@@ -35,6 +35,7 @@ type Parcel = Publication | Reply | Direct;
 
 interface Carried {
   readonly parcel: Parcel;
+  readonly from: string;
   /** How often the server had been down when this was sent. An outage loses messages on their way. */
   readonly downs: number;
 }
@@ -49,6 +50,8 @@ export interface Subscriber {
 export class SimulatedNats {
   readonly network: SimulatedNetwork<Carried>;
   isDown = false;
+  /** Whether the servers of two programs have a route. By default, all share one server. */
+  hasRoute = (_one: string, _other: string): boolean => true;
   private downs = 0;
   private readonly subscribers = new SubjectMap<Subscriber>();
   private readonly waiting = new Map<number, (outcome: Outcome) => void>();
@@ -68,9 +71,9 @@ export class SimulatedNats {
       queue,
       random.fork(),
       conditions,
-      (to, { parcel, downs }) => {
+      (to, { parcel, from, downs }) => {
         if (this.isDown || downs !== this.downs) return;
-        if (to === natsName) this.route(parcel);
+        if (to === natsName) this.route(from, parcel);
         else this.deliver(parcel);
       },
     );
@@ -90,6 +93,10 @@ export class SimulatedNats {
     }
   }
 
+  disconnect(name: string, forMs: number): void {
+    this.connectedAt.set(name, this.queue.nowMs + forMs);
+  }
+
   isConnected(name: string): boolean {
     return !this.isDown && (this.connectedAt.get(name) ?? 0) <= this.queue.nowMs;
   }
@@ -101,7 +108,7 @@ export class SimulatedNats {
 
   send(from: string, parcel: Parcel): void {
     if (!this.isConnected(from)) return;
-    this.network.send(from, natsName, { parcel, downs: this.downs }, streamOf(parcel));
+    this.network.send(from, natsName, { parcel, from, downs: this.downs }, streamOf(parcel));
   }
 
   subscribe(subject: string, subscriber: Subscriber): () => void {
@@ -120,14 +127,17 @@ export class SimulatedNats {
     this.waiting.delete(id);
   }
 
-  private route(parcel: Parcel): void {
-    if (parcel.kind !== 'publication') return this.pass(parcel.to, parcel);
+  private route(from: string, parcel: Parcel): void {
+    if (parcel.kind !== 'publication') {
+      if (this.hasRoute(from, parcel.to)) this.pass(parcel.to, parcel);
+      return;
+    }
     const { subject, asker } = parcel;
     if (asker !== undefined) {
       if (this.routed.has(asker.id)) return;
       this.routed.add(asker.id);
     }
-    const chosen = this.chosenFor(subject);
+    const chosen = this.chosenFor(from, subject);
     if (chosen.length === 0 && asker !== undefined) {
       const { name: to, id } = asker;
       return this.pass(to, { kind: 'reply', id, to, outcome: 'nobody' });
@@ -146,13 +156,13 @@ export class SimulatedNats {
   }
 
   /** One subscriber of each queue group, and all subscribers without a group. */
-  private chosenFor(subject: string): Subscriber[] {
+  private chosenFor(from: string, subject: string): Subscriber[] {
     const chosen: Subscriber[] = [];
     const groups = new Map<string, Subscriber[]>();
     for (const subscriber of this.subscribers.matching(subject)) {
       const { receiver, life, queue } = subscriber;
       if (receiver.life !== life) this.subscribers.delete(subscriber);
-      else if (!this.isConnected(receiver.name)) continue;
+      else if (!this.isConnected(receiver.name) || !this.hasRoute(from, receiver.name)) continue;
       else if (queue === undefined) chosen.push(subscriber);
       else groups.set(queue, [...(groups.get(queue) ?? []), subscriber]);
     }
@@ -162,7 +172,7 @@ export class SimulatedNats {
 
   private pass(to: string, parcel: Parcel, stream?: string): void {
     if (!this.isConnected(to)) return;
-    this.network.send(natsName, to, { parcel, downs: this.downs }, stream);
+    this.network.send(natsName, to, { parcel, from: natsName, downs: this.downs }, stream);
   }
 
   private deliver(parcel: Parcel): void {

@@ -1,5 +1,7 @@
 // Small questions about the host's own namespace and about sandboxes. They are asked in the calling thread.
 
+import { tryOr } from '@skein/basics';
+import { readOwnFile } from '@skein/machine';
 import { Socket } from 'node:net';
 import type { DuplexOptions } from 'node:stream';
 import { deleteAddress, getAddresses, parseAddress, putAddress } from './address-messages';
@@ -41,6 +43,15 @@ export function interfacesOf(sandbox: string): Promise<SandboxInterface[] | null
       const addresses = all.filter((each) => each.index === index).map((each) => each.address);
       return { name, mac, isUp, addresses };
     });
+  });
+}
+
+/** Each namespace has its own count, and all have the same limit. Null if it tracks none. */
+export function trackedConnections(path: string): Promise<{ count: number; most: number } | null> {
+  return inspect(path, async (namespace) => {
+    const read = (name: string): number =>
+      Number(namespace.inside(() => readOwnFile(`/proc/sys/net/netfilter/nf_conntrack_${name}`)));
+    return tryOr(() => ({ count: read('count'), most: read('max') }), null);
   });
 }
 

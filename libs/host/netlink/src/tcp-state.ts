@@ -7,7 +7,7 @@ import { socketsOf, TCP } from './socket-messages';
 
 export interface TcpState {
   /** Sorted by port. A socket for both families has the address `::`. */
-  readonly listeners: readonly SocketAddress[];
+  readonly listeners: readonly (SocketAddress & { readonly isIpv6Only?: boolean })[];
   /** The servers from which it has waited for an answer for more than a second. */
   readonly awaited: readonly SocketAddress[];
   /** The number of segments that it has sent again. */
@@ -27,7 +27,9 @@ const resolverAddress = '127.0.0.11';
 export function tcpStateOf(sandbox: string, before?: TcpState): Promise<TcpState | null> {
   return inspect(sandbox, async (namespace) => {
     const listeners = (await socketsOf(namespace, 'tcp', [TCP.LISTEN]))
-      .map(({ local }) => local)
+      .map(({ local, isDual }) =>
+        local.address === '::' && !isDual ? { ...local, isIpv6Only: true } : local,
+      )
       .filter(({ address }) => address !== resolverAddress)
       .sort((a, b) => a.port - b.port || (a.address < b.address ? -1 : 1));
     const read = (file: string) =>

@@ -21,7 +21,7 @@ export const problemSchema = z.object({
   severity: z.enum(['broken', 'warning']),
   subjectKind: z.enum(['cluster', 'host', 'network', 'service', 'container', 'device']),
   subject: subjectSchema.meta({
-    description: '`cluster`, the name of a host or a network, or `NETWORK/NAME`.',
+    description: '`cluster`, the name of a host or a network, or `NETWORK/NAME[:PORT]`.',
   }),
   title: z.string().meta({ description: 'The heading of `detail`, such as `host h1`.' }),
   detail: z.string(),
@@ -34,10 +34,13 @@ export const problemSchema = z.object({
     .optional()
     .meta({ description: 'The listed problem that causes this one.' }),
   isMuted: z.literal(true).optional(),
+  isNote: z.literal(true).optional().meta({
+    description: 'A fact about a set-up that works. Only a fresh list has it.',
+  }),
 });
 export type Problem = z.output<typeof problemSchema>;
 
-export const maxReportedProblems = 32;
+export const maxReportedProblems = 64;
 export const maxReportedLength = 1_000;
 
 /** A problem as an agent reports it. Without a network, its subject is the agent's host. */
@@ -45,7 +48,7 @@ export const reportedProblemSchema = z.object({
   code: codeSchema,
   network: z.string().max(128).optional(),
   /** The service or the container in that network. */
-  name: z.string().max(253).optional(),
+  name: z.string().max(260).optional(),
   /** What the agent has seen. The table adds the remedy. */
   detail: z.string().max(maxReportedLength),
   /** It may be part of a normal start or of a single try, so only a fresh list has it. */

@@ -7,7 +7,7 @@ import { SkeinError, withRetry } from '@skein/contracts';
 import { readCertificates } from '@skein/machine';
 import { Deadline } from './deadline';
 import type { Logger } from './logger';
-import type { OwnServer } from './own-server';
+import type { Reach, ServerChoice } from './server-choice';
 import { signIn } from './sign-in';
 import {
   defaultConnectTimeoutMs,
@@ -20,7 +20,7 @@ import {
 export async function openConnection(
   settings: NatsSettings,
   logger: Logger,
-  ownServer: OwnServer,
+  choice: ServerChoice,
 ): Promise<NatsConnection> {
   // Read once here: within a connection, its error would look like a server that does not answer.
   if (settings.caFile !== undefined) readAuthority(settings.caFile);
@@ -28,11 +28,14 @@ export async function openConnection(
   const deadline = Deadline.after(timeoutMs);
   let isLogged = false;
   let refusals = 0;
-  await ownServer.learn(settings.servers);
+  await choice.learn(settings.servers);
   const attempt = async (): Promise<NatsConnection> => {
     const connection = await connect({
       ...connectOptions(settings, deadline),
-      reconnectToServer: (pool) => ownServer.choose(pool),
+      reconnectToServer: (pool) => {
+        const chosen = choice.choose(pool.map(({ listen }) => listen));
+        return pool.find(({ listen }) => listen === chosen) ?? null;
+      },
     });
     // The client forgets the servers that it has tried in vain before its first connection.
     connection.setServers([...settings.servers]);
@@ -63,17 +66,24 @@ export async function openConnection(
   }
 }
 
-/** Whether this one server lets the process sign in. */
-export async function isAccepted(settings: NatsSettings, server: string): Promise<boolean> {
+/** A server that has never had a route names no server, and not even itself. */
+export function reachOf(connection: NatsConnection): Reach {
+  return connection.info?.connect_urls?.toSorted() ?? [connection.getServer()];
+}
+
+/** Undefined unless this one server lets the process sign in. */
+export async function probe(settings: NatsSettings, server: string): Promise<Reach | undefined> {
   try {
     const options = connectOptions(
       { ...settings, servers: [server] },
       Deadline.after(pingIntervalMs),
     );
-    await (await connect({ ...options, reconnect: false })).close();
-    return true;
+    const connection = await connect({ ...options, reconnect: false });
+    const reach = reachOf(connection);
+    await connection.close();
+    return reach;
   } catch {
-    return false;
+    return undefined;
   }
 }
 

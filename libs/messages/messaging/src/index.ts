@@ -11,6 +11,7 @@ export type { ConversationObserver } from './observer';
 export { answerEach, RequestBatcher, type BatchedRequest } from './request-batcher';
 export { causeOf, onBehalfOf, type OnBehalfOf, type RequestContext } from './request-context';
 export type { RequestOptions } from './requester';
+export { ServerChoice, type Reach } from './server-choice';
 export type { ServeOptions, ServiceEndpoints } from './service-endpoints';
 export type { Handler, Serving } from './serving';
 export { defaultConnectTimeoutMs, type NatsSettings, type ServiceListing } from './settings';

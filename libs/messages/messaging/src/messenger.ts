@@ -6,17 +6,19 @@ import type { Contract, ReplyOf, RequestOf } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import {
   followStatus,
-  isAccepted,
   openConnection,
   pause,
+  probe,
+  reachOf,
   type ConnectionStatus,
 } from './connection';
 import { Conversations } from './conversations';
 import { Deadline } from './deadline';
 import { silentLogger, type Logger } from './logger';
 import { natsTransport } from './nats-transport';
-import { OwnServer } from './own-server';
+import { isOwnAddress } from './own-address';
 import type { RequestOptions } from './requester';
+import { ServerChoice, type Reach } from './server-choice';
 import { schemasOf } from './service-protocol';
 import type { NatsSettings } from './settings';
 import { drainOrEnd } from './subscription';
@@ -24,6 +26,8 @@ import { drainOrEnd } from './subscription';
 /** How long a reconnection waits for pending replies, and the interval of its checks. */
 const pendingTimeoutMs = 5_000;
 const pendingPollMs = 5;
+/** The same while a route is cut, when some replies never come. */
+const urgentTimeoutMs = 250;
 
 export class Messenger extends Conversations {
   readonly #connection: NatsConnection;
@@ -33,7 +37,12 @@ export class Messenger extends Conversations {
   #asking = 0;
   #drained: Promise<void> | undefined;
 
-  private constructor(connection: NatsConnection, settings: NatsSettings, logger: Logger) {
+  private constructor(
+    connection: NatsConnection,
+    private readonly choice: ServerChoice,
+    settings: NatsSettings,
+    logger: Logger,
+  ) {
     const { checkReplies, listing } = settings;
     super(
       natsTransport(connection, () => this.connected),
@@ -44,11 +53,24 @@ export class Messenger extends Conversations {
 
   /** Waits for the server for up to `settings.connectTimeoutMs`. Later it reconnects without a limit. Throws a SkeinError. */
   static async connect(settings: NatsSettings, logger: Logger = silentLogger): Promise<Messenger> {
-    const ownServer = new OwnServer((server) => isAccepted(settings, server));
-    const connection = await openConnection(settings, logger, ownServer);
-    const messenger = new Messenger(connection, settings, logger);
+    const choice = new ServerChoice({
+      time: systemTime,
+      isOwnAddress,
+      probe: (server) => probe(settings, server),
+      isOneOfMany: settings.isOneOfMany === true,
+    });
+    const connection = await openConnection(settings, logger, choice);
+    const messenger = new Messenger(connection, choice, settings, logger);
     void followStatus(connection, logger, (status) => messenger.#changed(status));
-    void ownServer.keep(connection, () => messenger.reconnect());
+    void choice.keep({
+      isClosed: () => connection.isClosed(),
+      servers: () => connection.getServers().map(({ listen }) => listen),
+      current: () =>
+        messenger.connected
+          ? { server: connection.getServer(), reach: reachOf(connection) }
+          : undefined,
+      reconnect: (isUrgent) => messenger.reconnect(isUrgent ? urgentTimeoutMs : undefined),
+    });
     return messenger;
   }
 
@@ -90,8 +112,8 @@ export class Messenger extends Conversations {
    * Reconnects with the current credentials and keeps the subscriptions. First waits a while for pending replies. The server accepts this
    * process's replies only on the connection that received the request, and drops replies to it while it is away.
    */
-  async reconnect(): Promise<void> {
-    const limit = Deadline.after(pendingTimeoutMs);
+  async reconnect(waitMs = pendingTimeoutMs): Promise<void> {
+    const limit = Deadline.after(waitMs);
     const isBusy = () => this.#asking > 0 || this.services.some((service) => service.pending > 0);
     while (isBusy() && !limit.expired) await pause(pendingPollMs);
     if (!this.connected) return;
@@ -106,6 +128,11 @@ export class Messenger extends Conversations {
   /** The address of this process, as the server sees it. */
   get seenAddress(): string | undefined {
     return this.#connection.info?.client_ip;
+  }
+
+  /** The servers that the one on this machine has no route to, although others have. */
+  get missingRoutes(): Reach {
+    return this.choice.missingRoutes;
   }
 
   get serverVersion(): string | undefined {

@@ -15,6 +15,8 @@ export interface NatsSettings {
   readonly caFile?: string | undefined;
   /** Prefix of reply subjects. Users with limited permissions have their own. */
   readonly inboxPrefix?: string | undefined;
+  /** True for an agent, which changes its server less readily than a service does. */
+  readonly isOneOfMany?: boolean | undefined;
   /** How long the first connect is retried. */
   readonly connectTimeoutMs?: number | undefined;
   /** Description of this process's services in NATS' services protocol. */

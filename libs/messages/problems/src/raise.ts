@@ -57,7 +57,7 @@ export function problemOf(
   text: string,
   { stepsOn, ...differences }: Circumstances = {},
 ): RaisedProblem {
-  const { code, severity = 'warning', facts, remedy, steps, title } = kind;
+  const { code, severity = 'warning', facts, remedy, steps, title, isNote } = kind;
   const rounds = stepsOn?.map((host) => ({ ...values, HOST: host })) ?? [values];
   return {
     code,
@@ -66,6 +66,7 @@ export function problemOf(
     title: title === undefined ? titleOf(subject) : filled(title, values),
     detail: facts === undefined ? text : `${text}. ${filled(remedy, values).replace(/\.$/, '')}`,
     ...(steps && { remedy: rounds.flatMap((round) => stepsOf(kind, round)) }),
+    ...(isNote && { isNote, patienceMs: Infinity }),
     ...differences,
   };
 }

@@ -4,8 +4,11 @@
 import type { Server, Socket } from 'node:net';
 import { groupBy } from '@skein/basics';
 
-/** Beyond `most`, a new connection ends the oldest one of the address that has the most. */
-export function limitConnections(server: Server, most: number): void {
+/**
+ * Beyond `most`, a new connection ends the oldest one of the address that has the most. Returns
+ * the set of open connections.
+ */
+export function limitConnections(server: Server, most: number): ReadonlySet<Socket> {
   const open = new Set<Socket>();
   server.on('connection', (socket: Socket) => {
     open.add(socket.once('close', () => open.delete(socket)));
@@ -15,4 +18,5 @@ export function limitConnections(server: Server, most: number): void {
     open.delete(oldest);
     oldest.destroy();
   });
+  return open;
 }

@@ -108,7 +108,8 @@ export async function bypassProblems(
   const isProtected = policy === 'deny' || egressRoutes !== undefined;
   if (!isProtected || view.state.endpointsOf(id).size === 0) return [];
   const found = await waysOut.list(id, context).catch((thrown: unknown) => SkeinError.from(thrown));
-  const problemOf = (warning: string) => raise('policy_bypassed', ofNetwork(name), { warning });
+  const problemOf = (warning: string) =>
+    raise('policy_bypassed.link', ofNetwork(name), { warning });
   const pastEgress = (found instanceof SkeinError ? [] : (found.pastEgress ?? [])).map((warning) =>
     raise('egress_bypassed', ofNetwork(name), { warning }),
   );
@@ -119,7 +120,12 @@ export async function bypassProblems(
   const hosts = found.silent.flatMap((host) => view.host(host)?.id ?? []);
   return [
     ...pastEgress,
-    ...found.ways.map(({ detail }) => problemOf(detail)),
+    // The operator has given them that other network, and its policy.
+    ...found.ways.map(({ kind, detail: warning }) =>
+      kind === 'network'
+        ? raise('policy_bypassed.network', ofNetwork(name), { warning })
+        : problemOf(warning),
+    ),
     ...unchecked.map((problem) => ({ ...problem, hosts, patienceMs: rebootMs })),
   ];
 }

@@ -82,11 +82,12 @@ export class ProblemList {
     this.#isFreshWanted ||= isFresh;
     if (isFresh || this.#failure !== undefined) await this.#rounds.run();
     if (this.#failure !== undefined) throw SkeinError.from(this.#failure);
+    const subject = query.subject?.toLowerCase();
     const asked = (isFresh ? this.#tracker.present() : this.#tracker.lasting()).filter(
       (problem) =>
         (!host || problem.hosts?.includes(host.id) === true) &&
         (!network || problem.network === network.name) &&
-        (query.subject === undefined || problem.subject === query.subject.toLowerCase()),
+        (subject === undefined || `${problem.subject}:`.startsWith(`${subject}:`)),
     );
     return { problems: shortened(asked), revision: view.revision };
   }

@@ -72,15 +72,20 @@ it('keeps the problems of the last registry until the hosts can have reported ag
   expect(tracker.announced()).toEqual([stored[1]]);
 });
 
-it('mutes one subject with its consequences, but no unconfirmed restore', () => {
+it('mutes a host with what follows for it, but no dead port and no unconfirmed restore', () => {
   const restored = raise('restore_unconfirmed.advice', ofCluster, {});
+  const manager = raise('manager_down', ofHost({ id: 'h1' }), {});
   const mutes = [down('h1'), restored].map(({ code, subject }) => ({ code, subject }));
-  during(60, [down('h1'), cutOff, down('h2'), restored], mutes);
-  expect(tracker.announced().map(({ subject }) => subject)).toEqual(['h2', 'cluster']);
-  expect(namesOf(tracker.lasting().filter(({ isMuted }) => isMuted))).toEqual([
-    'host_down',
-    cutOff.code,
-  ]);
+  during(60, [down('h1'), manager, cutOff, down('h2'), restored], mutes);
+  expect(tracker.announced().map(({ subject }) => subject)).toEqual(['h2', 'shop', 'cluster']);
+  const muted = tracker.lasting().filter(({ isMuted }) => isMuted);
+  expect(namesOf(muted)).toEqual(['host_down', 'manager_down']);
+});
+
+it('never announces a note', () => {
+  during(7_200, [raise('too_few_managers.one', ofCluster, {})]);
+  expect(tracker.present()).toMatchObject([{ isNote: true }]);
+  expect(tracker.lasting()).toEqual([]);
 });
 
 it('stays short when 5,000 hosts are down', () => {

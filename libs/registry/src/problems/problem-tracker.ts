@@ -3,7 +3,8 @@
 
 import { groupBy, type Time } from '@skein/basics';
 import type { Mute, Problem } from '@skein/contracts';
-import { groupByCause, keyOf, kindOf, usualPatienceMs, type RaisedProblem } from '@skein/problems';
+import { groupByCause, keyOf, kindOf, usualPatienceMs } from '@skein/problems';
+import type { CauseGroup, RaisedProblem } from '@skein/problems';
 
 /** The problems with one code and one subject. */
 interface Tracked {
@@ -60,7 +61,7 @@ export class ProblemTracker {
       const begun = { since: this.time.wallMs(), firstSeenMs: nowMs, aloneSinceMs: nowMs };
       this.#tracked.set(key, { ...begun, ...this.#tracked.get(key), problems, isPresent: true });
     }
-    const causes = new Set(grouped(this.#settled()).map(([cause]) => keyOf(cause)));
+    const causes = new Set(this.#grouped(this.#settled()).map(([cause]) => keyOf(cause)));
     for (const [key, tracked] of this.#tracked) {
       if (!tracked.isPresent) continue;
       const certain = tracked.problems.filter((problem) => patienceOf(problem) < Infinity);
@@ -74,7 +75,7 @@ export class ProblemTracker {
 
   /** Returns the problems of the last round, also those that have only just begun. */
   present(): Problem[] {
-    return this.#shown(grouped(this.#settled()));
+    return this.#shown(this.#grouped(this.#settled()));
   }
 
   /** Returns the problems that have lasted, with their consequences. */
@@ -82,7 +83,9 @@ export class ProblemTracker {
     const isListed = (problem: Problem) => this.#tracked.get(keyOf(problem))?.listed !== undefined;
     const listed = [...this.#tracked.values()].flatMap((tracked) => tracked.listed?.problems ?? []);
     const others = this.#settled().filter((one) => !isListed(one) && patienceOf(one) < Infinity);
-    return this.#shown(grouped([...listed, ...others]).filter((group) => group.some(isListed)));
+    return this.#shown(
+      this.#grouped([...listed, ...others]).filter((group) => group.some(isListed)),
+    );
   }
 
   /** Returns the problems that have lasted as causes, and are not muted. */
@@ -101,8 +104,19 @@ export class ProblemTracker {
     );
   }
 
-  /** Puts what is broken first. The mute of a cause holds for its consequences too. */
-  #shown(groups: ReturnType<typeof grouped>): Problem[] {
+  /** A muted cause keeps only its consequences for hosts and the cluster, and hides no other. */
+  #grouped(problems: readonly RaisedProblem[]): CauseGroup<RaisedProblem>[] {
+    const isKept = (problem: RaisedProblem, at: number): boolean =>
+      at === 0 || problem.subjectKind === 'host' || problem.subjectKind === 'cluster';
+    return groupByCause(problems, (problem) => problem).flatMap((group) => {
+      if (!this.#muted.has(keyOf(group[0]))) return [group];
+      const others = group.filter((problem, at) => !isKept(problem, at));
+      return [group.filter(isKept) as CauseGroup<RaisedProblem>, ...this.#grouped(others)];
+    });
+  }
+
+  /** Puts what is broken first. The mute of a cause holds for its group. */
+  #shown(groups: CauseGroup<RaisedProblem>[]): Problem[] {
     const isBroken = (group: readonly Problem[]) => group.some((one) => one.severity === 'broken');
     const isMuted = (problem: Problem): boolean => this.#muted.has(keyOf(problem));
     const sorted = groups.toSorted((a, b) => Number(isBroken(b)) - Number(isBroken(a)));
@@ -121,8 +135,6 @@ export class ProblemTracker {
     });
   }
 }
-
-const grouped = (problems: readonly RaisedProblem[]) => groupByCause(problems, (one) => one);
 
 /** Several hosts may report the same problem of a network or a service. */
 function merged(problems: readonly RaisedProblem[]): RaisedProblem[] {

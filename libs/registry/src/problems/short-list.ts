@@ -10,8 +10,9 @@ const maxDetailLength = 2_000;
 
 /** Keeps the first problems of each code. One more problem counts the others. */
 export function shortened(problems: readonly Problem[]): Problem[] {
-  // A cause must not make room for consequences, nor for what is muted.
-  const kindOf = ({ code, isMuted, followsFrom }: Problem) => `${code} ${isMuted} ${!followsFrom}`;
+  // A cause must not make room for consequences, nor for notes or what is muted.
+  const kindOf = ({ code, isMuted, isNote, followsFrom }: Problem) =>
+    `${code} ${isMuted} ${isNote} ${!followsFrom}`;
   const byKind = groupBy(problems, kindOf);
   const seen = new Map<string, number>();
   return problems.flatMap((problem) => {
@@ -25,7 +26,7 @@ export function shortened(problems: readonly Problem[]): Problem[] {
 }
 
 function summaryOf(first: Problem, rest: readonly Problem[]): Problem {
-  const { code, severity, since, followsFrom, isMuted } = first;
+  const { code, severity, since, followsFrom, isMuted, isNote } = first;
   const all = [first, ...rest];
   const subjects = [...new Set(all.map(({ subject }) => subject))];
   const hosts = [...new Set(all.flatMap((problem) => problem.hosts ?? []))];
@@ -40,6 +41,7 @@ function summaryOf(first: Problem, rest: readonly Problem[]): Problem {
     since,
     followsFrom,
     isMuted,
+    isNote,
   };
 }
 

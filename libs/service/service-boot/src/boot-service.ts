@@ -271,6 +271,7 @@ function connect(
       credentials: identity?.credentials ?? credentialsOf(common),
       caFile: common.natsCa,
       inboxPrefix: identity?.inboxPrefix ?? common.natsInbox,
+      isOneOfMany: identity !== undefined,
       connectTimeoutMs: common.natsConnectTimeoutMs,
       checkReplies: common.checkReplies,
     },

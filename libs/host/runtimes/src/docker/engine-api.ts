@@ -21,7 +21,12 @@ const infoSchema = z
     LiveRestoreEnabled: z.boolean().optional(),
     /** The enabled network plugins, with those that are built in. */
     Plugins: z.object({ Network: z.array(z.string()).nullish() }).nullish(),
-    Swarm: z.object({ ControlAvailable: z.boolean().default(false) }).nullish(),
+    Swarm: z
+      .object({
+        ControlAvailable: z.boolean().default(false),
+        LocalNodeState: z.string().optional(),
+      })
+      .nullish(),
     DefaultAddressPools: z.array(z.object({ Base: z.string(), Size: z.int() })).nullish(),
   })
   .transform(({ ServerVersion: version, Plugins, Swarm, DefaultAddressPools, ...more }) => ({
@@ -32,6 +37,7 @@ const infoSchema = z
     pools: (DefaultAddressPools ?? []).map(({ Base: base, Size: size }) => ({ base, size })),
     hasSwarmPlugin: Plugins?.Network?.includes(swarmDriver) === true,
     isManager: Swarm?.ControlAvailable === true,
+    ...(Swarm?.LocalNodeState === 'active' && { isInSwarm: true }),
   }));
 export type EngineInfo = z.output<typeof infoSchema>;
 

@@ -6,7 +6,7 @@ import { elapsed, every, Rounds } from '@skein/basics';
 import { SkeinError, swarmDriver, withRetry } from '@skein/contracts';
 import { dockerBridge } from '@skein/dataplane';
 import { EngineNotRunning } from '@skein/machine';
-import type { Report } from '@skein/problems';
+import { report, type Report } from '@skein/problems';
 import { createBridgeApart } from './bridge/bridge-subnet';
 import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
 import { DataRoots } from './data-roots';
@@ -117,7 +117,13 @@ export class EngineLink {
     const { hostId, enrolment } = this.options;
     const place = { hostId, runtime: 'docker' } as const;
     const hidden = hiddenNetworkProblems(enrolment.networks ?? [], this.#foreign, place);
-    return [...hidden, ...this.#reporter.problems];
+    const { isInSwarm, hasSwarmPlugin, folder } = this.objects.declared.engine ?? {};
+    return [
+      ...hidden,
+      ...(isInSwarm && !hasSwarmPlugin ? [report('runtime_not_connected.swarm', {})] : []),
+      ...(folder?.startsWith('/var/snap/') ? [report('runtime_not_connected.snap', {})] : []),
+      ...this.#reporter.problems,
+    ];
   }
 
   start(): void {

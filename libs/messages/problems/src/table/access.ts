@@ -16,6 +16,7 @@ const unreached = ['quorum_lost', 'not_promoted'] as const;
 export const hostLost = [
   'service_stopped',
   'service_frozen',
+  'nats_port_closed',
   'host_stopped',
   'host_off',
   'host_silent',
@@ -26,7 +27,7 @@ const startUnits = [
 ] as const;
 export const restartAgent = [{ run: 'systemctl restart skein-agent.service' }] as const;
 const machineOff =
-  'the machine is off or cut off; if it is lost for good: skein host remove {name}';
+  'the machine is off, or a firewall drops all packets. If it runs, check it with skein doctor';
 
 export const accessProblems = {
   no_cluster: {
@@ -92,6 +93,7 @@ export const accessProblems = {
     },
     steps: restartAgent,
     follows: ['address_gone'],
+    restsOnTimeout: true,
   },
   certificate_unknown: {
     severity: 'broken',
@@ -128,6 +130,7 @@ export const accessProblems = {
       none: '{missing} {verb} not answer, so no manager is left; if they run, check the network of this machine{hint}',
     },
     follows: ['address_gone'],
+    restsOnTimeout: true,
   },
   not_promoted: {
     text: "A manager has joined again, and lacks the managers' secrets.",
@@ -137,12 +140,19 @@ export const accessProblems = {
     title: 'manager HOST',
   },
   nats_port_closed: {
-    text: 'A firewall drops the connections to a manager.',
+    text: 'A firewall drops the connections to a host.',
     remedy: 'Open its ports.',
     message: 'runs, but a firewall on it or before it drops port {dropped} of {address}',
     steps: [{ run: 'skein firewall open {ports}', on: 'HOST' }],
     follows: ['address_gone'],
-    followsOnHost: unreached,
+    followsOnHost: [...unreached, 'nats_port_closed'],
+    restsOnTimeout: true,
+  },
+  route_missing: {
+    text: 'The NATS servers of two managers cannot connect, so their processes use a third.',
+    remedy: 'Open the port for routes on both, and check the network between them.',
+    facts: 'its NATS server has no route to {addresses}, which needs port {port}/tcp',
+    followsOnHost: ['nats_port_closed'],
   },
   host_stopped: {
     severity: 'broken',
@@ -159,7 +169,7 @@ export const accessProblems = {
   host_off: {
     severity: 'broken',
     text: 'A machine is off, or cut off.',
-    remedy: 'Start it. If it is lost for good, remove it.',
+    remedy: 'Start it. If it runs, check its firewall.',
     message: {
       down: `down: {reason}; ${machineOff}`,
       manager: { says: `nothing answers at {address}: ${machineOff}`, severity: 'warning' },
@@ -170,7 +180,8 @@ export const accessProblems = {
     },
     steps: ['boot HOST'],
     follows: ['address_gone', 'certificate_unknown', 'host_removed'],
-    followsOnHost: [...unreached, 'host_stopped', 'host_off'],
+    followsOnHost: [...unreached, 'nats_port_closed', 'host_stopped', 'host_off'],
+    restsOnTimeout: true,
   },
   host_silent: {
     text: 'A manager runs, but one of its parts does not answer.',
@@ -179,6 +190,7 @@ export const accessProblems = {
     steps: [{ run: 'skein doctor', on: 'HOST' }],
     follows: ['address_gone'],
     followsOnHost: ['service_stopped', 'service_frozen', ...agentAway, ...unreached, 'host_silent'],
+    restsOnTimeout: true,
   },
   host_down: {
     severity: 'broken',
@@ -198,7 +210,7 @@ export const accessProblems = {
   },
   manager_down: {
     text: 'A manager is down.',
-    remedy: 'If it is lost for good, run `skein host remove HOST`.',
+    remedy: 'Start it, or check it with `skein doctor`.',
     facts: 'is down',
     title: 'manager HOST',
     follows: ['address_gone'],
@@ -224,6 +236,7 @@ export const accessProblems = {
     remedy: 'Check its address, and the managers.',
     message: '{error}',
     follows: ['no_cluster', ...noAccess],
+    restsOnTimeout: true,
   },
   not_ready: {
     severity: 'broken',
@@ -231,6 +244,7 @@ export const accessProblems = {
     remedy: 'Check the managers.',
     message: '{error}',
     follows: noAccess,
+    restsOnTimeout: true,
   },
   store_full: {
     severity: 'broken',
@@ -255,6 +269,7 @@ export const accessProblems = {
     },
     follows: [...noAccess, 'token_refused', 'not_ready'],
     patienceMs: 3 * usualPatienceMs,
+    restsOnTimeout: true,
   },
   list_missing: {
     text: "This machine gets no list of the cluster's problems.",

@@ -32,6 +32,7 @@ export const hostProblems = {
     message: 'no engine answers at {socket}',
     // A restart also starts an engine that is stopped.
     steps: [{ run: 'systemctl restart docker' }],
+    restsOnTimeout: true,
   },
   plugin_unavailable: {
     severity: 'broken',
@@ -44,6 +45,7 @@ export const hostProblems = {
     },
     steps: restartAgent,
     follows: [...agentAway, 'host_removed', 'agent_cut_off'],
+    restsOnTimeout: true,
   },
   runtime_not_connected: {
     text: 'The containers of a runtime on this host cannot use the networks.',
@@ -72,6 +74,7 @@ export const hostProblems = {
     follows: agentAway,
     followsOnHost: ['resolver_silent'],
     settleMs: usualPatienceMs,
+    restsOnTimeout: true,
   },
   names_not_served: {
     severity: 'broken',
@@ -153,7 +156,7 @@ export const hostProblems = {
     remedy: 'Check that machine.',
     message: 'runs, but does not reach the managers, so it gets no changes',
     steps: [{ run: 'skein doctor', on: 'HOST' }],
-    followsOnHost: [...hostAway, 'nats_port_closed', 'agent_cut_off', 'host_too_old'],
+    followsOnHost: [...hostAway, 'agent_cut_off', 'host_too_old'],
   },
   host_not_following: {
     severity: 'broken',
@@ -341,7 +344,7 @@ export const hostProblems = {
     text: 'A VPN takes the replies to containers.',
     remedy: followMessage,
     message:
-      'routing table {table} sends {traffic} to {device}: run `{ipRule} add to {prefix} lookup main priority 83`, also after each boot',
+      'routing table {table} sends {traffic} to {device}: run `{ipRule} add to {prefix} lookup main priority 83 protocol kernel`, also after each boot',
   },
   host_access_overlaps: {
     text: 'Two networks with host access have the same addresses.',
@@ -379,6 +382,13 @@ export const hostProblems = {
     text: 'A host gets no gossip over UDP, so failures are found later.',
     remedy: 'Open the gossip port for UDP.',
     message: 'gets no gossip over UDP from {peers}: open the gossip port {port}/udp',
+  },
+  tracking_full: {
+    severity: 'broken',
+    text: "The kernel's table of tracked connections is nearly full, and a full one drops new ones.",
+    remedy:
+      'Raise the setting net.netfilter.nf_conntrack_max, or find the program that opens so many.',
+    facts: 'tracks {count} connections {place}, and drops new ones at {most}',
   },
   frames_spoofed: {
     text: 'A container keeps sending from an address that is not its own. Its host drops that.',

@@ -3,7 +3,9 @@
 import type { Problem } from '@skein/contracts';
 
 /** What a problem says in one of its cases, and where that case differs from its kind. */
-export interface ProblemCase extends Partial<Pick<ProblemKind, 'severity' | 'steps' | 'title'>> {
+export interface ProblemCase extends Partial<
+  Pick<ProblemKind, 'severity' | 'steps' | 'title' | 'isNote'>
+> {
   readonly says: string;
 }
 
@@ -32,6 +34,10 @@ export interface ProblemKind<Code extends string = string> {
   readonly settleMs?: number;
   /** Until it has lasted this long, only a fresh list has it. Default: `usualPatienceMs`. */
   readonly patienceMs?: number;
+  /** A fact about a set-up that works. Only a fresh list has it, for `skein doctor --all`. */
+  readonly isNote?: true;
+  /** `skein doctor` concludes it from a missing answer, which a busy machine causes too. */
+  readonly restsOnTimeout?: true;
   /** Invariant (P13): only the command in its remedy ends it. */
   readonly cannotBeMuted?: true;
 }

@@ -168,7 +168,7 @@ export const networkProblems = {
   policy_bypassed: {
     text: 'Containers have a link that the policy does not see, or could not be checked for one.',
     remedy: 'Confine the network, or disconnect them from the other one.',
-    message: '{warning}',
+    message: { link: '{warning}', network: { says: '{warning}', isNote: true } },
     title: 'policy of NETWORK',
     followsOnHost: ['host_down', 'host_off', 'host_stopped'],
   },
@@ -235,11 +235,11 @@ export const networkProblems = {
     patienceMs: rebootMs,
   },
   service_alone: {
-    text: 'A service has one container, but keeps the address that it got for several. Only `doctor` shows this, since it harms only some clustered systems.',
+    text: 'A service has one container, but keeps the address that it got for several. That harms only some clustered systems.',
     remedy: 'Decide whether it keeps the address.',
     message: `Service NAME has one container, but its name still resolves to the service address that it got when it had several. If it is a member of a cluster, run \`${updateService} --no-address\`. To keep the address, run \`${updateService} --address\``,
     // Each rolling deploy of a single container ends like this.
-    patienceMs: Infinity,
+    isNote: true,
   },
   egress_host_unusable: {
     text: 'A route names an egress host that has been removed, or that lacks a feature.',
@@ -294,7 +294,10 @@ export const networkProblems = {
     message: {
       least:
         'has an MTU of {used}, the least for IPv6, but {underlay} supports only {least}: TCP adapts, and other large packets are fragmented or lost{ways}',
-      lowered: 'has an MTU of {least} because of {underlay}; {others} support {most}{ways}',
+      lowered: {
+        says: 'has an MTU of {least} because of {underlay}; {others} support {most}{ways}',
+        isNote: true,
+      },
     },
   },
   encryption_unfinished: {

@@ -73,7 +73,7 @@ export const upkeepProblems = {
   too_few_managers: {
     text: 'The cluster cannot lose a manager.',
     remedy: 'Promote hosts until there are three managers.',
-    message: { one: managerAdvice.one, two: managerAdvice.two },
+    message: { one: { says: managerAdvice.one, isNote: true }, two: managerAdvice.two },
     steps: [{ run: 'skein host promote HOST' }],
     title: 'managers',
     patienceMs: maintenanceMs,
@@ -151,6 +151,7 @@ export const upkeepProblems = {
     remedy: 'Use a kernel with the module wireguard (Linux 5.6 or newer).',
     facts: `runs on {names} as ${programCost}`,
     title: 'WireGuard',
+    isNote: true,
   },
   wireguard_missing: {
     text: 'Hosts cannot join encrypted networks.',

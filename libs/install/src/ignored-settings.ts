@@ -1,15 +1,14 @@
-// The part of `skein doctor` that finds the lines in /etc/skein/*.env that no program reads. A service
-// cannot tell: it shares `common.env` with others, and never sees a line that systemd has dropped.
+// Finds the lines in /etc/skein/*.env that no program reads. A service cannot tell: it
+// shares `common.env` with others, and never sees a line that systemd has dropped.
 
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { closest, distance } from 'fastest-levenshtein';
 import { tryOr } from '@skein/basics';
-import { configFolder } from '@skein/install';
 import { documentedSettings, readOwnFile } from '@skein/machine';
-import { failed, type Finding } from './finding';
+import { report, type Report } from '@skein/problems';
+import { configFolder } from './host-description';
 
-const check = 'settings';
 const services = ['consensus', 'ipam', 'registry', 'gateway'];
 /** The programs that read each file, by their headings in the manual. */
 const readers = new Map<string, string[]>([
@@ -19,7 +18,7 @@ const readers = new Map<string, string[]>([
   ['common', ['Every service', 'host-agent', ...services]],
 ]);
 
-export function checkSettings(folder = configFolder, manual = documentedSettings()): Finding[] {
+export function ignoredSettings(manual = documentedSettings(), folder = configFolder): Report[] {
   const all = [...manual.values()].flat();
   // Only root can read the folder.
   const files = all.length === 0 ? [] : tryOr(() => readdirSync(folder), []);
@@ -31,14 +30,14 @@ export function checkSettings(folder = configFolder, manual = documentedSettings
     return lines.flatMap((line, at) => {
       // The value may be a secret, so only the name is shown.
       const [, name = ''] = /^\s*(?:export\s+)?(\w+)/.exec(line) ?? [];
+      if (name === '' || (known.includes(name) && /^[ \t]*\w+[ \t]*=/.test(line))) return [];
       const fullName = all.includes(`SKEIN_${name}`) ? `SKEIN_${name}` : name.toUpperCase();
       const nearest = closest(fullName, all);
       const values = { name, nearest, path, line: at + 1 };
-      if (known.includes(name))
-        return /^[ \t]*\w+[ \t]*=/.test(line) ? [] : failed(check, 'setting_ignored.form', values);
-      if (all.includes(name)) return failed(check, 'setting_ignored.misplaced', values);
+      if (known.includes(name)) return report('setting_ignored.form', values);
+      if (all.includes(name)) return report('setting_ignored.misplaced', values);
       const isForSkein = fullName.startsWith('SKEIN_') || distance(fullName, nearest) <= 2;
-      return isForSkein ? failed(check, 'setting_ignored.unknown', values) : [];
+      return isForSkein ? report('setting_ignored.unknown', values) : [];
     });
   });
 }

@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { documentedSettings } from '@skein/machine';
-import { checkSettings } from './setting-checks';
+import { ignoredSettings } from './ignored-settings';
 
 const read = (path: string): string =>
-  readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8');
+  readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 const manual = documentedSettings(read('docs/reference/configuration.md'));
 
 let folder = '';
@@ -15,7 +15,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 function findingsFor(file: string, text: string): string[] {
   writeFileSync(join(folder, file), text);
-  return checkSettings(folder, manual).map(({ detail }) => detail);
+  return ignoredSettings(manual, folder).map(({ detail }) => detail);
 }
 
 it.each([
