@@ -45,9 +45,9 @@ const leastCutMs = 15_000;
 
 /** Each success adds its time to the file. Only a manager can give a host a chosen address. */
 function loadsOf(host: HostId) {
-  const write = `. /etc/skein/client.env; curl -sf -m 1 --cacert $SKEIN_CA -X PUT -o /dev/null \
-    -H "Authorization: Bearer $SKEIN_TOKEN" -H "Content-Type: application/json" \
-    -d "{\\"key\\":\\"/links/${host}\\",\\"value\\":\\"1\\"}" $SKEIN_URL/v1/kv`;
+  const put = JSON.stringify({ success: [{ type: 'put', key: `/links/${host}`, value: '1' }] });
+  const write = `. /etc/skein/client.env; curl -sf -m 1 --cacert $SKEIN_CA -o /dev/null \\
+    -H "Authorization: Bearer $SKEIN_TOKEN" --json '${put}' $SKEIN_URL/v1/kv/txn`;
   const start = `docker run --rm --network links --ip 10.99.${host.slice(1)}.$((n % 250 + 2)) busybox true`;
   return host === worker ? { starts: start } : { writes: write, starts: start };
 }

@@ -28,6 +28,7 @@ const rules = [
   [back, '--from service=web --to service=redis --port 6379'],
   // Every step ends with this connection.
   [back, `--from service=redis --to outside --port ${dockerPort}`],
+  [back, '--from outside --to name=files --port 80'],
   [sideNetwork, '--from label:role=probe --to any --port 80'],
   [sideNetwork, '--from outside --to name=site --port 80'],
 ] as const;

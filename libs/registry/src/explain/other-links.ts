@@ -9,6 +9,8 @@ import {
   isPublicAddress,
   patternsOf,
   localPortsLabel,
+  lookupRulesOf,
+  matches,
   runtimePortsOf,
   type PublishedPort,
 } from '@skein/share';
@@ -78,7 +80,12 @@ export class OtherLinks {
       }
       // A client tries the addresses of a name until one works.
       const routes = found.routes.toSorted((one, other) => Number(!one.link) - Number(!other.link));
-      const choices = routes.map((route) => this.#along(question, endpoint, route, domain));
+      const all = [endpoint, ...this.#siblingsOf([endpoint], inspections)];
+      const lookup = domain === undefined ? [] : this.#lookupSteps(all, domain);
+      const choices = routes.map((route) => {
+        const along = this.#along(question, endpoint, route, domain);
+        return areOk(along) && route.link?.endpointId ? [...along, ...lookup] : along;
+      });
       const unknownName = `${text} is no endpoint or service of ${network.name}, and does not resolve`;
       return choices.find(areOk) ?? choices[0] ?? step('name', false, unknownName, { name: text });
     });
@@ -225,6 +232,21 @@ export class OtherLinks {
       ? `The route of ${who} to ${address} uses ${link.bridge}, which Skein closes for new connections`
       : `${who} has no route to ${address}`;
     return [...resolved, uplinkStep(question.network, false), step('route', false, detail, facts)];
+  }
+
+  /** Returns a failed step if no network of a container lets it look up the name. */
+  #lookupSteps(own: readonly EndpointEntry[], name: string): Step[] {
+    const { state } = this.view;
+    const patterns = patternsOf(name);
+    const mayLookUp = (endpoint: EndpointEntry): boolean => {
+      const { policy, internal, outbound, confined, routes } = state.network(endpoint.networkId) ?? {};
+      if (internal || (confined && !outbound && !routes)) return false;
+      const rules = state.policyOf(endpoint.networkId)?.rules ?? [];
+      const lookups = lookupRulesOf(rules.filter(({ from }) => matches(from, endpoint)));
+      return policy !== 'deny' || lookups.some(({ pattern }) => !pattern || patterns.includes(pattern));
+    };
+    const detail = `No rule lets the container look up ${name}`;
+    return own.some(mayLookUp) ? [] : [step('name', false, detail, { name })];
   }
 
   /** Returns the endpoints that the same containers have in other networks. */

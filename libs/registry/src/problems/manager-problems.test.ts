@@ -24,7 +24,7 @@ describe('the problems of managers', () => {
     [1, 1_000, {}, /→ skein host promote h2 → skein host promote h3$/],
     [2, 3, {}, /add a third → skein host promote h3$/],
     [2, 2, {}, /add a third$/],
-    [3, 3, { isUp: false }, /skein host remove h1`$/],
+    [3, 3, { isUp: false }, /^is down. Start it, or check it with `skein doctor`$/],
     [3, 3, { fault: 'disk full' }, /upkeep has failed: disk full$/],
     [3, 3, { fault: 'any text', faultCode: 'not_promoted' }, /skein host promote h1$/],
   ])('%i managers of %i hosts, the first with %j', (managers, hosts, first, expected) => {
