@@ -41,7 +41,7 @@ export function registerSetupCommands(program: SkeinCommand): void {
     .option('--gateway-port <port>', 'on all managers; default: 8480, or a free one', count)
     .option('--vxlan-port <port>', 'on all hosts; default: 4789, or a free one', count)
     .option('--public-address <address>', 'behind 1:1 NAT or forwarded ports: the address outside')
-    .option('--encrypted', 'encrypt new networks; default: if the address is public')
+    .option('--encrypted', 'encrypt new networks, also between private addresses')
     .option('--no-encrypted', 'do not encrypt new networks')
     .addOption(
       new Option(

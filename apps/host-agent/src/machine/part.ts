@@ -24,21 +24,26 @@ export function machinePart(
   const manual = identityDir === stateDir ? documentedSettings() : undefined;
   return {
     problems: async () => {
-      const ofNetworks = share().networks.map(({ name, vni }) =>
-        trackingProblems(`in network ${name}`, join(netnsDir, `${netnsPrefix}${vni}`)),
+      const ofNetworks = share().networks.map(({ name, vni }) => ({
+        place: `in network ${name}`,
+        netns: join(netnsDir, `${netnsPrefix}${vni}`),
+      }));
+      const tables = [{ place: 'of its own', netns: '/proc/self/ns/net' }, ...ofNetworks].map(
+        async ({ place, netns }) => trackingProblems(place, await trackedConnections(netns)),
       );
-      const ofHost = trackingProblems('of its own', '/proc/self/ns/net');
       return [
         ...(manual ? ignoredSettings(manual) : []),
         ...routeProblems(messenger.current?.missingRoutes ?? []),
-        ...(await Promise.all([ofHost, ...ofNetworks])).flat(),
+        ...(await Promise.all(tables)).flat(),
       ];
     },
   };
 }
 
-async function trackingProblems(place: string, netns: string): Promise<Report[]> {
-  const table = await trackedConnections(netns);
+export function trackingProblems(
+  place: string,
+  table: Awaited<ReturnType<typeof trackedConnections>>,
+): Report[] {
   const isFull = table !== null && table.most > 0 && table.count >= table.most * fullPart;
   return isFull ? [report('tracking_full', { ...table, place })] : [];
 }

@@ -27,7 +27,7 @@ export async function checkSideDoors(site: Site): Promise<string> {
     await site.on(`docker exec quiet sh -c '${outbound}'`),
     'none',
   );
-  await soon(() => site.on('skein problem list --all | grep "comes from the image"'));
+  await soon(() => site.on('skein problem list | grep "comes from the image"'));
   demandEqual('the port of an image', await fromInternet(8011), 'none');
   await site.on('docker exec vault nslookup -type=a secret.example || true');
   await soon(async () => {
