@@ -26,7 +26,9 @@ const eth0Of = async (container: string): Promise<{ mtu: number; gso_max_size: n
 
 async function findingsOf(check: string): Promise<string[]> {
   const findings = await examineAll(apiOf(stack), usualPlaces);
-  return findings.filter((one) => one.check === check).map((one) => `${one.state}: ${one.detail}`);
+  return findings
+    .filter((one) => one.check === check)
+    .map((one) => `${one.isNote ? 'note' : one.state}: ${one.detail}`);
 }
 
 it('gives a new network the MTU of jumbo frames, until a host with a smaller underlay joins', async () => {
@@ -44,7 +46,7 @@ it('gives a new network the MTU of jumbo frames, until a host with a smaller und
   expect((await eth0Of('a')).mtu).toBe(1_450);
   await stack.sh(`ip netns exec c-a ping -c 1 -W 20 -s 8922 ${c}`);
   expect(await findingsOf('network jumbo')).toEqual([
-    'warning: has an MTU of 1450 because of the underlay of h3; other hosts support 8950',
+    'note: has an MTU of 1450 because of the underlay of h3; other hosts support 8950',
   ]);
 });
 

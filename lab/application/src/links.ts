@@ -43,13 +43,19 @@ const faults: Readonly<Record<string, (roles: Roles) => Drop[]>> = {
 /** Longer than any pause that a cut may cause. */
 const leastCutMs = 15_000;
 
-/** Each success adds its time to the file. Only a manager can give a host a chosen address. */
+/** Returns programs that print the time of each success. Only a manager gives a chosen address. */
 function loadsOf(host: HostId) {
   const put = JSON.stringify({ success: [{ type: 'put', key: `/links/${host}`, value: '1' }] });
-  const write = `. /etc/skein/client.env; curl -sf -m 1 --cacert $SKEIN_CA -o /dev/null \\
-    -H "Authorization: Bearer $SKEIN_TOKEN" --json '${put}' $SKEIN_URL/v1/kv/txn`;
-  const start = `docker run --rm --network links --ip 10.99.${host.slice(1)}.$((n % 250 + 2)) busybox true`;
-  return host === worker ? { starts: start } : { writes: write, starts: start };
+  const write = `setInterval(() => fetch(process.env.SKEIN_URL + "/v1/kv/txn", {
+    method: "POST", body: JSON.stringify(${put}), signal: AbortSignal.timeout(1000),
+    headers: { authorization: "Bearer " + process.env.SKEIN_TOKEN, "content-type": "application/json" },
+  }).then(({ ok }) => ok && console.log(String(Date.now())), () => {}), 250)`;
+  const writes = `set -a; . /etc/skein/client.env
+    NODE_EXTRA_CA_CERTS=$SKEIN_CA exec /usr/lib/skein/node -e '${write}'`;
+  const address = `10.99.${host.slice(1)}.$((n % 250 + 2))`;
+  const starts = `n=0; while sleep 1; do n=$((n + 1))
+    docker run --rm --network links --ip ${address} busybox true && date +%s%3N; done`;
+  return host === worker ? { starts } : { writes, starts };
 }
 
 export async function runLinks(options: RunOptions) {
@@ -90,11 +96,8 @@ async function setUp(hosts: Hosts, debianPackage: string): Promise<void> {
   for (const host of allHosts) {
     await soon(() => hosts.on(host, 'docker network inspect links'));
     for (const [name, script] of Object.entries(loadsOf(host))) {
-      const loop = `n=0; while sleep 0.5; do n=$((n + 1)); ${script} && date +%s%3N >>/root/${name}; done`;
-      await hosts.on(
-        host,
-        `cat >/root/${name}.sh <<'END'\n${loop}\nEND\nsystemd-run sh /root/${name}.sh`,
-      );
+      const start = `systemd-run -p StandardOutput=append:/root/${name} sh /root/${name}.sh`;
+      await hosts.on(host, `cat >/root/${name}.sh <<'END'\n${script}\nEND\n${start}`);
     }
   }
 }

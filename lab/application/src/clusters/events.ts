@@ -103,7 +103,7 @@ async function followDoctor(project: Project): Promise<void> {
     if ((await showService(project, name)).resolvesTo !== undefined) continue;
     const command = `service update ${project.network} ${name} --no-address`;
     await soon(async () => {
-      const report = await project.skein('doctor --json');
+      const report = await project.skein('doctor --all --json');
       demand(report.includes(command), `doctor does not name ${name}: ${report}`);
     }, doctorLimitMs);
     await project.skein(command);

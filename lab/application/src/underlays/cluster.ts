@@ -75,7 +75,7 @@ export class Cluster {
   /** Waits until `doctor` on this host prints the text, and returns its line. */
   untilDoctorSays(host: HostId, text: string): Promise<string> {
     return soon(async () => {
-      const { stdout } = await this.hosts.try(host, 'skein doctor');
+      const { stdout } = await this.hosts.try(host, 'skein doctor --all');
       const line = stdout.split('\n').find((printed) => printed.includes(text));
       demand(line !== undefined, `doctor does not say '${text}': ${stdout}`);
       return line;
