@@ -120,6 +120,7 @@ const routeErrorEvery = 600;
  */
 function natsConfiguration(place: ManagerPlace): string {
   const { hostId, address, managers, ports, hasRoutePings = false } = place;
+  const listed = managers.find(({ id }) => id === hostId)?.address ?? address;
   const routes = managers
     .filter((each) => each.id !== hostId)
     .map((each) => `"nats-route://${hostAndPort(each.address, ports.routes)}"`);
@@ -131,6 +132,7 @@ function natsConfiguration(place: ManagerPlace): string {
   const routeOptions = hasRoutePings ? `\n  ping_max: ${maxPings.route}\n  pool_size: -1` : '';
   return `server_name: "${hostId}"
 listen: "${hostAndPort(address, ports.nats)}"
+client_advertise: "${hostAndPort(listed, ports.nats)}"
 max_payload: 4MB
 write_deadline: "5s"
 ping_interval: "1s"

@@ -51,7 +51,7 @@ it('a lost quorum has the remedy of each missing manager', () => {
 it('a manager whose machine answers on another port is not started, but gets its ports', () => {
   const behind = managersOf(['off']).map((manager) => ({ ...manager, runsBehind: 8_480 }));
   expect(quorumFindings(behind, onWorker)[0]?.remedy).toEqual([
-    { action: 'run', host: 'h1', command: 'skein firewall open 4222/tcp 8480/tcp' },
+    { action: 'run', host: 'h1', command: 'skein firewall open' },
   ]);
 });
 

@@ -21,6 +21,8 @@ export interface ProbedManager {
   readonly runsBehind?: number | undefined;
   /** Its copy of the store does not answer. */
   readonly isStoreSilent?: boolean;
+  /** Its copy of the store has answered through NATS. */
+  readonly isSeenByOthers?: boolean;
 }
 
 /** A machine that runs refuses connections there, unless its firewall drops them. */
@@ -35,25 +37,36 @@ export async function probeManagers(
   api: Api | undefined,
 ): Promise<ProbedManager[]> {
   const { managers, ports, hostId, store } = host;
-  const isSilent = async (replica: string): Promise<boolean> => {
+  const askCopy = async (replica: string): Promise<'answers' | 'silent' | undefined> => {
+    if (store !== undefined || api === undefined) return undefined;
     try {
-      if (store === undefined) await api?.get('/v1/cluster/replicas/{replica}', { replica });
-      return false;
+      await api.get('/v1/cluster/replicas/{replica}', { replica });
+      return 'answers';
     } catch (thrown) {
-      return silentCodes.includes(SkeinError.from(thrown).code);
+      return silentCodes.includes(SkeinError.from(thrown).code) ? 'silent' : undefined;
     }
   };
   const probed = await Promise.all(
     managers.map(async ({ id, address: listedAddress }) => {
       const address = id === hostId ? host.address : listedAddress;
-      const [gateway, state, isStoreSilent] = await Promise.all([
+      const [gateway, state, copy] = await Promise.all([
         probeGateway(`https://${hostAndPort(address, ports.gateway)}`, ca),
         probePort({ address, port: ports.nats, greets: true }),
-        isSilent(id),
+        askCopy(id),
       ]);
       const isRunning = state === 'unreachable' && (await answersElsewhere(address, ports.gossip));
       const runsBehind = isRunning ? ports.gateway : undefined;
-      return { id, address, gateway, nats: { port: ports.nats, state }, isStoreSilent, runsBehind };
+      const nats = { port: ports.nats, state };
+      const isStoreSilent = copy === 'silent';
+      return {
+        id,
+        address,
+        gateway,
+        nats,
+        isStoreSilent,
+        isSeenByOthers: copy === 'answers',
+        runsBehind,
+      };
     }),
   );
   // If not even this host's own copy answers, the silence of the others says nothing about them.
@@ -116,23 +129,17 @@ function isMissing({ gateway, nats, isStoreSilent = false }: ProbedManager): boo
   return nats.state !== 'open' || isStoreSilent;
 }
 
-function troubleOf({
-  id,
-  address,
-  gateway,
-  nats,
-  isStoreSilent,
-  runsBehind,
-}: ProbedManager): Finding | undefined {
+function troubleOf(manager: ProbedManager): Finding | undefined {
+  const { id, address, gateway, nats, isStoreSilent, runsBehind, isSeenByOthers } = manager;
   const check = `manager ${id}`;
   const about = { hosts: [id] };
   const states = [gateway, nats?.state];
   const isClosed = gateway === 'unreachable';
   if (isClosed && (nats?.state ?? gateway) === 'unreachable' && runsBehind === undefined)
-    return failed(check, 'host_off.manager', { address }, about);
+    return failed(check, isSeenByOthers ? 'host_off.cut' : 'host_off.manager', { address }, about);
   if (nats?.state === 'unreachable') {
     const ports = [nats.port, ...(isClosed ? [runsBehind] : [])].map((port) => `${port}/tcp`);
-    const values = { dropped: ports.join(' and '), address, ports: ports.join(' ') };
+    const values = { dropped: ports.join(' and '), address };
     return failed(check, 'nats_port_closed', values, about);
   }
   if (states.includes('refused')) {

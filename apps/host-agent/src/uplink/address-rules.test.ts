@@ -67,3 +67,13 @@ it('removes a copy with its rule, and all when Skein has no uplink', () => {
   expect(copyChanges([...calling, `-A ${copy}`], containers)).toEqual([`-D ${copy}`]);
   expect(copyChanges([...calling, rule, `-A ${copy}`])).toEqual([`-D ${copy}`]);
 });
+
+it('marks the packets that have met the copies of ufw-docker, which a reload of ufw removes', () => {
+  const ofUfw = ['-A FORWARD -j DOCKER-USER', '-A DOCKER-USER -j ufw-user-forward'];
+  const listing = [...ofUfw, '-A DOCKER-USER -d 172.16.0.0/12 -j DROP'];
+  expect(copyChanges(listing, containers)).toEqual([
+    `-I DOCKER-USER 1 -o skup+ ${mark} -j MARK --set-xmark 0x40/0x40`,
+    `-I DOCKER-USER 4 -d 240.0.0.0/5 ${mark} -j DROP`,
+  ]);
+  expect(copyChanges(ofUfw, containers)).toEqual([]);
+});

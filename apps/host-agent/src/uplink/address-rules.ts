@@ -10,6 +10,11 @@ import { hostLinkPrefix } from '@skein/kernel';
 const copyMark = ' -m comment --comment skein-copy';
 /** iptables lists these conditions first, and in this order. */
 const optionOrder = 'sdio';
+/** Any bit would do: the kernel clears the mark when the packet enters the network. */
+const seenBit = '0x40/0x40';
+const marking = ` -o ${hostLinkPrefix}+${copyMark} -j MARK --set-xmark ${seenBit}`;
+/** For Skein's own chain, which outlives a reload of ufw. */
+export const dropUnmarked = `-o ${hostLinkPrefix}+ -m mark ! --mark ${seenBit} -j DROP`;
 const dockerBridges = ['docker0', 'docker+', 'br-+', 'br+'];
 
 export interface Containers {
@@ -32,6 +37,7 @@ export const mayNeedCopies = (listing: readonly string[]): boolean =>
 export function copyChanges(listing: readonly string[], containers?: Containers): string[] {
   const chains = operatorChains(listing);
   const wanted = new Map([...chains].map(([name, rules]) => [name, withCopies(rules, containers)]));
+  if (needsMarking(listing, containers)) wanted.get('DOCKER-USER')?.unshift(marking);
   const isInPlace = (name: string): boolean =>
     wanted.get(name)?.join() === chains.get(name)?.join();
   const outdated = listing.filter((line) => {
@@ -44,6 +50,17 @@ export function copyChanges(listing: readonly string[], containers?: Containers)
     ),
   );
   return [...outdated.map((line) => line.replace('-A', '-D')), ...inserts];
+}
+
+/**
+ * Each reload of ufw writes the rules of ufw-docker again, without the copies. So a rule that goes
+ * with the copies marks each packet, and Skein's chain lets no new client in without that mark.
+ */
+export function needsMarking(listing: readonly string[], containers?: Containers): boolean {
+  const asksUfw = listing.some((line) => /^-A DOCKER-USER -j ufw6?-user-forward$/.test(line));
+  if (!asksUfw || !listing.includes('-A FORWARD -j DOCKER-USER')) return false;
+  const rules = withCopies([...operatorChains(listing).values()].flat(), containers);
+  return rules.some((rule) => rule.includes(copyMark));
 }
 
 /** Whether the rules have copies, or need some. */

@@ -7,7 +7,7 @@ import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { forwardChains } from '@skein/netlink';
 import { fault, type Fault } from '@skein/problems';
-import { copyChanges, knowsContainers, mayNeedCopies } from './address-rules';
+import { copyChanges, knowsContainers, mayNeedCopies, needsMarking } from './address-rules';
 import {
   dropsByPolicy,
   iptablesChanges,
@@ -50,9 +50,10 @@ export async function keepFirewall(
       const isWanted = mayChange && isUsed(use) && isNeeded;
       const nat = mayNeedCopies(listing) ? await listingOf(path, ['-t', 'nat']) : [];
       const containers = { nat, uplinks: isShared ? {} : (use.uplinks ?? {}) };
-      const copies = copyChanges(listing, mayChange && isUsed(use) ? containers : undefined);
-      const changes =
-        isShared && !isWanted ? [] : [...iptablesChanges(listing, isWanted), ...copies];
+      const copied = mayChange && isUsed(use) ? containers : undefined;
+      const copies = copyChanges(listing, copied);
+      const ofChain = iptablesChanges(listing, isWanted, needsMarking(listing, copied));
+      const changes = isShared && !isWanted ? [] : [...ofChain, ...copies];
       let isChanged = mayChange;
       try {
         if (changes.length > 0) {

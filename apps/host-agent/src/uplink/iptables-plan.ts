@@ -7,6 +7,7 @@ import { noNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
 import { fault, type Fault } from '@skein/problems';
 import { formatPort, type SharedPort } from '@skein/share';
+import { dropUnmarked } from './address-rules';
 import { asIptables } from './nftables-rules';
 import { portVerdicts, type NamedRule } from './port-rules';
 
@@ -25,7 +26,7 @@ const rulesOf = (listing: Listing, name: string): string[] =>
 export const dropsByPolicy = (listing: Listing): boolean => listing.includes('-P FORWARD DROP');
 
 /** The lines for `iptables-restore --noflush`. Empty if nothing must change. */
-export function iptablesChanges(listing: Listing, isWanted: boolean): string[] {
+export function iptablesChanges(listing: Listing, isWanted: boolean, isMarked = false): string[] {
   const forward = rulesOf(listing, 'FORWARD');
   const jumps = forward.filter((line) => line === jump);
   const withoutJumps = [`:${chain} - [0:0]`, ...jumps.map(() => `-D FORWARD -j ${chain}`)];
@@ -35,6 +36,7 @@ export function iptablesChanges(listing: Listing, isWanted: boolean): string[] {
     (line) => /^-A FORWARD -o ([\w.-]+) -j DOCKER$/.exec(line)?.[1] ?? [],
   );
   const rules = [
+    ...(isMarked ? [dropUnmarked] : []),
     ...ofDocker.map((bridge) => `-o ${bridge} -j RETURN`),
     `-i ${uplinks} -j ACCEPT`,
     // Skein's own table admits only replies and published ports. A match of the connection's state
@@ -95,7 +97,7 @@ function portFindings(
     const part = isPartly ? 'some connections to ' : '';
     const values = { rule: text, part, port: formatPort(port), service, command };
     // The service is named only if no client reaches its port.
-    const about = { vni: noNetwork, ...(!isPartly && { serviceId }) };
+    const about = { vni: noNetwork, port: port.port, ...(!isPartly && { serviceId }) };
     return [fault(`firewall_closes_port.${keeper}`, values, about)];
   });
   return {

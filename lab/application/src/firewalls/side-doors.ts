@@ -1,4 +1,4 @@
-// Checks that `deny` and `--no-outbound` have no way around them.
+// Checks that `deny`, `--no-outbound` and ufw-docker have no way around them.
 
 import { demand, demandEqual, soon } from '../checks';
 import { namespaceCommand, places, privatePort, publicAddresses, runCommand } from './places';
@@ -36,6 +36,19 @@ export async function checkSideDoors(site: Site): Promise<string> {
   });
   await site.on('docker rm -f quiet inherited');
   return 'rules hold for -p and for lookups, quiet stays inside, and an image opens no port';
+}
+
+/** The agent is frozen, so that it cannot add the copies of the rules again. */
+export async function checkReload(site: Site): Promise<string> {
+  const { port = 0 } = places.find(({ name }) => name === 'api') ?? {};
+  await site.on('systemctl kill --kill-whom=main -s STOP skein-agent; ufw reload');
+  const [answer] = await site.fetch('/run/netns/internet', [
+    { address: publicAddresses.ipv4, port },
+  ]);
+  await site.on('systemctl kill --kill-whom=main -s CONT skein-agent');
+  demand(answer?.page !== 'api', 'the reload has opened the published port');
+  await soon(() => site.on('iptables -S DOCKER-USER | grep MARK'));
+  return 'the published port stays closed';
 }
 
 /** Over IPv6, Docker's proxy passes a client on, as it does for the programs of the host. */

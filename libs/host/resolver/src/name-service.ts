@@ -373,7 +373,9 @@ export class NameService implements ResolverQuestions {
     const attachments = this.#attachmentsOf(sandbox);
     const hasOtherNetworks = sandbox.settings?.hasOtherNetworks === true;
     // At its start, a confined container has Docker's default route for a moment.
-    const mayLeave = hasOtherNetworks || attachments.every(({ entry: { network } }) => !network.confined || network.internal);
+    const mayLeave =
+      hasOtherNetworks ||
+      attachments.every(({ entry: { network } }) => !network.confined || network.internal);
     return this.#guard.around(this.#upstreamOfDocker(sandbox, upstreams), {
       attachments,
       own: upstreams.own,

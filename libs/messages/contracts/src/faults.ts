@@ -16,6 +16,8 @@ export const agentFaultSchema = z.object({
   vni: z.int().optional(),
   /** The service whose published port is not accepted. */
   serviceId: cutText(512).optional(),
+  /** The published port, if the fault concerns only one. */
+  port: z.int().optional(),
   code: cutText(256),
   /** The kernel's error message. */
   message: cutText(16_384),
@@ -35,6 +37,7 @@ export const hostFaultSchema = z.object({
   /** Names. Absent if the fault concerns the whole host. */
   network: z.string().optional(),
   endpoint: z.string().optional(),
+  port: z.int().optional(),
   code: z.string(),
   message: z.string(),
   /** The names of the containers that are down. */

@@ -21,7 +21,8 @@ export const problemSchema = z.object({
   severity: z.enum(['broken', 'warning']),
   subjectKind: z.enum(['cluster', 'host', 'network', 'service', 'container', 'device']),
   subject: subjectSchema.meta({
-    description: '`cluster`, the name of a host or a network, or `NETWORK/NAME[:PORT]`.',
+    description:
+      '`cluster`, the name of a host or a network, or `NETWORK/NAME`. `:PORT` may follow.',
   }),
   title: z.string().meta({ description: 'The heading of `detail`, such as `host h1`.' }),
   detail: z.string(),

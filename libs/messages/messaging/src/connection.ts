@@ -7,7 +7,7 @@ import { SkeinError, withRetry } from '@skein/contracts';
 import { readCertificates } from '@skein/machine';
 import { Deadline } from './deadline';
 import type { Logger } from './logger';
-import type { Reach, ServerChoice } from './server-choice';
+import { hostOf, type Reach, type ServerChoice } from './server-choice';
 import { signIn } from './sign-in';
 import {
   defaultConnectTimeoutMs,
@@ -69,6 +69,22 @@ export async function openConnection(
 /** A server that has never had a route names no server, and not even itself. */
 export function reachOf(connection: NatsConnection): Reach {
   return connection.info?.connect_urls?.toSorted() ?? [connection.getServer()];
+}
+
+export const listedServers = (connection: NatsConnection): string[] =>
+  connection.getServers().map(({ listen }) => listen);
+
+/**
+ * Adds the servers of the managers that were promoted after this process had started, and returns
+ * all. The current server names itself too, perhaps by another address than the listed one.
+ */
+export function learnServers(connection: NatsConnection): string[] {
+  const listed = listedServers(connection);
+  const { connect_urls: reach = [], host = '' } = connection.info ?? {};
+  if (reach.length <= listed.length) return listed;
+  const added = reach.filter((server) => !listed.includes(server) && hostOf(server) !== host);
+  if (added.length > 0) connection.setServers([...listed, ...added]);
+  return [...listed, ...added];
 }
 
 /** Undefined unless this one server lets the process sign in. */

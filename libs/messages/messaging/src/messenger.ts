@@ -6,6 +6,8 @@ import type { Contract, ReplyOf, RequestOf } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import {
   followStatus,
+  learnServers,
+  listedServers,
   openConnection,
   pause,
   probe,
@@ -64,7 +66,7 @@ export class Messenger extends Conversations {
     void followStatus(connection, logger, (status) => messenger.#changed(status));
     void choice.keep({
       isClosed: () => connection.isClosed(),
-      servers: () => connection.getServers().map(({ listen }) => listen),
+      servers: () => (settings.isOneOfMany ? listedServers(connection) : learnServers(connection)),
       current: () =>
         messenger.connected
           ? { server: connection.getServer(), reach: reachOf(connection) }

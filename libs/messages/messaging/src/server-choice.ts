@@ -119,6 +119,6 @@ export class ServerChoice {
   }
 }
 
-function hostOf(server: string): string {
+export function hostOf(server: string): string {
   return server.replace(/^.*(\/\/|@)|:\d+$/g, '').replace(/^\[|\]$/g, '');
 }

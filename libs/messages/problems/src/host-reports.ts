@@ -73,10 +73,17 @@ export function drainText(faults: readonly HostFault[]): string {
 
 export function faultProblems(host: ReportingHost): RaisedProblem[] {
   const { faults = [], isDraining = false } = host;
+  // Each port has a subject of its own, so that its mute hides no other.
+  const subjectOf = ({ port }: HostFault): Subject => {
+    const own = ofHost(host);
+    return port === undefined ? own : { ...own, subject: `${own.subject}:${port}` };
+  };
   const problems = faults
     .filter((found) => !isDraining || !isDrainFault(found))
     .map((found) =>
-      received(codeOfFault(found), ofHost(host), hostFaultText(found), { network: found.network }),
+      received(codeOfFault(found), subjectOf(found), hostFaultText(found), {
+        network: found.network,
+      }),
     );
   if (!isDraining) return problems;
   const patienceMs = faults.some(isDrainFault) ? usualPatienceMs : undefined;

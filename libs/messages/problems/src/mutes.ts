@@ -4,7 +4,7 @@ import { plainValue } from '@skein/basics';
 import { SkeinError, type Mute } from '@skein/contracts';
 import { kindOf } from './table/table';
 
-const subjectForm = /^[a-z0-9_][a-z0-9_.-]*(\/[a-z0-9_*][a-z0-9_.*-]*(:\w+)?)?$/;
+const subjectForm = /^[a-z0-9_][a-z0-9_.-]*(\/[a-z0-9_*][a-z0-9_.*-]*)?(:\w+)?$/;
 
 /** Returns the mute in the spelling of the list. Throws `invalid_request`. */
 export function parseMute(given: Mute): Mute {

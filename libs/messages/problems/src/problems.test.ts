@@ -40,6 +40,14 @@ it('a drain is one warning, with the containers that wait and the command that e
   ]);
 });
 
+it('each taken port of a host is a problem with its own subject', () => {
+  const faults = [80, 443].map((port) => ({ code: 'port_in_use', message: 'nginx', port }));
+  expect(faultProblems({ id: 'h4', faults }).map(({ subject }) => subject)).toEqual([
+    'h4:80',
+    'h4:443',
+  ]);
+});
+
 it('a wrong code or a missing value does not compile', () => {
   // @ts-expect-error The table has no such code.
   expect(() => raise('no_such_code', ofCluster, {})).toThrow();

@@ -239,11 +239,14 @@ export class OtherLinks {
     const { state } = this.view;
     const patterns = patternsOf(name);
     const mayLookUp = (endpoint: EndpointEntry): boolean => {
-      const { policy, internal, outbound, confined, routes } = state.network(endpoint.networkId) ?? {};
+      const { policy, internal, outbound, confined, routes } =
+        state.network(endpoint.networkId) ?? {};
       if (internal || (confined && !outbound && !routes)) return false;
       const rules = state.policyOf(endpoint.networkId)?.rules ?? [];
       const lookups = lookupRulesOf(rules.filter(({ from }) => matches(from, endpoint)));
-      return policy !== 'deny' || lookups.some(({ pattern }) => !pattern || patterns.includes(pattern));
+      return (
+        policy !== 'deny' || lookups.some(({ pattern }) => !pattern || patterns.includes(pattern))
+      );
     };
     const detail = `No rule lets the container look up ${name}`;
     return own.some(mayLookUp) ? [] : [step('name', false, detail, { name })];

@@ -214,14 +214,14 @@ export class Queries {
     return [{ code, message }];
   }
 
-  #named({ endpointId, vni, code, message, containers }: AgentFault): HostFault {
+  #named({ endpointId, vni, port, code, message, containers }: AgentFault): HostFault {
     const { state } = this.#view;
     const endpoint = endpointId === undefined ? undefined : state.endpoint(endpointId);
     const network =
       endpoint === undefined
         ? state.networks().find((each) => each.vni === vni)
         : state.network(endpoint.networkId);
-    return { network: network?.name, endpoint: endpoint?.name, code, message, containers };
+    return { network: network?.name, endpoint: endpoint?.name, port, code, message, containers };
   }
 
   /** A quiet host only acknowledges its changes. */

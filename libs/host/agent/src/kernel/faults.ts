@@ -48,8 +48,9 @@ export function agentFaults(
     const error = (clashOf(change, text, vxlanPort)?.text ?? text).slice(0, maxMessageLength);
     const code = reason === 'sandbox_not_found' ? reason : 'program_failed';
     if (change.object.kind === 'claim') {
-      const { serviceId } = change.object;
-      keepFirst(serviceId, fault('port_in_use.program', { error }, { vni: noNetwork, serviceId }));
+      const { serviceId, ports } = change.object;
+      const about = { vni: noNetwork, serviceId, port: ports.first };
+      keepFirst(`${serviceId} ${ports.first}`, fault('port_in_use.program', { error }, about));
       continue;
     }
     if (change.object.purpose === probePurpose) {

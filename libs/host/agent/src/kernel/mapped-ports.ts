@@ -22,7 +22,11 @@ export function withoutMappedPorts(
       mappedPortsOf(each).some((port) => portsOverlap(own, port)),
     );
     if (holder === undefined) return true;
-    first ??= fault('port_in_use.container', { ...own, name: givenNames(holder).name }, about);
+    first ??= fault(
+      'port_in_use.container',
+      { ...own, name: givenNames(holder).name },
+      { ...about, port: own.port },
+    );
     return false;
   });
   return first === undefined ? { service } : { service: { ...service, ports }, fault: first };

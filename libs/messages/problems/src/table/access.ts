@@ -143,7 +143,7 @@ export const accessProblems = {
     text: 'A firewall drops the connections to a host.',
     remedy: 'Open its ports.',
     message: 'runs, but a firewall on it or before it drops port {dropped} of {address}',
-    steps: [{ run: 'skein firewall open {ports}', on: 'HOST' }],
+    steps: [{ run: 'skein firewall open', on: 'HOST' }],
     follows: ['address_gone'],
     followsOnHost: [...unreached, 'nats_port_closed'],
     restsOnTimeout: true,
@@ -173,6 +173,11 @@ export const accessProblems = {
     message: {
       down: `down: {reason}; ${machineOff}`,
       manager: { says: `nothing answers at {address}: ${machineOff}`, severity: 'warning' },
+      cut: {
+        says: 'runs, but this host does not reach it at {address}: check the network and the firewalls between them',
+        severity: 'warning',
+        steps: [],
+      },
       peer: {
         says: 'answers neither gossip nor probes: the machine is off, or cut off from this one',
         severity: 'warning',

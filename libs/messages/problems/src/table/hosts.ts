@@ -381,7 +381,7 @@ export const hostProblems = {
   gossip_blocked: {
     text: 'A host gets no gossip over UDP, so failures are found later.',
     remedy: 'Open the gossip port for UDP.',
-    message: 'gets no gossip over UDP from {peers}: open the gossip port {port}/udp',
+    message: 'gets no gossip over UDP from {peers}: open the gossip port {port}/udp on both sides',
   },
   tracking_full: {
     severity: 'broken',
