@@ -36,7 +36,7 @@ import { HostRegistry, type Admit, type HostRegistryOptions } from './hosts/host
 import { HostRemoval, type HostRemovalOptions } from './hosts/host-removal';
 import { HostRelease } from './hosts/host-release';
 import { LivenessLoop } from './hosts/liveness-loop';
-import { PublicHosts } from './hosts/public-hosts';
+import { PublicHosts } from './tunnel/public-hosts';
 import { isEncryptionRefused } from './hosts/public-paths';
 import { Roster } from './hosts/roster';
 import { UnregisteredHosts } from './hosts/unregistered-hosts';

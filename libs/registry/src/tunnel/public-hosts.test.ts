@@ -5,7 +5,7 @@ import { elapsed } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import { settled } from '../../test/records';
 import { context, World } from '../../test/world';
-import { putHost, recordOf } from './host-record';
+import { putHost, recordOf } from '../hosts/host-record';
 
 const features = ['encryption'];
 let world: World;

@@ -5,11 +5,11 @@
 import { Rounds } from '@skein/basics';
 import { Deadline } from '@skein/messaging';
 import { isIndirect, type PublicPaths } from '@skein/share';
-import type { HostRegistry } from './host-registry';
+import type { HostRegistry } from '../hosts/host-registry';
 import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
-import { isEncryptionRefused, isOnInternet } from './public-paths';
-import { askTunnel } from '../tunnel/tunnel-status';
+import { isEncryptionRefused, isOnInternet } from '../hosts/public-paths';
+import { askTunnel } from './tunnel-status';
 
 export interface PublicHostsOptions extends Needs<
   'store' | 'view' | 'messenger' | 'time' | 'logger'
