@@ -136,6 +136,8 @@ export async function limitWayOut(docker: DockerStack): Promise<void> {
       fetched.push(await fetches(name, site));
     expect([name, fetched]).toEqual([name, [false, true, true, false]]);
   }
+  await expect(fromInternet(docker, 9_070)).rejects.toThrow('Connection refused');
+  await stack.skein('policy allow open --from outside --to name=mapped --port 80');
   expect(await fromInternet(docker, 9_070)).toContain('nameserver');
   const overBridge = ['exec', 'mapped', 'ping', '-c', '1', '-W', '1', '-I', 'eth1', router];
   expect(await engines.h2.try(...overBridge)).toMatchObject({ code: 1 });
