@@ -52,7 +52,7 @@ describeWherePossible(
   "Skein's chain in iptables",
   () => {
     it('is the same for iptables after nft has saved and loaded it', () => {
-      const changes = `${iptablesChanges([], true).join('\n')}\n`;
+      const changes = ['*filter', ...iptablesChanges([], true), 'COMMIT', ''].join('\n');
       const saved = inNewNamespace('iptables-nft-restore; nft list ruleset 2>/dev/null', changes);
       const listing = inNewNamespace('nft "$(cat)"; iptables-nft -S', saved).trim().split('\n');
       expect(iptablesChanges(listing, true)).toEqual([]);
