@@ -17,7 +17,7 @@ const base = {
       '@swc/jest',
       {
         jsc: {
-          target: 'es2022',
+          target: 'es2024',
           parser: { syntax: 'typescript', decorators: true },
           transform: { legacyDecorator: true },
         },
@@ -36,7 +36,7 @@ export default {
   // This limit only ends a test that hangs: no test passes or fails by its speed.
   testTimeout: 360_000,
   reporters: ['default', './test/support/kept-logs.mjs', './test/support/progress.mjs'],
-  // Node 20 never frees the ES modules of a finished file, so Jest replaces a worker that has grown.
+  // Node does not free the ES modules of a finished file, so Jest replaces a worker that has grown.
   workerIdleMemoryLimit: '400MiB',
   projects: [
     {

@@ -34,7 +34,7 @@ function readMigrations() {
     }));
 }
 
-/** The registry's own driver adapter. Node 20 can't import TypeScript. */
+/** The registry's own driver adapter. */
 async function importAdapter() {
   const entryPoints = [join(root, 'apps/registry/src/history/sqlite-adapter.ts')];
   const { outputFiles } = await build({ entryPoints, bundle: true, format: 'esm', write: false });

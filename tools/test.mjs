@@ -11,7 +11,6 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './setup/process.mjs';
-import { found } from './setup/programs.mjs';
 import { writeBatches } from './test/batches.mjs';
 import { listTests, runJest } from './test/jest-runs.mjs';
 import { isSkipped, keepTimes, listSkipped } from './test/results.mjs';
@@ -25,16 +24,11 @@ const isSelectedByName = given.some((word) => /^(-t|--testNamePattern)(=|$)/.tes
 const isSelected = isSelectedByName || given.some((word) => !word.startsWith('-'));
 const isQuick = !isSelected && !words.includes('--all');
 
-/**
- * Most tests run on the newest supported Node, if `tools/setup/provide.mjs node-26` has unpacked
- * it. The others run on the Node that runs this script, which in CI is the oldest supported one.
- */
-const newestNode = found('node-26') ?? process.execPath;
 const parts = {
-  fast: { title: 'fast tests', node: newestNode, workers: 2 },
-  small: { title: 'sockets and processes', node: process.execPath, workers: 2 },
-  alone: { title: 'system tests that run one at a time', node: process.execPath, workers: 1 },
-  paired: { title: 'clusters and the kernel', node: newestNode, workers: 2 },
+  fast: { title: 'fast tests', workers: 2 },
+  small: { title: 'sockets and processes', workers: 2 },
+  alone: { title: 'system tests that run one at a time', workers: 1 },
+  paired: { title: 'clusters and the kernel', workers: 2 },
 };
 
 function kindOfSystemTest(path, text) {
@@ -63,7 +57,7 @@ const chosen = (await Promise.all(['fast', 'system'].map(filesOf))).flat().filte
 async function runPart(kind) {
   const files = chosen.filter((file) => file.kind === kind);
   if (files.length === 0) return [];
-  const { title, node, workers } = parts[kind];
+  const { title, workers } = parts[kind];
   const isFast = kind === 'fast';
   const announce = (state) =>
     console.error(`\n● ${state} after ${Math.round(process.uptime())} s: ${title}`);
@@ -73,7 +67,6 @@ async function runPart(kind) {
     project: isFast ? 'fast' : 'system',
     paths: writeBatches(files, folder),
     flags: [...given, `--maxWorkers=${workers}`, ...(isFast ? [] : ['--forceExit'])],
-    node,
     folder,
     isBackground: isFast,
   });

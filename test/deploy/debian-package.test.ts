@@ -18,7 +18,7 @@ import { newLogFolder } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { readmeBlock } from '../docs/code-blocks';
 import { home } from '../support/skein-command';
-import { describeWherePossible, lackingProgram } from '../support/where-possible';
+import { describeWherePossible } from '../support/where-possible';
 
 /** Runs in a mount namespace: mounts the root with a layer for changes, then installs, upgrades and removes the package. */
 const life = `
@@ -49,16 +49,7 @@ echo left; (changes "$1") | sort
 
 const root = process.getuid?.() === 0;
 const isDebian = spawnSync('deb-systemd-helper', ['--help']).error === undefined;
-/** These fetch the Node that the package contains. */
-const lackingToPack =
-  lackingProgram('micromamba') === null
-    ? lackingProgram('readelf', 'binutils')
-    : 'not installed: micromamba, from conda-forge';
-const lacking = !root
-  ? 'only root can install packages'
-  : isDebian
-    ? lackingToPack
-    : 'not a Debian system';
+const lacking = !root ? 'only root can install packages' : isDebian ? null : 'not a Debian system';
 
 const { signal } = new AbortController();
 const lackingToBoot =

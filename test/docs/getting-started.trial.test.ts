@@ -9,14 +9,14 @@ import { join } from 'node:path';
 import { lackingForHosts, quickPackage } from '@skein/application';
 import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
-import { lackingProgram, skipFileIf, stopAtFirstFailure } from '../support/where-possible';
+import { skipFileIf, stopAtFirstFailure } from '../support/where-possible';
 import { PathReader } from './path-reader';
 import { exitCodeOf, pagesFrom, showsOutput, stepsOf } from './path-steps';
 import type { Machine, Typing } from './path-steps';
 
 const { signal } = new AbortController();
-const [lackingToBoot] = await lackingForHosts(['micromamba'], signal);
-skipFileIf(lackingToBoot ? `needs ${lackingToBoot}` : lackingProgram('readelf', 'binutils'));
+const [lackingToBoot] = await lackingForHosts([], signal);
+skipFileIf(lackingToBoot ? `needs ${lackingToBoot}` : null);
 stopAtFirstFailure();
 
 /** The first run downloads Debian. */

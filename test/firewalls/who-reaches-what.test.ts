@@ -3,13 +3,11 @@
 import { expect, it } from '@jest/globals';
 import { lackingForHosts, runFirewalls } from '@skein/application';
 import { home } from '../support/skein-command';
-import { describeWherePossible, lackingProgram } from '../support/where-possible';
+import { describeWherePossible } from '../support/where-possible';
 
 const { signal } = new AbortController();
 const lacking =
-  (await lackingForHosts(['micromamba', 'wg-quick'], signal))
-    .map((need) => `needs ${need}`)
-    .join(', ') || lackingProgram('readelf', 'binutils');
+  (await lackingForHosts(['wg-quick'], signal)).map((need) => `needs ${need}`).join(', ') || null;
 const ignore = (): void => undefined;
 
 describeWherePossible(lacking, 'a booted host with Docker and Podman', () => {

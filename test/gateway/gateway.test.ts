@@ -322,7 +322,7 @@ async function openStream(path: string, headers: Record<string, string> = {}) {
     signal: control.signal,
   });
   expect(response.headers.get('content-type')).toContain('text/event-stream');
-  const body = response.body as ReadableStream<Uint8Array>;
+  const body = response.body as ReadableStream<Uint8Array<ArrayBuffer>>;
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   let text = '';
   const next = async (): Promise<ServerSentEvent> => {

@@ -36,7 +36,7 @@ itWherePossible(lackingCompiler)('the compiled programs of the fast path are cur
 });
 
 describe("the history's schema, migrations and client", () => {
-  const flags = ['--experimental-wasm-modules', '--no-warnings'];
+  const flags = ['--no-warnings'];
   const prisma = (cwd: string, ...args: string[]) =>
     run(cwd, process.execPath, ...flags, join(root, 'tools/prisma.mjs'), ...args);
 

@@ -109,12 +109,6 @@ function tableOf(head: readonly string[], rows: readonly (readonly string[])[]):
   return [row(head), `|${'---|'.repeat(head.length)}`, ...rows.map(row)].join('\n');
 }
 
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]);
-  return groups;
-}
-
 const listOf = (items: readonly string[]): string => items.join(', ') || '–';
 const codeOf = (items: readonly string[]): string => listOf(items.map((item) => `\`${item}\``));
 
@@ -128,7 +122,7 @@ const resourceOf = ({ path }: RouteAccess): string =>
 
 /** `GET` and its paths, then the other methods with theirs. */
 function requestsOf(found: readonly RouteAccess[]): string {
-  const byMethod = groupBy(found, ({ method }) => method);
+  const byMethod = Map.groupBy(found, ({ method }) => method);
   const texts = [...byMethod].map(
     ([method, of]) => `${method} ${codeOf(of.map(({ path }) => path))}`,
   );
@@ -136,7 +130,7 @@ function requestsOf(found: readonly RouteAccess[]): string {
 }
 
 function requestRows(): string[][] {
-  const byResource = groupBy(routeTable, resourceOf);
+  const byResource = Map.groupBy(routeTable, resourceOf);
   return [...byResource].map(([resource, found]) => [
     resource,
     ...tokens.map((token) => requestsOf(found.filter((route) => tokenFor(route) === token))),
@@ -158,7 +152,7 @@ function subjectRows(): string[][] {
     const subscribers = listOf(subscribe.filter((each) => !subscribeAll.includes(each)));
     return { service, name: rest.join('.'), publishers, subscribers };
   });
-  const alike = groupBy(rows, ({ service, publishers, subscribers }) =>
+  const alike = Map.groupBy(rows, ({ service, publishers, subscribers }) =>
     [service, publishers, subscribers].join('|'),
   );
   return [

@@ -30,13 +30,13 @@ export async function bundlePrograms(entryPoints, folder, buildInfo) {
     platform: 'node',
     external,
     tsconfig: 'tsconfig.json',
-    transform: { target: 'node20', define: { skeinBuild: JSON.stringify(buildInfo) } },
+    transform: { target: 'node26', define: { skeinBuild: JSON.stringify(buildInfo) } },
     onLog: (level, log, print) => {
       if (log.code === 'UNRESOLVED_IMPORT' && !isOptionalPeer(log)) print('error', log);
     },
     output: {
       dir: folder,
-      // Node 20 takes half as long again to load the same code as ES modules.
+      // Node takes longer to load the same code as ES modules.
       format: 'cjs',
       strict: true,
       dynamicImportInCjs: false,

@@ -28,5 +28,6 @@ export function writeContents(folder, components) {
   writeFileSync(join(folder, 'LICENSES.txt'), notices.join('\n'));
 }
 
-/** @param {string} name The name of a license of which Debian and Ubuntu have a copy, such as `GPL-3`. */
-export const commonLicense = (name) => readFileSync(`/usr/share/common-licenses/${name}`, 'utf8');
+/** @param {string} name `GPL-3` or `LGPL-2.1`. */
+export const commonLicense = (name) =>
+  readFileSync(new URL(`../../deploy/licenses/${name}`, import.meta.url), 'utf8');

@@ -135,31 +135,23 @@ const newerPrograms = Object.fromEntries(
   ]),
 );
 
-function nodeOf(name, packages, arch = process.arch) {
-  const unpack = async (temporary) => install(await unpackNode(packages, arch, temporary), name);
-  return {
-    paths: [`${name}/bin/node`],
-    version: packages.join('\n'),
-    sources: [["conda-forge's packages", unpack]],
-    remedy: 'It needs micromamba and readelf.',
-  };
-}
-
-/** Other releases of Node for tests. */
-const nodePrograms = Object.fromEntries(
-  [20, 22, 24, 26].map((major) => [`node-${major}`, nodeOf(`node-${major}`, [`nodejs=${major}`])]),
-);
-
 /**
  * What the packages of `skein release` contain besides Skein. The names for the other processor type end with it, as in `node-26-arm64`.
- * The pinned Node is also the `node-26` of the tests.
  */
 const packagedPrograms = {};
 for (const arch of ['x64', 'arm64']) {
   const [node, nats] = ['node-26', 'nats-portable'].map((name) =>
     arch === process.arch ? name : `${name}-${arch}`,
   );
-  if (arch in nodePins) packagedPrograms[node] = nodeOf(node, nodePins[arch], arch);
+  if (arch in nodePins) {
+    const unpack = async (temporary) => install(await unpackNode(arch, temporary), node);
+    packagedPrograms[node] = {
+      paths: [`${node}/bin/node`],
+      version: nodePins[arch].join('\n'),
+      sources: [["conda-forge's packages", unpack]],
+      remedy: 'Check your connection, and run this again.',
+    };
+  }
   // It needs no library of its machine. Debian's mirrors drop a version when the next one arrives; then the makers' build is used.
   packagedPrograms[nats] = {
     paths: [`${nats}/nats-server`],
@@ -259,7 +251,6 @@ const known = {
   ...enginePrograms,
   ...newerPrograms,
   ...oldPrograms,
-  ...nodePrograms,
   ...packagedPrograms,
   ...storePrograms,
   ...clientPrograms,

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { constants, setPriority } from 'node:os';
-import { delimiter, dirname, join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { root } from '../setup/process.mjs';
 import { failedFile, filesOf } from './results.mjs';
@@ -35,7 +35,7 @@ export async function listTests(project, given) {
 }
 
 /** Runs these files, and returns a result for each test file. A crash of Jest is one failure. */
-export async function runJest({ project, paths, flags, node, folder, isBackground }) {
+export async function runJest({ project, paths, flags, folder, isBackground }) {
   const outputFile = join(folder, 'results.json');
   const args = [
     // This pattern takes the batches too, whichever patterns are among the flags.
@@ -45,11 +45,10 @@ export async function runJest({ project, paths, flags, node, folder, isBackgroun
     ...['--testMatch', ...paths.map((path) => `<rootDir>/${path}`)],
   ];
   // A process group of its own, so that one signal reaches the workers and the programs of tests.
-  const child = spawn(node, [...jest, ...args], {
+  const child = spawn(process.execPath, [...jest, ...args], {
     cwd: root,
     env: {
       ...process.env,
-      PATH: `${dirname(node)}${delimiter}${process.env.PATH}`,
       SKEIN_HOME: root,
     },
     stdio: ['ignore', 'ignore', 'inherit'],

@@ -2,7 +2,7 @@
 // files often name the same things.
 
 import { hostsLabel, isChosen, RuleIndex, selects } from '@skein/share';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { World } from '../../../libs/registry/test/world';
 
 const one = fc.constantFrom;

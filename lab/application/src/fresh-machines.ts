@@ -13,7 +13,6 @@ interface Machine {
   readonly distribution: Distribution;
   /** `container` is root without namespaces, as in an unprivileged container. */
   readonly rights: 'root' | 'user' | 'container';
-  readonly node: 'node-20' | 'node-26';
   readonly commands: readonly Command[];
 }
 
@@ -21,21 +20,16 @@ const commandLines = { demo: 'demo --once', test: 'test', 'test-all': 'test --al
 type Command = keyof typeof commandLines;
 
 const machines: readonly Machine[] = [
-  { distribution: 'debian-12', rights: 'root', node: 'node-20', commands: ['demo'] },
-  { distribution: 'debian-12', rights: 'root', node: 'node-26', commands: ['demo'] },
-  { distribution: 'debian-12', rights: 'user', node: 'node-20', commands: ['demo'] },
-  { distribution: 'debian-12', rights: 'user', node: 'node-26', commands: ['demo', 'test-all'] },
-  { distribution: 'debian-13', rights: 'root', node: 'node-20', commands: ['demo'] },
-  { distribution: 'debian-13', rights: 'root', node: 'node-26', commands: ['demo'] },
-  { distribution: 'debian-13', rights: 'user', node: 'node-20', commands: ['demo', 'test'] },
-  { distribution: 'debian-13', rights: 'user', node: 'node-26', commands: ['demo'] },
-  { distribution: 'debian-13', rights: 'container', node: 'node-26', commands: ['demo', 'test'] },
+  { distribution: 'debian-12', rights: 'root', commands: ['demo'] },
+  { distribution: 'debian-12', rights: 'user', commands: ['demo', 'test-all'] },
+  { distribution: 'debian-13', rights: 'root', commands: ['demo'] },
+  { distribution: 'debian-13', rights: 'user', commands: ['demo', 'test'] },
+  { distribution: 'debian-13', rights: 'container', commands: ['demo', 'test'] },
 ];
 
-const nameOf = ({ distribution, rights, node }: Machine): string =>
-  `${distribution}/${rights}/${node}`;
+const nameOf = ({ distribution, rights }: Machine): string => `${distribution}/${rights}`;
 
-/** Each name selects a machine, or a command on all machines. */
+/** Each name selects a machine or a command. Without a name of its kind, all are selected. */
 export const freshNames: readonly string[] = [
   ...machines.map(nameOf),
   ...Object.keys(commandLines),
@@ -61,9 +55,11 @@ export async function runFresh(options: RunOptions): Promise<FreshReport> {
   const { only = freshNames, signal } = options;
   await demandMachine('fresh', ['git'], signal);
   const checks: FreshCheck[] = [];
+  const isChosen = (name: string, kind: readonly string[]): boolean =>
+    only.includes(name) || !kind.some((other) => only.includes(other));
   for (const machine of machines) {
-    const isNamed = only.includes(nameOf(machine));
-    const commands = machine.commands.filter((command) => isNamed || only.includes(command));
+    if (!isChosen(nameOf(machine), machines.map(nameOf))) continue;
+    const commands = machine.commands.filter((name) => isChosen(name, Object.keys(commandLines)));
     if (commands.length > 0) checks.push(...(await tryMachine({ ...machine, commands }, options)));
   }
   return { passed: checks.every(({ passed }) => passed), checks };
@@ -72,7 +68,7 @@ export async function runFresh(options: RunOptions): Promise<FreshReport> {
 async function tryMachine(machine: Machine, options: RunOptions): Promise<FreshCheck[]> {
   const { home, signal, step, detail } = options;
   const minimal = await system('minimal', machine.distribution, options);
-  const node = join(await provided(machine.node, options), '..', '..');
+  const node = join(await provided('node-26', options), '..', '..');
   const work = mkdtempSync(join(tmpdir(), 'skein-fresh-'));
   const root = join(work, 'root');
   const script = join(home, 'lab/application/fresh-machine.sh');

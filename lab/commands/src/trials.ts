@@ -86,7 +86,7 @@ const steps = stepNamesOf({ sites: false }).filter((name) => !name.includes('/')
 /** The steps before this one have a single manager. */
 const promoteAt = steps.indexOf('promote');
 const firstRow = 'patroni/deny';
-const firstMachine = 'debian-13/user/node-20';
+const firstMachine = 'debian-13/user';
 const otherThan = (first: string, names: readonly string[]): string =>
   names.filter((name) => name.includes('/') && name !== first).join();
 

@@ -17,9 +17,15 @@ const optionalShare = 0.3;
 export const maxSeed = 2 ** 31 - 1;
 
 /** A random request that matches the document. */
-export function draftOf(operation: Operation, random: Random, values: Arbitraries): Draft {
-  const valueOf = (parameter: Parameter): string =>
-    String(values.sample(parameter.schema, parameter.name, random.int(maxSeed)));
+export async function draftOf(
+  operation: Operation,
+  random: Random,
+  values: Arbitraries,
+): Promise<Draft> {
+  const entryOf = async ({ schema, name }: Parameter): Promise<readonly [string, string]> => [
+    name,
+    String(await values.sample(schema, name, random.int(maxSeed))),
+  ];
   const asked = operation.parameters.filter(
     (each) => each.in === 'path' || random.chance(each.required ? 1 : optionalShare),
   );
@@ -28,10 +34,10 @@ export function draftOf(operation: Operation, random: Random, values: Arbitrarie
   const { body } = operation;
   return {
     operation,
-    parameters: Object.fromEntries(path.map((each) => [each.name, valueOf(each)])),
-    query: query.map((each) => [each.name, valueOf(each)] as const),
+    parameters: Object.fromEntries(await Promise.all(path.map(entryOf))),
+    query: await Promise.all(query.map(entryOf)),
     headers: {},
-    body: body === undefined ? undefined : values.sample(body, '', random.int(maxSeed)),
+    body: body === undefined ? undefined : await values.sample(body, '', random.int(maxSeed)),
   };
 }
 

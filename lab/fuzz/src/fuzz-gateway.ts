@@ -112,7 +112,7 @@ class Run {
       const index = this.#next;
       this.#next += 1;
       if (index % repeatedEvery === repeatedEvery - 1) await this.#repeat(index);
-      else await this.#ask(this.#planner.request(index), index);
+      else await this.#ask(await this.#planner.request(index), index);
     }
   }
 
@@ -144,13 +144,19 @@ class Run {
 
   async #repeat(index: number): Promise<void> {
     const { document, tokens } = this.options.target;
-    const repeated = repetition(document, this.#values, this.options.seed, index, tokens.admin);
+    const repeated = await repetition(
+      document,
+      this.#values,
+      this.options.seed,
+      index,
+      tokens.admin,
+    );
     const { first, times, other } = repeated;
     if (this.#isForbidden(first) || this.#isForbidden(other)) return;
     const atOnce = Array.from({ length: times }, () => this.#ask(first, index));
     const answers = [...(await Promise.all(atOnce)), await this.#ask(first, index)];
     const last = await this.#ask(other, index);
-    const fault = repetitionFault(answers) ?? otherFault(repeated, answers, last);
+    const fault = (await repetitionFault(answers)) ?? otherFault(repeated, answers, last);
     if (fault === undefined) return;
     const results = answers.map((each) =>
       'failure' in each ? each.failure : each.body.slice(0, 80),

@@ -84,10 +84,10 @@ export class Planner {
     private readonly memory: Memory,
   ) {}
 
-  request(index: number): FuzzRequest {
+  async request(index: number): Promise<FuzzRequest> {
     const random = new Random(this.seed * 1_000_003 + index);
     const operation = this.#operation(random);
-    const draft = draftOf(operation, random, this.values);
+    const draft = await draftOf(operation, random, this.values);
     const [kind, spoil] = kindAt(random.int(totalWeight));
     return this.#request(kind, draft, spoil(draft, random, this.memory));
   }

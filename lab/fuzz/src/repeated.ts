@@ -17,19 +17,19 @@ export interface Repetition {
   readonly other: FuzzRequest;
 }
 
-export function repetition(
+export async function repetition(
   { operations }: GatewayDocument,
   values: Arbitraries,
   seed: number,
   index: number,
   token: string,
-): Repetition {
+): Promise<Repetition> {
   const random = new Random(seed * 1_000_003 + index);
   const keyed = operations.filter(
     ({ id, parameters }) =>
       id !== 'auditAddresses' && parameters.some(({ name }) => name === 'Idempotency-Key'),
   );
-  const draft = draftOf(random.pick(keyed), random, values);
+  const draft = await draftOf(random.pick(keyed), random, values);
   const request = (body: unknown): FuzzRequest => ({
     kind: 'repeated',
     method: draft.operation.method,
@@ -43,7 +43,7 @@ export function repetition(
     demand: undefined,
   });
   const { body = {} } = draft.operation;
-  const another = values.sample(body, '', random.int(maxSeed));
+  const another = await values.sample(body, '', random.int(maxSeed));
   return { first: request(draft.body), times: atOnce, other: request(another) };
 }
 

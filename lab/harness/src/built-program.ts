@@ -6,7 +6,7 @@ import { join } from 'node:path';
 /** Tests run in the root of the clone. The lab's commands run anywhere, and name the root. */
 export const defaultHome: string = process.cwd();
 
-/** All that a started program inherits from the tests. With the cache of `./skein test`, Node 22 and newer start faster. */
+/** All that a started program inherits from the tests. With the cache of `./skein test`, Node starts faster. */
 export const inherited = {
   PATH: process.env['PATH'] ?? '',
   NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] ?? '',

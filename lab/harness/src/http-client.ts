@@ -26,7 +26,7 @@ export class HttpClient {
     this.#socket = socket;
     this.#head = `host: ${url.host}\r\nauthorization: Bearer ${token}\r\n`;
     socket.setNoDelay(true);
-    socket.on('data', (data) => this.#take(data));
+    socket.on('data', (data: Buffer) => this.#take(data));
     socket.on('error', (error) => this.#fail(error));
     socket.on('close', () => this.#fail(new Error('the gateway closed the connection')));
   }

@@ -1,7 +1,5 @@
 // Requests to a gateway.
 
-import { withTimeout } from '@skein/gateway-client';
-
 export interface Answer {
   readonly status: number;
   // Bodies have many types; each test casts.
@@ -61,19 +59,18 @@ export class Rest {
 
   async ask({ method, path, body, key, timeoutMs = 8_000 }: Asked): Promise<RestAnswer> {
     try {
-      return await withTimeout(timeoutMs, this.signal, async (signal) => {
-        const init = jsonRequest(
-          this.token,
-          body,
-          key === undefined ? {} : { 'idempotency-key': key },
-        );
-        const { status, body: reply } = await fetchAnswer(this.url + path, {
-          ...init,
-          method,
-          signal,
-        });
-        return { status, code: status < 300 ? '' : (reply.code ?? `http_${status}`), body: reply };
+      const signal = AbortSignal.any([this.signal, AbortSignal.timeout(timeoutMs)]);
+      const init = jsonRequest(
+        this.token,
+        body,
+        key === undefined ? {} : { 'idempotency-key': key },
+      );
+      const { status, body: reply } = await fetchAnswer(this.url + path, {
+        ...init,
+        method,
+        signal,
       });
+      return { status, code: status < 300 ? '' : (reply.code ?? `http_${status}`), body: reply };
     } catch {
       this.signal.throwIfAborted();
       return { status: 0, code: 'timeout', body: null };

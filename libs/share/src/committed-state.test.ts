@@ -1,7 +1,7 @@
 // Shares derived from the committed state: by table, and compared with a simple implementation over random histories.
 
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { endpoint, host, ids, network, policy, ports, service, sorted } from '../test/changes';
 import { applyDelta } from '../test/delta';
 import {
@@ -262,9 +262,9 @@ const changes: fc.Arbitrary<StateChange> = fc.oneof(
 );
 
 describe('random histories', () => {
-  it('keep every share equal to a newly derived one, by delta and by digest', () => {
+  it('keep every share equal to a newly derived one, by delta and by digest', async () => {
     const all = ['h1', 'h2', 'h3', 'h4'];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.array(changes, { maxLength: 4 }), { maxLength: 40, size: 'max' }),
         (later) => {

@@ -1,7 +1,7 @@
 // Digests of random shares.
 
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { diff } from '../test/delta';
 import { canonicalJson, digestOf, KeptShare } from './index';
 import { endpointJson, hashEndpoint, hashText } from './digest';
@@ -50,8 +50,8 @@ function sorted(share: Share): string {
 }
 
 describe('digest', () => {
-  it('is equal only for equal shares', () => {
-    fc.assert(
+  it('is equal only for equal shares', async () => {
+    await fc.assert(
       fc.property(shares, shares, (one, other) => {
         expect(digestOf(one) === digestOf(other)).toBe(sorted(one) === sorted(other));
       }),
@@ -59,8 +59,8 @@ describe('digest', () => {
     );
   });
 
-  it('does not depend on the order of items', () => {
-    fc.assert(
+  it('does not depend on the order of items', async () => {
+    await fc.assert(
       fc.property(shares, (share) => {
         const reversed: Share = {
           hosts: share.hosts.toReversed(),
@@ -102,8 +102,10 @@ describe('digest', () => {
     expect(digests.size).toBe(20_000);
   });
 
-  it('counts participation only if a host joins or leaves a network', () => {
-    const [first] = fc.sample(shares, 50).flatMap(({ endpoints }) => endpoints);
+  it('counts participation only if a host joins or leaves a network', async () => {
+    const [first] = (await fc.sample(shares, { numRuns: 50 })).flatMap(
+      ({ endpoints }) => endpoints,
+    );
     const only = { ...first!, id: 'e1', networkId: 'a', host: 'b' };
     const kept = new KeptShare({ hosts: [], networks: [], endpoints: [only] });
     const changed = (endpoint: typeof only): boolean => {
@@ -116,8 +118,8 @@ describe('digest', () => {
     expect(changed({ ...only, host: 'c' })).toBe(true);
   });
 
-  it('is the same after deltas as when calculated again', () => {
-    fc.assert(
+  it('is the same after deltas as when calculated again', async () => {
+    await fc.assert(
       fc.property(fc.array(shares, { maxLength: 6 }), (steps) => {
         const kept = new KeptShare();
         for (const next of steps) {
@@ -131,8 +133,10 @@ describe('digest', () => {
 });
 
 describe('endpointJson', () => {
-  it('returns the canonical JSON of any endpoint', () => {
-    const [endpoint] = fc.sample(shares, 50).flatMap(({ endpoints }) => endpoints);
+  it('returns the canonical JSON of any endpoint', async () => {
+    const [endpoint] = (await fc.sample(shares, { numRuns: 50 })).flatMap(
+      ({ endpoints }) => endpoints,
+    );
     const more = [
       {},
       { service: 's' },
@@ -146,8 +150,10 @@ describe('endpointJson', () => {
     }
   });
 
-  it('gives the same hash as the faster calculation', () => {
-    const [endpoint] = fc.sample(shares, 50).flatMap(({ endpoints }) => endpoints);
+  it('gives the same hash as the faster calculation', async () => {
+    const [endpoint] = (await fc.sample(shares, { numRuns: 50 })).flatMap(
+      ({ endpoints }) => endpoints,
+    );
     const plain = { ...endpoint!, addresses: ['10.1.0.2/16'], aliases: [], name: 'a' };
     const more = [
       {},

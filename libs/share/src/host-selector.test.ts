@@ -1,14 +1,14 @@
 import { expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isChosen } from './host-selector';
 
-it("a network's label chooses only hosts that have all of its terms", () => {
+it("a network's label chooses only hosts that have all of its terms", async () => {
   const one = fc.constantFrom;
   const labels = fc.dictionary(one('zone', 'role'), one('a', 'b', ''));
   const term = fc.tuple(one('', 'trusted:'), one('zone', 'role', ''), one(undefined, 'a', ''));
   const terms = fc.array(term, { maxLength: 2 });
   let chosen = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(terms, one(',', ' , ', ' ', ';'), labels, labels, (all, between, own, trusted) => {
       const hosts = all
         .map(([kind, key, value]) => `${kind}${key}${value === undefined ? '' : `=${value}`}`)
@@ -19,7 +19,8 @@ it("a network's label chooses only hosts that have all of its terms", () => {
       return (
         typed.length > 0 &&
         typed.every(([kind, key, value]) => {
-          const found = (kind === '' ? own : trusted)[key];
+          const chosenLabels: Record<string, string> = kind === '' ? own : trusted;
+          const found = chosenLabels[key];
           return found !== undefined && found === (value ?? found);
         })
       );

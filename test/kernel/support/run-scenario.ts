@@ -70,7 +70,7 @@ export async function runScenario<Observed>(
         '--bundle',
         '--format=esm',
         '--platform=node',
-        '--target=node20',
+        '--target=node26',
         '--packages=external',
         // Node would load its many modules in each program.
         '--alias:zod=./node_modules/zod/index.js',

@@ -28,7 +28,7 @@ async function serve(port: number): Promise<() => void> {
     accepted.set(socket, plain(socket.remoteAddress));
     socket.on('error', () => socket.readableEnded || resets.emit('reset', (resetCount += 1)));
     socket.on('close', () => accepted.delete(socket));
-    socket.on('data', (data) => {
+    socket.on('data', (data: Buffer) => {
       if (String(data) !== 'wait')
         socket.write(answer(data, socket.remoteAddress, socket.remotePort));
     });

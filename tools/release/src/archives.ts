@@ -2,17 +2,14 @@
 
 import { cpSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { put, readJson, type Component, type Job, type Package } from './job';
+import { put, readJson, writeTar, type Component, type Job, type Package } from './job';
 import { copyBuild, setModes, type ProgramTree } from './program-tree';
 
 /** It unpacks to a folder `skein`. */
 export async function makeArchive(job: Job, program: ProgramTree): Promise<Package> {
   const name = `skein-${job.build.version}-linux-${program.architecture}.tar.gz`;
-  const sameBytes = ['--format=gnu', '--sort=name', `--mtime=@${job.build.committedAt}`];
-  const ofRoot = ['--owner=0', '--group=0', '--numeric-owner'];
   const compression = `--use-compress-program=gzip --no-name ${job.isQuick ? '-1' : '-9'}`;
-  const args = ['--create', '--file', join(job.out, name), compression, ...sameBytes, ...ofRoot];
-  await job.run('tar', [...args, 'skein'], dirname(program.folder));
+  await writeTar(job, join(job.out, name), dirname(program.folder), [compression, 'skein']);
   return { name, components: program.components };
 }
 

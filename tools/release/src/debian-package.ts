@@ -10,8 +10,8 @@ import {
   statSync,
   symlinkSync,
 } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { digestOf, filesBelow, put, readJson, type Job, type Package } from './job';
+import { basename, dirname, join, relative } from 'node:path';
+import { digestOf, filesBelow, put, readJson, writeTar, type Job, type Package } from './job';
 import { setModes, type ProgramTree } from './program-tree';
 
 const installedAt = '/usr/lib/skein';
@@ -34,16 +34,31 @@ export async function makeDebianPackage(job: Job, program: ProgramTree): Promise
   putControl(job, root, program);
 
   const name = `skein_${job.build.version}_${program.architecture}.deb`;
-  const compression = job.isQuick ? ['-Znone'] : ['-Zxz', '-z6'];
-  await job.run('find', [root, '-exec', 'touch', '-hd', `@${job.build.committedAt}`, '{}', '+']);
-  await job.run('dpkg-deb', [
-    '--root-owner-group',
-    ...compression,
-    '--build',
-    root,
-    join(job.out, name),
-  ]);
+  await pack(job, root, join(job.out, name));
   return { name, components: program.components };
+}
+
+/** Writes the `ar` archive that `dpkg-deb --build` would, since a laptop may have no dpkg. */
+async function pack(job: Job, root: string, file: string): Promise<void> {
+  const [ending, ...compression] = job.isQuick ? ['tar'] : ['tar.xz', '--xz'];
+  const [control, data] = [join(root, `../control.${ending}`), join(root, `../data.${ending}`)];
+  const version = join(root, '../debian-binary');
+  put(version, '2.0\n');
+  await writeTar(job, control, join(root, 'DEBIAN'), [...compression, '.']);
+  await writeTar(job, data, root, [...compression, '--exclude=./DEBIAN', '.']);
+  const members = [version, control, data].flatMap((path) => {
+    const content = readFileSync(path);
+    const fields = [
+      basename(path).padEnd(16),
+      String(job.build.committedAt).padEnd(12),
+      // The owner, the group and the mode.
+      '0     0     100644  ',
+      String(content.length).padEnd(10),
+    ];
+    const padding = content.length % 2 === 0 ? '' : '\n';
+    return [Buffer.from(`${fields.join('')}\`\n`), content, Buffer.from(padding)];
+  });
+  put(file, Buffer.concat([Buffer.from('!<arch>\n'), ...members]));
 }
 
 /** The units of deploy/systemd, with this package's paths. */

@@ -61,6 +61,13 @@ export function runner(signal: AbortSignal, variables: Readonly<Record<string, s
     });
 }
 
+/** The same files always give the same bytes. `args` end with the names to pack. */
+export async function writeTar(job: Job, file: string, folder: string, args: readonly string[]) {
+  const sameBytes = ['--format=gnu', '--sort=name', `--mtime=@${job.build.committedAt}`];
+  const ofRoot = ['--owner=root:0', '--group=root:0'];
+  await job.run('tar', ['--create', '--file', file, ...sameBytes, ...ofRoot, ...args], folder);
+}
+
 export const readJson = <Value>(...path: readonly string[]): Value =>
   JSON.parse(readFileSync(join(...path), 'utf8')) as Value;
 

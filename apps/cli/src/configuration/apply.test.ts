@@ -3,7 +3,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { errorCodes, SkeinError } from '@skein/contracts';
 import { isChosen } from '@skein/share';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { settled } from '../../../../libs/registry/test/records';
 import { context, features } from '../../../../libs/registry/test/world';
 import {

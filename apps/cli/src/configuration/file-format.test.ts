@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { fileFormat, readConfiguration } from './file-format';
@@ -68,7 +68,7 @@ it.each([
   expect(() => read(content)).toThrow(message);
 });
 
-it('exports any text of a label so that it and other parsers read it back', () => {
+it('exports any text of a label so that it and other parsers read it back', async () => {
   const parts = [...': -#"\'\\\n\u00a0\u2028\x7f,1e0x', '<<', '//', '```', 'null', 'no'];
   const text = fc.string({ unit: fc.constantFrom(...parts), minLength: 1, maxLength: 4 });
   const property = fc.property(text, text, (name, value) => {
@@ -76,7 +76,7 @@ it('exports any text of a label so that it and other parsers read it back', () =
     expect(read(yamlText(file))).toEqual(file);
     expect(parse(yamlText(file))).toEqual(file);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 it('has a JSON Schema that accepts the examples, and refuses a wrong key or value', () => {

@@ -1,7 +1,6 @@
 // How `skein doctor` tells a machine that is off from a process that is stopped or frozen. It sends no token and no credential.
 
 import { createConnection } from 'node:net';
-import { withTimeout } from '@skein/gateway-client';
 import { sendWithNode } from '../client/send-http';
 import { outputOf } from '../machine/programs';
 import { limitMs, shortLimitMs } from './time-limits';
@@ -61,16 +60,15 @@ export async function probeGateway(url: string, ca: string | undefined): Promise
   const stop = new AbortController();
   // A machine that is off need not be waited for twice.
   void ofPort.then((state) => state === 'open' || stop.abort());
-  return withTimeout(limitMs(), stop.signal, async (signal) => {
-    try {
-      const request = { method: 'GET', headers: {}, body: undefined, signal };
-      const reply = await sendWithNode(`${url}/readyz`, request, { ca });
-      await reply.text();
-      return reply.status === 200 ? 'ready' : 'open';
-    } catch (thrown) {
-      if (untrustedCodes.includes((thrown as NodeJS.ErrnoException).code)) return 'untrusted';
-      const state = await ofPort;
-      return state === 'open' && signal.aborted ? 'silent' : state;
-    }
-  });
+  const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(limitMs())]);
+  try {
+    const request = { method: 'GET', headers: {}, body: undefined, signal };
+    const reply = await sendWithNode(`${url}/readyz`, request, { ca });
+    await reply.text();
+    return reply.status === 200 ? 'ready' : 'open';
+  } catch (thrown) {
+    if (untrustedCodes.includes((thrown as NodeJS.ErrnoException).code)) return 'untrusted';
+    const state = await ofPort;
+    return state === 'open' && signal.aborted ? 'silent' : state;
+  }
 }

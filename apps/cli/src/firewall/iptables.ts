@@ -1,6 +1,5 @@
 // Reads rules in the format of `iptables -S`, and writes the commands that open ports there. Pure.
 
-import { groupBy } from '@skein/basics';
 import type { Command, Wanted } from './clients';
 import { all, any, gapsFor, isWithin, not } from './rules';
 import type { Answer, Packet, Rule, Ruleset, Verdict } from './rules';
@@ -78,7 +77,7 @@ export function iptablesRule(line: string): IptablesRule {
 export function iptablesRuleset(listing: string): Ruleset<IptablesRule> {
   const lines = listing.split('\n');
   const rules = lines.filter((line) => line.startsWith('-A ')).map(iptablesRule);
-  const chains = groupBy(rules, ({ chain }) => chain);
+  const chains = Map.groupBy(rules, ({ chain }) => chain);
   return { chains, entry: 'INPUT', dropsByDefault: lines.includes('-P INPUT DROP') };
 }
 

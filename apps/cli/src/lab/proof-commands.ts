@@ -68,7 +68,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--only <proofs>',
-      'all: some of its trials, or `more` for those that it leaves out; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; changes: some of docker-options,podman-options,nomad,docker,podman; clusters: some of patroni,redis,redis-by-address,rabbitmq,galera,alertmanager, or SYSTEM/VARIANT; kernels: some of its checks; underlays: some of wireguard,gateway,jumbo,shrinking,ipv6,distant; firewalls: some of plain,accept,ufw,firewalld,ufw-docker,docker-user,saved-nftables,saved-iptables; advice: some of trying,joining,copies,managers,secrets,backups,by-hand,nat,swarm; fresh: demo, test, test-all, or machines such as debian-13/user/node-20; release: some of install,examples,upgrade,arm64',
+      'all: some of its trials, or `more` for those that it leaves out; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; changes: some of docker-options,podman-options,nomad,docker,podman; clusters: some of patroni,redis,redis-by-address,rabbitmq,galera,alertmanager, or SYSTEM/VARIANT; kernels: some of its checks; underlays: some of wireguard,gateway,jumbo,shrinking,ipv6,distant; firewalls: some of plain,accept,ufw,firewalld,ufw-docker,docker-user,saved-nftables,saved-iptables; advice: some of trying,joining,copies,managers,secrets,backups,by-hand,nat,swarm; fresh: demo, test, test-all, or machines such as debian-13/user; release: some of install,examples,upgrade,arm64',
       commaList,
     )
     .option('--skip <trials>', 'all: leave these trials out', commaList)

@@ -24,7 +24,8 @@ export function outputOf(program: string, ...words: string[]): Promise<string | 
 export function refusalOf(program: string, ...words: string[]): Promise<string | undefined> {
   return run(program, words).then(
     () => undefined,
-    ({ stderr, signal, code }: ExecFileException) => stderr || `it ended with ${signal ?? code}`,
+    ({ stderr, signal, code }: ExecFileException) =>
+      stderr?.toString() || `it ended with ${signal ?? code}`,
   );
 }
 

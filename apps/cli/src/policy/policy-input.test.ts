@@ -9,7 +9,7 @@ import { givenRuleSchema } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { parseRules, ruleText } from '@skein/share';
 import { CommanderError } from 'commander';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hostLabels } from '../framework/command-options';
 import { registerPolicyCommands } from './commands';
 import type { Session } from '../framework/session';
@@ -50,7 +50,7 @@ const mostly = <Value>(right: Value[], wrong: Value[]): fc.Arbitrary<Value> =>
 
 const meant = 'label:tier=front service=db 80,443';
 
-it('a file gives the rule that it means, or an error with the line', () => {
+it('a file gives the rule that it means, or an error with the line', async () => {
   const empty = ['', '~', 'null', 'NULL', '""', "' '", '[]', '{}', '[""]', '[~]', '# 80'];
   const from = mostly(
     ['label:tier=front', '{labels: {tier: front}}', '\n    Label:\n      tier: front'],
@@ -77,7 +77,7 @@ it('a file gives the rule that it means, or an error with the line', () => {
     (text) => text.replaceAll('\n', ' \n\n'),
   );
   const read = new Set<string | undefined>();
-  fc.assert(
+  await fc.assert(
     fc.property(from, one('ports', 'Port'), ports, saved, (source, key, list, save) => {
       const rule = readRule(save(`rules:\n- to: db\n  from: ${source}\n  ${key}: ${list}\n`));
       read.add(rule);
@@ -87,10 +87,10 @@ it('a file gives the rule that it means, or an error with the line', () => {
   expect(read).toEqual(new Set([meant, undefined]));
 });
 
-it("a rule's own keys win over merged ones, and an earlier map over a later one", () => {
+it("a rule's own keys win over merged ones, and an earlier map over a later one", async () => {
   const fields = fc.record({ to: one('a', 'b'), ports: one('80', 'any') }, { requiredKeys: [] });
   const lines = (map: object): string[] => Object.entries(map).map((pair) => pair.join(': '));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fields, { maxLength: 3 }), fields, fc.boolean(), (maps, own, isLast) => {
       const anchors = maps.map((map, at) => `x-${at}: &m${at} {${lines(map).join(', ')}}\n`);
       const merge = `<<: [${maps.map((_, at) => `*m${at}`).join(', ')}]`;
@@ -106,7 +106,7 @@ it("a rule's own keys win over merged ones, and an earlier map over a later one"
   );
 });
 
-it('a body gives the rule that it means, or an error', () => {
+it('a body gives the rule that it means, or an error', async () => {
   const empty = [null, '', ' ', [], {}, [''], [null], [[]], false, 0, [0]];
   const body = fc.record({
     from: mostly<unknown>(['label:tier=front'], [...empty, undefined, 'label:tier=']),
@@ -116,9 +116,9 @@ it('a body gives the rule that it means, or an error', () => {
     ),
     key: mostly(['ports'], ['port', 'Ports', 'ports ']),
   });
-  const read = fc
-    .sample(body)
-    .map(({ from, ports, key }) => stored({ from, to: 'db', [key]: ports }));
+  const read = (await fc.sample(body)).map(({ from, ports, key }) =>
+    stored({ from, to: 'db', [key]: ports }),
+  );
   expect(new Set(read)).toEqual(new Set([meant, undefined]));
 });
 
@@ -136,7 +136,7 @@ it('flags give the rule that they mean, or an error', async () => {
     read.add(stored(body));
     throw new SkeinError('unavailable', 'The request ends here');
   };
-  for (const flags of fc.sample(fc.tuple(from, ports), 100)) {
+  for (const flags of await fc.sample(fc.tuple(from, ports), { numRuns: 100 })) {
     const program = new SkeinCommand().exitOverride().configureOutput({ writeErr: () => 0 });
     registerPolicyCommands(program);
     program.commands[0]?.commands
@@ -152,10 +152,10 @@ it('flags give the rule that they mean, or an error', async () => {
   expect(read).toEqual(new Set([meant, undefined]));
 });
 
-it('--hosts keeps every term, and takes any value only for a name alone', () => {
+it('--hosts keeps every term, and takes any value only for a name alone', async () => {
   const term = fc.tuple(one('role', 'zone'), one(undefined, 'a', 'b', '', ' '));
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(term, { maxLength: 3 }), one('=', ' = '), (terms, sign) => {
       const text = terms.map((pair) => pair.filter((each) => each !== undefined).join(sign)).join();
       let labels: Record<string, string>;

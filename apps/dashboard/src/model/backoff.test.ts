@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { backoffMs } from './backoff';
 
 fc.configureGlobal({ seed: 1 });
@@ -11,8 +11,8 @@ describe('backoff', () => {
     ]);
   });
 
-  it('waits for at least half of the full time', () => {
-    fc.assert(
+  it('waits for at least half of the full time', async () => {
+    await fc.assert(
       fc.property(fc.nat(100), fc.double({ min: 0, max: 1, noNaN: true }), (attempt, chance) => {
         const ms = backoffMs(attempt, chance);
         return ms >= backoffMs(attempt, 1) / 2 && ms <= 8_000;

@@ -1,6 +1,5 @@
 // Groups the endpoints of each host by their service, so that the topology names a service once instead of each container. Pure.
 
-import { groupBy } from '@skein/basics';
 import { byName, containerName, type Endpoint, type World } from './world';
 
 export interface Group {
@@ -14,7 +13,7 @@ export interface Group {
 /** Sorted by name. A container in two networks has two endpoints in its group. */
 export function groupsOf({ endpoints }: World): Group[] {
   const idOf = (endpoint: Endpoint): string => `group ${endpoint.host} ${serviceOf(endpoint)}`;
-  const members = groupBy(byName(endpoints.values()), idOf);
+  const members = Map.groupBy(byName(endpoints.values()), idOf);
   return byName(
     [...members].flatMap(([id, all]) => {
       const [first] = all;

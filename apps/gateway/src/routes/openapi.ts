@@ -1,6 +1,5 @@
 // Generates the OpenAPI 3.1 document from the schemas that validate requests. zod-openapi is loaded only when it is needed.
 
-import { groupBy } from '@skein/basics';
 import { errorCodes, type ErrorCode } from '@skein/contracts';
 import * as z from 'zod';
 import type { oas31, ZodOpenApiOperationObject, ZodOpenApiResponsesObject } from 'zod-openapi';
@@ -39,7 +38,7 @@ export async function openApiDocument(
     const operations = (paths[route.path] ??= {});
     operations[route.method.toLowerCase()] = operationOf(route);
   }
-  return createDocument({
+  const document = createDocument({
     openapi: '3.1.0',
     info: {
       title: 'Skein',
@@ -58,6 +57,8 @@ export async function openApiDocument(
       },
     },
   });
+  // The package declares version 3.2, whichever version it was asked for.
+  return document as oas31.OpenAPIObject;
 }
 
 function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
@@ -135,7 +136,7 @@ export function errorsOf(route: TaggedRoute): ErrorCode[] {
 }
 
 function problemReplies(codes: readonly ErrorCode[]): ZodOpenApiResponsesObject {
-  const byStatus = groupBy(codes, (code) => String(errorCodes[code].status));
+  const byStatus = Map.groupBy(codes, (code) => String(errorCodes[code].status));
   const replies = [...byStatus].map(([status, some]) => [
     status,
     {

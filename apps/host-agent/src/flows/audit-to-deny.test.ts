@@ -6,7 +6,7 @@ import { agentFlowsContract, maxFlows, type Share } from '@skein/contracts';
 import { DesiredState, sampleSettings } from '@skein/dataplane';
 import type { FlowElement } from '@skein/kernel';
 import { silentLogger } from '@skein/messaging';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { settled } from '../../../../libs/registry/test/records';
 import { context, World } from '../../../../libs/registry/test/world';
 import { FlowCollector } from './flow-collector';
@@ -232,11 +232,13 @@ it('allows every connection that the audit saw, or says why not', async () => {
   };
   // Every pair is in one of the runs.
   const size = 60;
-  const shuffled = fc.sample(fc.shuffledSubarray(pairs, { minLength: pairs.length }), {
-    seed: 1,
-    numRuns: 1,
-  })[0]!;
-  const runs = fc.sample(
+  const shuffled = (
+    await fc.sample(fc.shuffledSubarray(pairs, { minLength: pairs.length }), {
+      seed: 1,
+      numRuns: 1,
+    })
+  )[0]!;
+  const runs = await fc.sample(
     fc.tuple(existing, one<Seen['protocol'][]>([], ['icmp'], ['sctp'], ['icmp', 'sctp'])),
     { seed: 1, numRuns: Math.ceil(pairs.length / size) },
   );

@@ -1,7 +1,7 @@
 // Looks regularly at what this host's containers get, and keeps the problems for the heartbeat and
 // for `skein doctor` (P15). It only reads, and sends nothing to any container.
 
-import { groupBy, Rounds, type Time } from '@skein/basics';
+import { Rounds, type Time } from '@skein/basics';
 import { maxReportedLength, maxReportedProblems, type ReportedProblem } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import type { HostPart } from '../host-part';
@@ -54,9 +54,9 @@ export function inTurns(problems: readonly ReportedProblem[]): ReportedProblem[]
       .flatMap((group) => [...group.entries()])
       .sort(([one], [other]) => one - other)
       .map(([, problem]) => problem);
-  const ofCodes = [...groupBy(problems.toSorted(byCertainty), ({ code }) => code).values()];
+  const ofCodes = [...Map.groupBy(problems.toSorted(byCertainty), ({ code }) => code).values()];
   const fair = ofCodes.map((ofCode) => {
-    const bySubject = groupBy(ofCode, ({ network, name }) => `${network}/${name}`);
+    const bySubject = Map.groupBy(ofCode, ({ network, name }) => `${network}/${name}`);
     return alternating([...bySubject.values()].map((group) => group.slice(0, maxOfSubject)));
   });
   return alternating(fair).sort(byCertainty);

@@ -30,7 +30,7 @@ export function connectHistory(
   let generation = 0;
 
   async function send(call: Call): Promise<unknown> {
-    thread.postMessage(call);
+    thread.postMessage(call, []);
     const answer = await new Promise<Answer>((resolve) => waiting.push(resolve));
     if ('value' in answer) return answer.value;
     if ('error' in answer) throw new Error(answer.error);

@@ -60,7 +60,7 @@ export function attach(
     const named = takeNames(view, { record, before: [], field: `endpoints.${index}.` }, context);
     if (named !== null) return named;
     const { addresses, mac } = allocations[index] as Allocation;
-    // In Node 20, a spread with new fields after it would give each record a hidden class of its own.
+    // A spread with new fields after it would give each record a hidden class of its own.
     view.endpoints.write(id, Object.assign({}, record, { addresses, mac }));
     gained.push(...gainedNames(view.endpoints.get(id)));
     if (view.endpoints.detachment(id) !== undefined) view.endpoints.writeDetachment(id, null);

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { address, sortableAddress } from '@skein/ip';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { keys } from '../test/fixture';
 import { type Transaction } from './records';
 import { type NetworkCommand } from './turn';
@@ -324,14 +324,14 @@ describe('the transaction of a turn', () => {
 });
 
 describe('a view', () => {
-  it('equals a newly read view after any commands', () => {
+  it('equals a newly read view after any commands', async () => {
     const step = fc.record({
       isRelease: fc.boolean(),
       ids: fc.uniqueArray(fc.integer({ min: 0, max: 12 }), { minLength: 1, maxLength: 3 }),
       wanted: fc.option(fc.integer({ min: 0, max: 9 })),
       wait: fc.integer({ min: 0, max: 600 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         reset();
         const network = create(

@@ -1,6 +1,6 @@
 // Every message is decoded as it was encoded, and no bytes make the decoder throw.
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeConfiguration,
   decodeRaftMessage,
@@ -146,8 +146,8 @@ const message: fc.Arbitrary<RaftMessage> = fc.oneof(
 const heartbeat: RaftMessage = { kind: 'heartbeat', from: 'n1', term: 3, commit: 2, round: 7 };
 
 describe('raft message codec', () => {
-  it('decodes every message to what was encoded', () => {
-    fc.assert(
+  it('decodes every message to what was encoded', async () => {
+    await fc.assert(
       fc.property(message, (given) => {
         expect(decodeRaftMessage(encodeRaftMessage(given))).toEqual({ message: given });
       }),
@@ -177,8 +177,8 @@ describe('raft message codec', () => {
     expect(decodeRaftMessage(encodeRaftMessage(message))).toEqual({ message });
   });
 
-  it('returns an error for every truncated message', () => {
-    fc.assert(
+  it('returns an error for every truncated message', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), (given, cut) => {
         const encoded = encodeRaftMessage(given);
         const shortened = encoded.subarray(0, cut % encoded.length);
@@ -188,8 +188,8 @@ describe('raft message codec', () => {
     );
   });
 
-  it('never throws, whatever bytes it gets', () => {
-    fc.assert(
+  it('never throws, whatever bytes it gets', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(12), (noise, kind) => {
         decodeRaftMessage(noise);
         decodeRaftMessage(Uint8Array.from([1, kind, ...noise]));
@@ -199,8 +199,8 @@ describe('raft message codec', () => {
     );
   });
 
-  it('returns a message or an error when any single byte has changed', () => {
-    fc.assert(
+  it('returns a message or an error when any single byte has changed', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (given, at, value) => {
         const encoded = Uint8Array.from(encodeRaftMessage(given));
         encoded[at % encoded.length] = value;
@@ -255,8 +255,8 @@ describe('raft message codec', () => {
     expect(decodeRaftMessage(encodeRaftMessage(given))).toEqual({ error: 'value' });
   });
 
-  it('decodes every configuration, and returns null if bytes are missing', () => {
-    fc.assert(
+  it('decodes every configuration, and returns null if bytes are missing', async () => {
+    await fc.assert(
       fc.property(configuration, (given) => {
         const encoded = encodeConfiguration(given);
         expect(decodeConfiguration(encoded)).toEqual(given);

@@ -1,7 +1,7 @@
 // Tables of membership changes, named after the corresponding tables of etcd-io/raft, and the property that
 // majorities before and after a step always overlap.
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isJoint, isPlain, leaveJoint, nextConfiguration } from './configuration-change';
 import type { ConfigurationChange } from './inputs';
 import type { Configuration } from './types';
@@ -167,8 +167,8 @@ describe('any change', () => {
   const some = fc.uniqueArray(fc.constantFrom(...'abcdefg'), { minLength: 1, maxLength: 5 });
   const mode = fc.constantFrom('auto', 'implicit', 'explicit');
 
-  it('reaches the requested configuration, and majorities overlap at each step', () => {
-    fc.assert(
+  it('reaches the requested configuration, and majorities overlap at each step', async () => {
+    await fc.assert(
       fc.property(some, some, some, mode, (before, voters, others, how) => {
         const current = { incoming: before.sort(), outgoing: [], learners: [] };
         const learners = others.filter((id) => !voters.includes(id));

@@ -1,6 +1,6 @@
 // The log in memory: its entries, the point where two logs may match, and null instead of term 0 for missing entries.
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MemoryLog } from './memory-log';
 import type { LogEntry } from './types';
 
@@ -57,12 +57,12 @@ describe('raft log', () => {
     },
   );
 
-  it('finds the last index that may match, as a linear search does, after any truncation', () => {
+  it('finds the last index that may match, as a linear search does, after any truncation', async () => {
     const terms = fc.array(fc.nat(2), { maxLength: 20 }).map((steps) => {
       let term = 1;
       return steps.map((step) => (term += step));
     });
-    fc.assert(
+    await fc.assert(
       fc.property(terms, fc.nat(25), fc.nat(45), fc.nat(20), (given, index, term, cut) => {
         const log = logOf(given);
         const kept = given.slice(0, cut);
@@ -75,9 +75,9 @@ describe('raft log', () => {
     );
   });
 
-  it('keeps indexes and terms correct after any sequence of appends, truncations and compactions', () => {
+  it('keeps indexes and terms correct after any sequence of appends, truncations and compactions', async () => {
     const operation = fc.tuple(fc.constantFrom('append', 'truncate', 'compact'), fc.nat(2000));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
         const log = logOf([]);
         const terms: number[] = [];

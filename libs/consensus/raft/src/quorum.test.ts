@@ -1,7 +1,7 @@
 // Tables of majorities, simple and joint, checked against a second implementation. Named after the corresponding
 // tables of etcd-io/raft.
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { majorityValue, majorityVote, quorumValue, quorumVote } from './quorum';
 import type { Configuration } from './types';
 
@@ -59,8 +59,8 @@ describe('majority_commit and joint_commit', () => {
     expect(quorumValue(configuration, values(reached))).toBe(expected);
   });
 
-  it('is the largest value that more than half of the voters have reached', () => {
-    fc.assert(
+  it('is the largest value that more than half of the voters have reached', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 9 }), (reached) => {
         const ids = reached.map((_, i) => String(i));
         const counted = Math.max(
@@ -114,10 +114,10 @@ describe('majority_vote and joint_vote', () => {
 });
 
 describe('a joint configuration', () => {
-  it('needs both majorities to win an election and to commit', () => {
+  it('needs both majorities to win an election and to commit', async () => {
     const some = fc.uniqueArray(fc.constantFrom(...'abcdef'), { maxLength: 5 });
     const reached = fc.array(fc.nat(9), { minLength: 6, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(some, some, reached, (incoming, outgoing, values) => {
         const valueOf = (id: string): number => values['abcdef'.indexOf(id)] ?? 0;
         const halves = [incoming, outgoing].map((half) => majorityValue(half, valueOf));

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { epochRandomLimit, nextEpoch } from './epoch';
 
 fc.configureGlobal({ seed: 1 });
@@ -7,8 +7,8 @@ fc.configureGlobal({ seed: 1 });
 const randoms = fc.nat({ max: epochRandomLimit - 1 });
 
 describe('the next epoch', () => {
-  it('is above every known one for any random number, and fits into 32 bits', () => {
-    fc.assert(
+  it('is above every known one for any random number, and fits into 32 bits', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 4_000 * epochRandomLimit }), randoms, (highest, random) => {
         const next = nextEpoch(highest, random);
         expect(next).toBeGreaterThan(highest);
@@ -17,8 +17,8 @@ describe('the next epoch', () => {
     );
   });
 
-  it('differs between two replicas that recover from the same epoch, unless their random numbers are equal', () => {
-    fc.assert(
+  it('differs between two replicas that recover from the same epoch, unless their random numbers are equal', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 2 ** 30 }), randoms, randoms, (highest, one, other) => {
         expect(nextEpoch(highest, one) === nextEpoch(highest, other)).toBe(one === other);
       }),

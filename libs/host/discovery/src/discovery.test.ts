@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { Time } from '@skein/basics';
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import type { Listing } from '@skein/share';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Catalog, type CatalogUpdate } from './catalog';
 import { DiscoveryFeed } from './discovery-feed';
 import { answerOf } from './docker-api';
@@ -248,6 +248,6 @@ it('answers any request in the form of Docker, and refuses all that is not a rea
     if (method !== 'GET') expect(status).toBe(403);
     if (status !== 200) expect(JSON.parse(text)).toEqual({ message: expect.any(String) });
   });
-  fc.assert(holds, { seed: 1, numRuns: 5_000 });
+  await fc.assert(holds, { seed: 1, numRuns: 5_000 });
   expect([...statuses].sort()).toEqual([200, 400, 403, 404]);
 });

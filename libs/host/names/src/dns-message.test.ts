@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import packet from 'dns-packet';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { largestQuestionBytes, readMessage, replyTo } from './dns-message';
 import { Zone } from './zone';
 
@@ -183,7 +183,7 @@ describe('a query', () => {
     expect(answer(message)).toBeNull();
   });
 
-  it('can be any bytes', () => {
+  it('can be any bytes', async () => {
     const whole = question('c1', { additionals: [opt()] });
     const mutation = fc.tuple(fc.nat(whole.length - 1), fc.nat(255));
     const mutated = fc.array(mutation, { minLength: 1, maxLength: 6 }).map((changes) => {
@@ -195,7 +195,7 @@ describe('a query', () => {
     // A valid header before random bytes, so that they reach the decoder.
     const headed = any.map((bytes) => Buffer.concat([whole.subarray(0, 12), bytes]));
     const via = fc.constantFrom('datagram' as const, 'stream' as const);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(mutated, any, headed), via, (message, way) => {
         const reply = answer(message, way);
         if (reply === null) return;

@@ -33,7 +33,7 @@ async function datagramServer(react: React): Promise<number> {
 async function streamServer(react: React): Promise<number> {
   const server = createServer((stream) => {
     stream.on('error', () => undefined);
-    stream.once('data', (part) =>
+    stream.once('data', (part: Buffer) =>
       react(part.subarray(2), (answer) => stream.write(withLength(answer))),
     );
   });

@@ -1,6 +1,5 @@
 // Knows which DNS records of one network the resolver process has, and says what to send to it.
 
-import { groupBy } from '@skein/basics';
 import type { RecordChange } from '@skein/agent';
 import type { ShareRecord } from '@skein/contracts';
 import { splitServiceId } from '@skein/share';
@@ -16,7 +15,7 @@ export class RecordFeed {
   constructor(private readonly netns: string) {}
 
   static byNetwork(records: readonly ShareRecord[]): Map<string, ShareRecord[]> {
-    return groupBy(records, networkOf);
+    return Map.groupBy(records, networkOf);
   }
 
   get whole(): ResolverChange {

@@ -8,7 +8,7 @@ export {
   signIssuerItself,
   type CertificateAndKey,
 } from './certificates';
-export { NativeKeyPair } from './key-pair';
+export { nativeKeyPair } from './key-pair';
 export {
   createAuthorityKeys,
   createHostKey,

@@ -10,10 +10,10 @@ import {
   Prefix,
   type KeyPair,
 } from '@nats-io/nkeys';
-import { Codec } from '@nats-io/nkeys/lib/codec.js';
 import { succeeds, tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
-import { NativeKeyPair } from './key-pair';
+import { nativeKeyPair } from './key-pair';
+import { seedText } from './key-text';
 import { userNames, type UserName } from './permissions';
 
 export interface AuthorityKeys {
@@ -35,12 +35,12 @@ const text = new TextDecoder();
 const bytes = new TextEncoder();
 
 export const seedOf = (pair: KeyPair): string => text.decode(pair.getSeed());
-export const pairOf = (seed: string): KeyPair => new NativeKeyPair(bytes.encode(seed.trim()));
+export const pairOf = (seed: string): KeyPair => nativeKeyPair(bytes.encode(seed.trim()));
 
 /** NATS' own account, which has no users. Derived, so that all servers have the same one without another stored key. */
 export function systemAccountOf(operator: string): KeyPair {
   const raw = createHmac('sha256', operator.trim()).update('system account').digest();
-  return new NativeKeyPair(Codec.encodeSeed(Prefix.Account, Uint8Array.from(raw)));
+  return pairOf(seedText(Prefix.Account, raw));
 }
 
 export function createAuthorityKeys(): AuthorityKeys {
@@ -60,7 +60,7 @@ export function createHostKey(): { readonly seed: Uint8Array; readonly publicKey
 }
 
 export function publicKeyOf(seed: Uint8Array): string {
-  return new NativeKeyPair(seed).getPublicKey();
+  return nativeKeyPair(seed).getPublicKey();
 }
 
 /** In base64. */

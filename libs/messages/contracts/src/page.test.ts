@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { jsonBytes } from './message-size';
 import { pageOf, type Page, type PageRequest } from './page';
 
@@ -18,9 +18,9 @@ function allPages<Item>(read: (request: PageRequest) => Page<Item>, limit: numbe
 }
 
 describe('pages', () => {
-  it('contain every item once, in order', () => {
+  it('contain every item once, in order', async () => {
     const names = fc.uniqueArray(fc.string({ maxLength: 4 }), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(names, fc.integer({ min: 1, max: 20 }), (all, limit) => {
         const items = all.map((name) => ({ name }));
         const pages = allPages((request) => pageOf(items, keyOf, request), limit);

@@ -6,7 +6,6 @@ import type { PlannedRequest } from '@skein/contracts';
 import { isErrorCode, SkeinError, withRetry } from '@skein/errors';
 import { outageStatuses, sendWithFetch, type HttpReply, type SendHttp } from './http';
 import type { DeleteReplies, GetReplies, PatchReplies, PostBodies, PostReplies } from './replies';
-import { withTimeout } from './with-timeout';
 
 const defaultAttempts = 4;
 /** Longer than between services, because a failed gateway takes a moment to restart. */
@@ -218,9 +217,9 @@ export class GatewayClient {
     path: string,
     { limitMs = timeoutMs, signal, ...request }: RequestParts & { readonly limitMs?: number } = {},
   ): Promise<unknown> {
-    return withTimeout(limitMs, signal, async (either) =>
-      bodyOf(await this.#send(method, path, { ...request, signal: either })),
-    );
+    const timeout = AbortSignal.timeout(limitMs);
+    const either = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
+    return bodyOf(await this.#send(method, path, { ...request, signal: either }));
   }
 
   async #send(method: string, path: string, request: RequestParts): Promise<HttpReply> {

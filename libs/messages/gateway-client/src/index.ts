@@ -7,4 +7,3 @@ export { outageStatuses, type HttpReply, type HttpRequest, type SendHttp } from 
 export type * from './replies';
 export { portsText, reasonText, serviceWarnings } from './service-text';
 export { coverageWarnings, verdictText } from './flow-text';
-export * from './with-timeout';

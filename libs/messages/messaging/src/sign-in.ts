@@ -1,10 +1,10 @@
 // Authenticates a connection to NATS by signing the server's challenge.
 
 import type { Authenticator } from '@nats-io/transport-node';
-import { NativeKeyPair } from '@skein/authority';
+import { nativeKeyPair } from '@skein/authority';
 import type { NatsCredentials } from './credentials';
 
 export function signIn({ jwt, seed }: NatsCredentials): Authenticator {
-  const key = new NativeKeyPair(seed);
-  return (nonce = '') => ({ jwt: jwt(), sig: key.sign(Buffer.from(nonce)).toString('base64') });
+  const key = nativeKeyPair(seed);
+  return (nonce = '') => ({ jwt: jwt(), sig: key.sign(Buffer.from(nonce)).toBase64() });
 }

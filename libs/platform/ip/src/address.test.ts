@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   addressBytes,
   addressFromSortable,
@@ -76,8 +76,8 @@ describe('parsing an address', () => {
     expect(formatAddress(address(text))).toBe(canonical);
   });
 
-  it('parses every address that it formats', () => {
-    fc.assert(
+  it('parses every address that it formats', async () => {
+    await fc.assert(
       fc.property(anyAddress, (one) => {
         expect(address(formatAddress(one))).toEqual(one);
         expect(addressFromSortable(sortableAddress(one))).toEqual(one);
@@ -86,8 +86,8 @@ describe('parsing an address', () => {
     );
   });
 
-  it('never throws, whatever the text', () => {
-    fc.assert(
+  it('never throws, whatever the text', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.ipV4Extended(), fc.ipV6()), (text) => {
         const result = parseAddress(text);
         if (result.ok) expect(address(formatAddress(result.value))).toEqual(result.value);
@@ -95,8 +95,8 @@ describe('parsing an address', () => {
     );
   });
 
-  it('parses every IPv6 form of RFC 4291', () => {
-    fc.assert(fc.property(fc.ipV6(), (text) => expect(parseAddress(text).ok).toBe(true)));
+  it('parses every IPv6 form of RFC 4291', async () => {
+    await fc.assert(fc.property(fc.ipV6(), (text) => expect(parseAddress(text).ok).toBe(true)));
   });
 });
 
@@ -106,8 +106,8 @@ describe('the sortable form of an address', () => {
     expect(sortableAddress(address('2001:db8::5'))).toBe('6-20010db8000000000000000000000005');
   });
 
-  it('sorts in the order of addresses', () => {
-    fc.assert(
+  it('sorts in the order of addresses', async () => {
+    await fc.assert(
       fc.property(anyAddress, anyAddress, (a, b) => {
         const [left, right] = [sortableAddress(a), sortableAddress(b)];
         const byText = left < right ? -1 : left > right ? 1 : 0;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   address,
   addressAt,
@@ -88,8 +88,8 @@ describe('addresses that a host may use', () => {
     expect(written).toEqual([network, broadcast]);
   });
 
-  it('counts the same as checking each address', () => {
-    fc.assert(
+  it('counts the same as checking each address', async () => {
+    await fc.assert(
       fc.property(small, (subnet) => {
         let usable = 0n;
         for (let offset = 0n; offset < cidrSize(subnet); offset += 1n) {
@@ -118,11 +118,11 @@ describe('containing and overlapping', () => {
     expect(overlaps(cidr(a), cidr(b))).toBe(expected);
   });
 
-  it('means having an address in common', () => {
+  it('means having an address in common', async () => {
     const close = small.map(({ value, prefixLength }) =>
       cidrAround(makeAddress(4, 0x0a000000n | (value & 0x1ffn)), prefixLength),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(close, close, (a, b) => {
         let shared = false;
         for (let offset = 0n; offset < cidrSize(a); offset += 1n) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   address,
   mac,
@@ -43,8 +43,8 @@ describe('a MAC address derived from an IP address', () => {
     expect(macFromAddress(address('10.0.0.5'))).toBe('02:42:0a:00:00:05');
   });
 
-  it('is local and unicast, and differs for the next attempt', () => {
-    fc.assert(
+  it('is local and unicast, and differs for the next attempt', async () => {
+    await fc.assert(
       fc.property(
         fc.bigInt({ min: 0n, max: 2n ** 128n - 1n }),
         fc.integer({ min: 0, max: 999 }),

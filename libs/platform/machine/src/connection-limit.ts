@@ -2,7 +2,6 @@
 // shuts out every other.
 
 import type { Server, Socket } from 'node:net';
-import { groupBy } from '@skein/basics';
 
 /**
  * Beyond `most`, a new connection ends the oldest one of the address that has the most. Returns
@@ -13,7 +12,7 @@ export function limitConnections(server: Server, most: number): ReadonlySet<Sock
   server.on('connection', (socket: Socket) => {
     open.add(socket.once('close', () => open.delete(socket)));
     if (open.size <= most) return;
-    const byClient = [...groupBy(open, ({ remoteAddress }) => remoteAddress).values()];
+    const byClient = [...Map.groupBy(open, ({ remoteAddress }) => remoteAddress).values()];
     const [oldest = socket] = byClient.sort((a, b) => b.length - a.length)[0] ?? [];
     open.delete(oldest);
     oldest.destroy();

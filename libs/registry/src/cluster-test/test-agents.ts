@@ -1,6 +1,5 @@
 // The agents during one test of the cluster: opens their sandboxes, sends them probes, and remembers which have dropped out.
 
-import { groupBy } from '@skein/basics';
 import {
   openTestContract,
   probeTestContract,
@@ -26,17 +25,19 @@ export class TestAgents {
 
   async open(members: readonly Member[]): Promise<void> {
     const { test } = this;
-    const opening = [...groupBy(members, ({ host }) => host.id)].map(async ([instance, own]) => {
-      const request = { test, sandboxes: own.map(({ name }) => name) };
-      try {
-        this.opened.set(
-          instance,
-          await this.messenger.request(openTestContract, request, { instance }),
-        );
-      } catch (thrown) {
-        this.#lose(instance, thrown);
-      }
-    });
+    const opening = [...Map.groupBy(members, ({ host }) => host.id)].map(
+      async ([instance, own]) => {
+        const request = { test, sandboxes: own.map(({ name }) => name) };
+        try {
+          this.opened.set(
+            instance,
+            await this.messenger.request(openTestContract, request, { instance }),
+          );
+        } catch (thrown) {
+          this.#lose(instance, thrown);
+        }
+      },
+    );
     await Promise.all(opening);
   }
 
@@ -45,7 +46,7 @@ export class TestAgents {
     items: readonly Item[],
   ): Promise<(Item & ProbeResult)[]> {
     const { test } = this;
-    const asking = [...groupBy(items, ({ host }) => host.id)].map(async ([instance, own]) => {
+    const asking = [...Map.groupBy(items, ({ host }) => host.id)].map(async ([instance, own]) => {
       if (this.lost.has(instance)) return [];
       const request = { test, probes: own.map(({ probe }) => probe) };
       try {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseRules, RuleIndex, ruleText } from '@skein/share';
 import type { Flow, FlowPeer, Peer, PolicyRule, SelectedFacts } from '@skein/share';
 import { FlowJudge } from './flow-judge';
@@ -141,7 +141,7 @@ describe('suggested rules', () => {
     expect(parseRules(rules.map(ruleText))).toEqual(rules);
   });
 
-  it('allow every flow, none of them is needless, and they open no unused port', () => {
+  it('allow every flow, none of them is needless, and they open no unused port', async () => {
     const inside = fc.constantFrom(...endpoints.map(({ name }) => name));
     const other = fc.constantFrom('host', '2001:db8::1', ...outside(6, String));
     const pair = fc.oneof(
@@ -169,7 +169,7 @@ describe('suggested rules', () => {
         undefined
       );
     };
-    fc.assert(
+    await fc.assert(
       fc.property(flows, existing, (seen, texts) => {
         const before = rulesOf(...texts);
         const added = suggestedRules(seen, before, endpoints);

@@ -1,7 +1,6 @@
 // Finds containers that look like the members of one cluster, such as `db1` and `db2`, and that the
 // rules treat differently. An audit without a failover sees only one of them as the leader. Pure.
 
-import { groupBy } from '@skein/basics';
 import { containerNameOf, matches, selectorKey, type PolicyRule } from '@skein/share';
 import type { JudgedEndpoint } from './flow-judge';
 
@@ -11,7 +10,7 @@ export function unevenMembers(
   endpoints: readonly JudgedEndpoint[],
 ): string[][] {
   const members = new Map(endpoints.map((endpoint) => [nameOf(endpoint), endpoint]));
-  const groups = groupBy([...members.values()], (member) => withoutNumbers(nameOf(member)));
+  const groups = Map.groupBy([...members.values()], (member) => withoutNumbers(nameOf(member)));
   const isUneven = (group: readonly JudgedEndpoint[]): boolean =>
     new Set(group.map((member) => rightsOf(member, rules))).size > 1;
   return [...groups.values()]

@@ -1,6 +1,6 @@
 // The problems of laptops and phones: their expiry, and the hosts through which they enter.
 
-import { groupBy, listed } from '@skein/basics';
+import { listed } from '@skein/basics';
 import type { RequestContext } from '@skein/messaging';
 import { timeText, inNetwork, ofNetwork, raise, rebootMs } from '@skein/problems';
 import type { RaisedProblem } from '@skein/problems';
@@ -30,7 +30,7 @@ function downHostProblems(
   network: NetworkEntry,
   devices: readonly DeviceEntry[],
 ): RaisedProblem[] {
-  return [...groupBy(devices, ({ host }) => host)].flatMap(([id, own]) => {
+  return [...Map.groupBy(devices, ({ host }) => host)].flatMap(([id, own]) => {
     const host = state.host(id);
     if (host?.state !== 'down') return [];
     const values = { names: listed(own.map(({ name }) => name).sort()), host: host.name };

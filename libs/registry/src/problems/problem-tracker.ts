@@ -1,7 +1,7 @@
 // Follows problems over time, so that the list does not flap: a problem is listed when it has
 // lasted, and stays until it has been gone for a moment. Time decides only what is shown.
 
-import { groupBy, type Time } from '@skein/basics';
+import { type Time } from '@skein/basics';
 import type { Mute, Problem } from '@skein/contracts';
 import { groupByCause, keyOf, kindOf, usualPatienceMs } from '@skein/problems';
 import type { CauseGroup, RaisedProblem } from '@skein/problems';
@@ -51,7 +51,7 @@ export class ProblemTracker {
   update(found: readonly RaisedProblem[], mutes: readonly Mute[]): void {
     const nowMs = this.time.monotonicMs();
     this.#muted = new Set(mutes.map(keyOf));
-    const byKey = groupBy(merged(found), keyOf);
+    const byKey = Map.groupBy(merged(found), keyOf);
     for (const [key, tracked] of this.#tracked) {
       tracked.isPresent = byKey.has(key);
       if (!tracked.isPresent && nowMs > (tracked.listed?.untilMs ?? -Infinity))
@@ -138,7 +138,7 @@ export class ProblemTracker {
 
 /** Several hosts may report the same problem of a network or a service. */
 function merged(problems: readonly RaisedProblem[]): RaisedProblem[] {
-  const same = groupBy(problems, (problem) => `${keyOf(problem)} ${problem.detail}`);
+  const same = Map.groupBy(problems, (problem) => `${keyOf(problem)} ${problem.detail}`);
   return [...same.values()].flatMap((copies) => {
     const [first] = copies.toSorted((a, b) => Math.sign(patienceOf(a) - patienceOf(b)) || 0);
     if (first === undefined || copies.length === 1) return first ?? [];

@@ -1,6 +1,6 @@
 // The problems of Compose projects: copies of a service that keeps data, and lost hosts. Pure.
 
-import { groupBy, listed } from '@skein/basics';
+import { listed } from '@skein/basics';
 import { inNetwork, raise, type RaisedProblem } from '@skein/problems';
 import { containerNameOf, projectNameOf, serviceNameOf } from '@skein/share';
 import { wasSpreadLabel, withheldOf } from '@skein/share';
@@ -28,7 +28,7 @@ function secondCopyProblems(
   const withheld = running.flatMap((endpoint) =>
     (withheldOf(endpoint) ?? []).map((name) => ({ name, endpoint })),
   );
-  return [...groupBy(withheld, ({ name }) => name)].map(([name, all]) => {
+  return [...Map.groupBy(withheld, ({ name }) => name)].map(([name, all]) => {
     const endpoints = all.map(({ endpoint }) => endpoint);
     const values = {
       hosts: hostNames(state, endpoints),
@@ -45,7 +45,7 @@ function spreadProblems(
   running: readonly EndpointEntry[],
 ): RaisedProblem[] {
   const marked = running.filter(({ labels }) => labels[wasSpreadLabel] !== undefined);
-  const byService = groupBy(
+  const byService = Map.groupBy(
     marked,
     (endpoint) => serviceNameOf(endpoint) ?? containerNameOf(endpoint),
   );

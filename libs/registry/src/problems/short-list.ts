@@ -1,6 +1,6 @@
 // Keeps a list of problems short, whatever the size of the cluster. Pure.
 
-import { groupBy, listed } from '@skein/basics';
+import { listed } from '@skein/basics';
 import type { Problem } from '@skein/contracts';
 
 const maxOfCode = 10;
@@ -13,7 +13,7 @@ export function shortened(problems: readonly Problem[]): Problem[] {
   // A cause must not make room for consequences, nor for notes or what is muted.
   const kindOf = ({ code, isMuted, isNote, followsFrom }: Problem) =>
     `${code} ${isMuted} ${isNote} ${!followsFrom}`;
-  const byKind = groupBy(problems, kindOf);
+  const byKind = Map.groupBy(problems, kindOf);
   const seen = new Map<string, number>();
   return problems.flatMap((problem) => {
     const kind = kindOf(problem);

@@ -1,7 +1,7 @@
 // A container has its label `skein.publish` in each of its networks. Decides which of them gets
 // the ports. Invariant (P10): never one whose policy is weaker than that of another.
 
-import { append, groupBy } from '@skein/basics';
+import { append } from '@skein/basics';
 import { formatPort, strictness, type PublishedPort } from '@skein/share';
 import type { EndpointEntry, EntryState } from '../state/entries';
 
@@ -12,7 +12,7 @@ export function inChosenNetworks(
   portsOf: (endpoint: EndpointEntry) => readonly PublishedPort[],
 ): EndpointEntry[] {
   // Docker tells the name of a container before its id.
-  const byName = groupBy(endpoints, ({ host, name }) => `${host} ${name}`);
+  const byName = Map.groupBy(endpoints, ({ host, name }) => `${host} ${name}`);
   const byId = new Map<string, string[]>();
   // A container that starts or stops has only some of its endpoints. Its host keeps the others.
   for (const { container, networkId } of endpoints.length > 0

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { planStocks, type Kept, type Pool } from './stock-plan';
 
 const hosts = (count: number): string[] => Array.from({ length: count }, (_, at) => `h${at}`);
@@ -40,7 +40,7 @@ it.each([
   );
 });
 
-it('settles within a quarter of the pool, and leaves lost hosts and other containers alone', () => {
+it('settles within a quarter of the pool, and leaves lost hosts and other containers alone', async () => {
   const item = fc.record({
     host: fc.constantFrom(...hosts(4), 'lost'),
     keptAs: fc.constantFrom('spare', 'job', undefined),
@@ -61,5 +61,5 @@ it('settles within a quarter of the pool, and leaves lost hosts and other contai
       expect(kept.length + pool.used).toBeLessThanOrEqual(size);
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });

@@ -2,7 +2,6 @@
 // Pure. Idle addresses are spares and those of exited jobs. Only their host can release them (P1),
 // so they are bounded while it is still up.
 
-import { groupBy } from '@skein/basics';
 import type { KeptAs } from '@skein/share';
 
 /** Hosts that are down strand at most this part of a pool in idle addresses. */
@@ -49,7 +48,7 @@ export function planStocks<Item extends Kept>(pool: Pool<Item>): StockPlan<Item>
     // Stocks shrink as the pool fills, so that a start seldom waits for another host's release.
     Math.floor(unused / 2),
   );
-  const stocks = groupBy(spares, (spare) => spare.host);
+  const stocks = Map.groupBy(spares, (spare) => spare.host);
   const targets = new Map(users.map((host, at) => [host, Math.ceil((wanted - at) / users.length)]));
   // The newest spares go, because a container has just had them and they should rest.
   const surplus = [...stocks].flatMap(([host, stock]) => stock.slice(targets.get(host) ?? 0));

@@ -54,7 +54,7 @@ interface Reader<Kind extends StoredKind> {
   idsIn(state: EntryState): string[];
 }
 
-/** The spread comes last: otherwise Node 20 gives each record a hidden class, which is slow. */
+/** The spread comes last: otherwise V8 gives each record a hidden class, which is slow. */
 function withRevision<Fields extends object>(schema: z.ZodType<Fields>) {
   return (value: unknown, revision: number) => ({ record: { revision, ...schema.parse(value) } });
 }

@@ -173,8 +173,8 @@ async function runProcess(configure: Service['configure']): Promise<void> {
     process.exit(1);
   }
   announceReady(logger, common);
-  // Node would otherwise keep the compiled code in memory, and write its cache only at a clean exit. Node 20 has no such cache.
-  (Module as { flushCompileCache?: () => void }).flushCompileCache?.();
+  // Node would otherwise keep the compiled code in memory, and write its cache only at a clean exit.
+  Module.flushCompileCache();
 }
 
 function configureOrExit(configure: Service['configure']): ProcessParts {

@@ -2,7 +2,6 @@
 // then flows.
 
 import * as z from 'zod';
-import { groupBy } from '@skein/basics';
 import { cidr, cidrAround, cidrText, containsCidr, networkAddress, withPrefix } from '@skein/ip';
 import { projectServiceName } from '../services/compose-labels';
 import { projectLabel } from '../services/projects';
@@ -162,7 +161,7 @@ function around(one: FlowPeer, other: FlowPeer): FlowPeer {
 
 /** Makes one flow of those to the addresses of one domain name, for each family. */
 function flowsByDomain(flows: readonly Flow[]): Flow[] {
-  const byDomain = groupBy(flows, (flow) => openingDomainOf(flow.to) ?? '');
+  const byDomain = Map.groupBy(flows, (flow) => openingDomainOf(flow.to) ?? '');
   return [...byDomain].flatMap(([domain, own]) =>
     domain === '' ? own : mergeFlows(own, 'to', { keepsDomains: true }),
   );

@@ -4,7 +4,7 @@
 import { expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/errors';
 import { cidrText } from '@skein/ip';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseAllowedList } from '../overlay/allowed-addresses';
 import { parsePorts } from '../services/port-text';
 import { matches, type SelectedFacts } from './policy-match';
@@ -13,11 +13,11 @@ import { parseRule, parseRulePorts, parseSelector, ruleText } from './policy-tex
 const one = fc.constantFrom;
 
 /** Checks what `parse` accepts. It must refuse with a typed error, and accept enough for the check to mean something. */
-function checkAccepted<Given, Parsed>(
+async function checkAccepted<Given, Parsed>(
   inputs: fc.Arbitrary<Given>,
   parse: (given: Given) => Parsed,
   isWithin: (given: Given, parsed: Parsed) => boolean,
-): void {
+): Promise<void> {
   let accepted = 0;
   const holds = (given: Given): boolean => {
     try {
@@ -29,7 +29,7 @@ function checkAccepted<Given, Parsed>(
       throw thrown;
     }
   };
-  fc.assert(fc.property(inputs, holds), { seed: 1, numRuns: 2_000 });
+  await fc.assert(fc.property(inputs, holds), { seed: 1, numRuns: 2_000 });
   expect(accepted).toBeGreaterThan(100);
 }
 
@@ -56,7 +56,7 @@ const allowedProbes = (texts: readonly string[]): typeof probes => {
   );
 };
 
-it('a port of a rule with its protocol allows only that, however they are joined', () => {
+it('a port of a rule with its protocol allows only that, however they are joined', async () => {
   const port = fc
     .tuple(
       one('tcp', 'udp'),
@@ -70,7 +70,7 @@ it('a port of a rule with its protocol allows only that, however they are joined
       const text = (isFirst ? words.reverse() : words).join(`${gap}${sign}${gap}`);
       return typed(text).map((each) => ({ protocol, from, to, text: each }));
     });
-  checkAccepted(
+  await checkAccepted(
     fc.tuple(fc.array(port, { minLength: 1, maxLength: 2 }), fc.option(separator, { freq: 2 })),
     ([ports, between]) => {
       const texts = ports.map(({ text }) => text);
@@ -88,7 +88,7 @@ it.each([[['tcp', 5_432]], [['53/udp', 'UDP']], [['any', 80]], [['all udp']]])(
   (texts) => expect(() => parseRulePorts(texts, 'ports')).toThrow('it allows more than the ports'),
 );
 
-it('any words for the ports of a rule allow only the protocols and numbers among them', () => {
+it('any words for the ports of a rule allow only the protocols and numbers among them', async () => {
   const word = one(
     'tcp',
     'udp',
@@ -104,7 +104,7 @@ it('any words for the ports of a rule allow only the protocols and numbers among
     'null',
   );
   const words = fc.array(fc.tuple(word, separator), { maxLength: 3 });
-  checkAccepted(
+  await checkAccepted(
     words.chain((all) => typed(all.flat().join(''))),
     (text) => allowedProbes([text]),
     (given, allowed) => {
@@ -120,7 +120,7 @@ it('any words for the ports of a rule allow only the protocols and numbers among
   );
 });
 
-it('a selector matches only the endpoints that have all of its terms', () => {
+it('a selector matches only the endpoints that have all of its terms', async () => {
   const endpoints = ['web', 'db'].flatMap((service) =>
     ['a', 'b'].flatMap((name) =>
       [undefined, '', 'front', 'back'].map((tier): SelectedFacts => ({
@@ -148,7 +148,7 @@ it('a selector matches only the endpoints that have all of its terms', () => {
       (text): [string, () => boolean] => [text, () => false],
     ),
   );
-  checkAccepted(
+  await checkAccepted(
     fc
       .tuple(fc.array(term, { maxLength: 3 }), one(',', ',', ' , ', ',,', ' ', ';', '\n'), blank)
       .chain(([terms, between, gap]) => {
@@ -174,8 +174,8 @@ const prefix = fc
     return fc.record({ meant: fc.constant(meant), text: typed(`${address}${length}`) });
   });
 
-it('a prefix in a selector is the one that was typed', () => {
-  checkAccepted(
+it('a prefix in a selector is the one that was typed', async () => {
+  await checkAccepted(
     fc.tuple(one('', 'outside=', 'Outside: '), prefix),
     ([start, { text }]) => parseSelector(`${start}${text}`, 'to'),
     ([, { meant }], selector) =>
@@ -183,15 +183,15 @@ it('a prefix in a selector is the one that was typed', () => {
   );
 });
 
-it('an allowed address, in a flag or a label, is the one that was typed', () => {
-  checkAccepted(
+it('an allowed address, in a flag or a label, is the one that was typed', async () => {
+  await checkAccepted(
     prefix,
     ({ text }) => parseAllowedList([text]),
     ({ meant }, prefixes) => prefixes.every((each) => cidrText(each) === meant),
   );
 });
 
-it('a published port, in a command or a label, opens only its ports, on its address', () => {
+it('a published port, in a command or a label, opens only its ports, on its address', async () => {
   const port = fc
     .record({
       address: one(undefined, undefined, '127.0.0.1', '127.0.0.1', '[2001:db8::1]', '', '[]'),
@@ -209,7 +209,7 @@ it('a published port, in a command or a label, opens only its ports, on its addr
       const text = `${parts.filter((part) => part !== undefined).join(colon)}${end}`;
       return typed(text).map((each) => ({ ...meant, text: each }));
     });
-  checkAccepted(
+  await checkAccepted(
     fc.tuple(fc.array(port, { maxLength: 2 }), separator),
     ([ports, between]) => parsePorts(ports.map(({ text }) => text).join(between)),
     ([ports], parsed) =>
@@ -225,7 +225,7 @@ it('a published port, in a command or a label, opens only its ports, on its addr
   );
 });
 
-it('tells the same service of two Compose projects apart', () => {
+it('tells the same service of two Compose projects apart', async () => {
   expect(parseSelector('service=app, project=shop', 'to')).toEqual({
     service: 'app',
     labels: { 'com.docker.compose.project': 'shop' },
@@ -241,7 +241,7 @@ it.each([
   expect(() => parseRule(rule)).toThrow(reason);
 });
 
-it('keeps `forward` for a service of that name', () => {
+it('keeps `forward` for a service of that name', async () => {
   const texts = ['forward', ' VIA = Forward '].map(
     (from) => ruleText({ name: 'a', ...parseRule({ from, to: 'db' }) }).from,
   );

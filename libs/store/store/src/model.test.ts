@@ -2,7 +2,7 @@
 // replicas agree, and that snapshots and compactions don't change what can be read.
 
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bytesOf, copyOf } from '../test/fixture';
 import { newestProtocol } from './protocol';
 import { createStore, type Store } from './store';
@@ -182,7 +182,7 @@ function expected(
 }
 
 describe('store', () => {
-  it('has the same content as the model at every revision, through snapshots and compactions', () => {
+  it('has the same content as the model at every revision, through snapshots and compactions', async () => {
     const run = fc.property(fc.array(request, { maxLength: 40 }), fc.nat(40), (requests, cut) => {
       let store = created();
       const twin = created();
@@ -211,10 +211,10 @@ describe('store', () => {
         }
       }
     });
-    fc.assert(run, { numRuns: 120 });
+    await fc.assert(run, { numRuns: 120 });
   });
 
-  it('reads spans like the model, for any order, bounds, limit and revision', () => {
+  it('reads spans like the model, for any order, bounds, limit and revision', async () => {
     const run = fc.property(
       fc.array(request, { maxLength: 30 }),
       fc.array(range, { minLength: 8, maxLength: 8 }),
@@ -242,10 +242,10 @@ describe('store', () => {
         }
       },
     );
-    fc.assert(run, { numRuns: 100 });
+    await fc.assert(run, { numRuns: 100 });
   });
 
-  it('returns events that match the differences between revisions', () => {
+  it('returns events that match the differences between revisions', async () => {
     const run = fc.property(fc.array(request, { maxLength: 40 }), (requests) => {
       const store = created();
       requests.forEach((each, at) => store.apply(at + 1, { at, requests: [each] }));
@@ -261,6 +261,6 @@ describe('store', () => {
         expect(kvsAt(store, at)).toEqual(sorted(state));
       }
     });
-    fc.assert(run, { numRuns: 80 });
+    await fc.assert(run, { numRuns: 80 });
   });
 });

@@ -1,7 +1,7 @@
 // Reading spans: order, bounds, limits and reply size. Also compares the sorted set of keys with a simple list.
 
 import { beforeEach, describe, expect, it, jest } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Asker } from '../test/fixture';
 import { KeyIndex } from './key-index';
 import { jsonBytes, maxReplyBytes } from './reply-size';
@@ -143,13 +143,13 @@ describe('size limit of a reply', () => {
     });
   });
 
-  it('never underestimates the size of a text', () => {
+  it('never underestimates the size of a text', async () => {
     const units = fc.string({ unit: fc.nat(0xffff).map((unit) => String.fromCharCode(unit)) });
     const holds = fc.property(fc.oneof(units, fc.string({ unit: 'binary' })), (text) => {
       const bytes = new TextEncoder().encode(JSON.stringify(text)).length - 2;
       expect(jsonBytes(text)).toBeGreaterThanOrEqual(bytes);
     });
-    fc.assert(holds, { numRuns: 300 });
+    await fc.assert(holds, { numRuns: 300 });
   });
 });
 
@@ -169,7 +169,7 @@ describe('key index', () => {
 });
 
 describe('set of keys', () => {
-  it('behaves like a sorted list', () => {
+  it('behaves like a sorted list', async () => {
     const run = fc.property(fc.nat(), fc.nat(3_000), fc.nat(3_000), (seed, one, other) => {
       const keys = new SortedKeys();
       const model = new Set<string>();
@@ -193,6 +193,6 @@ describe('set of keys', () => {
       expect(keys.count('', undefined)).toBe(model.size);
       expect(keys.count(from, undefined)).toBe([...model].filter((key) => key >= from).length);
     });
-    fc.assert(run, { numRuns: 30 });
+    await fc.assert(run, { numRuns: 30 });
   });
 });

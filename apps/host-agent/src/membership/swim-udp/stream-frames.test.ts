@@ -1,14 +1,14 @@
 // Frames are reassembled from chunks of any size, and too large ones are refused before they are collected.
 
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FrameCollector, maxStreamFrameBytes, withLength } from './stream-frames';
 
 fc.configureGlobal({ seed: 1 });
 
 describe('stream frames', () => {
-  it('are reassembled from chunks of any size', () => {
-    fc.assert(
+  it('are reassembled from chunks of any size', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 64 }),
         fc.integer({ min: 1, max: 9 }),

@@ -3,7 +3,7 @@
 // matches a name which has led the endpoint there. The kernel then decides, as for any selector,
 // whether a rule allows that client and port.
 
-import { append, elapsed, groupBy, type Time } from '@skein/basics';
+import { append, elapsed, type Time } from '@skein/basics';
 import { canonicalAddress, domainNumber, familyOfAddress } from '@skein/dataplane';
 import type { LearnedAddress } from '@skein/kernel';
 import { isAddressTarget, type Lookup, type NamesOfAddress } from '@skein/names';
@@ -237,7 +237,7 @@ export class NetworkDomains {
 
   /** New facts only add patterns. So this takes no longer if the client has many other facts. */
   #open(client: Client, added: readonly Fact[]): void {
-    const byName = groupBy(added, (fact) => fact.name);
+    const byName = Map.groupBy(added, (fact) => fact.name);
     for (const [name, own] of byName) {
       const numbers = this.patternsFor(client.id, name).map(domainNumber);
       if (numbers.length === 0) continue;

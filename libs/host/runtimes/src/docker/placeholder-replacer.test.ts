@@ -58,7 +58,7 @@ class Engine {
 async function runAgent(engine: Engine, saved: string, killAt = Infinity) {
   const pluginState = readPluginState(saved);
   let moments = 0;
-  const { promise: killed, resolve: kill } = withResolvers();
+  const { promise: killed, resolve: kill } = Promise.withResolvers<void>();
   const passes = async (): Promise<void> => {
     if ((moments += 1) < killAt) return;
     kill();
@@ -85,12 +85,6 @@ async function runAgent(engine: Engine, saved: string, killAt = Infinity) {
   };
   await Promise.race([pass(), killed]);
   return { saved, wasKilled: moments >= killAt };
-}
-
-function withResolvers(): { promise: Promise<void>; resolve: () => void } {
-  let resolve = (): void => undefined;
-  const promise = new Promise<void>((done) => (resolve = done));
-  return { promise, resolve };
 }
 
 const empty = new PluginStateJournal().whole(new PluginState());

@@ -1,7 +1,7 @@
 // Every message is decoded as it was encoded, and no bytes from a peer make the decoder throw.
 
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Member } from '../member';
 import type { SwimMessage } from '../message';
 import { crc32 } from '@skein/basics';
@@ -55,16 +55,16 @@ describe('crc32', () => {
 });
 
 describe('message codec', () => {
-  it('decodes every message to what was encoded', () => {
-    fc.assert(
+  it('decodes every message to what was encoded', async () => {
+    await fc.assert(
       fc.property(message, (given) => {
         expect(decodeSwimMessage(encodeSwimMessage(given))).toEqual({ ok: true, message: given });
       }),
     );
   });
 
-  it('counts exactly the bytes that it writes', () => {
-    fc.assert(
+  it('counts exactly the bytes that it writes', async () => {
+    await fc.assert(
       fc.property(message, fc.array(message, { maxLength: 4 }), (given, others) => {
         expect(swimMessageBytes(given)).toBe(encodeSwimMessage(given).length);
         expect(swimFrameBytes(others)).toBe(encodeSwimFrame(others).length);
@@ -72,8 +72,8 @@ describe('message codec', () => {
     );
   });
 
-  it('rejects a message that is truncated anywhere', () => {
-    fc.assert(
+  it('rejects a message that is truncated anywhere', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), (given, cut) => {
         const bytes = encodeSwimMessage(given);
         expect(decodeSwimMessage(bytes.subarray(0, cut % bytes.length)).ok).toBe(false);
@@ -81,8 +81,8 @@ describe('message codec', () => {
     );
   });
 
-  it('returns a message or an error for any bytes', () => {
-    fc.assert(
+  it('returns a message or an error for any bytes', async () => {
+    await fc.assert(
       fc.property(fc.nat(9), fc.uint8Array({ maxLength: 300 }), (kind, rest) => {
         const decoded = decodeSwimMessage(Uint8Array.of(kind, ...rest));
         expect(typeof decoded.ok).toBe('boolean');
@@ -107,8 +107,8 @@ describe('message codec', () => {
 describe('frame codec', () => {
   const ack: SwimMessage = { kind: 'ack', seq: 300 };
 
-  it('contains several messages', () => {
-    fc.assert(
+  it('contains several messages', async () => {
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 6 }), (messages) => {
         expect(decodeSwimFrame(encodeSwimFrame(messages))).toEqual({ ok: true, messages });
       }),

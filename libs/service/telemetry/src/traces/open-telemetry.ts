@@ -16,13 +16,14 @@ import {
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
 import {
-  BasicTracerProvider,
+  TracerProvider,
   BatchSpanProcessor,
   type ReadableSpan,
   type SpanExporter,
-} from '@opentelemetry/sdk-trace-base';
+} from '@opentelemetry/sdk-trace';
 import type { Part, PartKind, PartOutcome, PartStart } from '@skein/messaging';
 import { OpenParts } from './open-parts';
+import { batchSettings, chosenSampler, spanLimits } from './standard-settings';
 import { formatTraceparent, parseTraceparent } from './traceparent';
 import type { Traces, TracesOptions } from './traces';
 
@@ -43,7 +44,7 @@ interface SpanOfRequests {
 }
 
 export class OpenTelemetry implements Traces {
-  readonly #provider: BasicTracerProvider;
+  readonly #provider: TracerProvider;
   readonly #tracer: Tracer;
   readonly #openParts = new OpenParts<SpanContext>();
 
@@ -53,9 +54,11 @@ export class OpenTelemetry implements Traces {
     const silent = () => undefined;
     diag.setLogger({ error: warn, warn, info: silent, debug: silent, verbose: silent });
     const exporter = telling(new OTLPTraceExporter({ url: options.url }), options.onFault);
-    this.#provider = new BasicTracerProvider({
+    this.#provider = new TracerProvider({
       resource: resourceOf(options),
-      spanProcessors: [new BatchSpanProcessor(exporter)],
+      spanProcessors: [new BatchSpanProcessor({ exporter, ...batchSettings() })],
+      sampler: chosenSampler(),
+      spanLimits: spanLimits(),
     });
     this.#tracer = this.#provider.getTracer('skein', options.version);
     diag.disable();

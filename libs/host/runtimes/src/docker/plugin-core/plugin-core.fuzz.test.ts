@@ -2,7 +2,7 @@
 // search for orphans releases everything that is left.
 
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findOrphans } from './orphans';
 import { isMethod, readCall, requestSchemas, type Method } from './protocol';
 import { addressRequest, macOf, SimulatedRegistry } from '../../../test/simulated-registry';
@@ -73,9 +73,9 @@ function open(): SimulatedRegistry {
 }
 
 describe('the plugin core', () => {
-  it('answers any body of any method with a reply or a typed refusal', () => {
+  it('answers any body of any method with a reply or a typed refusal', async () => {
     const body = fc.oneof(fc.jsonValue(), fc.object()).map((value) => JSON.stringify(value));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...methods), fc.oneof(body, fc.string()), (method, text) => {
         const read = readCall(method, text);
         if (!read.ok) return expect(read.field).not.toBe('');
@@ -91,8 +91,8 @@ describe('the plugin core', () => {
     expect(['toString', '__proto__', 'NetworkDriver.Nothing'].filter(isMethod)).toEqual([]);
   });
 
-  it('allocates no address twice and leaks none', () => {
-    fc.assert(
+  it('allocates no address twice and leaks none', async () => {
+    await fc.assert(
       fc.property(fc.array(sensible, { maxLength: 40 }), (calls) => {
         const registry = open();
         for (const [method, body] of calls) {

@@ -1,7 +1,7 @@
 // The text format of the plugin's state: it can be read back, even if the last write was interrupted.
 
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PluginState, type Hold } from './plugin-state';
 import { PluginStateJournal, readPluginState } from './plugin-state-journal';
 
@@ -41,8 +41,8 @@ function take(
 }
 
 describe('the journal of the plugin’s state', () => {
-  it('is read back completely, or up to the last complete line', () => {
-    fc.assert(
+  it('is read back completely, or up to the last complete line', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(step, { maxLength: 3 }), { maxLength: 12 }), (turns) => {
         const pluginState = new PluginState();
         const journal = new PluginStateJournal();
