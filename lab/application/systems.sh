@@ -41,6 +41,8 @@ clusters)
   ;;
 # A newcomer's machine, to which fresh-machine.sh adds Node.
 minimal) packages='git ca-certificates' ;;
+# The same with ssh, for `skein install`, and with curl for visits.
+installer) base_kind=minimal packages='openssh-client curl' ;;
 # A laptop that enters a network as a device.
 roaming) base_kind=host packages='wireguard-tools systemd-resolved curl redis-server' ;;
 # A laptop with clients of databases. It also has the servers of PostgreSQL and SSH, for the other end.

@@ -2,7 +2,7 @@
 // machines have no internet, so a few commands have stand-ins.
 
 import { join } from 'node:path';
-import { addressOf, Hosts, internetAddress, joinCommandIn, system } from '@skein/application';
+import { addressOf, Hosts, internetAddress, system } from '@skein/application';
 import type { HostId } from '@skein/application';
 import { parse } from 'yaml';
 import { home } from '../support/skein-command';
@@ -14,7 +14,9 @@ const servers = ['h1', 'h2', 'h3'] as const;
 
 /** The tests have built the package, and the image has the Debian packages of the Dockerfile. */
 const standIns: Readonly<Record<string, string>> = {
-  './skein release out --only deb --arch amd64': 'mkdir out; cp /srv/skein_*.deb out',
+  'sudo ln -s ~/skein/skein /usr/local/bin/skein': 'sudo apt-get -qq install /srv/skein_*.deb',
+  'skein install root@h1 root@h2 root@h3 --yes':
+    'skein install root@h1 root@h2 root@h3 --yes --package /srv/skein_*.deb',
   'docker build -t shop .': 'test -f Dockerfile && docker import /srv/image.tar shop',
 };
 
@@ -34,12 +36,9 @@ interface Workflow {
   readonly jobs: Record<string, { steps: { run?: string; env?: Record<string, string> }[] }>;
 }
 
-const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
+export const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 
 export class PathReader {
-  /** The line that `skein init` has printed for the other hosts. */
-  #joinCommand = '';
-
   private constructor(
     private readonly hosts: Hosts,
     private readonly image: string,
@@ -85,11 +84,8 @@ export class PathReader {
 
   /** After `git push`, returns the log of the job that the push starts. */
   async type(machine: Machine, command: string): Promise<Typed> {
-    const line = command === 'skein join skein1-…' ? this.#joinCommand : command;
-    const typed = await this.#inShell(machine, standIns[line] ?? line);
-    if (typed.code !== 0) return typed;
-    if (line === 'skein init') this.#joinCommand = joinCommandIn(typed.said);
-    return line.startsWith('git push') ? this.#runJob() : typed;
+    const typed = await this.#inShell(machine, standIns[command] ?? command);
+    return typed.code === 0 && command.startsWith('git push') ? this.#runJob() : typed;
   }
 
   save({ path, content }: SavedFile): Promise<Typed> {
@@ -104,7 +100,7 @@ export class PathReader {
   #inShell(machine: Machine, line: string): Promise<Typed> {
     const script = `cd; cd "$(cat .folder 2>/dev/null || pwd)"; trap 'pwd >~/.folder' EXIT; ${line}`;
     if (machine === 'laptop') return this.#run(laptop, asAlice(script));
-    return this.#run(machine, script);
+    return this.#run(machine as HostId, script);
   }
 
   /** Runs the commands of the pushed workflow in a new checkout, with the secret of the page. */

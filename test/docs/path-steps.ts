@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { home } from '../support/skein-command';
 import { commandsOf, type Command } from './code-blocks';
 
-export type Machine = 'h1' | 'h2' | 'h3' | 'laptop';
+export type Machine = 'h1' | 'h2' | 'h3' | 'vps' | 'home' | 'laptop';
 
 export interface Typing {
   readonly machines: readonly Machine[];
@@ -28,7 +28,8 @@ const places: Readonly<Record<string, readonly Machine[]>> = {
   h1: ['h1'],
   h2: ['h2'],
   h3: ['h3'],
-  'h2 and h3': ['h2', 'h3'],
+  vps: ['vps'],
+  home: ['home'],
   'each host': ['h1', 'h2', 'h3'],
   'the laptop': ['laptop'],
 };

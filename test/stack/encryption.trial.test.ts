@@ -83,11 +83,10 @@ describeWherePossible(await lackingWireguard(), 'an encrypted network', () => {
   });
 
   it('carries the first packet when the attach returns, with a smaller MTU', async () => {
-    expect(await stack.skein('network create spare --encrypted')).toContain('since its creation');
+    expect(await stack.skein('network create spare --encrypted')).toMatch(/, encrypted$/m);
+    expect(await stack.skein('network show spare')).toContain('since its creation');
     expect(await stack.skein('cluster defaults --encrypted')).toMatch(/encrypted +yes/);
-    expect(await stack.skein('network create db --subnet 10.92.0.0/24')).toContain(
-      'since its creation',
-    );
+    expect(await stack.skein('network create db --subnet 10.92.0.0/24')).toContain('encrypted');
     await Promise.all(['h1', 'h2'].map((host) => attach('db', host)));
     expect([await reaches('db-h1', 'db-h2'), await reaches('db-h2', 'db-h1')]).toEqual([
       true,

@@ -111,8 +111,10 @@ it('changes the MTU and the options under running containers without losing a pi
 
 it('gives new networks the defaults of the cluster', () => {
   ok('cluster defaults --multicast');
-  expect(ok('network create loud')).toMatch(/multicast +between hosts/);
-  expect(ok('network create quiet --no-multicast')).toMatch(/multicast +within a host/);
+  ok('network create loud');
+  ok('network create quiet --no-multicast');
+  expect(ok('network show loud')).toMatch(/multicast +between hosts/);
+  expect(ok('network show quiet')).toMatch(/multicast +within a host/);
   expect(ok('cluster defaults --no-multicast')).toMatch(/multicast +within a host/);
 });
 

@@ -21,6 +21,7 @@ import { SkeinCommand } from './framework/skein-command';
 import { groupCommands } from './help/command-groups';
 import { registerHelpCommands } from './help/commands';
 import { registerHostCommands } from './host/commands';
+import { registerInstallCommands } from './install/commands';
 import { registerKvCommands } from './kv/commands';
 import { registerLabCommands } from './lab/commands';
 import { registerLeaseCommands } from './lease/commands';
@@ -38,6 +39,7 @@ import { registerTokenCommands } from './token/commands';
 import { registerTopCommands } from './top/commands';
 
 const groups = [
+  registerInstallCommands,
   registerSetupCommands,
   registerStatusCommands,
   registerNetworkCommands,

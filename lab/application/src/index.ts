@@ -17,7 +17,7 @@ export {
 } from './earlier-releases';
 export { freshNames, runFresh, type FreshReport } from './fresh-machines';
 export { addSmallHost, busyboxArchive, joinCommandIn, versionsOf } from './host-setup';
-export { addressOf, Hosts, internetAddress, type HostId } from './hosts';
+export { addressOf, Hosts, internetAddress, privateAddressOf, type HostId } from './hosts';
 export {
   checkNames,
   kernels,

@@ -45,6 +45,7 @@ export async function system(
     | 'clusters'
     | 'laptop'
     | 'roaming'
+    | 'installer'
     | 'minimal',
   distribution: Distribution,
   { home, signal, step }: Pick<RunOptions, 'home' | 'signal' | 'step'>,

@@ -1,6 +1,7 @@
 // skein release: makes the files of a release, and lists them. The implementation is in tools/release.
 
-import { resolve } from 'node:path';
+import { rmSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { colors, type Output } from '@skein/cli-output';
 import { architectures, kinds, makeRelease, type Release } from '@skein/release';
 import { chosenNames } from './known-names';
@@ -41,6 +42,21 @@ export async function release(home: string, folder: string, flags: ReleaseFlags)
     }),
     (_: Output, made) => reportText(made, folder),
   );
+}
+
+/** For `skein install`: packs the existing build into an emptied folder. Returns the package's path. */
+export async function buildPackage(
+  home: string,
+  out: string,
+  kind: 'deb' | 'archive',
+  arch: string,
+): Promise<string> {
+  rmSync(out, { recursive: true, force: true });
+  const { signal } = new AbortController();
+  const choices = { kinds: [kind], architectures: architectures.filter((name) => name === arch) };
+  const step = (): void => undefined;
+  const { files } = await makeRelease({ home, out, signal, step, isQuick: true, ...choices });
+  return join(out, files[0]!);
 }
 
 function reportText(

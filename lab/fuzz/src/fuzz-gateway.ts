@@ -156,7 +156,7 @@ class Run {
     const atOnce = Array.from({ length: times }, () => this.#ask(first, index));
     const answers = [...(await Promise.all(atOnce)), await this.#ask(first, index)];
     const last = await this.#ask(other, index);
-    const fault = (await repetitionFault(answers)) ?? otherFault(repeated, answers, last);
+    const fault = repetitionFault(answers) ?? otherFault(repeated, answers, last);
     if (fault === undefined) return;
     const results = answers.map((each) =>
       'failure' in each ? each.failure : each.body.slice(0, 80),

@@ -21,12 +21,10 @@ export async function replaceRecoveryKey(api: Api): Promise<RecoveryKey> {
   return made;
 }
 
-export const recoveryKeyLines = ({ text }: RecoveryKey): string[] => [
-  'This is the recovery key. It is shown only now: keep it in a password manager, apart from the backups.',
+export const recoveryKeyLines = (text: string): string[] => [
+  'Keep this recovery key in a password manager. A restore needs it, and it is shown only now:',
   '',
   `  ${colors.bold(text)}`,
-  '',
-  'With it and one backup, a new machine brings the cluster back: skein init --restore FILE',
 ];
 
 export async function recoveryKey({ api, out }: Session, options: { new?: true; yes?: boolean }) {
@@ -43,7 +41,7 @@ export async function recoveryKey({ api, out }: Session, options: { new?: true; 
   const made = await replaceRecoveryKey(api);
   const next = 'It opens only new backups. To write one now, run: skein cluster backup';
   out.show({ id: made.id, recoveryKey: made.text }, () =>
-    [...recoveryKeyLines(made), next].join('\n'),
+    [...recoveryKeyLines(made.text), next].join('\n'),
   );
 }
 

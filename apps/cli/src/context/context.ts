@@ -55,11 +55,11 @@ export async function add(typed: string, file: string | undefined, options: Opti
   if (others.length < contexts.length && options.replace !== true)
     throw invalidField('name', `context '${name}' exists; add --replace, or choose another name`);
   const isCurrent = contexts.length === 0 || current === name;
-  write({ current: isCurrent ? name : current, contexts: [...others, context] });
+  writeContexts({ current: isCurrent ? name : current, contexts: [...others, context] });
   new Output(options.json === true).show({ name, urls: context.urls, role, isCurrent }, () =>
     [
       `context ${name} added, with the role ${role}`,
-      isCurrent ? usage(name) : `to use it: skein context use ${name}`,
+      isCurrent ? contextUsage(name) : `to use it: skein context use ${name}`,
     ].join('\n'),
   );
 }
@@ -107,8 +107,8 @@ export function list({ json = false }: Options): void {
 export function use(typed: string, { json = false }: Options): void {
   const known = readContexts(process.env);
   const { name } = findContext(known, typed);
-  write({ ...known, current: name });
-  new Output(json).show({ current: name }, () => usage(name));
+  writeContexts({ ...known, current: name });
+  new Output(json).show({ current: name }, () => contextUsage(name));
 }
 
 /** No other context becomes the current one, so that no command goes to a cluster that nobody chose. */
@@ -116,16 +116,16 @@ export function remove(typed: string, { json = false }: Options): void {
   const known = readContexts(process.env);
   const { name } = findContext(known, typed);
   const contexts = known.contexts.filter((each) => each.name !== name);
-  write({ current: known.current === name ? undefined : known.current, contexts });
+  writeContexts({ current: known.current === name ? undefined : known.current, contexts });
   new Output(json).show({ name }, () => `context ${name} deleted`);
 }
 
-function usage(name: string): string {
+export function contextUsage(name: string): string {
   const other = otherTarget(({ source }) => source === `context ${name}`);
   return other ? `${name} is the current context, but ${other}` : `commands now use ${name}`;
 }
 
-function write(contexts: Contexts): void {
+export function writeContexts(contexts: Contexts): void {
   const path = contextsPath(process.env);
   if (path === undefined)
     throw new SkeinError('invalid_request', 'Contexts need a folder: set HOME or XDG_CONFIG_HOME');

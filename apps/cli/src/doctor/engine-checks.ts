@@ -11,6 +11,7 @@ import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { snapWarning } from '../docker/docker-snap';
 import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
+import { checkComposeFiles } from './compose-checks';
 import { failed, passed, type Finding } from './finding';
 import { checkNames, installedResolver } from './name-checks';
 import { limitMs } from './time-limits';
@@ -93,6 +94,8 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
       : { check, state: 'ok', detail: `the plugin answers Docker ${version}` };
   const isSnap = snapWarning(DockerRootDir) !== undefined;
   const findings = isSnap ? [own, failed(check, 'runtime_not_connected.snap', {})] : [own];
+  const networks = await answerOf(socket, 'GET', '/networks');
+  findings.push(...checkComposeFiles(networks, await answerOf(socket, 'GET', '/containers/json')));
   if (Swarm?.LocalNodeState !== 'active') return findings;
   const hasPlugin = Plugins?.Network?.includes(swarmDriver) === true;
   const ofServices = hasPlugin

@@ -1,4 +1,4 @@
-// The command for this machine's own firewall. It asks no gateway.
+// The command for this machine's own firewall.
 
 import { repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';

@@ -2,10 +2,12 @@
 
 import { shellCommand } from '@skein/basics';
 import { Output } from '@skein/cli-output';
+import { managerGateway } from '../client/address';
+import { Api } from '../client/api';
 import { invalidField } from '../framework/invalid-field';
 import { checkFailed, demandRootAndSystemd } from '../machine/machine-checks';
 import { refusalOf } from '../machine/programs';
-import { readClusterPlace, wantedPackets } from './clients';
+import { readClusterPlace, wantedPackets, type ClusterPlace } from './clients';
 import { readFirewalls } from './firewalls';
 import { clientsOf, obstaclesOf, openingsOf, type Opening } from './openings';
 
@@ -15,13 +17,16 @@ export interface OpenOptions {
   readonly json?: boolean;
 }
 
+const answerLimitMs = 3_000;
+
 const wordsIn = (texts: readonly string[] = []): string[] =>
   texts.flatMap((text) => text.split(/[\s,]+/).filter(Boolean));
 
 export async function open(given: readonly string[], options: OpenOptions): Promise<void> {
   const named = [...new Set(wordsIn(given).map(portOf))];
   demandRootAndSystemd();
-  const place = readClusterPlace();
+  const out = new Output(options.json === true);
+  const place = await withWorkers(readClusterPlace(), out);
   const ports = given.length > 0 ? named : (place?.ports ?? []);
   if (ports.length === 0)
     throw invalidField('ports', 'missing; only a host of a cluster knows its own');
@@ -46,12 +51,26 @@ export async function open(given: readonly string[], options: OpenOptions): Prom
   const interfaces = [...new Set(wanted.map(({ device }) => device))];
   const result = { changed: commands.length > 0, ports, interfaces, openings, unsure };
   const unchanged = `No firewall of this machine closes ${ports.join(' ')} on ${interfaces.join(', ')}, apart from rules for single clients. Look for one before it, such as that of a cloud, and at the rules for outgoing packets.`;
-  new Output(options.json === true).show(result, () =>
+  out.show(result, () =>
     [
       ...(changes.length > 0 ? changes : [unchanged]),
       ...unsure.map((rule) => `Skein cannot tell whether this rule drops the packets, in ${rule}`),
     ].join('\n'),
   );
+}
+
+/** A host's files name only the managers. A manager can ask the cluster for the other hosts. */
+async function withWorkers(place: ClusterPlace | undefined, out: Output) {
+  const gateway = managerGateway();
+  if (place === undefined || gateway.token === undefined) return place;
+  const api = new Api(gateway, 1, 'cli', () => answerLimitMs);
+  const hosts = await api.list('/v1/hosts', 'hosts').catch(() => {
+    out.note('The cluster does not answer, so only the managers are known. Repeat this later.');
+    return [];
+  });
+  const others = hosts.filter(({ vtep }) => vtep !== place.address);
+  const addresses = others.map(({ vtep, publicAddress }) => publicAddress ?? vtep);
+  return { ...place, peers: [...new Set([...place.peers, ...addresses])] };
 }
 
 function portOf(text: string): string {

@@ -17,7 +17,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
     'doctor',
     'help',
   ],
-  'Set up and manage a cluster:': ['init', 'join', 'leave', 'host', 'cluster', 'access', 'context'],
+  'Set up a cluster:': ['install', 'init', 'join', 'leave', 'host', 'cluster', 'access', 'context'],
   'Keep the configuration in a file:': ['export', 'diff', 'apply'],
   'Look into a problem:': ['problem', 'explain', 'flows', 'address', 'events', 'nats'],
   'Try Skein on this machine:': ['demo', 'up', 'down', 'container', 'exec'],

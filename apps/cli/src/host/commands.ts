@@ -97,15 +97,15 @@ function registerRoleCommands(host: SkeinCommand): void {
     .option('--wait <seconds>', 'how long to wait for the end; default 60', seconds)
     .examples('skein host rotate-key', 'skein host rotate-key h2')
     .runs(loadKeys, 'rotate');
-  for (const [verb, description] of [
-    ['promote', 'make a host a manager: start NATS, consensus and the services there'],
-    ['demote', 'make a manager a worker, and delete its secrets'],
+  for (const [usage, verb, description] of [
+    ['<hosts...>', 'promote', 'make hosts managers: start NATS, consensus and the services there'],
+    ['<host>', 'demote', 'make a manager a worker, and delete its secrets'],
   ] as const) {
     host
-      .command(`${verb} <host>`)
+      .command(`${verb} ${usage}`)
       .description(description)
       .option('--wait <seconds>', 'how long to wait for the end; default 120', seconds)
-      .examples(`skein host ${verb} h2`)
+      .examples(`skein host ${verb} ${verb === 'promote' ? 'h2 h3' : 'h2'}`)
       .runs(() => import('./host-role'), verb);
   }
 }

@@ -18,9 +18,15 @@ export interface RoleOptions {
 const pollMs = 200;
 const defaultWaitSeconds = 120;
 
-export async function promote(session: Session, reference: string, options: RoleOptions) {
-  const { host, managers } = await promoteAndWait(session, reference, options);
-  session.out.show({ host, managers }, () => `${host} is a manager; ${summary(managers)}`);
+/** One after the other. With --json, `host` is the last one. */
+export async function promote(session: Session, references: string[], options: RoleOptions) {
+  // A misspelt name must not leave the cluster with two managers.
+  for (const host of references.slice(1)) await session.api.get('/v1/hosts/{host}', { host });
+  for (const [at, reference] of references.entries()) {
+    const { host, managers } = await promoteAndWait(session, reference, options);
+    if (at < references.length - 1) session.out.note(`${host} is a manager`);
+    else session.out.show({ host, managers }, () => `${host} is a manager; ${summary(managers)}`);
+  }
 }
 
 /** If the host is already a manager, this resolves when it has fetched the secrets again. */

@@ -56,7 +56,10 @@ export async function create(session: Session, name: string, options: CreateOpti
   };
   const made = await out.progress(`creating ${name}`, api.post('/v1/networks', body));
   const unconfirmed = wait === 0 ? [] : await awaitRuntimes(session, made.id, wait);
-  out.show({ ...made, ...(unconfirmed.length > 0 && { unconfirmed }) }, () => describe(made));
+  out.show(
+    { ...made, ...(unconfirmed.length > 0 && { unconfirmed }) },
+    () => `network ${made.name} created, with ${cidrs(made)}${made.encrypted ? ', encrypted' : ''}`,
+  );
   for (const { host, reason } of unconfirmed) {
     warn(out, `${host} has not confirmed the network: ${reason}`);
   }

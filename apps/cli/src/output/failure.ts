@@ -12,10 +12,10 @@ import { inOptionWords } from './option-words';
 
 /** Prints the error and returns the exit code. */
 export function reportFailure(thrown: unknown, json: boolean): number {
-  const error = SkeinError.from(thrown);
+  const error = explainedOnHost(SkeinError.from(thrown));
   const text = json
     ? JSON.stringify({ error: error.toBody() }, null, 2)
-    : failureText(inOptionWords(error), hostRemedyOf(error) ?? remedyOf(error.code));
+    : failureText(inOptionWords(error), remedyOf(error.code));
   stderr.line(text);
   if (!(thrown instanceof SkeinError) && process.env['SKEIN_DEBUG'] !== undefined) {
     stderr.line(inspect(withSources(thrown)));
@@ -56,11 +56,16 @@ function factText(name: string, value: unknown): string {
 }
 
 /** On a host of a cluster, only root on a manager finds a gateway by itself. */
-function hostRemedyOf({ message }: SkeinError): string | undefined {
-  if (!message.endsWith(` at ${defaultUrl}`) || !existsSync('/etc/skein/host.json'))
-    return undefined;
-  if (existsSync(managerFile)) return 'Run it again with sudo.';
-  return "This host is a worker. Run it on a manager ('skein status' lists them). Or run 'skein context export NAME --role ROLE' there, and give its output to 'skein context add NAME' here.";
+function explainedOnHost(error: SkeinError): SkeinError {
+  if (!error.message.endsWith(` at ${defaultUrl}`) || !existsSync('/etc/skein/host.json'))
+    return error;
+  const [message, hint] = existsSync(managerFile)
+    ? ['On a manager, only root can run this command without a context', 'Run it again with sudo.']
+    : [
+        'This host is a worker, and this command needs a manager or a context',
+        "Run it where you ran 'skein install', or on a manager ('skein status' lists them). Or run 'skein context export NAME --role ROLE' there, and give its output to 'skein context add NAME' here.",
+      ];
+  return new SkeinError(error.code, message, { facts: { hint } });
 }
 
 /** Reads the hint from the reference page of errors. Returns undefined if that page is missing. */

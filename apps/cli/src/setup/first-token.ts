@@ -5,7 +5,7 @@ import type { GatewayAddress } from '../client/address';
 import { Api } from '../client/api';
 
 /** These limits are enough for the first day of a cluster. */
-export const firstToken = { uses: 100, ttlMs: 86_400_000 };
+const firstToken = { uses: 100, ttlMs: 86_400_000 };
 /** Begins the id of the request that creates such a token, which the token's record keeps. */
 const clientName = 'init';
 

@@ -8,7 +8,6 @@ import { colors, Output } from '@skein/cli-output';
 import { dnsNameSchema, type Layout } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import {
-  backupFolder,
   certifiedAs,
   clusterIdOf,
   configFolder,
@@ -22,7 +21,6 @@ import {
   readDescription,
   readSetup,
   removeUnfinished,
-  rootKeysName,
   setUpHost,
   thisMachine,
   type HostDescription,
@@ -43,7 +41,7 @@ import {
   hostIdOf,
   type HostOptions,
 } from '../machine/choices';
-import { firstToken, firstTokenClient, replaceFirstToken } from './first-token';
+import { firstTokenClient, replaceFirstToken } from './first-token';
 import { hostNeeds } from './host-needs';
 import {
   checkClock,
@@ -77,7 +75,6 @@ export interface InitOptions extends HostOptions, RestoreHostOptions {
  * Podman begins at 10.88.0.0.
  */
 const firstPool = '10.84.0.0/14:24';
-const rootKeysPath = join(configFolder, rootKeysName);
 
 export async function init(given: InitOptions): Promise<void> {
   const options = {
@@ -129,10 +126,11 @@ export async function init(given: InitOptions): Promise<void> {
       '',
       `  ${colors.bold(`skein join ${token}`)}`,
       '',
-      `The token is valid for 24 hours and ${firstToken.uses} hosts${isNew ? '' : ', and replaces the one that init printed before'}. For another: skein host token create`,
-      ...(awaited.length > 0 ? awaitedLines(awaited) : nextLines(host, plan.setsDefaults)),
-      ...(recoveryKey === undefined ? [] : ['', ...recoveryKeyLines(recoveryKey)]),
-      ...keepLines(host, recoveryKey === undefined),
+      `The token is valid for 24 hours${isNew ? '' : ', and replaces the one that init printed before'}.`,
+      ...(awaited.length > 0 ? awaitedLines(awaited) : []),
+      ...(recoveryKey === undefined ? [] : ['', ...recoveryKeyLines(recoveryKey.text)]),
+      // An earlier run may have failed before it showed the key.
+      ...(host.store === undefined && !lacksKey ? [lostKeyLine] : []),
     ].join('\n'),
   );
 }
@@ -142,26 +140,7 @@ const awaitedLines = (hosts: readonly string[]): string[] => [
   'For each that is lost for good, run: skein host remove HOST',
 ];
 
-const nextLines = ({ managers }: HostDescription, isFirstDay: boolean): string[] => [
-  'Test the hosts and the paths between them with: skein cluster test',
-  ...(isFirstDay ? ['Create a network with: skein network create web'] : []),
-  ...(managers.length < 3
-    ? ['With three hosts, make all of them managers, so that one may fail: skein host promote HOST']
-    : []),
-];
-
-/** What an operator must keep elsewhere. An earlier run may have failed before it showed the recovery key. */
-const keepLines = ({ store }: HostDescription, hadKey: boolean): string[] => [
-  ...(store === undefined
-    ? [`Managers write a backup each day to ${backupFolder}: copy those to another machine.`]
-    : []),
-  ...(store === undefined && hadKey
-    ? ['If you do not have the recovery key for them: skein cluster recovery-key --new']
-    : []),
-  ...(existsSync(rootKeysPath)
-    ? [`The cluster's root keys are in ${rootKeysPath}: move that file to a safe place.`]
-    : []),
-];
+const lostKeyLine = 'If you do not have the recovery key: skein cluster recovery-key --new';
 
 function demandFittingOptions({
   restore,

@@ -1,7 +1,7 @@
 // Connects the container runtimes of this machine to its agent. None is restarted, and none of their settings change.
 
-import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, globSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { podmanSetupName, type PodmanSetup } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { dockerSocket, putFile, stateDir, systemctl } from '@skein/install';
@@ -93,10 +93,11 @@ async function connectPodman(): Promise<string> {
 
 /** Podman does not report where it keeps its networks, so its configuration files are read. The last one that sets the folder wins. */
 function configuredFolder(): string | undefined {
-  const more = '/etc/containers/containers.conf.d';
-  const names = existsSync(more) ? readdirSync(more).filter((name) => name.endsWith('.conf')) : [];
-  return ['/usr/share/containers/containers.conf', '/etc/containers/containers.conf']
-    .concat(names.toSorted().map((name) => join(more, name)))
+  const roots = ['/usr/share/containers', '/etc/containers'];
+  const dropIns = roots
+    .flatMap((root) => globSync(`${root}/containers{,.rootful}.conf.d/*.conf`))
+    .toSorted((one, other) => basename(one).localeCompare(basename(other), 'en'));
+  return [...roots.map((root) => join(root, 'containers.conf')), ...dropIns]
     .filter(existsSync)
     .flatMap(
       (path) => /^\s*network_config_dir\s*=\s*["'](.+?)["']/m.exec(readOwnFile(path))?.[1] ?? [],

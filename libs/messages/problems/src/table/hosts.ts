@@ -54,6 +54,8 @@ export const hostProblems = {
       noPlugin: 'its containers cannot use the networks: run skein cni install --network NAME',
       swarm: 'services cannot use the networks: run skein docker enable-swarm',
       snap: 'Docker from snap is not supported. It may start containers before Skein after a reboot, and Skein does not read its DNS settings. Use the package docker.io or docker-ce instead.',
+      oldBridge:
+        '{path} names the driver skein, but {name} is still a bridge. Take the project down, and up again.',
       lostPlugin: {
         says: '{path} names a plugin that is in none of {folders}: run skein cni install --network {network}',
         severity: 'broken',

@@ -49,6 +49,19 @@ export class Writer {
     }
   }
 
+  /** Like `ask`, but the terminal does not show the line. */
+  async askSecret(question: string): Promise<string> {
+    const { createInterface } = await import('node:readline/promises');
+    const prompt = createInterface({ input: process.stdin, terminal: true });
+    this.write(question);
+    try {
+      return await prompt.question('');
+    } finally {
+      prompt.close();
+      this.line('');
+    }
+  }
+
   /** Returns a function that removes the listener. */
   on(event: 'resize' | 'error', listener: (error: NodeJS.ErrnoException) => void): () => void {
     this.open().on(event, listener);

@@ -1,0 +1,121 @@
+// skein install: looks at machines over SSH, shows a plan, and then creates, extends or upgrades
+// their cluster.
+
+import { accessSync, constants, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { succeeds } from '@skein/basics';
+import { Output } from '@skein/cli-output';
+import { recoveryKeyLines } from '../backup/recovery-key';
+import { reportText } from '../cluster/traffic-check';
+import { invalidField } from '../framework/invalid-field';
+import { demandConsent } from '../framework/session';
+import { checkFailed } from '../machine/machine-checks';
+import { hasProgram } from '../machine/programs';
+import { Steps } from '../output/steps';
+import { hostsOf, Installation } from './installation';
+import { ensureContext } from './own-context';
+import { describePackage, packageSource, versionOfPackages } from './packages';
+import { demandDifferentNames, existingManager, needsInit, planFor, planLines } from './plan';
+import { destinationOf, Ssh } from './ssh';
+import { pathsFrom, survey, type Machine, type Path } from './survey';
+
+export interface InstallOptions {
+  readonly package?: readonly string[];
+  readonly managers?: string;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly json?: boolean;
+}
+
+type Connections = ReadonlyMap<Machine, Ssh>;
+
+export async function install(typed: readonly string[], options: InstallOptions): Promise<void> {
+  const destinations = new Set(typed.flatMap((text) => text.match(/[^\s,]+/g) ?? text));
+  for (const file of options.package ?? []) {
+    if (!succeeds(() => accessSync(file, constants.R_OK)) || !statSync(file).isFile())
+      throw invalidField('package', `cannot read the file '${file}'`);
+  }
+  if (!(await hasProgram('ssh')))
+    throw checkFailed('ssh is not on PATH', "Install OpenSSH's client.");
+  const steps = new Steps(new Output(options.json === true));
+  const folder = mkdtempSync(join(tmpdir(), 'skein-'));
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+  process.once('SIGINT', () => process.exit(130));
+  const all = [...destinations].map(
+    (text, at) => new Ssh(destinationOf(text), join(folder, `${at}`)),
+  );
+  try {
+    const connections = new Map<Machine, Ssh>();
+    // One after the other, since ssh may ask questions.
+    for (const ssh of all) {
+      const machine = await survey(ssh);
+      connections.set(machine, ssh);
+      steps.done(`${ssh.destination} is ${machine.name}: ${summaryOf(machine)}`);
+    }
+    await installOn(connections, steps, options);
+  } finally {
+    for (const ssh of all) ssh.close();
+  }
+}
+
+function summaryOf({ architecture, version, host }: Machine): string {
+  const skein = version === undefined ? 'without Skein' : `Skein ${version}`;
+  return [architecture, skein, ...(host ? [`a ${host.role}`] : [])].join(', ');
+}
+
+async function makePlan(connections: Connections, version: string, options: InstallOptions) {
+  const machines = [...connections.keys()];
+  demandDifferentNames(machines);
+  const manager = existingManager(machines);
+  const hosts = needsInit(manager, machines) ? [] : await hostsOf(connections.get(manager!)!);
+  const paths: Path[] = [];
+  // One after the other, since sshd refuses many connections at a time.
+  for (const [machine, ssh] of connections)
+    paths.push(...(await pathsFrom(ssh, machine, machines)));
+  const managers = options.managers === undefined ? undefined : Number(options.managers);
+  return { hosts, plan: planFor({ machines, paths, version, hosts, managers }) };
+}
+
+async function installOn(connections: Connections, steps: Steps, options: InstallOptions) {
+  const { out } = steps;
+  const machines = [...connections.keys()];
+  const sshOf = (machine: Machine): Ssh => connections.get(machine)!;
+  const withApt = machines.find(({ packageKind }) => packageKind === 'deb');
+  const given = await Promise.all(
+    (options.package ?? []).map((file) => describePackage(file, withApt && sshOf(withApt))),
+  );
+  const version = versionOfPackages(given);
+  const planned = makePlan(connections, version, options);
+  const { plan, hosts } = await out.progress('finding out which hosts reach each other', planned);
+  const packageFor = await packageSource(given, [...plan.installs, ...plan.upgrades]);
+  for (const { name } of machines.filter(({ hasRuntime }) => !hasRuntime))
+    steps.warn(`${name} has neither Docker nor Podman, and Skein installs none`);
+  for (const { id } of hosts.filter((host) => host.version !== version)) {
+    if (!machines.some(({ name }) => name === id))
+      steps.warn(`${id} is not named, and keeps its release`);
+  }
+  const lines = planLines(plan, version);
+  const planText = ['', 'The plan:', ...lines.map((line, at) => `  ${at + 1}. ${line}`), ''].join(
+    '\n',
+  );
+  if (options.dryRun === true)
+    return out.show({ plan: lines, warnings: steps.warnings }, () => planText);
+  out.note(planText);
+  if (!(await demandConsent('Carry out this plan?', options.yes))) return;
+
+  const installation = new Installation(plan, { steps, version, sshOf, packageFor });
+  await installation.carryOut();
+  const context = await ensureContext(sshOf(plan.lead), steps);
+  const test = await installation.test();
+  const recoveryKey = await installation.unshownRecoveryKey();
+  out.show({ version, context, test, recoveryKey, warnings: steps.warnings }, () =>
+    [
+      '',
+      reportText(test, out),
+      ...(recoveryKey ? ['', ...recoveryKeyLines(recoveryKey)] : []),
+    ].join('\n'),
+  );
+  await installation.finish();
+  if (!test.ok) process.exitCode = 5;
+}

@@ -1,0 +1,189 @@
+// Carries a plan out with the commands that an operator would type. Each step can be repeated.
+
+import { shellCommand } from '@skein/basics';
+import type { ClusterStatus, HostView, TestReport } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import { backupFolder, hostDescriptionSchema, type HostDescription } from '@skein/install';
+import { NotYet, poll, within } from '../client/poll';
+import { quorumMargin } from '../cluster/quorum';
+import type { Opening } from '../firewall/openings';
+import { portsToOpen } from '../machine/ports';
+import type { Steps } from '../output/steps';
+import { installPackage, type Package } from './packages';
+import type { Plan } from './plan';
+import type { Ssh } from './ssh';
+import { unfinishedPath, type Machine } from './survey';
+
+/** Long enough for the restarts on a slow machine. */
+const healthLimitMs = 180_000;
+const healthPauseMs = 1_000;
+
+interface Needs {
+  readonly steps: Steps;
+  readonly version: string;
+  readonly sshOf: (machine: Machine) => Ssh;
+  readonly packageFor: (machine: Machine) => Promise<Package>;
+}
+
+/** Waits for a gateway that restarts. */
+export const hostsOf = (manager: Ssh): Promise<HostView[]> =>
+  patiently(async () => (await manager.skein<{ hosts: HostView[] }>(['host', 'list'])).hosts);
+
+const patiently = <Result>(look: () => Promise<Result>): Promise<Result> =>
+  poll(within(healthLimitMs, healthPauseMs), () => look().catch((error) => new NotYet(error)));
+
+export async function descriptionOn(ssh: Ssh): Promise<HostDescription> {
+  return hostDescriptionSchema.parse(JSON.parse(await ssh.run('cat /etc/skein/host.json')));
+}
+
+export class Installation {
+  readonly #lead: Ssh;
+
+  constructor(
+    private readonly plan: Plan,
+    private readonly needs: Needs,
+  ) {
+    this.#lead = needs.sshOf(plan.lead);
+  }
+
+  async carryOut(): Promise<void> {
+    const { installs, upgrades, init, joins, promotions } = this.plan;
+    for (const machine of installs) await this.#install(machine);
+    if (upgrades.length > 0) await this.#upgrade();
+    if ((init ?? joins[0] ?? promotions[0]) === undefined) return;
+    await this.#lead.run(`mkdir -p /etc/skein; umask 077; touch ${unfinishedPath}`);
+    if (init !== undefined) await this.#step('creating the cluster', this.#init(init));
+    for (const machine of joins) await this.#step(`adding ${machine.name}`, this.#join(machine));
+    for (const machine of promotions)
+      await this.#step(`making ${machine.name} a manager`, this.#promote(machine));
+  }
+
+  async test(): Promise<TestReport> {
+    const report = this.#lead.run('skein cluster test --json || [ $? = 5 ]');
+    return JSON.parse(await this.needs.steps.out.progress('testing the cluster', report));
+  }
+
+  /** Returns the key that `init` has made, unless an earlier run has shown it. */
+  async unshownRecoveryKey(): Promise<string | undefined> {
+    const keys = await this.#lead.run(`[ ! -e ${unfinishedPath} ] || cat ${unfinishedPath}`);
+    if (keys === '') return undefined;
+    const { id } = await this.#lead.skein<{ id: string }>(['cluster', 'recovery-key']);
+    return keys.split('\n').find((key) => key.startsWith(`skein-recovery-${id}-`));
+  }
+
+  async finish(): Promise<void> {
+    await this.#lead.run(`rm -f ${unfinishedPath}`);
+  }
+
+  /** The work returns the line for the finished step. */
+  #step(what: string, work: Promise<string>): Promise<string> {
+    return this.needs.steps.run(what, work, (line) => line);
+  }
+
+  async #install(machine: Machine): Promise<void> {
+    const { steps, sshOf, packageFor, version } = this.needs;
+    const found = await steps.out.progress('building the package', packageFor(machine));
+    const done = () => `Installed Skein ${version} on ${machine.name}`;
+    await steps.run(`installing on ${machine.name}`, installPackage(sshOf(machine), found), done);
+  }
+
+  async #upgrade(): Promise<void> {
+    const { upgrades } = this.plan;
+    // Only a new installation can repair a package that was installed in part.
+    const whole = upgrades.filter(({ version }) => version !== undefined);
+    for (const machine of upgrades) await this.needs.packageFor(machine);
+    if (whole.length === upgrades.length) await this.#untilHealthy(upgrades);
+    await this.#step('backing up', this.#backUp());
+    for (const machine of upgrades) {
+      await this.#install(machine);
+      await this.#untilHealthy([machine], this.needs.version);
+    }
+  }
+
+  /** Keeps the backup of an interrupted upgrade, which is the way back. */
+  async #backUp(): Promise<string> {
+    const { lead, upgrades } = this.plan;
+    const file = `${backupFolder}/before-${this.needs.version}.skein-backup`;
+    const hasBegun = upgrades[0] !== lead || lead.version === undefined;
+    const backUp = shellCommand`mkdir -p -m 700 ${backupFolder}; skein cluster backup ${file} --json`;
+    await this.#lead.run(hasBegun ? shellCommand`[ ! -e ${file} ] || exit 0; ` + backUp : backUp);
+    return `The backup from before the upgrade is on ${lead.name}: ${file}`;
+  }
+
+  /** Waits until all managers and these hosts are healthy, with the version if one is given. */
+  async #untilHealthy(machines: readonly Machine[], version?: string): Promise<void> {
+    const look = async (): Promise<void> => {
+      const cluster = await this.#lead.skein<ClusterStatus>(['cluster', 'status']);
+      const { alive, voters } = quorumMargin(cluster.members, cluster.configuration);
+      if (alive < voters) throw new Error(`only ${alive} of ${voters} managers are healthy`);
+      const { hosts } = await this.#lead.skein<{ hosts: HostView[] }>(['host', 'list']);
+      for (const machine of machines) {
+        const host = hosts.find(({ id }) => id === machine.name);
+        const { trouble } = await this.needs.sshOf(machine).skein<{ trouble?: string }>(['status']);
+        if (trouble !== undefined) throw new Error(`${machine.name} is not up: ${trouble}`);
+        if (host?.state !== 'up' || host.version !== (version ?? host.version))
+          throw new Error(`the cluster has not heard from the agent of ${machine.name}`);
+      }
+    };
+    const healthy = this.needs.steps.out.progress('waiting until it is healthy', patiently(look));
+    await healthy.catch((thrown: Error) => {
+      const hint = "Run 'skein doctor' on a manager. When the cause is gone, run this again.";
+      const message = `The upgrade has stopped, because ${thrown.message}`;
+      throw new SkeinError('unavailable', message, { facts: { hint } });
+    });
+  }
+
+  /** The recovery key is saved on the host, since this process may end before it has shown it. */
+  async #init({ address, publicAddress }: NonNullable<Plan['init']>): Promise<string> {
+    const { lead } = this.plan;
+    const outside = publicAddress === undefined ? [] : ['--public-address', publicAddress];
+    const output = await this.#lead.run(
+      shellCommand`result=$(skein init --json --address ${address} ${outside})
+        echo "$result" | grep -o 'skein-recovery-[^"]*' >>${unfinishedPath} || true; echo "$result"`,
+    );
+    const { tokenId, warnings } = JSON.parse(output) as { tokenId: string; warnings: string[] };
+    await this.#lead.skein(['host', 'token', 'revoke', tokenId]);
+    await this.#openFirewall(lead, []);
+    this.#warn(lead, warnings);
+    return `Created the cluster on ${lead.name}`;
+  }
+
+  async #join(machine: Machine): Promise<string> {
+    const { ports } = await descriptionOn(this.#lead);
+    // `join` tries these two ports.
+    await this.#openFirewall(machine, [`${ports.gossip}/udp`, `${ports.vxlan}/udp`]);
+    const create = ['host', 'token', 'create', '--ttl', '15m'];
+    const { clusterToken } = await this.#lead.skein<{ clusterToken: string }>(create);
+    const ssh = this.needs.sshOf(machine);
+    const { warnings } = await ssh.skein<{ warnings: string[] }>(['join', '-'], clusterToken);
+    await this.#openFirewall(machine, []);
+    this.#warn(machine, warnings);
+    return `Added ${machine.name}`;
+  }
+
+  async #promote(machine: Machine): Promise<string> {
+    const host = await descriptionOn(this.needs.sshOf(machine));
+    await this.#openFirewall(machine, portsToOpen(host, true));
+    await this.#lead.skein(['host', 'promote', machine.name]);
+    return `${machine.name} is a manager`;
+  }
+
+  /** Without ports, opens those that the host needs now. */
+  async #openFirewall(machine: Machine, ports: readonly string[]): Promise<void> {
+    if (!machine.hasFirewall) return;
+    const own = machine.addresses.find(({ address }) => address === this.plan.addressOf(machine));
+    const command = ['firewall', 'open', ...ports, ...(own ? ['--interface', own.device] : [])];
+    const { openings } = await this.needs.sshOf(machine).skein<{ openings: Opening[] }>(command);
+    for (const { firewall } of openings.filter(({ isSaved }) => !isSaved))
+      this.#warn(machine, [`Save the rules of ${firewall}, or a boot closes Skein's ports again`]);
+  }
+
+  #warn({ name, hasFirewall }: Machine, warnings: readonly string[]): void {
+    const { steps } = this.needs;
+    for (const warning of warnings) {
+      const isOpenedSince = hasFirewall && warning.includes('skein firewall open');
+      const line = `${name}: ${warning}`;
+      if (!isOpenedSince && !steps.warnings.includes(line)) steps.warn(line);
+    }
+  }
+}

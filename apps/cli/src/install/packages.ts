@@ -1,0 +1,106 @@
+// Finds or builds the package for each machine, and installs it there.
+
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { buildInfo, homeFolder, stateFolder } from '@skein/machine';
+import { invalidField } from '../framework/invalid-field';
+import { loadLab } from '../lab/load-lab';
+import { checkFailed } from '../machine/machine-checks';
+import type { Ssh } from './ssh';
+import type { Machine } from './survey';
+
+export interface Package extends Pick<Machine, 'architecture' | 'packageKind'> {
+  readonly file: string;
+  readonly version: string;
+}
+
+/** The description of a Debian package is at its start. */
+const headBytes = 2 ** 20;
+
+/** `debianHost` reads a Debian package, since this machine may have no dpkg. */
+export async function describePackage(file: string, debianHost: Ssh | undefined): Promise<Package> {
+  const archive = /skein-([^/]+)-linux-(amd64|arm64)\.tar\.gz$/.exec(file);
+  if (archive)
+    return { file, packageKind: 'archive', version: archive[1]!, architecture: archive[2]! };
+  const fields = await debianHost?.run(
+    `file=$(mktemp); trap 'rm $file' EXIT; cat >$file
+     dpkg-deb --show --showformat '\${Package} \${Version} \${Architecture}' $file || true`,
+    createReadStream(file, { end: headBytes }),
+  );
+  const [name, version = '', architecture = ''] = fields?.split(' ') ?? [];
+  if (name === 'skein')
+    return { file, packageKind: 'deb', version: version.replace('~', '-'), architecture };
+  const expected = "Skein's .deb for hosts with apt, or skein-VERSION-linux-ARCH.tar.gz for others";
+  throw invalidField('package', `'${file}' fits none of these hosts; expected ${expected}`);
+}
+
+export function versionOfPackages(given: readonly Package[]): string {
+  const [version = buildInfo.version, other] = new Set(given.map((one) => one.version));
+  if (other === undefined) return version;
+  throw invalidField('package', `the packages have different versions: ${version} and ${other}`);
+}
+
+const fits = (one: Package, machine: Machine): boolean =>
+  one.packageKind === machine.packageKind && one.architecture === machine.architecture;
+
+/** Returns a function that finds or builds the package. Throws at once if neither can work. */
+export async function packageSource(given: readonly Package[], machines: readonly Machine[]) {
+  const packages = [...given];
+  const lacking = machines.find((machine) => !packages.some((one) => fits(one, machine)));
+  const lab = lacking && !given[0] ? await loadLab('install').catch(() => undefined) : undefined;
+  if (lacking !== undefined && lab === undefined) {
+    const { destination, packageKind, architecture } = lacking;
+    throw checkFailed(
+      `${destination} needs Skein's ${packageKind} for ${architecture}`,
+      "Give it with --package FILE, or run ./skein install without that option in Skein's clone.",
+    );
+  }
+  return async (machine: Machine): Promise<Package> => {
+    const known = packages.find((one) => fits(one, machine));
+    if (known !== undefined) return known;
+    const { packageKind, architecture } = machine;
+    const folder = join(stateFolder(homeFolder()), 'packages', `${packageKind}-${architecture}`);
+    const { buildPackage } = await lab!.release();
+    const file = await buildPackage(homeFolder(), folder, packageKind, architecture);
+    packages.push({ file, version: buildInfo.version, packageKind, architecture });
+    return packages.at(-1)!;
+  };
+}
+
+/** The lists of a new machine may be too old for Skein's dependencies. */
+const withApt = `export DEBIAN_FRONTEND=noninteractive
+  add() { apt-get -qy --no-remove --reinstall -o DPkg::Lock::Timeout=300 install $file; }
+  add || { apt-get -q update; add; }`;
+
+/** An upgrade restarts each unit after those that it uses, as the Debian package does. */
+const fromArchive = `mkdir -p /opt /usr/local/bin; rm -rf /opt/skein.new; mkdir /opt/skein.new
+  tar -xzf $file -C /opt/skein.new; /opt/skein.new/skein/skein --version
+  [ ! -e /opt/skein ] || { ls /opt/skein/dist/cli.js; mv /opt/skein /opt/skein.new/old; }
+  mv /opt/skein.new/skein /opt; rm -r /opt/skein.new
+  command -v skein || ln -s /opt/skein/skein /usr/local/bin
+  [ -e /etc/skein/host.json ] || exit 0
+  systemctl start skein-upkeep
+  for unit in nats manager consensus services ipam registry gateway; do systemctl try-restart skein@$unit; done
+  systemctl try-restart skein-agent`;
+
+/** Once the whole file has arrived, the installation runs to its end even without the connection. */
+export async function installPackage(ssh: Ssh, { file, packageKind, version }: Package) {
+  const hash = createHash('sha256');
+  await pipeline(createReadStream(file), hash);
+  const installed = await ssh.run(
+    `folder=$(mktemp -d /var/tmp/skein.XXXXXX); trap 'rm -r $folder' EXIT; trap exit HUP PIPE TERM
+     chmod 755 $folder; umask 022; file=$folder/skein.${packageKind}; cat >$file
+     echo ${hash.digest('hex')} $file | sha256sum --check --quiet
+     set +e; log=$(set -e; exec 2>&1; ${packageKind === 'deb' ? withApt : fromArchive})
+     [ $? = 0 ] || { echo "$log" >&2; exit 1; }
+     skein --version`,
+    createReadStream(file),
+  );
+  if (installed.startsWith(`${version} `)) return;
+  throw checkFailed(
+    `After the installation of ${version}, the command skein on ${ssh.destination} is ${installed}`,
+    "Remove the other copy, which 'which -a skein' shows there.",
+  );
+}

@@ -1,0 +1,135 @@
+import { describe, expect, it } from '@jest/globals';
+import { defaultPorts, type HostDescription } from '@skein/install';
+import { planFor, planLines, type Situation } from './plan';
+import { destinationOf } from './ssh';
+import type { Machine, Path } from './survey';
+
+const version = '0.8.0';
+
+function machine(name: string, address: string, more: Partial<Machine> = {}): Machine {
+  return {
+    ...{ destination: name, name, architecture: 'amd64', packageKind: 'deb', freeMib: 9_000 },
+    ...{ isUp: false, isUnfinished: false, hasRuntime: true, hasFirewall: false },
+    ...{ addresses: [{ device: 'eth0', address }], sshPort: '22', sshKeys: [] },
+    ...more,
+  };
+}
+
+const server = (n: number, more?: Partial<Machine>) => machine(`h${n}`, `192.0.2.${n}`, more);
+const atHome = machine('home', '192.168.1.2');
+
+function member(n: number, managerCount: number, more: Partial<Machine> = {}, clusterId = 'one') {
+  const managers = [1, 2, 3]
+    .slice(0, managerCount)
+    .map((at) => ({ id: `h${at}`, address: `192.0.2.${at}` }));
+  const role = n <= managerCount ? 'manager' : 'worker';
+  const place = { hostId: `h${n}`, address: `192.0.2.${n}`, ports: defaultPorts };
+  const host: HostDescription = { format: 1, ...place, role, clusterId, managers };
+  return server(n, { host, version, isUp: true, ...more });
+}
+
+/** Nobody reaches an address in 192.168.0.0/16. */
+function pathsOf(machines: readonly Machine[]): Path[] {
+  return machines.flatMap((from) =>
+    machines.flatMap((to) =>
+      [to.addresses[0]!.address, ...(to.outsideAddress ? [to.outsideAddress] : [])].map(
+        (address) => ({
+          ...{ from: from.name, to: to.name, address, source: from.addresses[0]!.address },
+          isOpen: !address.startsWith('192.168.'),
+        }),
+      ),
+    ),
+  );
+}
+
+function linesFor(machines: Machine[], more: Partial<Situation> = {}): string {
+  const hosts = machines
+    .filter(({ host }) => host)
+    .map(({ name, version }) => ({ id: name, version }));
+  const plan = planFor({ machines, paths: pathsOf(machines), version, hosts, ...more });
+  return planLines(plan, version).slice(0, -1).join('; ');
+}
+
+const old = { version: '0.7.0-dev.1' };
+const oneManager = [1, 2, 3].map((n) => member(n, 1));
+
+describe('the plan', () => {
+  it.each<[string, Machine[], RegExp]>([
+    [
+      'takes the manager that all reach',
+      [atHome, server(1)],
+      /manager h1, at 192.0.2.1; Add home, which is behind NAT$/,
+    ],
+    ['makes no second manager without a third', [server(1), server(2), atHome], /NAT$/],
+    [
+      'makes three managers of five servers',
+      [1, 2, 3, 4, 5].map((n) => server(n)),
+      /managers of h2, h3$/,
+    ],
+    [
+      'takes no forwarded port for an address',
+      [machine('home', '192.168.1.2', { outsideAddress: '198.51.100.1' }), server(1), server(2)],
+      /manager h1.*Add h2$/,
+    ],
+    [
+      'uses the outside address of 1:1 NAT',
+      [machine('cloud', '192.168.7.7', { outsideAddress: '198.51.100.1' }), atHome],
+      /manager cloud, at 198.51.100.1/,
+    ],
+    ['is empty for a finished cluster, even with one manager', oneManager, /^$/],
+    [
+      'promotes after an interruption',
+      [member(1, 1, { isUnfinished: true }), ...oneManager.slice(1)],
+      /^Make managers of h2, h3$/,
+    ],
+    ['repeats an interrupted init', [member(1, 1, { isUnfinished: true })], /^Create/],
+    ['repeats an interrupted join', [member(1, 1), member(2, 1, { isUp: false })], /^Add h2$/],
+    [
+      'only adds a new host',
+      [member(1, 3), member(2, 3), member(3, 3), server(4)],
+      /^Install Skein 0.8.0 on h4; Add h4$/,
+    ],
+    [
+      'upgrades the managers first, and promotes nobody',
+      [2, 3, 1].map((n) => member(n, 1, old)),
+      /^Back .* h1, h2, h3$/,
+    ],
+  ])('%s', (_, machines, lines) => expect(linesFor(machines)).toMatch(lines));
+
+  it('keeps one manager if the user says so', () => {
+    expect(
+      linesFor(
+        [1, 2, 3].map((n) => server(n)),
+        { managers: 1 },
+      ),
+    ).toMatch(/Add h3$/);
+  });
+
+  it.each<[string, Machine[], Partial<Situation>]>([
+    ['another cluster', [member(1, 1), member(2, 1, {}, 'two')], {}],
+    ['none of its managers is named', [member(2, 1), server(3)], {}],
+    ['None of these hosts is reached', [atHome, machine('office', '192.168.2.2')], {}],
+    ['newer than 0.8.0', [member(1, 1, { version: '0.8.1' })], {}],
+    ['has Skein 0.6.0', [member(1, 1, { version: '0.6.0' })], {}],
+    ['These managers do not run Skein 0.8.0: h2, h3', [member(1, 3, old), member(4, 3, old)], {}],
+    ['the name of another host', [member(1, 1), server(2)], { hosts: [{ id: 'h2' }] }],
+    ['Too few hosts can be managers', [server(1), server(2), atHome], { managers: 3 }],
+    ['only 20 MiB free', [server(1, { freeMib: 20 })], {}],
+    ['lacks Node.js 26', [server(1, { architecture: 'arm64', nodeVersion: 'v20.19.2' })], {}],
+    ['has the processor armhf', [server(1, { architecture: 'armhf' })], {}],
+  ])('is refused with "%s"', (text, machines, more) => {
+    expect(() => linesFor(machines, more)).toThrow(text);
+  });
+});
+
+it.each([
+  ['root@vps', 'root@vps'],
+  ['root@vps:2222', 'ssh://root@vps:2222'],
+  ['ssh://root@vps:2222', 'ssh://root@vps:2222'],
+  ['root@2001:db8::1', 'root@2001:db8::1'],
+  ['root@[2001:db8::1]:2222', 'ssh://root@[2001:db8::1]:2222'],
+])('gives %s to ssh as %s', (typed, destination) => expect(destinationOf(typed)).toBe(destination));
+
+it('gives ssh no option as a destination', () => {
+  expect(() => destinationOf('-oProxyCommand=x')).toThrow('expected USER@HOST');
+});

@@ -1,0 +1,49 @@
+// SSH between a laptop and booted hosts, and a terminal at which somebody answers questions.
+
+import { once } from 'node:events';
+import { stripVTControlCharacters } from 'node:util';
+import type { HostId, Hosts } from '@skein/application';
+import type { Typed } from '../docs/document-shell';
+
+export const sudoPassword = "it's $ecret";
+
+/** Root and the user `admin` accept the key. `admin` has sudo with a password. */
+export async function allowLogins(hosts: Hosts, host: HostId, publicKey: string): Promise<void> {
+  await hosts.on(
+    host,
+    `useradd -m -s /bin/bash -G sudo admin; chpasswd <<'END'\nadmin:${sudoPassword}\nEND
+     for user in root admin; do
+       su $user -c 'mkdir -p ~/.ssh; echo ${publicKey} >~/.ssh/authorized_keys'
+     done
+     sed -i '1i echo Welcome' /home/admin/.bashrc; systemctl start ssh docker`,
+  );
+}
+
+/** Runs a shell line on a terminal. `prefix` leads to its machine. A question gets its answer. */
+export async function atTerminal(
+  hosts: Hosts,
+  prefix: readonly string[],
+  line: string,
+  answers: Readonly<Record<string, string>> = { 'Password for sudo': sudoPassword, 'y/N': 'y' },
+): Promise<Typed> {
+  const terminal = hosts.startOutside([
+    ...prefix,
+    'script',
+    '-qec',
+    `stty cols 200; ${line}`,
+    '/dev/null',
+  ]);
+  let shown = '';
+  terminal.stdout.on('data', (part: Buffer) => {
+    shown += String(part);
+    for (const [question, answer] of Object.entries(answers))
+      if (String(part).includes(question)) terminal.stdin.write(`${answer}\r`);
+  });
+  const [code] = await once(terminal, 'close');
+  // A spinner returns to the start of its line.
+  const lines = stripVTControlCharacters(shown).split('\r\n');
+  return {
+    code,
+    said: lines.map((text) => text.replace(/\r+$/, '').split('\r').at(-1)).join('\n'),
+  };
+}
