@@ -272,10 +272,12 @@ export const protections: Readonly<Record<string, Protection>> = {
     warning: ofNetworks,
   },
   'the hosts that the port of a label opens on': {
-    ...option({}, { labels: { hosts: 'zone=a' } }, () => true),
+    ...option({}, { labels: { hosts: 'trusted:zone=a' } }, () => true),
+    open: (cluster) => setZone(cluster, 'a', 'h1'),
+    excludesH2: true,
     isOpen: ({ world, shop }) => {
       const port = { protocol: 'tcp', port: 22, targetPort: 22, fromLabel: true } as const;
-      return selects(port, { ...world.view.host('h1')!, labels: {} }, shop);
+      return selects(port, { ...world.view.host('h1')!, trustedLabels: {} }, shop);
     },
   },
   'an unpublished port': {

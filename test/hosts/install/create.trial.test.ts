@@ -3,8 +3,9 @@
 // Runs alone: four hosts boot.
 
 import { beforeAll, expect, it } from '@jest/globals';
+import { advised } from '@skein/advice';
 import { describeWherePossible, lackingProgram } from '../../support/where-possible';
-import { BootedHosts, lacking, prepareMs } from '../booted-hosts';
+import { BootedHosts, lacking, prepareMs, soon } from '../booted-hosts';
 import { sudoPassword } from '../logins';
 import { Laptop } from './laptop';
 
@@ -69,7 +70,7 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
       let shown = '';
       for (const killAt of steps) {
         const { code, said } = await laptop.skein(install, { killAt });
-        expect({ killAt, code, said }).toMatchObject({ code: 137 });
+        expect(`${killAt} ${code}\n${said}`).toMatch(`${killAt} 137\n`);
         shown += said;
       }
       const last = await laptop.skein(install);

@@ -6,11 +6,11 @@ import type { Typed } from '../../docs/document-shell';
 import { home } from '../../support/skein-command';
 import { allowLogins, atTerminal } from '../logins';
 
-/** The kill comes a moment after the step has begun. */
+/** The kill comes a moment after the step has begun, and before the next one. */
 const ssh = `#!/bin/sh
 echo "$*" >>"$HOME/commands"; echo $PPID >"$HOME/pid"
-case "$*" in *"\${KILL_AT:-no step}"*) (sleep 0.5; kill -KILL $PPID) >/dev/null 2>&1 & esac
-exec /usr/bin/ssh -F "$HOME/config" "$@"`;
+case "$*" in *"\${KILL_AT:-no step}"*) (sleep 0.5; kill -KILL $PPID) >/dev/null & esac
+/usr/bin/ssh -F "$HOME/config" "$@"; code=$?; wait; exit $code`;
 
 export class Laptop {
   #folder = '';
@@ -29,8 +29,11 @@ export class Laptop {
       ssh,
       entries,
     );
-    const key = await this.read('key.pub');
-    for (const id of ids) await allowLogins(hosts, id, key);
+    for (const id of ids) await this.trust(id);
+  }
+
+  async trust(id: HostId): Promise<void> {
+    await allowLogins(this.hosts, id, await this.read('key.pub'));
   }
 
   /** Kills the command that has last used ssh. */

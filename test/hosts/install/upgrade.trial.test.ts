@@ -58,7 +58,7 @@ describeWherePossible(
         const { sent, failures } = await probeDuring(world.hosts, clients, async () => {
           const kill = async (killAt: string): Promise<void> => {
             const { code, said } = await laptop.skein(install, { killAt });
-            expect({ killAt, code, said }).toMatchObject({ code: 137 });
+            expect(`${killAt} ${code}\n${said}`).toMatch(`${killAt} 137\n`);
           };
           // During the backup, and while the package travels.
           for (const killAt of ['cluster backup', 'sha256sum']) await kill(killAt);

@@ -82,6 +82,11 @@ describe('the plan', () => {
       [member(1, 1, { isUnfinished: true }), ...oneManager.slice(1)],
       /^Make managers of h2, h3$/,
     ],
+    [
+      'finishes an interrupted promotion',
+      [member(1, 2, { isUnfinished: true }), ...oneManager.slice(1)],
+      /^Make managers of h2, h3$/,
+    ],
     ['repeats an interrupted init', [member(1, 1, { isUnfinished: true })], /^Create/],
     ['repeats an interrupted join', [member(1, 1), member(2, 1, { isUp: false })], /^Add h2$/],
     [

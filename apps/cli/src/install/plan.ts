@@ -102,9 +102,17 @@ export function planFor(situation: Situation): Plan {
   const joins = machines.filter((other) => other !== lead && (!other.host || joinsAgain(other)));
   const isGrowing = lead.isUnfinished || joins.some(({ host }) => host === undefined);
   const wanted = situation.managers ?? (isGrowing ? managerCount : 0);
-  const lacking = Math.max(0, wanted - (lead.host?.managers.length ?? 1));
+  // During a promotion, the files of the hosts disagree.
+  const managers = new Set([
+    ...(lead.host?.managers.map(({ id }) => id) ?? [lead.name]),
+    ...machines.filter(isManager).map(({ name }) => name),
+  ]);
+  const halfPromoted = machines.filter(
+    (other) => other.host && managers.has(other.name) && !isManager(other),
+  );
+  const lacking = Math.max(0, wanted - managers.size);
   const fitting = machines.filter(
-    (other) => other !== lead && !isManager(other) && allReach(other, addressOf(other)),
+    (other) => !managers.has(other.name) && allReach(other, addressOf(other)),
   );
   if (situation.managers !== undefined && fitting.length < lacking) {
     throw checkFailed(
@@ -119,7 +127,10 @@ export function planFor(situation: Situation): Plan {
     upgrades,
     ...(needsInit(manager, machines) && { init: place }),
     joins,
-    promotions: fitting.length < lacking ? [] : fitting.slice(0, lacking),
+    promotions: [
+      ...(lead.isUnfinished ? halfPromoted : []),
+      ...(fitting.length < lacking ? [] : fitting.slice(0, lacking)),
+    ],
     behindNat: joins.filter((other) => !reaches(lead, other, addressOf(other))),
     addressOf,
   };
