@@ -96,9 +96,20 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
   });
 
   it('leaves a host of another cluster alone, and adds it once it has left', async () => {
-    expect((await laptop.skein('install h1 h4')).said).toContain('h4 is a host of another cluster');
-    await world.on('h4', 'skein leave --force --yes');
+    const { said } = await laptop.skein('install h1 h4');
+    expect(said).toContain('h4 is a host of another cluster');
+    await world.on('h4', `${advised('install/plan: skein leave', said)} --force --yes`);
     expect(await laptop.skein('install h1 h4')).toMatchObject({ code: 0 });
     expect((await laptop.skein('host list')).said).toMatch(/^h4 +up .* worker/m);
+  });
+
+  it('replaces a lost host only after it was removed', async () => {
+    await world.hosts.destroy('h4');
+    await world.add('h4');
+    await laptop.trust('h4');
+    const { said } = await laptop.skein('install h1 h4');
+    expect(said).toContain('has the name of another host');
+    await soon(() => world.on('h1', `${advised('install/plan: skein host remove', said)} --yes`));
+    expect(await laptop.skein('install h1 h4')).toMatchObject({ code: 0 });
   });
 });
