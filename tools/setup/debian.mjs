@@ -41,8 +41,8 @@ async function fetchLists(temporary, suite, architecture) {
 async function sourcesOf(suite, work) {
   const targets = ['Created-By: Packages', 'Label: Debian', 'Component: main'];
   const uris = await run('apt-get', ['indextargets', '--format', '$(REPO_URI)', ...targets]);
-  const [uri] = uris.split('\n');
-  if (uri === '') throw new SetupError('apt has no Debian mirror: run apt-get update');
+  // A new machine has no lists yet.
+  const uri = uris.split('\n')[0] || 'http://deb.debian.org/debian';
   writeFileSync(join(work, 'sources.list'), `deb [signed-by=${keyring}] ${uri} ${suite} main\n`);
   mkdirSync(join(work, 'parts'));
   return [

@@ -163,7 +163,7 @@ for (const arch of ['x64', 'arm64']) {
       ],
       natsSource(nats, arch),
     ],
-    remedy: 'Raise the pins in tools/setup/nats.mjs.',
+    remedy: 'Check your connection. If it works, raise the pins in tools/setup/nats.mjs.',
   };
   const koffi = `@koromix/koffi-linux-${arch}`;
   packagedPrograms[`koffi-${arch}`] = {
