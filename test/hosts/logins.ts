@@ -40,10 +40,7 @@ export async function atTerminal(
       if (String(part).includes(question)) terminal.stdin.write(`${answer}\r`);
   });
   const [code] = await once(terminal, 'close');
-  // A spinner returns to the start of its line.
-  const lines = stripVTControlCharacters(shown).split('\r\n');
-  return {
-    code,
-    said: lines.map((text) => text.replace(/\r+$/, '').split('\r').at(-1)).join('\n'),
-  };
+  // A spinner clears its line.
+  const lines = shown.split('\n').map((text) => text.split('\r\x1b[K').at(-1));
+  return { code, said: stripVTControlCharacters(lines.join('\n')).replaceAll('\r', '') };
 }

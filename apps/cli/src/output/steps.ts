@@ -1,6 +1,7 @@
 // The progress of `init`, `join` and `leave` on standard error: a line for each step, with a spinner while it runs.
 
 import { colors, type Output } from '@skein/cli-output';
+import { stderr } from '@skein/machine';
 
 export class Steps {
   /** For `--json`, which prints no progress. */
@@ -21,6 +22,8 @@ export class Steps {
 
   warn(text: string): void {
     this.warnings.push(text);
+    // A spinner may be on the line.
+    if (!this.out.json) stderr.replaceLine('');
     this.out.note(`${colors.yellow('!')} ${text}`);
   }
 }
