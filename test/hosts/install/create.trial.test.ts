@@ -107,9 +107,9 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
     await world.hosts.destroy('h4');
     await world.add('h4');
     await laptop.trust('h4');
-// The new machine has another MAC address.
-await world.hosts.outside('ip neighbor flush all');
-await world.hosts.onAll('ip neighbor flush all');
+    // The new machine has another MAC address.
+    await world.hosts.outside('ip neighbor flush all');
+    await world.hosts.onAll('ip neighbor flush all');
     const { said } = await laptop.skein('install h1 h4');
     expect(said).toContain('has the name of another host');
     await soon(() => world.on('h1', `${advised('install/plan: skein host remove', said)} --yes`));
