@@ -2,7 +2,7 @@
 // tests can check that there were none.
 
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { chromium, type BrowserContext, type Page } from 'playwright-core';
@@ -27,10 +27,15 @@ export class Browser {
     });
   }
 
-  static async open(): Promise<Browser> {
+  /** In the network namespace of booted hosts, it accepts their cluster's own certificate. */
+  static async open(namespace?: string): Promise<Browser> {
     const profile = await mkdtemp(join(tmpdir(), 'skein-chromium-'));
+    const inNamespace = join(profile, 'start');
+    const script = `#!/bin/sh\nexec nsenter --net=${namespace} ${executablePath} "$@"\n`;
+    if (namespace !== undefined) await writeFile(inNamespace, script, { mode: 0o700 });
     const context = await chromium.launchPersistentContext(profile, {
       ...(executablePath === undefined ? {} : { executablePath }),
+      ...(namespace !== undefined && { executablePath: inNamespace, ignoreHTTPSErrors: true }),
       headless: true,
       viewport: { width: 1_366, height: 860 },
       args: [

@@ -93,6 +93,11 @@ export class Hosts {
     return this.startOutside([...call, process.execPath, this.file('delay.mjs')]);
   }
 
+  /** The path of the network namespace of the hosts' internet. */
+  get networkNamespace(): string {
+    return `/proc/${this.#enter[2]}/ns/net`;
+  }
+
   /** Returns the path of a script of the lab. */
   file(name: string): string {
     return join(this.#options.home, 'lab/application', name);
