@@ -15,7 +15,7 @@ export async function allowLogins(hosts: Hosts, host: HostId, publicKey: string)
      for user in root admin; do
        su $user -c 'mkdir -p ~/.ssh; echo ${publicKey} >~/.ssh/authorized_keys'
      done
-     sed -i '1i echo Welcome' /home/admin/.bashrc; systemctl start ssh docker`,
+     systemctl start ssh docker`,
   );
 }
 

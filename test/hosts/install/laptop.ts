@@ -34,6 +34,7 @@ export class Laptop {
 
   async trust(id: HostId): Promise<void> {
     await allowLogins(this.hosts, id, await this.read('key.pub'));
+    await this.hosts.on(id, "sed -i '1i echo Welcome' /home/admin/.bashrc");
   }
 
   /** Kills the command that has last used ssh. */
