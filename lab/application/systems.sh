@@ -23,7 +23,7 @@ arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping
 # A host for the examples of cloud-init and Ansible.
 cloud) base_kind=host packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
 # A host or a laptop with the programs that docs/getting-started uses.
-reader) base_kind=host packages='git curl sudo openssh-server openssh-client wireguard-tools openresolv redis-tools' ;;
+reader) base_kind=host packages='git curl sudo openssh-server openssh-client wireguard-tools openresolv redis-tools tcsh' ;;
 # A host for the example of the edge.
 edge) base_kind=host packages='keepalived curl' ;;
 # A host with the firewalls that people install.

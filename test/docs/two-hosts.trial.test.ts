@@ -74,7 +74,10 @@ beforeAll(async () => {
   );
   for (const [name, host] of Object.entries(ids)) {
     await hosts.boot(host);
-    await hosts.on(host, `hostname ${name}; echo 127.0.0.1 ${name} >>/etc/hosts`);
+    await hosts.on(
+      host,
+      `mknod -m 666 /dev/tty c 5 0; hostname ${name}; echo 127.0.0.1 ${name} >>/etc/hosts`,
+    );
     await allowLogins(hosts, host, key);
   }
   const pack = 'tar -C "$2" -cf "$world/$1/root/srv/image.tar" .';

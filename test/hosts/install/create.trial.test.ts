@@ -31,6 +31,7 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
     // It stands for a distribution without apt.
     await world.on('h3', 'mv /usr/bin/apt-get /usr/bin/apt-get.away');
     await world.on('h4', 'skein init');
+    await world.on('h3', 'usermod -s /usr/bin/tcsh root');
     laptop = new Laptop(world.hosts);
     await laptop.meet(...ids);
   }, prepareMs);

@@ -52,6 +52,16 @@ describeWherePossible(
       expect(await oldHosts()).toEqual(ids);
     });
 
+    it('stops at a host that is not healthy, and names it', async () => {
+      await world.on('h2', 'systemctl stop skein-agent');
+      const { code, said } = await laptop.skein(install);
+      expect(said).toContain('waiting, because h2 is not up');
+      expect(said).toContain('The upgrade has stopped, because h2 is not up');
+      expect(code).not.toBe(0);
+      expect(await oldHosts()).toEqual(ids);
+      await world.on('h2', 'systemctl start skein-agent');
+    });
+
     it(
       'fails no request',
       async () => {

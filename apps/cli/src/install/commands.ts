@@ -9,7 +9,10 @@ export function registerInstallCommands(program: SkeinCommand): void {
   program
     .command('install')
     .description('create, extend or upgrade a cluster on these machines, over SSH')
-    .argument('<hosts...>', 'USER@HOST, or names that ssh knows; the user is root or has sudo')
+    .argument(
+      '<hosts...>',
+      'USER@HOST[:PORT], or names that ssh knows; the user is root or has sudo',
+    )
     .option(
       '--package <file>',
       'a .deb or an archive; default: built from the clone; repeatable',

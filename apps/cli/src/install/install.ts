@@ -41,7 +41,10 @@ export async function install(typed: readonly string[], options: InstallOptions)
   const steps = new Steps(new Output(options.json === true));
   const folder = mkdtempSync(join(tmpdir(), 'skein-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-  process.once('SIGINT', () => process.exit(130));
+  process.once('SIGINT', () => {
+    steps.warn('Interrupted. Run the same command again to go on.');
+    process.exit(130);
+  });
   const all = [...destinations].map(
     (text, at) => new Ssh(destinationOf(text), join(folder, `${at}`)),
   );

@@ -83,8 +83,10 @@ export class Installation {
   async #install(machine: Machine): Promise<void> {
     const { steps, sshOf, packageFor, version } = this.needs;
     const found = await steps.out.progress('building the package', packageFor(machine));
-    const done = () => `Installed Skein ${version} on ${machine.name}`;
-    await steps.run(`installing on ${machine.name}`, installPackage(sshOf(machine), found), done);
+    const { name, host } = machine;
+    const done = () =>
+      host ? `Upgraded ${name} to ${version}` : `Installed Skein ${version} on ${name}`;
+    await steps.run(`installing on ${name}`, installPackage(sshOf(machine), found), done);
   }
 
   async #upgrade(): Promise<void> {
@@ -125,7 +127,17 @@ export class Installation {
           throw new Error(`the cluster has not heard from the agent of ${machine.name}`);
       }
     };
-    const healthy = this.needs.steps.out.progress('waiting until it is healthy', patiently(look));
+    const { steps } = this.needs;
+    const told = new Set<string>();
+    const tell = (thrown: Error): never => {
+      if (!told.has(thrown.message)) steps.note(`waiting, because ${thrown.message}`);
+      told.add(thrown.message);
+      throw thrown;
+    };
+    const healthy = steps.out.progress(
+      'checking the health',
+      patiently(() => look().catch(tell)),
+    );
     await healthy.catch((thrown: Error) => {
       const hint = "Run 'skein doctor' on a manager. When the cause is gone, run this again.";
       const message = `The upgrade has stopped, because ${thrown.message}`;

@@ -25,7 +25,11 @@ const prelude = `set -e; echo ${firstLine}; cd /; exec 9</root; flock 9
 const sshFailed = 255;
 const maxErrorLines = 12;
 
-const quoted = (script: string): string => `'${script.replaceAll("'", `'\\''`)}'`;
+/** The login shell may be fish or tcsh, which quote these characters in other ways than sh does. */
+function inAnyShell(script: string): string {
+  const octal = (sign: string): string => `\\0${sign.charCodeAt(0).toString(8).padStart(3, '0')}`;
+  return `sh -c 'eval "$(printf %b "$1")"' sh '${script.replaceAll(/[\\'!\n]/g, octal)}'`;
+}
 
 /** Returns the destination as ssh takes it, which has a port only in a URL. */
 export function destinationOf(typed: string): string {
@@ -83,7 +87,8 @@ export class Ssh {
     const refusal = await this.run('true').then(() => undefined, SkeinError.from);
     if (refusal === undefined) return;
     if (!refusal.message.includes('password is required') || !canAsk()) {
-      const hint = 'Log in as root, or as a user with sudo. A password for sudo needs a terminal.';
+      const hint =
+        'Log in as root, or as a user who has sudo without `requiretty`. For a password, run this in a terminal.';
       throw new SkeinError('forbidden', refusal.message, { facts: { hint } });
     }
     this.#passwordLine = `${await stderr.askSecret(`Password for sudo on ${this.destination}: `)}\n`;
@@ -96,7 +101,7 @@ export class Ssh {
   }
 
   async #execute(script: string, input: string | Readable = ''): Promise<string> {
-    const command = `env LC_ALL=C ${this.#sudo} sh -c ${quoted(script)}`;
+    const command = `env LC_ALL=C ${this.#sudo} ${inAnyShell(script)}`;
     const ssh = this.#start('ControlMaster=no', command);
     // A script that fails does not read all its input.
     ssh.stdin.on('error', () => undefined).write(this.#passwordLine);

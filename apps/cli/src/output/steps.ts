@@ -22,8 +22,12 @@ export class Steps {
 
   warn(text: string): void {
     this.warnings.push(text);
-    // A spinner may be on the line.
+    this.note(`${colors.yellow('!')} ${text}`);
+  }
+
+  /** It may be called while a spinner is on the line. */
+  note(text: string): void {
     if (!this.out.json) stderr.replaceLine('');
-    this.out.note(`${colors.yellow('!')} ${text}`);
+    this.out.note(text);
   }
 }
