@@ -14,7 +14,7 @@ import { refusingPort } from '../support/refusing-port';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
-const needed = ['systemd-notify', 'perl'];
+const needed = ['systemctl', 'perl'];
 const missing = needed.filter((program) => spawnSync(program, ['--version']).status !== 0);
 const lacking = missing.length === 0 ? null : 'not installed: apt install systemd perl';
 
