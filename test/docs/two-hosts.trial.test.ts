@@ -80,9 +80,10 @@ beforeAll(async () => {
     );
     await allowLogins(hosts, host, key);
   }
-  const pack = 'tar -C "$2" -cf "$world/$1/root/srv/image.tar" .';
-  await hosts.outside(pack, ids.vps, join(await provided('current-caddy', options), '../..'));
-  await hosts.outside(pack, ids.home, image);
+  const caddy = join(await provided('current-caddy', options), '..');
+  const pack =
+    'tar -cf "$world/$1/root/srv/image.tar" -C "$2" . -C "$3" --transform "s,^caddy,usr/bin/&," caddy';
+  for (const host of Object.values(ids)) await hosts.outside(pack, host, image, caddy);
   await hosts.on(ids.vps, "docker import -c 'ENV XDG_DATA_HOME=/data' /srv/image.tar caddy:2");
   await hosts.on(ids.home, 'docker import /srv/image.tar shop');
 }, prepareMs);
@@ -112,6 +113,7 @@ it(
     try {
       for (const step of stepsOf('install.md')) await typeStep({ type }, step as Typing);
     } finally {
+      transcript.push((await hosts.try(ids.vps, 'docker logs -n 5 two-hosts-proxy-1')).stderr);
       process.stderr.write(
         `${transcript.join('\n')}\n${Math.round((performance.now() - startedMs) / 1_000)} s\n`,
       );
