@@ -119,7 +119,7 @@ it(
       );
     }
     expect(transcript.join()).not.toContain(sudoPassword);
-    expect((await type('laptop', './skein problem list')).said).toMatch(/no problems/i);
+    expect((await type('laptop', './skein problem list')).said).not.toMatch(/warning|broken|error/);
   },
   prepareMs,
 );

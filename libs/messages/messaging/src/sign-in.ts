@@ -6,5 +6,8 @@ import type { NatsCredentials } from './credentials';
 
 export function signIn({ jwt, seed }: NatsCredentials): Authenticator {
   const key = nativeKeyPair(seed);
-  return (nonce = '') => ({ jwt: jwt(), sig: key.sign(Buffer.from(nonce)).toBase64() });
+  return (nonce = '') => ({
+    jwt: jwt(),
+    sig: Buffer.from(key.sign(Buffer.from(nonce))).toString('base64'),
+  });
 }
