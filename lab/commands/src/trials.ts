@@ -159,7 +159,8 @@ export const trials: readonly Trial[] = [
     ),
   ),
   release('release', 'install', 'examples', 'upgrade'),
-  more(release('arm64', 'arm64')),
+  // Debian has no Node 26 yet.
+  optional(release('arm64', 'arm64')),
   booted('fresh', `fresh --only ${firstMachine}`, 'git'),
   more(booted('more-fresh', `fresh --only ${otherThan(firstMachine, freshNames)}`, 'git')),
   more(booted('underlays', 'underlays', ...programsForUnderlays)),

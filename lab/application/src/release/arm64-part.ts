@@ -1,4 +1,4 @@
-// The package for arm64 on an emulated machine with Debian 13 and its own kernel.
+// The package for arm64 on an emulated machine with Debian testing and its own kernel.
 
 import { patiently } from '../kernels/pair';
 import { system } from '../systems';
@@ -9,7 +9,7 @@ export const arm64Part: Part = {
   name: 'arm64',
   programs: ['qemu-system-aarch64', 'qemu-aarch64-static', 'mkfs.ext4'],
   run: async (repository, options) => {
-    const guestSystem = await system('arm64', 'debian-13', options);
+    const guestSystem = await system('arm64', 'debian-testing', options);
     const checks: Check[] = [
       {
         name: 'arm64-install',
