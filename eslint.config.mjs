@@ -173,7 +173,7 @@ export default tseslint.config(
     files: ['apps/cli/src/**/*.ts', 'libs/messages/gateway-client/src/**/*.ts'],
     ignores: [
       '**/*.test.ts',
-      '**/{backup,configuration,forward,machine,setup,upkeep}/!(commands).ts',
+      '**/{backup,configuration,forward,install,machine,setup,upkeep}/!(commands).ts',
       '**/cluster/{adopt,confirm-restore,renew-authority,replace-secrets,restore-cluster,rotate-secrets}.ts',
       '**/{agent,docker-swarm,engine-checks,host-status,project-checks}.ts',
     ],

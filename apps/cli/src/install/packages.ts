@@ -1,6 +1,7 @@
 // Finds or builds the package for each machine, and installs it there.
 
 import { createHash } from 'node:crypto';
+// eslint-disable-next-line skein/one-reader -- a package is no text
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';

@@ -8,9 +8,18 @@ const version = '0.8.0';
 
 function machine(name: string, address: string, more: Partial<Machine> = {}): Machine {
   return {
-    ...{ destination: name, name, architecture: 'amd64', packageKind: 'deb', freeMib: 9_000 },
-    ...{ isUp: false, isUnfinished: false, hasRuntime: true, hasFirewall: false },
-    ...{ addresses: [{ device: 'eth0', address }], sshPort: '22', sshKeys: [] },
+    destination: name,
+    name,
+    architecture: 'amd64',
+    packageKind: 'deb',
+    freeMib: 9_000,
+    isUp: false,
+    isUnfinished: false,
+    hasRuntime: true,
+    hasFirewall: false,
+    addresses: [{ device: 'eth0', address }],
+    sshPort: '22',
+    sshKeys: [],
     ...more,
   };
 }
@@ -34,7 +43,10 @@ function pathsOf(machines: readonly Machine[]): Path[] {
     machines.flatMap((to) =>
       [to.addresses[0]!.address, ...(to.outsideAddress ? [to.outsideAddress] : [])].map(
         (address) => ({
-          ...{ from: from.name, to: to.name, address, source: from.addresses[0]!.address },
+          from: from.name,
+          to: to.name,
+          address,
+          source: from.addresses[0]!.address,
           isOpen: !address.startsWith('192.168.'),
         }),
       ),
