@@ -44,7 +44,7 @@ it('a host that has talked in clear changes only when all have answered in the t
   await settled();
   unreached = ['h2'];
   world.domain.publicHosts.start();
-  await until(() => world.domain.publicHosts.awaited.size > 0);
+  await until(() => world.domain.publicHosts.awaited.size > 0 || usesTunnel('h1', 'h3'));
   expect([...world.view.state.peers.peersOf('h3')].sort()).toEqual(['h1', 'h2', 'h3']);
   expect(usesTunnel('h1', 'h3')).toBe(false);
   const [problem] = await world.problems('public_in_clear');
