@@ -2,8 +2,10 @@
 // The kernel sends to 127.0.0.2 from 127.0.0.1, so that server counts as one of another host.
 
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals';
+import { freePort } from '@skein/free-port';
 import { type ProcessCluster, startNatsServer } from '@skein/harness';
 import { Messenger } from '@skein/messaging';
+import { eventually } from '@skein/waiting';
 import { echo } from './test-conversations';
 
 let own: ProcessCluster;
@@ -63,5 +65,19 @@ it('leaves a silent server', async () => {
     expect(await isFoundOn(other, true)).toBe(true);
   } finally {
     own.signal('nats', 'SIGCONT');
+  }
+});
+
+it('learns the servers to which its own has routes', async () => {
+  const route = `127.0.0.1:${await freePort()}`;
+  const first = await startNatsServer({ config: `cluster { name: test, listen: "${route}" }` });
+  const config = `cluster { name: test, listen: "127.0.0.2:-1", routes: ["nats://${route}"] }`;
+  const second = await startNatsServer({ address: '127.0.0.2', config });
+  const messenger = await open(first);
+  try {
+    await eventually(async () => expect(messenger.servers.all).toContain(second.natsUrl));
+  } finally {
+    await messenger.drain();
+    await Promise.all([first.stop(), second.stop()]);
   }
 });
