@@ -42,7 +42,10 @@ describeWherePossible(lacking, 'the agent', () => {
       // As installed: in a clone it would also find packages that are missing from its bundle.
       const installed = join(folder, 'skein');
       execFileSync(process.execPath, [join(home, 'tools/program-folder.mjs'), installed]);
-      const agent = spawn(process.execPath, [join(installed, 'dist/host-agent.js')], {
+      // As root, the agent mounts namespaces, which must end with it.
+      const isolation = process.getuid?.() === 0 ? ['--mount'] : [];
+      const command = [process.execPath, join(installed, 'dist/host-agent.js')];
+      const agent = spawn('unshare', [...isolation, ...command], {
         env: {
           PATH: process.env['PATH'],
           NOTIFY_SOCKET: notify,

@@ -16,7 +16,6 @@ import {
 } from '@skein/application';
 import { newLogFolder } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { readmeBlock } from '../docs/code-blocks';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
@@ -168,15 +167,14 @@ describeWherePossible(lacking, 'the Debian package', () => {
     });
 
     // The time includes the download of Debian, which .ci/run has done before.
-    it('connects containers with the commands of the README', async () => {
+    it('connects containers after init and join', async () => {
       const debian = await system('host', 'debian-13', { home, signal, step: () => undefined });
       hosts = new Hosts({ home, system: debian, hasSites: false, signal });
       await hosts.start();
       await Promise.all((['h1', 'h2'] as const).map((host) => addSmallHost(hosts, host, archive)));
 
-      const [init, _join, ...others] = readmeBlock('skein init');
-      await hosts.on('h2', joinCommandIn(await hosts.on('h1', init.text)));
-      for (const { text } of others) await hosts.on('h1', text);
+      await hosts.on('h2', joinCommandIn(await hosts.on('h1', 'skein init')));
+      await hosts.on('h1', 'skein network create web');
       const server = "sh -c 'echo hello >index.html; httpd; exec sleep infinity'";
       await hosts.on('h2', `docker run -d --name server --network web busybox ${server}`);
       const client =

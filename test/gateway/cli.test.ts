@@ -58,7 +58,8 @@ describe('skein', () => {
   it('creates a network and shows it, as text and as JSON', async () => {
     const made = await skein('network create web --label team=a');
     expect(made).toMatchObject({ code: 0, stderr: '' });
-    expect(made.stdout).toMatch(/^name +web$/m);
+    expect(made.stdout).toMatch(/^network web created, with [\d./]+\n$/);
+    expect((await skein('network show web')).stdout).toMatch(/^name +web$/m);
     const shown = await skein('network show web --json');
     expect(JSON.parse(shown.stdout)).toMatchObject({ name: 'web', labels: { team: 'a' } });
   });

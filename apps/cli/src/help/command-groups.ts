@@ -18,7 +18,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
     'help',
   ],
   'Set up a cluster:': ['install', 'init', 'join', 'leave', 'host', 'cluster', 'access', 'context'],
-  'Keep the configuration in a file:': ['export', 'diff', 'apply'],
+  'Configure from a file:': ['export', 'diff', 'apply'],
   'Look into a problem:': ['problem', 'explain', 'flows', 'address', 'events', 'nats'],
   'Try Skein on this machine:': ['demo', 'up', 'down', 'container', 'exec'],
   'Connect runtimes and tools:': ['docker', 'cni', 'discovery', 'attach', 'detach', 'completion'],

@@ -24,7 +24,7 @@ describe('skein help', () => {
     expect(lines.length).toBeLessThanOrEqual(23);
     expect(lines.filter((line) => line.length > 80)).toEqual([]);
     expect(text).toMatch(/^Everyday commands:\n {2}network +manage networks/m);
-    expect(text).toMatch(/^Set up and manage a cluster: +init join /m);
+    expect(text).toMatch(/^Set up a cluster: +install init join /m);
     expect(text).toContain('`skein help all`');
   });
 
