@@ -22,6 +22,7 @@ entryPoints['start-worker'] = `${root}libs/host/runtimes/src/docker/bridge/start
 entryPoints['netlink-worker'] = `${root}libs/host/netlink/src/netlink-worker.ts`;
 entryPoints['local-supervisor'] = `${root}libs/local-cluster/src/supervisor-main.ts`;
 entryPoints['plugin-proxy'] = `${root}libs/host/runtimes/src/docker/plugin-proxy-main.ts`;
+entryPoints['rootless-call'] = `${root}libs/host/runtimes/src/rootless/call-main.ts`;
 entryPoints['resolver'] = `${root}libs/host/resolver/src/resolver-main.ts`;
 entryPoints['discovery'] = `${root}libs/host/discovery/src/discovery-main.ts`;
 entryPoints['local-outside-proxy'] = `${root}libs/local-cluster/src/outside-proxy-main.ts`;

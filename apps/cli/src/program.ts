@@ -31,6 +31,7 @@ import { registerNetworkCommands } from './network/commands';
 import { registerPolicyCommands } from './policy/commands';
 import { registerProblemCommands } from './problem/commands';
 import { registerRecordCommands } from './record/commands';
+import { registerRootlessCommands } from './rootless/commands';
 import { registerServiceCommands } from './service/commands';
 import { registerSetupCommands } from './setup/commands';
 import { registerStatusCommands } from './status/commands';
@@ -55,6 +56,7 @@ const groups = [
   registerNatsCommands,
   registerAgentCommands,
   registerCniCommands,
+  registerRootlessCommands,
   registerDockerCommands,
   registerFirewallCommands,
   registerDiscoveryCommands,

@@ -99,6 +99,8 @@ export const hostAgentConfigSchema = z.object({
   pluginSocket: socketPath.optional(),
   /** Folder through which the CNI plugin calls the agent. Without it, there is no CNI plugin. */
   cniDir: absolutePath.optional(),
+  /** Folder through which rootless users call the agent. Without it, they cannot. */
+  rootlessDir: absolutePath.optional(),
   /** Socket of Podman's API: `/run/podman/podman.sock`. Used while it exists. */
   podmanSocket: socketPath.optional(),
   /** Folder for `docker.sock`, which lists the containers of networks with `discovery`. Without it, there is no such socket. */

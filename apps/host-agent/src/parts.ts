@@ -26,6 +26,7 @@ import { natsPart } from './nats/part';
 import { netlinkPart } from './netlink/part';
 import { probesPart } from './probes/part';
 import { problemsPart } from './problems/part';
+import { rootlessPart } from './rootless/part';
 import { dockerBridgePart, runtimesPart } from './runtimes/part';
 import { statusPart } from './status/part';
 import { underlayPart } from './underlay/part';
@@ -66,6 +67,7 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   const ports = { parts, watch, openBridges, peers: prober, sealing, names, dockerBridge };
   const { agent } = add(actorPart(config, state, ports));
   const runtimes = add(runtimesPart(config, agent, names, bridge, swarm));
+  add(rootlessPart(config, agent, names));
   add(discoveryPart(config, state, gossip));
   add(devicesPart(files.deviceKey));
   const { edge } = add(edgePart(config, agent, gossip));

@@ -60,6 +60,7 @@ export * from './services/address-rule';
 export * from './services/member-names';
 export * from './services/service-check';
 export * from './services/service-labels';
+export * from './services/users';
 export * from './services/service-options';
 export * from './tunnel/tunnel';
 export { crossesInternet, isIndirect, siteOf } from './tunnel/sites';

@@ -103,6 +103,9 @@ export const shareEndpointSchema = z.object({
   /** The name of its service within the project, if the service has another in the network. */
   plainName: z.string().optional(),
   copy: copySchema.optional(),
+  /** Only for a rootless container: its user, and the short names that no other owner has. */
+  user: z.string().optional(),
+  shortNames: z.array(z.string()).optional(),
   /** The services that it must not reach, named as in `copy`. */
   withheld: z.array(z.string()).optional(),
   /** A label asks that even the name of its container resolves to a service address. */

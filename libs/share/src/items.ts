@@ -16,6 +16,7 @@ import { isOneOff } from './services/compose-labels';
 import { copyOf, withheldOf } from './services/copies';
 import { addressWishOf } from './services/address-rule';
 import { plainNameOf, projectNameOf, serviceNameOf } from './services/projects';
+import { userFieldsOf } from './services/users';
 import { networkSizes } from './mtu';
 import { sharedEncryption } from './tunnel/tunnel';
 import { hostnameOf } from './services/member-names';
@@ -114,7 +115,7 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
 /** Returns the fields that tell whose service the endpoint belongs to. */
 function standingOf(
   endpoint: EndpointFact,
-): Pick<SharedEndpoint, 'project' | 'plainName' | 'copy'> {
+): Pick<SharedEndpoint, 'project' | 'plainName' | 'copy' | 'user' | 'shortNames'> {
   const project = projectNameOf(endpoint);
   const plainName = plainNameOf(endpoint);
   const copy = copyOf(endpoint);
@@ -122,6 +123,7 @@ function standingOf(
     ...(project !== undefined && { project }),
     ...(plainName !== serviceNameOf(endpoint) && { plainName }),
     ...(copy && { copy }),
+    ...userFieldsOf(endpoint),
   };
 }
 

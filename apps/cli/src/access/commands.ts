@@ -8,7 +8,7 @@ export function registerAccessCommands(program: SkeinCommand): void {
   access
     .command('list')
     .alias('ls')
-    .description('list tokens, join tokens, devices and NATS credentials, with their last use')
+    .description('list tokens, join tokens, devices, rootless users and NATS credentials')
     .examples('skein access list')
     .lists(load, 'list');
   access

@@ -21,7 +21,15 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Configure from a file:': ['export', 'diff', 'apply'],
   'Look into a problem:': ['problem', 'explain', 'flows', 'address', 'events', 'nats'],
   'Try Skein on this machine:': ['demo', 'up', 'down', 'container', 'exec'],
-  'Connect runtimes and tools:': ['docker', 'cni', 'discovery', 'attach', 'detach', 'completion'],
+  'Connect runtimes and tools:': [
+    'docker',
+    'cni',
+    'rootless',
+    'discovery',
+    'attach',
+    'detach',
+    'completion',
+  ],
   'Advanced set-up and the store:': [
     'token',
     'firewall',

@@ -64,7 +64,10 @@ export async function connectRuntimes(steps: Steps, docker: Docker | undefined):
   if (await hasProgram('podman')) await connect('Podman', connectPodman);
   // Docker installs containerd for its own use.
   if ((await hasProgram('nerdctl')) || (!hasDocker && (await hasProgram('containerd')))) {
-    await connect('containerd', () => installPlugin(cniFolders(), forEachNetwork));
+    await connect('containerd', () => {
+      installPlugin(cniFolders());
+      return 'for each network, skein cni install --network NAME';
+    });
   }
   if (found.length === 0 && !hasDocker) {
     steps.done('No container runtime found. Docker works as soon as it is installed.');
@@ -72,7 +75,7 @@ export async function connectRuntimes(steps: Steps, docker: Docker | undefined):
   return found;
 }
 
-const forEachNetwork = 'for each network, skein cni install --network NAME';
+export const netavarkFolder = '/usr/local/libexec/netavark';
 /** Debian's runtimes look for plugins in /usr/lib/cni. */
 const cniFolders = (): string[] => ['/opt/cni/bin', ...['/usr/lib/cni'].filter(existsSync)];
 
@@ -81,14 +84,13 @@ async function connectPodman(): Promise<string> {
   await systemctl('enable', '--now', 'podman.socket').catch(() => undefined);
   const backend = await outputOf('podman', 'info', '--format', '{{.Host.NetworkBackend}}');
   const isCni = backend?.trim() !== 'netavark';
-  const plugins = isCni ? cniFolders() : ['/usr/local/libexec/netavark'];
-  const usage = installPlugin(plugins, 'podman run --network NAME …');
+  installPlugin(isCni ? cniFolders() : [netavarkFolder]);
   const setup: PodmanSetup = isCni
     ? { backend: 'cni', folder: configuredFolder() ?? '/etc/cni/net.d' }
     : { backend: 'netavark', folder: configuredFolder() ?? '/etc/containers/networks' };
   // From now on, the agent gives Podman the networks.
   putFile(stateDir, { path: podmanSetupName, mode: 0o600, text: `${JSON.stringify(setup)}\n` });
-  return usage;
+  return 'podman run --network NAME …';
 }
 
 /** Podman does not report where it keeps its networks, so its configuration files are read. The last one that sets the folder wins. */
@@ -105,8 +107,7 @@ function configuredFolder(): string | undefined {
     .at(-1);
 }
 
-function installPlugin(folders: readonly string[], usage: string): string {
+export function installPlugin(folders: readonly string[]): void {
   const text = readOwnFile(join(homeFolder(), 'deploy/cni/skein'));
   for (const folder of folders) putFile('/', { path: join(folder, 'skein'), mode: 0o755, text });
-  return usage;
 }

@@ -2,6 +2,7 @@
 
 import {
   hostIdentityRecordSchema,
+  hostRecordSchema,
   keys,
   listDevicesContract,
   listJoinTokensContract,
@@ -65,7 +66,7 @@ export class AccessList {
       return { kind: 'configured-token', id: name, name: shown, role };
     });
     const lists = [this.#tokens(), this.#joinTokens(ask), devices(ask), this.#natsCredentials()];
-    return [...configured, ...(await Promise.all(lists)).flat()];
+    return [...configured, ...(await Promise.all([...lists, this.#rootlessUsers()])).flat()];
   }
 
   async remove(
@@ -190,6 +191,20 @@ export class AccessList {
       .map(({ id, name, created: { author, at: createdAt }, expiresAt }) => {
         return { kind: 'nats-credentials', id, name, role: 'viewer', author, createdAt, expiresAt };
       });
+  }
+
+  async #rootlessUsers(): Promise<AccessEntry[]> {
+    const { kvs } = await readAll(this.parts.store, { prefix: keys.hosts });
+    const hosts = kvs.map((kv) => hostRecordSchema.parse(parseValue(kv)));
+    return hosts.flatMap(({ id: host, rootlessUsers = [] }) =>
+      rootlessUsers.flatMap(({ user: name, networks, since: createdAt }) =>
+        networks.map((network): AccessEntry => {
+          const id = `${name}@${host}/${network}`;
+          const author = { kind: 'host', name: host } as const;
+          return { kind: 'rootless-user', id, name, host, network, author, createdAt };
+        }),
+      ),
+    );
   }
 
   async #natsRecords(): Promise<NatsCredentialRecord[]> {

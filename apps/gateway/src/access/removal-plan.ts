@@ -96,6 +96,11 @@ export function remainingOf(person: string, { all, kept, identities }: Findings)
       'Delete them from SKEIN_TOKENS, and restart the gateways.',
     ),
     ...ifAny(
+      [...new Set(own.flatMap(({ host }) => host ?? []))],
+      `${person} may run rootless containers on these hosts`,
+      `Run \`${shellCommand`skein rootless remove ${person}`}\` as root on each.`,
+    ),
+    ...ifAny(
       hosts.map(({ host }) => host),
       `Hosts have joined with a token of ${person}`,
       'Shut down those that are not yours, and run `skein host remove HOST` for each.',

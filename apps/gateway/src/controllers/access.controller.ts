@@ -37,7 +37,7 @@ export class AccessController {
 
   @Route('GET', '/v1/access', {
     summary:
-      'Lists the tokens, join tokens, devices and NATS credentials, with their authors and last uses.',
+      'Lists the tokens, join tokens, devices, rootless users and NATS credentials, with their authors and last uses.',
     role: 'viewer',
     query: pageQuery,
     returns: 'A page of entries. `cursor` is set if there are more.',

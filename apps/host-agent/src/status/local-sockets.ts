@@ -55,7 +55,7 @@ export function serveWithdrawals(
 }
 
 /** Returns a function that closes the socket. Never rejects: the host works without it. */
-async function serve(
+export async function serve(
   path: string,
   logger: Logger,
   answer: (socket: Socket) => unknown,

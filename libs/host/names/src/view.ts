@@ -8,12 +8,14 @@
 //   it is the service of another project there. A stopped container's name is never forwarded.
 // - The host itself finds `name.network`.
 // - A record counts if no container or service of the client's networks has the name.
+// - A rootless container finds its user's containers first. Others find those last.
 // - Each name also exists below `skein.internal`. Nothing below that domain is forwarded.
 // - Other names are forwarded to the host's nameservers, including `go.dev` if a network is called `dev`. If all
 //   networks of the client are internal, nothing is forwarded.
 
 import { internalDomain } from '@skein/share';
 import { recordAnswer, type Alias } from './record-answer';
+import { onlyFullName, ownFullName } from './short-names';
 import type { Asking, LocalNames, Zone, ZoneAnswer } from './zone';
 
 /** Comes before the host's search domains in a container, so that `www` is not looked up as `www.corp.test` first. */
@@ -50,7 +52,7 @@ export interface Unserved {
   readonly name: string;
   /** The name to ask the engine for. */
   readonly onBridge: string;
-  /** The address of its service, which has no backend. */
+  /** The answer if no bridge has the name: a service without backends, or a rootless container. */
   readonly vacant: Found | undefined;
 }
 
@@ -86,10 +88,11 @@ export function lookUp(
   view: View,
   turn: number,
 ): ViewAnswer {
-  const { home, forwards } = view;
+  const { home, others, asker = '' } = view;
+  const { type } = question;
   const name = question.name.toLowerCase().replace(/\.$/, '');
   if (name.endsWith(`.${searchDomain}`)) {
-    const bare = { name: name.slice(0, -searchDomain.length - 1), type: question.type };
+    const bare = { name: name.slice(0, -searchDomain.length - 1), type };
     const answer = lookUp(bare, { ...view, forwards: false }, turn);
     if (answer.code === 'alias' || answer.code === 'unserved') return answer;
     // No other server knows a name of this domain.
@@ -97,6 +100,28 @@ export function lookUp(
       ? { code: 'found', records: answer.records }
       : { code: 'nameUnknown' };
   }
+  const zones = home === null ? [] : [home, ...others];
+  const [client] = zones.flatMap((zone) => zone.endpointsIn(asker));
+  const answer = lookUpInZones(
+    { name: ownFullName(name, zones, client) ?? name, type },
+    view,
+    turn,
+  );
+  const isUnknown = ['forward', 'nameUnknown', 'refused'].includes(answer.code);
+  const full = isUnknown ? onlyFullName(name, zones, client) : undefined;
+  if (full === undefined) return answer;
+  const ofUser = lookUpInZones({ name: full, type }, view, turn);
+  const vacant = ofUser.code === 'found' ? ofUser : undefined;
+  return { code: 'unserved', name, onBridge: name, vacant };
+}
+
+function lookUpInZones(
+  question: { readonly name: string; readonly type: string },
+  view: View,
+  turn: number,
+): ViewAnswer {
+  const { home, forwards } = view;
+  const { name } = question;
   let isOurs = false;
   let mayBeOurs = false;
   let idle: Found | undefined;
@@ -113,7 +138,7 @@ export function lookUp(
   }
   if (idle !== undefined && !(isClaimed && idle.idle === 'vacant')) return idle;
   for (const zone of home === null || isOwn || idle ? [] : zones) {
-    const answer = recordAnswer(zone, { name, type: question.type }, turn);
+    const answer = recordAnswer(zone, question, turn);
     if (answer !== undefined) return answer;
   }
   if (isClaimed) return { code: 'unserved', name, onBridge, vacant: idle };

@@ -31,6 +31,8 @@ export interface NamedEndpoint extends Names {
   readonly copy?: Copy | undefined;
   readonly withheld?: readonly string[] | undefined;
   readonly wantsAddress?: true | undefined;
+  readonly user?: string | undefined;
+  readonly shortNames?: readonly string[] | undefined;
 }
 
 export function claimedNamesOf(endpoint: NamedEndpoint): ClaimedNames {
@@ -49,6 +51,8 @@ export class ZoneIndex<Endpoint extends NamedEndpoint> {
   readonly ofDownHosts: Index<Endpoint> = new Map();
   /** By the names that do not lead to them: those of a second copy, and another project's. */
   readonly unserved: Index<Endpoint> = new Map();
+  /** The containers of rootless users, by their short names. */
+  readonly shortNames: Index<Endpoint> = new Map();
   /** The endpoints of this host, by their sandboxes. */
   readonly sandboxes: Index<Endpoint> = new Map();
   readonly #copies: Index<Endpoint> = new Map();
@@ -94,6 +98,7 @@ export class ZoneIndex<Endpoint extends NamedEndpoint> {
     const { name, aliases, service, plainName } = claimed;
     const { sandbox, isHostDown } = endpoint;
     if (sandbox !== undefined && !isHostDown) yield [this.sandboxes, sandbox.netns];
+    for (const short of endpoint.shortNames ?? []) yield [this.shortNames, short];
     if (this.#seconds.has(endpoint)) {
       // Its id can mean no other container.
       for (const own of allNames(claimed))

@@ -157,13 +157,17 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     return this.#index.sandboxes.get(netns) ?? [];
   }
 
+  withShortName(name: string): readonly Endpoint[] {
+    return this.#index.shortNames.get(name) ?? [];
+  }
+
   answer(
     question: { readonly name: string; readonly type: string },
     asking: Asking = {},
   ): ZoneAnswer {
     const { turn = 0, local } = asking;
     const name = question.name.toLowerCase().replace(/\.$/, '');
-    const readings = this.#readingsOf(name, asking);
+    const readings = this.readingsOf(name, asking);
     let addresses: Resolved | undefined;
     for (const reading of readings) addresses ??= this.#resolveFor(reading, asking);
     if (addresses === undefined) {
@@ -185,7 +189,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   /** Returns the containers that have the name, also if it does not lead to them now. */
   claimsOf(name: string, asking: Asking): Claim[] {
     const { names, services, ofProjects, ofDownHosts, unserved } = this.#index;
-    return this.#readingsOf(name, asking).flatMap((reading) => {
+    return this.readingsOf(name, asking).flatMap((reading) => {
       const short = reading.startsWith(tasksPrefix) ? reading.slice(tasksPrefix.length) : reading;
       const indexes = [names, services, ofProjects, ofDownHosts, unserved];
       const endpoints = indexes.flatMap((index) => index.get(short) ?? []);
@@ -199,7 +203,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   }
 
   /** Returns the name, and the name without the network's if it ends with that. */
-  #readingsOf(name: string, { isOutside, local }: Asking): string[] {
+  readingsOf(name: string, { isOutside, local }: Asking): string[] {
     const networks = [local?.network ?? this.network.name, this.network.name];
     const network = networks.find((ending) => name.endsWith(`.${ending}`));
     const short = network === undefined ? [] : [name.slice(0, -network.length - 1)];

@@ -30,5 +30,6 @@ export { listenersOf, tracedSocket, type TracedSocket } from './traced-socket';
 export { OpenNamespace } from './open-namespace';
 export * from './sandbox-links';
 export { BridgedSandbox, forgetNeighbors, hostAddresses, type Exit } from './bridged-sandbox';
+export { UserSandboxes } from './user-sandboxes';
 export { wireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

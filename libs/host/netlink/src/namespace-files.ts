@@ -4,13 +4,16 @@ import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync }
 import { join } from 'node:path';
 import { tryOr } from '@skein/basics';
 import { hostNetns, tunnelNetns } from '@skein/kernel';
-import { check, inNewNamespace, ownNamespace, type Libc } from './libc';
+import { check, inNamespace, inNewNamespace, ownNamespace, type Libc } from './libc';
 
 export interface KernelSettings {
   /** The directory of namespace files: `/run/netns`. */
   readonly netnsDir: string;
   readonly netnsPrefix: string;
 }
+
+/** What follows the prefix in the name of a rootless container's namespace: the user's id, and a random part. */
+export const userSandboxNames = 'user-[0-9]+-[0-9a-f]{12}';
 
 const NSFS_MAGIC = 0x6e736673;
 const MS_BIND = 0x1000;
@@ -47,15 +50,17 @@ export class NamespaceFiles {
     return readdirSync(this.#directory).filter((name) => this.#pattern.test(name));
   }
 
-  create(libc: Libc, name: string): void {
+  /** Mounts a new namespace, or the one that is open as `existing`. */
+  create(libc: Libc, name: string, existing?: number): void {
     const path = this.pathOf(name);
     if (isNamespace(path)) return;
     mkdirSync(this.#directory, { recursive: true });
     // eslint-disable-next-line skein/one-file-writer -- a mount point
     writeFileSync(path, '', { flag: 'a' });
-    inNewNamespace(libc, () =>
-      check(libc, 'mount', libc.mount(ownNamespace, path, 'none', MS_BIND, null)),
-    );
+    const mount = (): number =>
+      check(libc, 'mount', libc.mount(ownNamespace, path, 'none', MS_BIND, null));
+    if (existing === undefined) inNewNamespace(libc, mount);
+    else inNamespace(libc, existing, mount);
   }
 
   remove(libc: Libc, name: string): void {

@@ -36,16 +36,31 @@ const kernelAddress = struct([2, AF.NETLINK], [2, 0], [4, 0], [4, 0]);
 /** The kernel's datagrams have at most 32 KiB. Each is parsed before the next one is read. */
 const received = Buffer.alloc(32 * 1024);
 
+/** Lists end after this many datagrams. Only closing its socket ends a list, so a new one is opened `inside` the namespace. */
+export interface ListLimit {
+  readonly datagrams: number;
+  readonly inside: (open: () => number) => number;
+}
+
 export class NetlinkSocket {
   readonly #libc: Libc;
-  readonly descriptor: number;
+  descriptor: number;
 
-  constructor(libc: Libc, protocol: number) {
+  constructor(
+    libc: Libc,
+    private readonly protocol: number,
+    private readonly limit?: ListLimit,
+  ) {
     this.#libc = libc;
-    this.descriptor = openSocket(libc, AF.NETLINK, SOCK_RAW, protocol);
+    this.descriptor = this.#open();
+  }
+
+  #open(): number {
+    const descriptor = openSocket(this.#libc, AF.NETLINK, SOCK_RAW, this.protocol);
     // Errors then have the kernel's own text, and no copy of the request.
-    enableOption(libc, this.descriptor, SOL_NETLINK, NETLINK_EXT_ACK);
-    enableOption(libc, this.descriptor, SOL_NETLINK, NETLINK_CAP_ACK);
+    enableOption(this.#libc, descriptor, SOL_NETLINK, NETLINK_EXT_ACK);
+    enableOption(this.#libc, descriptor, SOL_NETLINK, NETLINK_CAP_ACK);
+    return descriptor;
   }
 
   close(): void {
@@ -132,7 +147,13 @@ export class NetlinkSocket {
 
   *#datagrams<T>(request: Request, parse: (body: Buffer) => T | undefined) {
     this.#send([{ ...request, flags: NLM_F.DUMP }]);
-    for (let messages; (messages = this.#receive());) {
+    for (let messages, count = 0; (messages = this.#receive()); count += 1) {
+      if (count === this.limit?.datagrams) {
+        const fresh = this.limit.inside(() => this.#open());
+        this.close();
+        this.descriptor = fresh;
+        return;
+      }
       const items: T[] = [];
       let isInterrupted = false;
       for (const message of messages) {

@@ -6,8 +6,8 @@ import { constants } from 'node:os';
 import { Attributes, numberAt, struct, u32 } from './codec';
 import { check, inNamespace, type Libc } from './libc';
 import { getLink, parseLink, type FoundLink } from './link-messages';
-import { isNamespace } from './namespace-files';
-import { NETLINK, NetlinkSocket } from './netlink-socket';
+import { isNamespace, userSandboxNames } from './namespace-files';
+import { NETLINK, NetlinkSocket, type ListLimit } from './netlink-socket';
 
 // From linux/rtnetlink.h and net_namespace.h.
 const RTM_GETNSID = 90;
@@ -17,11 +17,16 @@ const SIOCGIFINDEX = 0x8933;
 const IFNAMSIZ = 16;
 const ifreq = Buffer.alloc(40);
 
+const userSandbox = new RegExp(`${userSandboxNames}$`);
+/** A rootless user can create millions of routes or sockets. These datagrams hold some thousands. */
+const datagramsOfUser = 16;
+
 /** Undefined: the namespace does not exist. */
 export type Open = (netns: string) => OpenNamespace | undefined;
 
 export class OpenNamespace {
   readonly #libc: Libc;
+  readonly #limit: ListLimit | undefined;
   readonly file: number;
   readonly socket: NetlinkSocket;
 
@@ -41,8 +46,10 @@ export class OpenNamespace {
   constructor(libc: Libc, path: string) {
     this.#libc = libc;
     this.file = openSync(path, 'r');
+    if (userSandbox.test(path))
+      this.#limit = { datagrams: datagramsOfUser, inside: (open) => this.inside(open) };
     try {
-      this.socket = this.inside(() => new NetlinkSocket(libc, NETLINK.ROUTE));
+      this.socket = this.inside(() => new NetlinkSocket(libc, NETLINK.ROUTE, this.#limit));
     } catch (thrown) {
       closeSync(this.file);
       throw thrown;
@@ -66,7 +73,7 @@ export class OpenNamespace {
 
   /** With a socket of its own, `work` may pause in the middle of a list. */
   async withSocket<T>(protocol: number, work: (socket: NetlinkSocket) => Promise<T>): Promise<T> {
-    const socket = this.inside(() => new NetlinkSocket(this.#libc, protocol));
+    const socket = this.inside(() => new NetlinkSocket(this.#libc, protocol, this.#limit));
     return work(socket).finally(() => socket.close());
   }
 

@@ -3,6 +3,7 @@
 export { DockerBridge } from './docker/bridge/docker-bridge';
 export { SystemBridgeLinks } from './docker/bridge/bridge-links';
 export { StartRouter } from './docker/bridge/start-router';
+export { RootlessPlugin } from './rootless/rootless-plugin';
 export { runtimeBridges } from './runtime-bridges';
 export { Runtimes } from './runtimes';
 export { runCheck } from './services/run-check';

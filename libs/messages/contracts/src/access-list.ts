@@ -9,15 +9,27 @@ import { causeSchema } from './state';
 export const personSchema = z.string().trim().min(1).max(64);
 
 export const accessEntrySchema = z.object({
-  kind: z.enum(['token', 'join-token', 'device', 'nats-credentials', 'configured-token']).meta({
-    description: "`configured-token`: it is in the gateway's settings, as that of root is.",
-  }),
+  kind: z
+    .enum([
+      'token',
+      'join-token',
+      'device',
+      'nats-credentials',
+      'configured-token',
+      'rootless-user',
+    ])
+    .meta({
+      description:
+        "`configured-token`: it is in the gateway's settings, as that of root is. `rootless-user`: root on a host has admitted the containers of this account to a network.",
+    }),
   id: z.string(),
   /** A join token has the name of its host, if it is for one. */
   name: z.string().optional(),
   role: z.enum(roles).optional(),
-  /** Only for a device. */
+  /** Only for a device or a rootless user. */
   network: z.string().optional(),
+  /** Only for a rootless user. */
+  host: z.string().optional(),
   /** The label `owner` of a device. */
   owner: z.string().optional(),
   /** Absent: an earlier release has created it. */

@@ -122,6 +122,7 @@ export const registerHostContract = defineContract({
     routes: z.array(cidrSchema).max(256).optional(),
     ...releaseShape,
     missingFeatures: hostRecordSchema.shape.missingFeatures,
+    rootlessUsers: hostRecordSchema.shape.rootlessUsers,
     /** Its address outside its NAT. Absent: it is not behind NAT. */
     publicAddress: addressSchema.optional(),
   }),

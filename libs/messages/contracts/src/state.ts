@@ -1,7 +1,7 @@
 // The schemas of the JSON values that Skein keeps in the store, under the keys of state-keys.ts. All services derive their state from
 // these records.
 
-import { maxNarrowPaths } from '@skein/share';
+import { admissionsSchema, maxNarrowPaths } from '@skein/share';
 import { engineSchema, sandboxSchema, subnetRecordSchema, unreadySchema } from '@skein/share';
 import * as z from 'zod';
 import {
@@ -154,6 +154,8 @@ export const hostRecordSchema = z.object({
     z.record(featureSchema, z.string().max(maxReasonLength)),
     maxFeatures,
   ).optional(),
+  /** The users whose rootless containers may join networks there. Absent: none. */
+  rootlessUsers: admissionsSchema.optional(),
   /** The release of its agent. Absent: 0.1.0, which reports none. */
   version: versionSchema.optional(),
   /** Absent: its agent is too old to tell it. */

@@ -11,6 +11,7 @@ import {
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import { apartLabel, copyLabel, isOneOff, projectLabel, stackLabel } from '@skein/share';
+import { shortNamesLabel, userLabel } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -21,7 +22,7 @@ const releaseTimeoutMs = 4_000;
 /** For how many revisions a command waits until released addresses are free. */
 const maxWaits = 100;
 
-const keptLabels = [projectLabel, stackLabel, apartLabel, copyLabel];
+const keptLabels = [projectLabel, stackLabel, apartLabel, copyLabel, userLabel, shortNamesLabel];
 
 /** Whether hosts may start containers of this network again without a manager. */
 export function isResumable(network: NetworkRecord | undefined): boolean {

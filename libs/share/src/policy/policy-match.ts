@@ -2,7 +2,8 @@
 
 import { append } from '@skein/basics';
 import type { EndpointFact } from '../facts';
-import { plainNameOf } from '../services/projects';
+import { plainNameOf, projectLabel } from '../services/projects';
+import { userLabel } from '../services/service-labels';
 import {
   deviceSelector,
   isForward,
@@ -25,9 +26,19 @@ export function matches(selector: Selector, endpoint: SelectedFacts): boolean {
   if (service !== undefined && !servicesOf(endpoint).includes(service)) return false;
   if (name !== undefined && !namesOf(endpoint).includes(name)) return false;
   const own = endpoint.labels ?? {};
+  if (userLabel in own && !isForUsers(labels)) return false;
   return Object.entries(labels).every(
     ([key, value]) => Object.hasOwn(own, key) && (value === '' || own[key] === value),
   );
+}
+
+/**
+ * Invariant (P10): a rootless user chooses the labels of a container, so they count only together
+ * with the user. Names and projects contain their user anyway.
+ */
+function isForUsers(labels: Readonly<Record<string, string>>): boolean {
+  const terms = Object.entries(labels);
+  return userLabel in labels || terms.every(([key, value]) => key === projectLabel && value !== '');
 }
 
 function namesOf({ name, aliases, shared, device }: SelectedFacts): string[] {

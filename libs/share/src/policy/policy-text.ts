@@ -9,6 +9,7 @@ import { domainOf, domainSelector, forwardKey, forwardSelector, isForward } from
 import { deviceSelector, policyLimits, selectorKey, selectsEndpoints } from './policy';
 import type { GroupSelector, PolicyRule, RulePort, Selector } from './policy';
 import { composeLabelPrefix } from '../services/compose-labels';
+import { userLabel } from '../services/service-labels';
 import { parseDomain } from './domains';
 
 export interface RuleText {
@@ -81,6 +82,8 @@ function parseTerm(term: string, fail: Fail): Selector {
         : fail(`expected ${forwardKey}`);
     case 'project':
       return { labels: label(`${composeLabelPrefix}project=${value.trim()}`, fail) };
+    case 'user':
+      return { labels: label(`${userLabel}=${value.trim()}`, fail) };
     case 'label':
     case 'labels':
       return { labels: label(value.trim(), fail) };

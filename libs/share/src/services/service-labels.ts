@@ -26,6 +26,11 @@ export const wasSpreadLabel = 'skein.was-spread';
 export const hostnameLabel = 'skein.hostname';
 /** The agent notes in this label which labels of the image it has left out. */
 export const ignoredImageLabel = 'skein.ignored-of-image';
+/** The agent notes in these labels whose rootless container it is. See users.ts. */
+export const userLabel = 'skein.user';
+export const shortNamesLabel = 'skein.short-names';
+/** And in this one why it has left out a label of that user. */
+export const refusedLabel = 'skein.refused';
 const booleans: ReadonlyMap<string, boolean> = new Map([
   ...['true', 'yes', 'on', '1', ''].map((word) => [word, true] as const),
   ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
@@ -65,6 +70,8 @@ const ofAgent = [
   copyLabel,
   withheldLabel,
   wasSpreadLabel,
+  userLabel,
+  shortNamesLabel,
 ];
 
 export const isOptionLabel = (key: string): boolean => optionLabel.test(key);
@@ -90,6 +97,7 @@ export function optionsOfLabels(labels: Labels = {}, alias?: string): ServiceOpt
  */
 export function faultsOfLabels(labels: Labels, names?: readonly string[]): string[] {
   return Object.entries(labels).flatMap(([key, value]) => {
+    if (key === refusedLabel) return value;
     if (key === ignoredImageLabel)
       return `Label ${value} has no effect: it comes from the image. Give the container a label of its own, with a value that is spelt differently`;
     if (!key.startsWith(prefix) || ofAgent.includes(key)) return [];

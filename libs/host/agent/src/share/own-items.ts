@@ -99,7 +99,10 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
   return { ...item, ...ofLabels, ...(selectors && { selectors }) };
 }
 
-const labelFields = ['hostname', 'project', 'plainName', 'copy', 'withheld', 'wantsAddress'];
+const labelFields = [
+  ...['hostname', 'project', 'plainName', 'copy', 'withheld', 'wantsAddress'],
+  ...['user', 'shortNames'],
+];
 
 function fieldsOfLabels(item: ShareEndpoint): Partial<ShareEndpoint> {
   return Object.fromEntries(Object.entries(item).filter(([field]) => labelFields.includes(field)));

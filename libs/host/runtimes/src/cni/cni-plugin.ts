@@ -1,7 +1,6 @@
 // Answers the calls of container runtimes that start a program for each container: CNI runtimes, and Podman with netavark. Each has
 // its own format; attaching and detaching is the same for all.
 
-import { existsSync } from 'node:fs';
 import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
@@ -24,8 +23,7 @@ import {
 } from './container-interfaces';
 import { LeftoverSweep } from './leftover-sweep';
 import { createdNetwork, declarationOfCall, readContainer, statusOf } from './netavark-call';
-import { podmanClient } from './podman-api';
-import { PodmanInspections } from './podman-inspections';
+import { findNameServers } from './podman-name-servers';
 import { PodmanNetworks } from './podman-networks';
 import { PodmanRestarts } from './podman-restarts';
 import { interfaceFault } from './sandbox-checks';
@@ -211,7 +209,7 @@ export class CniPlugin implements RuntimePlugin {
           this.options.endpoints.cluster.findNetwork(name, this.#lookupLimit());
         return { exitCode: 0, body: await createdNetwork(text, find) };
       }
-      const container = readContainer(text, netns, command === 'setup');
+      const container = readContainer(text, netns, { isNew: command === 'setup' });
       if (command === 'setup')
         return await this.#attach(container, asked, statusOf, declarationOfCall(text));
       await this.#interfaces.detach(container);
@@ -247,7 +245,7 @@ export class CniPlugin implements RuntimePlugin {
         startLater();
         return { exitCode: 0 };
       }
-      if (spec.runtime === 'podman') await this.#findNameServers(spec);
+      if (spec.runtime === 'podman') await findNameServers(this.options, spec);
       // A runtime that has given up may not detach the container.
       const onUnread = () => this.#interfaces.detach(spec, id).then(startLater);
       return { exitCode: 0, body: describe(spec, attached), onUnread };
@@ -255,23 +253,6 @@ export class CniPlugin implements RuntimePlugin {
       if (passingCodes.has(SkeinError.from(thrown).code)) startLater();
       throw thrown;
     }
-  }
-
-  /** Does not wait for Podman, which answers only when it has started the container. */
-  async #findNameServers({ containerId, netns }: InterfaceSpec): Promise<void> {
-    const { names, podmanSocket = '', logger } = this.options;
-    if (!existsSync(podmanSocket)) return;
-    await names.expectServers(netns);
-    const client = podmanClient(podmanSocket);
-    void new PodmanInspections(client)
-      .nameServersOf(containerId)
-      .catch((thrown: unknown) => {
-        // `PodmanReporter` asks again, unless the container has already been removed.
-        logger.debug({ fault: String(thrown) }, 'failed to find the name servers of a container');
-        return [];
-      })
-      .then((servers) => names.useServers(netns, servers))
-      .finally(() => void client.destroy());
   }
 
   #refused({ id }: FolderCall, fault: string): void {

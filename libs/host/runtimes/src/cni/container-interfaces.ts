@@ -41,6 +41,8 @@ export interface InterfaceKey {
   readonly configName: string;
   readonly containerId: string;
   readonly ifname: string;
+  /** Only for a rootless container. */
+  readonly uid?: number | undefined;
 }
 
 export interface InterfaceSpec extends InterfaceKey {
@@ -58,6 +60,8 @@ export interface InterfaceSpec extends InterfaceKey {
   readonly ports: readonly PublishedPort[];
   /** Podman passes none: `PodmanReporter` sends them. */
   readonly labels?: Readonly<Record<string, string>>;
+  /** What Podman has told about the container. Absent: it is asked if need be. */
+  readonly told?: ContainerNames;
 }
 
 export interface AttachedInterface {
@@ -78,7 +82,7 @@ export interface ContainerInterfacesOptions extends Needs<
   /** The DNS search domains of the host. */
   readonly searchDomains?: () => readonly string[];
   readonly podmanSocket?: string | undefined;
-  readonly standings?: ContainerStandings | undefined;
+  readonly standings?: Pick<ContainerStandings, 'labelsOf'> | undefined;
 }
 
 /** Must be shorter than the time that the plugin's script waits for an attach. */
@@ -86,6 +90,8 @@ const callLimitMs = 50_000;
 /** How long the registry waits until the hosts of the network have programmed a change. */
 const programWaitMs = 5_000;
 const maxAliases = 16;
+/** How the ids of rootless containers' endpoints begin. The user's id follows. */
+export const userIdStart = `${cniIdStart}u`;
 
 export class ContainerInterfaces {
   /** The last call for each interface, by the start of the endpoint's id. The next call for the interface waits for it. */
@@ -205,7 +211,8 @@ export class ContainerInterfaces {
     }
     // Invariant (P16): the name of its service leads to it only once its standing is known.
     const hasAlias = chosenAliasesOf({ aliases: usableNames(spec).aliases }).length > 0;
-    const found = hasAlias ? await this.#lookUp(spec).catch(() => undefined) : undefined;
+    const found =
+      spec.told ?? (hasAlias ? await this.#lookUp(spec).catch(() => undefined) : undefined);
     const aliases = spec.aliases.filter((alias) => alias.toLowerCase() !== found?.service);
     const unclaimed = { ...spec, aliases };
     // Its project decides which network gets the default route.
@@ -346,12 +353,19 @@ function usableNames({ name, aliases }: InterfaceSpec): { name?: string; aliases
 }
 
 /** Ids of a configuration's endpoints begin with `ofConfig`, those of one interface of one container with `ofInterface`. */
-export function idPrefixes({ configName, containerId, ifname }: InterfaceKey): {
+export function idPrefixes({ configName, containerId, ifname, uid }: InterfaceKey): {
   readonly ofConfig: string;
   readonly ofInterface: string;
 } {
-  const ofConfig = `${cniIdStart}${digest(configName, 8)}-`;
+  const ofConfig =
+    uid === undefined ? `${cniIdStart}${digest(configName, 8)}-` : `${userIdStart}${uid}-`;
   return { ofConfig, ofInterface: `${ofConfig}${interfaceDigest(containerId, ifname)}-` };
+}
+
+/** Undefined for an endpoint of root. */
+export function uidOf(endpointId: string): number | undefined {
+  if (!endpointId.startsWith(userIdStart)) return undefined;
+  return Number.parseInt(endpointId.slice(userIdStart.length), 10);
 }
 
 export function interfaceDigest(containerId: string, ifname: string): string {

@@ -83,7 +83,8 @@ it.each([
     network_options: { interface_name: 'eth0' },
   });
   expect(declarationOfCall(call)).toEqual(declaration);
-  if (declaration) expect(readContainer(call, '/n', true).network).toBe(declaration.name);
+  if (declaration)
+    expect(readContainer(call, '/n', { isNew: true }).network).toBe(declaration.name);
 });
 
 it('refuses to attach a container with an unknown option, but detaches it', () => {
@@ -93,8 +94,10 @@ it('refuses to attach a container with an unknown option, but detaches it', () =
     network,
     network_options: { interface_name: 'eth0', options: { host_interface_name: 'v1' } },
   });
-  expect(() => readContainer(container, '/n', true)).toThrow('host_interface_name is not');
-  expect(readContainer(container, '/n', false)).toMatchObject({ containerId: 'c1' });
+  expect(() => readContainer(container, '/n', { isNew: true })).toThrow(
+    'host_interface_name is not',
+  );
+  expect(readContainer(container, '/n', { isNew: false })).toMatchObject({ containerId: 'c1' });
 });
 
 it('reads the container, and reports its interface', () => {
@@ -111,7 +114,7 @@ it('reads the container, and reports its interface', () => {
       options: null,
     },
   };
-  const spec = readContainer(JSON.stringify(container), '/run/netns/a', true);
+  const spec = readContainer(JSON.stringify(container), '/run/netns/a', { isNew: true });
   expect(spec).toEqual({
     runtime: 'podman',
     configName: 'web',
@@ -147,6 +150,6 @@ it('reads the container, and reports its interface', () => {
 });
 
 it('names what is wrong with a request', async () => {
-  expect(() => readContainer('{}', '/n', true)).toThrow(/container_id/);
+  expect(() => readContainer('{}', '/n', { isNew: true })).toThrow(/container_id/);
   await expect(create({ name: 7 })).rejects.toThrow(/not valid/);
 });

@@ -135,6 +135,21 @@ export function declarationOfCall(text: string): Declaration | undefined {
   return declarationIn(parsed(containerSchema, text).network);
 }
 
+/** The same for a rootless user, who can only use a network that root has created. */
+export async function existingNetwork(
+  text: string,
+  find: (network: string) => Promise<EnrolledNetwork>,
+): Promise<object> {
+  const network = parsed(newNetworkSchema, text);
+  const { network: named, net = named, ...others } = network.options ?? {};
+  const found = await find(net ?? networkNameOf(network.name));
+  refuseUnsupported(network);
+  const [option] = Object.keys(others);
+  if (option !== undefined) throw unsupported(`The option ${option}`, 'only root can set it');
+  refuseDifferent(network, found);
+  return { ...network, ipam_options: { driver: 'none' }, options: { network: found.name } };
+}
+
 function refuseUnsupported(network: NewNetwork): void {
   const { driver = '', ...ipamOptions } = network.ipam_options ?? {};
   const [ipamOption] = Object.keys(ipamOptions);
@@ -184,8 +199,15 @@ function unsupported(option: string, reason: string): SkeinError {
   return new SkeinError('invalid_request', `${option} is not supported: ${reason}`);
 }
 
-/** `isNew`: the container is to be attached. A detach is not refused for its options. */
-export function readContainer(text: string, netns: string, isNew: boolean): InterfaceSpec {
+/**
+ * `isNew`: the container is to be attached. A detach is not refused for its options. A rootless
+ * Podman serves the ports of `-p` itself.
+ */
+export function readContainer(
+  text: string,
+  netns: string,
+  { isNew, isRootless }: { readonly isNew: boolean; readonly isRootless?: boolean },
+): InterfaceSpec {
   const { container_id, container_name, port_mappings, network, network_options } = parsed(
     containerSchema,
     text,
@@ -208,7 +230,7 @@ export function readContainer(text: string, netns: string, isNew: boolean): Inte
     aliases: (network_options.aliases ?? []).filter((alias) => alias !== container_name),
     addresses: network_options.static_ips ?? [],
     mac: network_options.static_mac ?? undefined,
-    ports: (port_mappings ?? []).flatMap(portsOf),
+    ports: isRootless ? [] : (port_mappings ?? []).flatMap(portsOf),
   };
 }
 

@@ -5,9 +5,13 @@ import { ImageLabels } from '../image-labels';
 
 const callTimeoutMs = 10_000;
 
-export function podmanClient(socketPath: string, timeoutMs = callTimeoutMs): Client {
+/** A rootless user controls the answers of that user's Podman, so they get `maxBytes`. */
+export function podmanClient(
+  socketPath: string,
+  { timeoutMs = callTimeoutMs, maxBytes = -1 } = {},
+): Client {
   const timeouts = { headersTimeout: timeoutMs, bodyTimeout: timeoutMs };
-  return new Client('http://podman', { socketPath, ...timeouts });
+  return new Client('http://podman', { socketPath, ...timeouts, maxResponseSize: maxBytes });
 }
 
 type CallOptions = Partial<Pick<Dispatcher.RequestOptions, 'method' | 'signal'>> & {

@@ -17,9 +17,10 @@ const answerMs = 3_000;
 export async function podmanLabels(
   socketPath: string,
   containerId: string,
+  maxBytes?: number,
 ): Promise<Record<string, string> | undefined> {
   if (!existsSync(socketPath)) return undefined;
-  const client = podmanClient(socketPath);
+  const client = podmanClient(socketPath, { maxBytes });
   const signal = AbortSignal.timeout(answerMs);
   const filters = JSON.stringify({ container: [containerId] });
   try {

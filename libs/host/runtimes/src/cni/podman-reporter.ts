@@ -8,6 +8,7 @@ import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { report, type Report } from '@skein/problems';
 import { cniIdStart, givenNames, hostnameLabels, nameInNetwork, projectNameOf } from '@skein/share';
+import { isContainerId } from '@skein/share';
 import type { NameFeed } from '@skein/resolver';
 import type { Client } from 'undici';
 import * as z from 'zod';
@@ -19,7 +20,7 @@ import type { ContainerNames, ContainerStandings } from '../projects/container-s
 import type { ImageLabels } from '../image-labels';
 import { portLabels } from '../services/published-ports';
 import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
-import { interfaceDigest, interfaceDigestIn } from './container-interfaces';
+import { interfaceDigest, interfaceDigestIn, uidOf } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
 import { getFromPodman, podmanClient, podmanImages } from './podman-api';
 import { PodmanInspections } from './podman-inspections';
@@ -29,7 +30,21 @@ export interface PodmanReporterOptions extends Needs<'hostId' | 'time' | 'logger
   readonly socket: string;
   readonly endpoints: Pick<HostEndpoints, 'list' | 'network' | 'name' | 'stopped' | 'giveBack'>;
   readonly names: Pick<NameFeed, 'useServers'>;
-  readonly standings: ContainerStandings;
+  readonly standings: Pick<ContainerStandings, 'labelsOf' | 'keepOnly' | 'shareChanged'>;
+  /** Absent: it is root's Podman. */
+  readonly user?: PodmanUser;
+}
+
+/** The user of a rootless Podman, whose answers are not trusted. */
+export interface PodmanUser {
+  readonly uid: number;
+  readonly maxBytes: { readonly list: number; readonly inspection: number };
+  /** False while the user has no session, and so no Podman. */
+  isPresent(): boolean;
+  /** Returns the name or id with the user's domain. */
+  fullName(name: string): string;
+  /** Returns the containers with the names and labels that the user may have. */
+  confine(containers: readonly Container[]): Container[];
 }
 
 const containerSchema = z.object({
@@ -47,7 +62,7 @@ const containerSchema = z.object({
   Pod: z.string().default(''),
   PodName: z.string().default(''),
 });
-type Container = z.output<typeof containerSchema>;
+export type Container = z.output<typeof containerSchema>;
 
 const leastPauseMs = 1_000;
 /** Podman needs about 3 ms to list a container. So the lists take a tenth of a core at most. */
@@ -55,10 +70,15 @@ const pausePerContainerMs = 30;
 /** While all containers are stopped, a list only finds those that were removed. */
 const stoppedPauseMs = 10_000;
 const aliveStates: ReadonlySet<string> = new Set(['running', 'paused', 'stopping']);
+const endedStates: ReadonlySet<string> = new Set(['exited', 'stopped']);
+const maxFaultLength = 1_000;
 
 export class PodmanReporter implements RuntimePlugin {
   problems: readonly Report[] = [];
+  /** The endpoints whose containers did not run according to the last list. */
+  endedIds: ReadonlySet<string> = new Set();
   readonly #client: Client;
+  readonly #listClient: Client;
   readonly #inspections: PodmanInspections;
   readonly #images: ImageLabels;
   #cancel: (() => void) | undefined;
@@ -71,12 +91,14 @@ export class PodmanReporter implements RuntimePlugin {
   #fault: string | undefined;
 
   constructor(private readonly options: PodmanReporterOptions) {
-    this.#client = podmanClient(options.socket);
+    const { socket, user } = options;
+    this.#client = podmanClient(socket, { maxBytes: user?.maxBytes.inspection });
+    this.#listClient = podmanClient(socket, { maxBytes: user?.maxBytes.list });
     this.#images = podmanImages(this.#client);
     this.#inspections = new PodmanInspections(this.#client);
   }
 
-  connect(cluster: ClusterSide): void {
+  connect(cluster: Pick<ClusterSide, 'describe'>): void {
     if (this.#client.destroyed) return;
     const pauseMs = Math.max(leastPauseMs, this.#listed * pausePerContainerMs);
     const report = (): void => void this.reportAll(cluster).then(() => this.connect(cluster));
@@ -93,18 +115,20 @@ export class PodmanReporter implements RuntimePlugin {
 
   async stop(): Promise<void> {
     this.#cancel?.();
-    await this.#client.destroy();
+    await Promise.all([this.#client.destroy(), this.#listClient.destroy()]);
   }
 
   /** Never rejects. Does not call Podman without need, since a call starts its service. */
   async reportAll({ describe }: Pick<ClusterSide, 'describe'>): Promise<void> {
-    const { hostId: host, socket, endpoints, time } = this.options;
-    if (!existsSync(socket)) return;
-    const own = await endpoints.list(cniIdStart);
+    const { hostId: host, socket, endpoints, user, time } = this.options;
+    if (!existsSync(socket) || user?.isPresent() === false) return;
+    const isOwn = ({ id }: { readonly id: string }): boolean => uidOf(id) === user?.uid;
+    const fullName = (name: string): string => user?.fullName(name) ?? name;
+    const own = (await endpoints.list(cniIdStart)).filter(isOwn);
     const ids = new Set(own.map(({ id }) => id));
     if (own.length === 0) this.problems = [];
     this.#sentLabels = new Map([...this.#sentLabels].filter(([id]) => ids.has(id)));
-    const stopped = endpoints.stopped.filter(({ container }) => container?.isListed);
+    const stopped = endpoints.stopped.filter((use) => use.container?.isListed && isOwn(use));
     if (own.length === 0 && (stopped.length === 0 || time.monotonicMs() < this.#dueAtMs)) return;
     this.#dueAtMs = own.length === 0 ? time.monotonicMs() + stoppedPauseMs : 0;
     const containers = await this.#containers().catch((thrown: unknown) => this.#log(thrown));
@@ -112,17 +136,24 @@ export class PodmanReporter implements RuntimePlugin {
     this.#inspections.keepOnly(containers);
     const listed = containers.map(namesOf);
     this.options.standings.keepOnly(listed);
-    const existing = new Set(containers.flatMap((each) => [each.Id, nameOf(each)]));
+    const existing = new Set(containers.flatMap((each) => [fullName(each.Id), nameOf(each)]));
     for (const { id, container: { id: containerId = '', name = '' } = {} } of stopped)
       if (!existing.has(containerId) && !existing.has(name)) void endpoints.giveBack(id);
-    for (const [endpoint, container] of withContainers(own, containers)) {
-      const { Id: id, IsInfra: isInfra } = container;
+    const pairs = withContainers(own, containers, fullName);
+    const running = pairs.flatMap(([{ id }, { State }]) => (endedStates.has(State) ? [] : id));
+    this.endedIds = ids.difference(new Set(running));
+    for (const [endpoint, container] of pairs) {
+      const { IsInfra: isInfra } = container;
+      const id = fullName(container.Id);
       const settings = await this.#inspections
         .settingsOf(container)
         .catch((thrown: unknown) => this.#log(thrown));
       // The policy of a pod is that of its other containers, and its default hostname is its name.
       const isJob = settings !== undefined && !isInfra && isJobPolicy(settings.restartPolicy);
-      const hostname = settings?.hostname === container.PodName ? undefined : settings?.hostname;
+      const { hostname: given = '' } = settings ?? {};
+      const isChosen =
+        given !== '' && !isContainerId(given) && fullName(given) !== container.PodName;
+      const hostname = isChosen ? fullName(given) : undefined;
       endpoints.name(endpoint.id, { name: nameOf(container), id, isListed: true, isJob });
       const names = namesOf(container);
       const members = isInfra ? containers.filter(({ Pod }) => Pod === container.Pod) : [container];
@@ -150,7 +181,8 @@ export class PodmanReporter implements RuntimePlugin {
         service: names.service,
         labels: Object.keys(standing).length > 0 ? { ...labels, ...standing } : labels,
         readiness: readinessOf(container, members),
-        ...(await this.#listingsOf(endpoint, members, containers)),
+        // A proxy would take the labels of a user for routes to any site.
+        ...(user === undefined && (await this.#listingsOf(endpoint, members, containers))),
       };
       const text = JSON.stringify(description.labels ?? {});
       const hasLabels = (this.#sentLabels.get(endpoint.id) ?? '{}') === text;
@@ -162,7 +194,7 @@ export class PodmanReporter implements RuntimePlugin {
         if (SkeinError.from(thrown).code !== 'endpoint_not_found') this.#log(thrown);
       }
     }
-    const found = withContainers(own, containers).map((pair) => this.#nameProblems(...pair));
+    const found = pairs.map((pair) => this.#nameProblems(...pair));
     this.problems = (await Promise.all(found)).flat();
   }
 
@@ -223,15 +255,15 @@ export class PodmanReporter implements RuntimePlugin {
   async #containers(): Promise<Container[]> {
     const containers = z
       .array(containerSchema)
-      .parse(await getFromPodman(this.#client, 'containers/json?all=true'));
+      .parse(await getFromPodman(this.#listClient, 'containers/json?all=true'));
     this.#listed = containers.length;
     for (const container of containers)
       container.Labels &&= await this.#images.written(container.Labels, container.ImageID);
-    return containers;
+    return this.options.user?.confine(containers) ?? containers;
   }
 
   #log(thrown: unknown): undefined {
-    const fault = String(thrown);
+    const fault = String(thrown).slice(0, maxFaultLength);
     if (this.#client.destroyed) return;
     const level = fault === this.#fault ? 'debug' : 'warn';
     this.#fault = fault;
@@ -252,10 +284,11 @@ function namesOf(container: Container): ContainerNames {
 function withContainers(
   endpoints: readonly ShareEndpoint[],
   containers: readonly Container[],
+  fullId: (id: string) => string,
 ): [ShareEndpoint, Container][] {
   const byDigest = new Map<string, Container>();
   for (const ifname of new Set(endpoints.map(({ sandbox }) => sandbox?.interface ?? ''))) {
-    for (const each of containers) byDigest.set(interfaceDigest(each.Id, ifname), each);
+    for (const each of containers) byDigest.set(interfaceDigest(fullId(each.Id), ifname), each);
   }
   return endpoints.flatMap((endpoint): [ShareEndpoint, Container][] => {
     const container = byDigest.get(interfaceDigestIn(endpoint.id));
@@ -281,7 +314,7 @@ function labelsOf(
 /** A pod can serve if all its running containers can. */
 function readinessOf(container: Container, members: readonly Container[]): Readiness {
   if (!aliveStates.has(container.State)) {
-    return ['exited', 'stopped'].includes(container.State) ? 'stopped' : 'starting';
+    return endedStates.has(container.State) ? 'stopped' : 'starting';
   }
   const states = members
     .filter(({ State }) => aliveStates.has(State))

@@ -94,7 +94,7 @@ export class PodmanRestarts {
       if (this.#isStopped || podmanSocket === undefined) return;
       this.#roundsToSkip -= 1;
       if (this.#roundsToSkip > 0 || !isClusterUp() || !existsSync(podmanSocket)) continue;
-      const client = podmanClient(podmanSocket, startTimeoutMs);
+      const client = podmanClient(podmanSocket, { timeoutMs: startTimeoutMs });
       try {
         await this.#startWaiting(client);
       } catch (thrown) {

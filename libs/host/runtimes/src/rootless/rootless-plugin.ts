@@ -1,0 +1,178 @@
+// Serves the rootless Podman of each user whom root has admitted to this host. The agent puts a veth
+// into the user's namespace, and all the rest is the same as for root's containers. This file keeps
+// the users, and takes back what a user may no longer have, or no longer uses.
+
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { ShareChanges } from '@skein/agent';
+import { Rounds } from '@skein/basics';
+import { admissionsName, type ShareEndpoint } from '@skein/contracts';
+import { readOwnFile } from '@skein/machine';
+import type { UserSandboxes } from '@skein/netlink';
+import type { Report } from '@skein/problems';
+import { admissionsSchema, type Admission } from '@skein/share';
+import { uidOf, userIdStart } from '../cni/container-interfaces';
+import { CallSocket } from './call-socket';
+import { UserContainers, type UserContainersOptions } from './user-containers';
+
+export interface RootlessPluginOptions
+  extends
+    Omit<UserContainersOptions, 'sandboxes' | 'accountOf'>,
+    Partial<Pick<UserContainersOptions, 'accountOf'>> {
+  readonly sandboxes: Pick<UserSandboxes, keyof UserSandboxes>;
+  /** The folder of the socket, which all users can enter. */
+  readonly folder: string;
+}
+
+const sweepMs = 2_000;
+/** Podman keeps the namespace of a container that its restart policy is about to start again. */
+const endedForMs = 10_000;
+
+export class RootlessPlugin {
+  /** Undefined while the file is missing or damaged. No user is served then, and none loses anything. */
+  admissions: readonly Admission[] | undefined;
+  readonly #users = new Map<number | undefined, UserContainers>();
+  readonly #socket: CallSocket;
+  readonly #sweeps: Rounds;
+  /** Since when the container of each endpoint has seemed ended. */
+  #endedSince = new Map<string, number>();
+  #isConnected = false;
+
+  constructor(private readonly options: RootlessPluginOptions) {
+    const { folder, sandboxes, time } = options;
+    const callerOf = (socket: Parameters<UserSandboxes['callerOf']>[0]) =>
+      this.#users.get(sandboxes.callerOf(socket));
+    this.#socket = new CallSocket({ folder, callerOf, time });
+    const pauseMs = { from: sweepMs, to: sweepMs };
+    this.#sweeps = new Rounds(() => this.#trySweep(), { time, pauseMs });
+  }
+
+  get problems(): Report[] {
+    return [...this.#users.values()].flatMap(({ reporter }) => reporter.problems);
+  }
+
+  /** Reads the file of `skein rootless`. Rejects if it is damaged. */
+  async load(): Promise<void> {
+    const path = join(this.options.stateDir, admissionsName);
+    this.admissions = undefined;
+    try {
+      if (existsSync(path)) this.admissions = admissionsSchema.parse(JSON.parse(readOwnFile(path)));
+    } finally {
+      this.#follow(this.admissions ?? []);
+    }
+    if (this.#users.size > 0) await this.#socket.open();
+    else this.#socket.remove();
+  }
+
+  /** Resolves when no user has an endpoint without a permission. Rejects if one is left. */
+  async enforce(): Promise<void> {
+    await this.options.endpoints.cluster.demandConnected();
+    await this.#sweeps.run();
+    const running = await this.options.endpoints.list(userIdStart);
+    const left = running.filter((endpoint) => this.#isForbidden(endpoint));
+    if (left.length > 0) throw new Error(`${left.length} endpoints are still attached`);
+  }
+
+  connect(): void {
+    if (this.#isConnected) return;
+    this.#isConnected = true;
+    for (const user of this.#users.values()) user.connect(this.options.endpoints.side);
+    void this.#sweeps.run();
+  }
+
+  stop(): void {
+    this.#socket.close();
+    void this.#sweeps.stop();
+    for (const { reporter } of this.#users.values()) void reporter.stop();
+  }
+
+  shareChanged(changes: ShareChanges | null): void {
+    for (const { reporter } of this.#users.values()) reporter.shareChanged(changes);
+  }
+
+  sendAgain(): void {
+    for (const { reporter } of this.#users.values()) reporter.sendAgain();
+  }
+
+  #follow(admissions: readonly Admission[]): void {
+    for (const [uid, user] of this.#users) {
+      const { admission } = user;
+      const next = admissions.find((other) => other.uid === uid && other.user === admission.user);
+      user.admission = next ?? { ...admission, networks: [] };
+      if (next !== undefined) continue;
+      void user.reporter.stop();
+      this.#users.delete(uid);
+    }
+    for (const admission of admissions.filter(({ uid }) => !this.#users.has(uid))) {
+      const user = new UserContainers(admission, { accountOf, ...this.options });
+      this.#users.set(admission.uid, user);
+      if (this.#isConnected) user.connect(this.options.endpoints.side);
+    }
+  }
+
+  #isForbidden({ id, networkId, user: name }: Pick<ShareEndpoint, 'id' | 'networkId' | 'user'>) {
+    const network = this.options.endpoints.network(networkId)?.name;
+    if (this.admissions === undefined || network === undefined) return false;
+    const { user, networks = [] } = this.#users.get(uidOf(id))?.admission ?? {};
+    return !networks.includes(network) || (name ?? user) !== user;
+  }
+
+  /** Resolves to true if another sweep must follow. */
+  async #trySweep(): Promise<boolean> {
+    try {
+      return (await this.#sweep()) || this.#users.size > 0;
+    } catch (thrown) {
+      this.options.logger.failed('clean up after rootless containers', { fault: String(thrown) });
+      return true;
+    }
+  }
+
+  async #sweep(): Promise<boolean> {
+    const { endpoints, sandboxes, logger } = this.options;
+    const running = await endpoints.list(userIdStart);
+    const forbidden = running.filter((endpoint) => this.#isForbidden(endpoint));
+    for (const { id, networkId } of new Set([...forbidden, ...this.#endedAmong(running)])) {
+      logger.info(
+        { endpoint: id },
+        'detaching a rootless container that has ended or has no permission',
+      );
+      await endpoints.detach({ endpointId: id, network: networkId, waitMs: 1 });
+    }
+    for (const use of endpoints.stopped.filter(({ id }) => uidOf(id) !== undefined)) {
+      const isGone = this.#isForbidden(use) || this.#users.get(uidOf(use.id))?.isLoggedOut;
+      if (isGone) await endpoints.giveBack(use.id);
+    }
+    const used = endpoints.side.share().endpoints.map(({ sandbox }) => sandbox?.netns);
+    const attaching = [...this.#users.values()].map((user) => user.attaching);
+    sandboxes.unmountExcept(new Set([...used, ...attaching]));
+    return running.length > 0;
+  }
+
+  /**
+   * Finds the containers that have ended without a call, as by a crash or a logout. Invariant
+   * (P14): no process is left in the namespace of such a container.
+   */
+  #endedAmong(running: readonly ShareEndpoint[]): ShareEndpoint[] {
+    const { sandboxes, time } = this.options;
+    const pathOf = ({ sandbox }: ShareEndpoint): string => sandbox?.netns ?? '';
+    const suspects = running.filter(({ id }) => {
+      const user = this.#users.get(uidOf(id));
+      return user?.isPresent() !== true || user.reporter.endedIds.has(id);
+    });
+    const empty = sandboxes.emptyAmong(suspects.map(pathOf));
+    const ended = suspects.filter((endpoint) => empty.has(pathOf(endpoint)));
+    const nowMs = time.monotonicMs();
+    this.#endedSince = new Map(ended.map(({ id }) => [id, this.#endedSince.get(id) ?? nowMs]));
+    return ended.filter(({ id }) => nowMs - (this.#endedSince.get(id) ?? nowMs) >= endedForMs);
+  }
+}
+
+/** `id` also knows the accounts of a directory service. */
+function accountOf(uid: number): Promise<string | undefined> {
+  return promisify(execFile)('id', ['-nu', String(uid)], { timeout: 5_000 }).then(
+    ({ stdout }) => stdout.trim(),
+    () => undefined,
+  );
+}
