@@ -103,6 +103,8 @@ boot() {
   rm -f "$host/wired"
   local group start=exec
   group=$(mktemp -d "$groups/$1/boot-XXXX")
+  # The systemd of a user must reach its own group.
+  chmod 755 "$group"
   if is_unprivileged "$1"; then
     chown -R $first_user:$first_user "$group"
     start=as_guest_root

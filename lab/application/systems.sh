@@ -2,7 +2,7 @@
 # Root file systems from Debian's packages: `systems.sh KIND SUITE` prints the folder of one, and makes it first if need be.
 # That takes some minutes, so all clones on a machine share a cache. Delete the cache to get newer packages.
 set -euo pipefail
-kind=$1 suite=$2
+kind=$1 suite=$2 more_suites=
 cache=${XDG_CACHE_HOME:-~/.cache}/skein/systems
 # A command with this prefix is killed when its parent ends.
 tied=(setpriv --pdeathsig KILL)
@@ -30,8 +30,12 @@ edge) base_kind=host packages='keepalived curl' ;;
 firewalls) base_kind=host packages='ufw firewalld' ;;
 # A host whose links NetworkManager configures.
 desktop) base_kind=host packages='network-manager' ;;
+# A host whose users run rootless Podman.
+rootless) base_kind=host packages='uidmap passt dbus-user-session libpam-systemd crun' ;;
+# The same with Podman 6, which only Debian's experimental suite has.
+podman-6) base_kind=rootless more_suites='sid experimental' packages='-t experimental podman netavark aardvark-dns' ;;
 # A host with the clients and servers of `bench installed`.
-bench) base_kind=host packages='dnsperf dnsmasq-base iperf3 nginx-light wrk' ;;
+bench) base_kind=rootless packages='dnsperf dnsmasq-base iperf3 nginx-light wrk' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
 # The packages of examples/postgres/Dockerfile, the other clustered systems, and their clients.
@@ -71,6 +75,7 @@ make_system() {
     printf '%s\n' MODULES=list COMPRESS=gzip RESUME=none >"$root/etc/initramfs-tools/conf.d/guest"
     printf '%s\n' virtio_pci virtio_blk virtio_net crc32c_generic ext4 >"$root/usr/share/initramfs-tools/modules.d/guest"
   fi
+  for other in $more_suites; do sed -n "1s/ $suite / $other /p" "$root/etc/apt/sources.list" >"$root/etc/apt/sources.list.d/$other.list"; done
   # No service may start here.
   printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root/usr/sbin/policy-rc.d"
   mount -t proc proc "$root/proc"
@@ -103,7 +108,7 @@ if [ ! -e "$root.done" ]; then
   exec 9>"$root.lock"
   flock 9
   export -f make_system
-  export root base packages kind suite
+  export root base packages kind suite more_suites
   if [ "$kind" = arm64 ]; then run=(with_own_binfmt); else run=("${isolated[@]}"); fi
   [ -e "$root.done" ] || "${run[@]}" bash -c make_system >"$root.log" 2>&1 ||
     { tail -n 20 "$root.log" >&2 && exit 1; }

@@ -28,6 +28,7 @@ export {
 } from './kernels/run';
 export { runLinks } from './links';
 export { programsForRelease, releasePartNames, runRelease } from './release/run';
+export { addRootlessUser, asUser } from './rootless-users';
 export { runApplication, stepNamesOf, type ApplicationReport } from './run';
 export {
   lackingForHosts,

@@ -36,6 +36,8 @@ export async function system(
     | 'edge'
     | 'firewalls'
     | 'desktop'
+    | 'rootless'
+    | 'podman-6'
     | 'bench'
     | 'guest'
     | 'arm64'

@@ -70,7 +70,7 @@ const sabotageLists = {
   addresses: ['ipam', 'leases', 'networks', 'projects', 'system'],
   hosts: ['discovery', 'docker', 'egress', 'flows', 'outages', 'policies', 'sites', 'swim', 'uses'],
   kernel: ['devices', 'enforcement', 'fast-path', 'overlay', 'ports', 'services', 'tunnel'],
-  access: ['authority', 'gateway', 'install', 'managers', 'owners', 'protections'],
+  access: ['authority', 'gateway', 'install', 'managers', 'owners', 'protections', 'rootless'],
 };
 const variants = [
   'swarm',
@@ -128,6 +128,12 @@ export const trials: readonly Trial[] = [
     env: { SKEIN_DOCKER_RELEASE: 'docker-28' },
     downloads: ['docker-28', 'current-compose'],
     lacking: async () => lackingForEngines(process.env['PATH'])?.split('\n') ?? [],
+  },
+  {
+    name: 'podman-6',
+    isOptional: true,
+    command: 'test test/hosts/rootless',
+    env: { SKEIN_PODMAN_RELEASE: '6' },
   },
   { name: 'consensus', command: 'verify consensus --only faults' },
   { name: 'system', command: 'verify system --seconds 120' },

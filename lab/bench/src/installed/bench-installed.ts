@@ -10,6 +10,7 @@ import { prepareEgress } from './egress';
 import { figures } from './figures';
 import { installedGroups, type Figure } from './installed-figure';
 import { preparePaths } from './paths';
+import { prepareRootless } from './rootless';
 import { bootSides, sides } from './sides';
 
 export interface InstalledOptions extends BenchRun {
@@ -32,6 +33,7 @@ const preparations: Partial<Record<Figure['group'], typeof preparePaths>> = {
   tcp: preparePaths,
   http: preparePaths,
   egress: prepareEgress,
+  rootless: prepareRootless,
 };
 
 export async function benchInstalled(options: InstalledOptions): Promise<InstalledReport> {
@@ -61,7 +63,7 @@ async function inTurns(
 ): Promise<FigureRow[]> {
   const samples = { skein: [] as Sample[], peer: [] as Sample[] };
   const random = seededRandom(1);
-  const isLong = !['lookups', 'tcp', 'http', 'egress'].includes(group);
+  const isLong = !['lookups', 'tcp', 'http', 'egress', 'rootless'].includes(group);
   const measured = sides.filter(({ name }) => name === 'skein' || peerName !== null);
   const undo = await prepare?.(hosts);
   // A resolver is slower in its first seconds.

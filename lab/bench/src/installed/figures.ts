@@ -14,6 +14,7 @@ import {
   toOutside,
   type Path,
 } from './paths';
+import { rootlessFigures } from './rootless';
 import { inNetworkOf, outside, outsideName, ports, type Side } from './sides';
 
 const atMost = (atMost: number) => ({ of: 'ratio', atMost }) as const;
@@ -166,6 +167,7 @@ export const figures: readonly Figure[] = [
   toPort('tcp-published', 'to a published port', ports.published),
   ...httpLoads.flatMap(http),
   egress,
+  ...rootlessFigures,
   compose,
   ...departures,
   boot,

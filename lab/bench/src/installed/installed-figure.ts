@@ -10,6 +10,7 @@ export const installedGroups = [
   'tcp',
   'http',
   'egress',
+  'rootless',
   'compose',
   'withdrawal',
   'shutdown',

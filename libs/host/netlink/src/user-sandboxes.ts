@@ -25,7 +25,17 @@ const isSame = (one: Stats, other: Stats | undefined): boolean =>
   one.ino === other?.ino && one.dev === other.dev;
 const statOf = (path: string): Stats | undefined => tryOr(() => statSync(path), undefined);
 
+const namespaceOf = (process: string): number | undefined => statOf(`/proc/${process}/ns/net`)?.ino;
+
+/** Returns the lowest id of a process in each network namespace. */
+function processesByNamespace(): Map<number | undefined, string> {
+  const ids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  return new Map(ids.toSorted((one, other) => Number(other) - Number(one)).map((id) => [namespaceOf(id), id]));
+}
+
 export class UserSandboxes {
+  /** A process of each namespace, so that most checks need not read all processes. */
+  #processes = new Map<string, string>();
   readonly #files: NamespaceFiles;
 
   constructor(
@@ -79,10 +89,18 @@ export class UserSandboxes {
 
   /** Returns those of the namespaces in which no process runs. */
   emptyAmong(paths: readonly string[]): Set<string> {
-    const ids = paths.length === 0 ? [] : readdirSync('/proc').filter((name) => /^\d+$/.test(name));
-    const used = ids.flatMap((id) => statOf(`/proc/${id}/ns/net`) ?? []);
-    const isEmpty = (own: Stats | undefined): boolean => !used.some((other) => isSame(other, own));
-    return new Set(paths.filter((path) => isEmpty(statOf(path))));
+    const known = this.#processes;
+    this.#processes = new Map();
+    let all: Map<number | undefined, string> | undefined;
+    for (const path of paths) {
+      const inode = statOf(path)?.ino;
+      if (inode === undefined) continue;
+      const last = known.get(path);
+      const isThere = last !== undefined && namespaceOf(last) === inode;
+      const id = isThere ? last : (all ??= processesByNamespace()).get(inode);
+      if (id !== undefined) this.#processes.set(path, id);
+    }
+    return new Set(paths.filter((path) => !this.#processes.has(path)));
   }
 
   /**

@@ -70,13 +70,12 @@ const pausePerContainerMs = 30;
 /** While all containers are stopped, a list only finds those that were removed. */
 const stoppedPauseMs = 10_000;
 const aliveStates: ReadonlySet<string> = new Set(['running', 'paused', 'stopping']);
-const endedStates: ReadonlySet<string> = new Set(['exited', 'stopped']);
 const maxFaultLength = 1_000;
 
 export class PodmanReporter implements RuntimePlugin {
   problems: readonly Report[] = [];
-  /** The endpoints whose containers did not run according to the last list. */
-  endedIds: ReadonlySet<string> = new Set();
+  /** When the last list was asked for. Podman answers only when no container is being started. */
+  listedAtMs = -Infinity;
   readonly #client: Client;
   readonly #listClient: Client;
   readonly #inspections: PodmanInspections;
@@ -140,8 +139,6 @@ export class PodmanReporter implements RuntimePlugin {
     for (const { id, container: { id: containerId = '', name = '' } = {} } of stopped)
       if (!existing.has(containerId) && !existing.has(name)) void endpoints.giveBack(id);
     const pairs = withContainers(own, containers, fullName);
-    const running = pairs.flatMap(([{ id }, { State }]) => (endedStates.has(State) ? [] : id));
-    this.endedIds = ids.difference(new Set(running));
     for (const [endpoint, container] of pairs) {
       const { IsInfra: isInfra } = container;
       const id = fullName(container.Id);
@@ -253,10 +250,12 @@ export class PodmanReporter implements RuntimePlugin {
   }
 
   async #containers(): Promise<Container[]> {
+    const askedAtMs = this.options.time.monotonicMs();
     const containers = z
       .array(containerSchema)
       .parse(await getFromPodman(this.#listClient, 'containers/json?all=true'));
     this.#listed = containers.length;
+    this.listedAtMs = askedAtMs;
     for (const container of containers)
       container.Labels &&= await this.#images.written(container.Labels, container.ImageID);
     return this.options.user?.confine(containers) ?? containers;
@@ -314,7 +313,7 @@ function labelsOf(
 /** A pod can serve if all its running containers can. */
 function readinessOf(container: Container, members: readonly Container[]): Readiness {
   if (!aliveStates.has(container.State)) {
-    return endedStates.has(container.State) ? 'stopped' : 'starting';
+    return ['exited', 'stopped'].includes(container.State) ? 'stopped' : 'starting';
   }
   const states = members
     .filter(({ State }) => aliveStates.has(State))

@@ -28,7 +28,7 @@ export interface RootlessPluginOptions
 
 const sweepMs = 2_000;
 /** Podman keeps the namespace of a container that its restart policy is about to start again. */
-const endedForMs = 10_000;
+const emptyForMs = 10_000;
 
 export class RootlessPlugin {
   /** Undefined while the file is missing or damaged. No user is served then, and none loses anything. */
@@ -36,8 +36,8 @@ export class RootlessPlugin {
   readonly #users = new Map<number | undefined, UserContainers>();
   readonly #socket: CallSocket;
   readonly #sweeps: Rounds;
-  /** Since when the container of each endpoint has seemed ended. */
-  #endedSince = new Map<string, number>();
+  /** Since when the namespace of each endpoint has had no process. */
+  #emptySince = new Map<string, number>();
   #isConnected = false;
 
   constructor(private readonly options: RootlessPluginOptions) {
@@ -152,20 +152,20 @@ export class RootlessPlugin {
 
   /**
    * Finds the containers that have ended without a call, as by a crash or a logout. Invariant
-   * (P14): no process is left in the namespace of such a container.
+   * (P14): no process is left in the namespace of such a container, and Podman is not starting one.
    */
   #endedAmong(running: readonly ShareEndpoint[]): ShareEndpoint[] {
     const { sandboxes, time } = this.options;
     const pathOf = ({ sandbox }: ShareEndpoint): string => sandbox?.netns ?? '';
-    const suspects = running.filter(({ id }) => {
-      const user = this.#users.get(uidOf(id));
-      return user?.isPresent() !== true || user.reporter.endedIds.has(id);
-    });
-    const empty = sandboxes.emptyAmong(suspects.map(pathOf));
-    const ended = suspects.filter((endpoint) => empty.has(pathOf(endpoint)));
+    const emptyPaths = sandboxes.emptyAmong(running.map(pathOf));
+    const empty = running.filter((endpoint) => emptyPaths.has(pathOf(endpoint)));
     const nowMs = time.monotonicMs();
-    this.#endedSince = new Map(ended.map(({ id }) => [id, this.#endedSince.get(id) ?? nowMs]));
-    return ended.filter(({ id }) => nowMs - (this.#endedSince.get(id) ?? nowMs) >= endedForMs);
+    this.#emptySince = new Map(empty.map(({ id }) => [id, this.#emptySince.get(id) ?? nowMs]));
+    return empty.filter(({ id }) => {
+      const user = this.#users.get(uidOf(id));
+      const idleAtMs = user?.isPresent() === true ? user.reporter.listedAtMs : nowMs;
+      return idleAtMs - (this.#emptySince.get(id) ?? nowMs) >= emptyForMs;
+    });
   }
 }
 
