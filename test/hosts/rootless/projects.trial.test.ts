@@ -110,7 +110,8 @@ describeWherePossible(lacking, 'rootless projects', () => {
     await alice("kill -9 $(podman inspect -f '{{.State.ConmonPid}} {{.State.Pid}}' late)");
     await soon(async () => expect(await world.names()).not.toContain('late.user-alice'));
     await soon(async () => expect(await world.heldNamespaces('h2')).toBe(held - 1));
-    await alice('podman rm -f late');
+    // Podman's first attempt finds that the monitor is gone.
+    await alice('podman rm -f late || podman rm -f late');
   });
 
   it('show no warning, and name their users', async () => {

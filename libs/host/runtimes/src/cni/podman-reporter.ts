@@ -39,8 +39,8 @@ export interface PodmanReporterOptions extends Needs<'hostId' | 'time' | 'logger
 export interface PodmanUser {
   readonly uid: number;
   readonly maxBytes: { readonly list: number; readonly inspection: number };
-  /** False while the user has no session, and so no Podman. */
-  isPresent(): boolean;
+  /** False while the user has no session and so no Podman, or has made too many changes. */
+  mayBeAsked(): boolean;
   /** Returns the name or id with the user's domain. */
   fullName(name: string): string;
   /** Returns the containers with the names and labels that the user may have. */
@@ -120,7 +120,7 @@ export class PodmanReporter implements RuntimePlugin {
   /** Never rejects. Does not call Podman without need, since a call starts its service. */
   async reportAll({ describe }: Pick<ClusterSide, 'describe'>): Promise<void> {
     const { hostId: host, socket, endpoints, user, time } = this.options;
-    if (!existsSync(socket) || user?.isPresent() === false) return;
+    if (!existsSync(socket) || user?.mayBeAsked() === false) return;
     const isOwn = ({ id }: { readonly id: string }): boolean => uidOf(id) === user?.uid;
     const fullName = (name: string): string => user?.fullName(name) ?? name;
     const own = (await endpoints.list(cniIdStart)).filter(isOwn);

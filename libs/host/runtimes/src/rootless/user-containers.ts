@@ -98,6 +98,10 @@ export class UserContainers implements Caller, PodmanUser {
     return existsSync(join(this.options.root ?? '/', `run/user/${this.uid}`));
   }
 
+  mayBeAsked(): boolean {
+    return !this.#budget.isSpent() && this.isPresent();
+  }
+
   fullName(name: string): string {
     return fullName(name, this.admission);
   }
@@ -131,7 +135,7 @@ export class UserContainers implements Caller, PodmanUser {
       const given = readContainer(input, '', { isNew: false, isRootless: true });
       return void (await this.#interfaces.detach(this.#keyOf(given)));
     }
-    this.#budget.spend();
+    this.#budget.demand();
     // The id of a deleted account may go to another person.
     if ((await this.options.accountOf(this.uid)) !== this.admission.user)
       throw new SkeinError('forbidden', notAdmitted);

@@ -36,15 +36,25 @@ export class RequestBudget {
     this.#lastMs = time.monotonicMs();
   }
 
-  spend(): void {
+  isSpent(): boolean {
     const nowMs = this.time.monotonicMs();
     const earned = ((nowMs - this.#lastMs) / 1_000) * requestsPerSecond;
     this.#left = Math.min(requestsAtOnce, this.#left + earned);
     this.#lastMs = nowMs;
-    if (this.#left < 1) {
+    return this.#left < 1;
+  }
+
+  /** Counts a request that is made in any case. */
+  spend(): void {
+    this.#left -= 1;
+  }
+
+  /** Counts a request, or refuses it. */
+  demand(): void {
+    if (this.isSpent()) {
       const message = `Your containers change too often: the limit is ${requestsPerSecond} changes a second. Try again in a moment`;
       throw new SkeinError('limit_reached', message);
     }
-    this.#left -= 1;
+    this.spend();
   }
 }
