@@ -34,14 +34,18 @@ describeWherePossible(lacking, 'a rootless user', () => {
       expect(await create('secret')).toContain('Root has not admitted you');
       expect(await create('secret')).toBe(await create('nothing'));
     }
-    expect(await world.refused('h2', 'skein rootless allow bob --network nothing')).toContain('not found');
+    expect(await world.refused('h2', 'skein rootless allow bob --network nothing')).toContain(
+      'not found',
+    );
     expect(await world.on('h2', 'skein rootless list')).not.toContain('bob');
   });
 
   it("cannot attach the host's namespace, whatever path the call names", async () => {
     const call = `echo '${setupCall}' | /var/lib/skein-rootless/call setup /run/netns/skein-tunnel`;
     expect(await refused('alice', call)).toContain('is not yours');
-    expect(await refused('alice', `podman unshare sh -c "${call.replaceAll('"', '\\"')}"`)).toContain('is not yours');
+    expect(
+      await refused('alice', `podman unshare sh -c "${call.replaceAll('"', '\\"')}"`),
+    ).toContain('is not yours');
     expect(await world.on('h2', 'ip -o link')).not.toContain('eth7');
     expect(await world.heldNamespaces('h2')).toBe(1);
   });
@@ -54,7 +58,9 @@ describeWherePossible(lacking, 'a rootless user', () => {
   });
 
   it('is told that CNI is not for rootless containers', async () => {
-    expect(await refused('alice', `echo {} | CNI_COMMAND=ADD ${plugin}`)).toContain('need Podman 5');
+    expect(await refused('alice', `echo {} | CNI_COMMAND=ADD ${plugin}`)).toContain(
+      'need Podman 5',
+    );
   });
 
   it("cannot take root's name, and loses a short name to root for good", async () => {
@@ -68,7 +74,9 @@ describeWherePossible(lacking, 'a rootless user', () => {
     await world.on('h1', `docker run -d --name api --network web ${webServer('root-api')}`);
     await soon(async () => expect(await world.visit('api')).toBe('root-api'));
     await soon(async () =>
-      expect(await world.on('h1', 'skein endpoint show web api.user-alice --json')).not.toMatch(/short-names": "api/),
+      expect(await world.on('h1', 'skein endpoint show web api.user-alice --json')).not.toMatch(
+        /short-names": "api/,
+      ),
     );
     await world.on('h1', 'docker rm -f api');
     expect(await world.visit('api.user-alice')).toBe('rootless-api');
@@ -85,7 +93,9 @@ describeWherePossible(lacking, 'a rootless user', () => {
 
   it('publishes only a port that root has permitted', async () => {
     const site = run('site', '--label skein.publish=8443:80');
-    expect(await refused('alice', `${site} || { podman rm site; false; }`)).toContain('may publish no port');
+    expect(await refused('alice', `${site} || { podman rm site; false; }`)).toContain(
+      'may publish no port',
+    );
     await world.on('h2', 'skein rootless allow alice --port 8443');
     await alice(site);
     const fetch = () => world.on('h1', 'timeout 3 busybox wget -qO- 192.0.2.1:8443 || echo none');
@@ -103,7 +113,9 @@ describeWherePossible(lacking, 'a rootless user', () => {
 
   it("does not keep root's containers from starting by filling a namespace with routes", async () => {
     const routes = `awk 'BEGIN { for (n = 0; n < 300000; n++) printf "route add 100.%d.%d.%d/32 dev eth0\\n", 64 + n / 65536, n / 256 % 256, n % 256 }'`;
-    await alice(`${routes} | podman unshare nsenter -n -t $(podman inspect -f '{{.State.Pid}}' app) ip -batch -`);
+    await alice(
+      `${routes} | podman unshare nsenter -n -t $(podman inspect -f '{{.State.Pid}}' app) ip -batch -`,
+    );
     await world.on('h2', `docker run -d --name beside --network web ${webServer('beside')}`);
     expect(await world.visit('beside')).toBe('beside');
     expect(await world.visit('app')).toBe('rootless-app');

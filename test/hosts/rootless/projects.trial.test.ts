@@ -41,7 +41,9 @@ describeWherePossible(lacking, 'rootless projects', () => {
 
   async function expectProjectsServe(): Promise<void> {
     for (const [user, host] of users) {
-      await soon(async () => expect(await world.visit(`app.shop.user-${user}`)).toBe(`${user}-app`));
+      await soon(async () =>
+        expect(await world.visit(`app.shop.user-${user}`)).toBe(`${user}-app`),
+      );
       await soon(async () => expect(await fromApp(user, host, 'db')).toBe(`${user}-db`));
     }
   }
@@ -64,13 +66,15 @@ describeWherePossible(lacking, 'rootless projects', () => {
     expect(await fromApp('alice', 'h2', 'proxy')).toBe('none');
   });
 
-  it('show the real address of the client, and leave -p to Podman', async () => {
+  it('show the real address of the client, leave -p to Podman, and survive a reload', async () => {
     await alice(`podman run -d --name log --network web -p 8080:80 --stop-signal KILL busybox \
       sh -c 'echo log >index.html; exec httpd -fv'`);
     expect(await world.visit('log')).toBe('log');
     const proxy = await world.on('h1', 'docker exec proxy hostname -i');
     expect(await alice('podman logs log 2>&1')).toContain(proxy);
     expect(await world.on('h1', `busybox wget -qO- ${addressOf('h2')}:8080`)).toBe('log');
+    await alice('podman network reload log');
+    expect(await world.visit('log')).toBe('log');
     await alice('podman rm -f log');
   });
 
@@ -84,12 +88,14 @@ describeWherePossible(lacking, 'rootless projects', () => {
     await alice('podman pod rm -f -t 0 blog; podman rm -f own');
   });
 
-  it('leave a service while they are paused or unhealthy', async () => {
+  it('report their health', async () => {
     const state = () => world.on('h1', 'skein service show web db.shop.user-alice');
     await alice(`podman run -d --name sick --network web --health-cmd false --health-retries 1 \
       --health-interval 1s ${webServer('sick')}`);
     await soon(async () =>
-      expect(await world.on('h1', 'skein endpoint show web sick.user-alice')).toContain('unhealthy'),
+      expect(await world.on('h1', 'skein endpoint show web sick.user-alice')).toContain(
+        'unhealthy',
+      ),
     );
     expect(await state()).toContain('shop_db_1.user-alice');
     await alice('podman rm -f sick');
@@ -121,8 +127,10 @@ describeWherePossible(lacking, 'rootless projects', () => {
       const shown = problems.filter(({ isNote, code }) => !isNote && code !== 'connection_denied');
       expect(shown.map(({ detail }) => detail)).toEqual([]);
     });
-    expect(await world.on('h1', 'skein access list')).toMatch(/web\/alice +rootless-user +alice@h2/);
-    expect(await world.on('h1', 'skein events --since 1h')).toContain('wiki.user-alice');
+    expect(await world.on('h1', 'skein access list')).toMatch(
+      /web\/alice +rootless-user +alice@h2/,
+    );
+    expect(await world.on('h1', 'skein events --from 1')).toContain('wiki.user-alice');
   });
 
   it(

@@ -24,7 +24,9 @@ const needsPodman = 'Rootless containers need Podman 5 or later with netavark';
 /** Creates the networks in the user's Podman, which asks the agent. So this also tries the permission. */
 export async function openPodman({ user, uid }: Admission, networks: readonly string[]) {
   const refusal = (reason: string): SkeinError =>
-    new SkeinError('invalid_request', printableLine(reason).slice(0, 500));
+    new SkeinError('host_check_failed', printableLine(reason).slice(0, 500), {
+      facts: { hint: 'Nothing has changed. Mend that, and run the command again.' },
+    });
   if (!(await hasProgram('podman')))
     throw refusal(
       `${needsPodman}, and this machine has no Podman. Rootless Docker cannot use Skein`,

@@ -42,7 +42,9 @@ function beside(peer: 'of-root' | 'pasta', peerName: string, atLeast?: number): 
       const inspect = `podman inspect -f '{{.State.Pid}}' ${client}`;
       const pid = await hosts.on('h2', client === 'of-root' ? inspect : asUser(user, inspect));
       const address =
-        client === 'pasta' ? addressOf(outside) : await destinationOf(hosts, { client: server, server });
+        client === 'pasta'
+          ? addressOf(outside)
+          : await destinationOf(hosts, { client: server, server });
       const iperf = `nsenter -n -t ${pid} iperf3 --json -t ${seconds} -c ${address}`;
       return { iperf3: gigabitsIn(await hosts.on('h2', iperf)) };
     },

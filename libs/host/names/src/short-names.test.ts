@@ -5,10 +5,22 @@ import type { NamedEndpoint } from './zone-index';
 
 /** The last byte of its address is its number. Its sandbox has its name. */
 function container(number: number, name: string, more: Partial<NamedEndpoint> = {}): NamedEndpoint {
-  return { name, aliases: [], addresses: [`10.0.0.${number}/24`], sandbox: { netns: name }, ...more };
+  return {
+    name,
+    aliases: [],
+    addresses: [`10.0.0.${number}/24`],
+    sandbox: { netns: name },
+    ...more,
+  };
 }
 
-const ofProject = (number: number, service: string, project: string, user: string, isFirst = false) =>
+const ofProject = (
+  number: number,
+  service: string,
+  project: string,
+  user: string,
+  isFirst = false,
+) =>
   container(number, `${project}_${service}_1.user-${user}`, {
     user,
     service: `${service}.${project}.user-${user}`,
@@ -50,7 +62,11 @@ it.each([
   ['shop_app_1.user-bob', 'cache', 'forward'],
   ['shop_app_1.user-bob', 'go.user-alice', '10.0.0.7'],
 ])('%s finds %s at %s', (asker, name, expected) => {
-  const answer = lookUp({ name, type: 'A' }, { home: web, others: [inner], forwards: true, asker }, 0);
+  const answer = lookUp(
+    { name, type: 'A' },
+    { home: web, others: [inner], forwards: true, asker },
+    0,
+  );
   const found = answer.code === 'unserved' ? answer.vacant : answer;
   expect(found?.code === 'found' ? found.records[0]?.data : found?.code).toBe(expected);
 });

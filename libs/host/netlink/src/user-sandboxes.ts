@@ -30,7 +30,9 @@ const namespaceOf = (process: string): number | undefined => statOf(`/proc/${pro
 /** Returns the lowest id of a process in each network namespace. */
 function processesByNamespace(): Map<number | undefined, string> {
   const ids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
-  return new Map(ids.toSorted((one, other) => Number(other) - Number(one)).map((id) => [namespaceOf(id), id]));
+  return new Map(
+    ids.toSorted((one, other) => Number(other) - Number(one)).map((id) => [namespaceOf(id), id]),
+  );
 }
 
 export class UserSandboxes {

@@ -4,7 +4,14 @@ import * as fc from 'fast-check';
 import { endpointNames } from '../docker/plugin-core';
 import { confinedLabels, fullName } from './confinement';
 
-const alice = { user: 'alice', uid: 1_000, networks: ['web'], ports: [8_443, 8_444], limit: 32, since: 0 };
+const alice = {
+  user: 'alice',
+  uid: 1_000,
+  networks: ['web'],
+  ports: [8_443, 8_444],
+  limit: 32,
+  since: 0,
+};
 const ofShop = { 'com.docker.compose.project': 'shop', 'com.docker.compose.service': 'db' };
 
 function endpointOf(name: string, labels: Record<string, string>) {
@@ -18,8 +25,18 @@ it("leaves a user no name, service or project outside the user's domain", () => 
     ...['com.docker.swarm.service.name', 'com.docker.stack.namespace', 'COM.docker.swarm.x'],
     ...[userLabel, ' Skein.User', 'skein.apart', 'skein.copy', 'skein.short_names'],
   );
-  const texts = fc.oneof(fc.constantFrom('db', 'db.x', 'bob', 'True', 'x'.repeat(300)), fc.string());
-  const labels = fc.dictionary(fc.oneof(keys, fc.string().map((end) => `skein.${end}`)), texts, { maxKeys: 60 });
+  const texts = fc.oneof(
+    fc.constantFrom('db', 'db.x', 'bob', 'True', 'x'.repeat(300)),
+    fc.string(),
+  );
+  const labels = fc.dictionary(
+    fc.oneof(
+      keys,
+      fc.string().map((end) => `skein.${end}`),
+    ),
+    texts,
+    { maxKeys: 60 },
+  );
   const property = fc.property(texts, labels, (name, given) => {
     const endpoint = endpointOf(name, given);
     expect(endpoint.name).toMatch(/^ep-1$|\.user-alice$/);

@@ -57,7 +57,7 @@ function refusalOf([key, value]: [string, string], { user, ports }: Admission): 
   });
   if (isPermitted) return undefined;
   const which = ports.length === 0 ? 'no port' : `only the ports ${ports.join(', ')}`;
-  return `The label ${key} is refused: ${user} may publish ${which}. Use -p, or ask root to permit the port`;
+  return `The label ${key} is refused: ${user} may publish ${which}. Use -p, or ask root to run \`skein rootless allow USER --port PORT\``;
 }
 
 /** Returns the short names that root or another user has in a network, for running and stopped containers. */

@@ -76,7 +76,9 @@ async function send(bytes: string | Uint8Array): Promise<string> {
 }
 
 const call = (command: string, input: unknown): Promise<string> =>
-  send(`${JSON.stringify({ command, id: '0123456789', isRepeated: false, input: JSON.stringify(input) })}\n`);
+  send(
+    `${JSON.stringify({ command, id: '0123456789', isRepeated: false, input: JSON.stringify(input) })}\n`,
+  );
 
 const container = (options: object = {}, more: object = {}): object => ({
   container_id: 'a'.repeat(64),
@@ -123,7 +125,7 @@ it.each([
   [{ static_ips: ['10.1.0.9'] }, 'cannot choose its addresses'],
   [{ static_mac: '02:00:00:00:00:01' }, 'cannot choose its addresses'],
   [{ interface_name: '../x' }, 'The name of the interface'],
-  [{ aliases: ['a', 'b', 'c', 'd', 'e'] }, 'at most 4 aliases'],
+  [{ aliases: 'a b c d e f g h i'.split(' ') }, 'may have 8 aliases'],
 ])('refuses %j', async (options, refusal) => {
   expect(await call('setup', container(options))).toContain(refusal);
   expect(sent).toEqual([]);
@@ -161,11 +163,17 @@ it("detaches a user's endpoints with the permission, but not because its file is
 
 it('answers random calls, and passes on nothing that belongs to others', async () => {
   attached = [running('cni-12345678-a-1', { name: 'db' })];
-  const any = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.constantFrom('db', 'web', '../x', '\0', ['db']));
-  const changed = (...keys: string[]) => fc.dictionary(fc.constantFrom(...keys), any, { maxKeys: 2 });
+  const any = fc.oneof(
+    fc.jsonValue({ maxDepth: 2 }),
+    fc.constantFrom('db', 'web', '../x', '\0', ['db']),
+  );
+  const changed = (...keys: string[]) =>
+    fc.dictionary(fc.constantFrom(...keys), any, { maxKeys: 2 });
   const inputs = fc.oneof(
     any,
-    fc.tuple(fc.string(), fc.array(fc.domain())).map(([name, aliases]) => container({ aliases }, { container_name: name })),
+    fc
+      .tuple(fc.string(), fc.array(fc.domain()))
+      .map(([name, aliases]) => container({ aliases }, { container_name: name })),
     fc
       .tuple(
         changed('aliases', 'interface_name', 'static_ips', 'options'),
@@ -174,15 +182,21 @@ it('answers random calls, and passes on nothing that belongs to others', async (
       .map(([options, more]) => container(options, more)),
   );
   const commands = fc.constantFrom('setup', 'setup', 'teardown', 'create', 'ADD');
-  const property = fc.asyncProperty(commands, inputs, fc.uint8Array(), async (command, input, bytes) => {
-    expect((await call(command, input)).length).toBeLessThan(600);
-    expect(await send(Uint8Array.of(...bytes, 10))).toMatch(/^invalid_request/);
-  });
+  const property = fc.asyncProperty(
+    commands,
+    inputs,
+    fc.uint8Array(),
+    async (command, input, bytes) => {
+      expect((await call(command, input)).length).toBeLessThan(600);
+      expect(await send(Uint8Array.of(...bytes, 10))).toMatch(/^invalid_request/);
+    },
+  );
   await fc.assert(property, { seed: 1, numRuns: 500 });
   const attaches = sent.filter((body) => 'sandbox' in body);
   expect(attaches.length).toBeGreaterThan(20);
   for (const { name, aliases = [], sandbox, addresses } of attaches) {
-    for (const own of [name, aliases].flat()) expect(own).toMatch(/^ep-[0-9a-f]{12}$|\.user-alice$/);
+    for (const own of [name, aliases].flat())
+      expect(own).toMatch(/^ep-[0-9a-f]{12}$|\.user-alice$/);
     expect([sandbox, addresses]).toMatchObject([{ netns: ownNamespace }, undefined]);
   }
   for (const { endpointId = 'cni-u1000-' } of sent) expect(endpointId).toMatch(/^cni-u1000-/);

@@ -7,12 +7,14 @@ import { join } from 'node:path';
 import type { ClusterSide, ShareChanges } from '@skein/agent';
 import { Mutex } from '@skein/basics';
 import { podmanSocketOf, SkeinError, type EnrolledNetwork } from '@skein/contracts';
+import type { ShareEndpoint } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import { Deadline } from '@skein/messaging';
 import type { UserSandboxes } from '@skein/netlink';
 import type { NameFeed } from '@skein/resolver';
 import { hasPolicy, hasSelectiveEgress, isContainerId, namesByShortForm } from '@skein/share';
 import { projectLabel, refusedLabel, sandboxSchema, shortNamesLabel } from '@skein/share';
-import type { Admission, FullNames } from '@skein/share';
+import { givenNames, type Admission, type FullNames } from '@skein/share';
 import { ContainerInterfaces, uidOf, type InterfaceSpec } from '../cni/container-interfaces';
 import { existingNetwork, readContainer, statusOf } from '../cni/netavark-call';
 import { podmanLabels } from '../cni/podman-events';
@@ -25,7 +27,13 @@ import { ContainerStandings, type Standing } from '../projects/container-standin
 import { notAdmitted, type Caller } from './call-socket';
 import { confinedLabels, fullName, namesOfOthers } from './confinement';
 import type { RootlessCall } from './protocol';
-import { containerLimit, maxAliases, maxBytes, maxListed, RequestBudget } from './user-limits';
+import {
+  aliasesPerContainer,
+  containerLimit,
+  maxBytes,
+  maxListed,
+  RequestBudget,
+} from './user-limits';
 
 export interface UserContainersOptions extends Needs<'hostId' | 'endpoints' | 'time' | 'logger'> {
   readonly sandboxes: Pick<UserSandboxes, 'mountCallers'>;
@@ -41,6 +49,9 @@ export interface UserContainersOptions extends Needs<'hostId' | 'endpoints' | 't
 /** Below the time that the plugin waits for `create`. */
 const lookupMs = 8_000;
 const maxNameServers = 3;
+const maxFormerAddresses = 100;
+/** They must fit into one label. */
+const maxShortNames = 15;
 
 export class UserContainers implements Caller, PodmanUser {
   readonly maxBytes = maxBytes;
@@ -53,6 +64,7 @@ export class UserContainers implements Caller, PodmanUser {
   readonly #names: UserContainersOptions['names'];
   /** One attach at a time, so that the limit holds. */
   readonly #mutex = new Mutex();
+  #formerAddresses: readonly string[] = [];
 
   constructor(
     /** Its networks are empty once root has removed the user. */
@@ -132,8 +144,9 @@ export class UserContainers implements Caller, PodmanUser {
   async answer(call: RootlessCall, socket: Socket): Promise<object | undefined> {
     const { command, input } = call;
     if (command === 'teardown') {
-      const given = readContainer(input, '', { isNew: false, isRootless: true });
-      return void (await this.#interfaces.detach(this.#keyOf(given)));
+      const key = this.#keyOf(readContainer(input, '', { isNew: false, isRootless: true }));
+      for (const endpoint of await this.#interfaces.endpointsOf(key)) this.#noteFormer(endpoint);
+      return void (await this.#interfaces.detach(key));
     }
     this.#budget.demand();
     // The id of a deleted account may go to another person.
@@ -153,6 +166,12 @@ export class UserContainers implements Caller, PodmanUser {
     this.#demandPermitted(name);
     const limit = Deadline.after(lookupMs, () => time.monotonicMs());
     return endpoints.cluster.findNetwork(name, limit);
+  }
+
+  /** `podman network reload` asks for the same addresses again. The container gets its kept ones. */
+  #noteFormer({ addresses, mac }: ShareEndpoint): void {
+    const all = [...this.#formerAddresses, mac, ...addresses.map(withoutPrefix)];
+    this.#formerAddresses = all.slice(-maxFormerAddresses);
   }
 
   #keyOf(given: InterfaceSpec): InterfaceSpec {
@@ -195,7 +214,8 @@ export class UserContainers implements Caller, PodmanUser {
     const { endpoints } = this.options;
     const refusal = (message: string): SkeinError => new SkeinError('invalid_request', message);
     const key = this.#keyOf(given);
-    if (given.addresses.length > 0 || given.mac !== undefined)
+    const asked = [...given.addresses, ...(given.mac === undefined ? [] : [given.mac])];
+    if (asked.some((address) => !this.#formerAddresses.includes(address.toLowerCase())))
       throw refusal(
         'A rootless container cannot choose its addresses: leave out --ip and --mac-address',
       );
@@ -212,14 +232,9 @@ export class UserContainers implements Caller, PodmanUser {
     const aliases = [...new Set(given.aliases.map((alias) => alias.toLowerCase()))]
       .filter((alias) => !isContainerId(alias) && alias !== told.service?.split('.')[0])
       .map((alias) => this.fullName(alias));
-    if (aliases.length > maxAliases)
-      throw new SkeinError(
-        'limit_reached',
-        `A rootless container has at most ${maxAliases} aliases`,
-      );
 
     const network = endpoints.network(given.network) ?? (await this.#find(given.network));
-    await this.#makeRoom(network, key);
+    await this.#makeRoom(network, { ...key, aliases });
     const taken = this.#takenIn(network.id);
     const isNew = !endpoints.hasRun(network.id, [{ name, id: key.containerId }]);
     if (isNew && labels[projectLabel] === undefined && taken.has(given.name?.toLowerCase())) {
@@ -227,7 +242,15 @@ export class UserContainers implements Caller, PodmanUser {
       throw new SkeinError('endpoint_name_taken', message);
     }
     const shortNames = shortNamesOf({ ...told, aliases }, (short) => !taken.has(short));
-    return { ...key, name, aliases, told, labels: { ...labels, ...shortNames } };
+    return {
+      ...key,
+      addresses: [],
+      mac: undefined,
+      name,
+      aliases,
+      told,
+      labels: { ...labels, ...shortNames },
+    };
   }
 
   /** The user's stopped containers give their addresses up before a new one is refused. */
@@ -241,6 +264,11 @@ export class UserContainers implements Caller, PodmanUser {
     const others = running.filter(({ id }) => !replaced.some((own) => own.id === id));
     if (others.length >= limit) {
       const message = `You have ${limit} containers in network ${network.name} on this host, which is the limit`;
+      throw new SkeinError('limit_reached', message);
+    }
+    const aliases = [key, ...others.map(givenNames)].flatMap((names) => names.aliases);
+    if (aliases.length > limit * aliasesPerContainer) {
+      const message = `Your containers may have ${limit * aliasesPerContainer} aliases in network ${network.name} on this host`;
       throw new SkeinError('limit_reached', message);
     }
     const stopped = endpoints.stopped.filter(
@@ -275,5 +303,5 @@ function shortNamesOf(names: FullNames, isFree: (name: string) => boolean): Reco
   const free = [...namesByShortForm(names).keys()].filter(
     (short) => short.length < 64 && isFree(short),
   );
-  return free.length === 0 ? {} : { [shortNamesLabel]: free.join() };
+  return free.length === 0 ? {} : { [shortNamesLabel]: free.slice(0, maxShortNames).join() };
 }

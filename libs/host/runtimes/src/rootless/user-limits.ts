@@ -9,8 +9,8 @@ import type { Admission } from '@skein/share';
 export const maxBytes = { list: 2 ** 21, inspection: 2 ** 17 };
 /** The most containers in the list of the user's Podman. */
 export const maxListed = 500;
-/** An alias that two containers share may get an address too. */
-export const maxAliases = 4;
+/** On average. An alias that two containers share may get an address too. */
+export const aliasesPerContainer = 4;
 /** With the addresses of its service and aliases, a container takes four at most. So half stay. */
 const shareOfSubnet = 1 / 8;
 /** Enough to start and describe all containers at a boot. */
