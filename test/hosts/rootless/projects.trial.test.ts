@@ -147,7 +147,10 @@ describeWherePossible(lacking, 'rootless projects', () => {
   );
 
   it('leave no endpoint and no namespace after a logout', async () => {
-    await world.on('h2', 'rm /var/lib/systemd/linger/alice; systemctl stop user-runtime-dir@1000');
+    await world.on(
+      'h2',
+      'rm /var/lib/systemd/linger/alice; systemctl stop user@1000; systemctl stop user-runtime-dir@1000',
+    );
     await soon(async () => {
       expect((await world.names()).join()).not.toContain('user-alice');
       expect(await world.heldNamespaces('h2')).toBe(0);
