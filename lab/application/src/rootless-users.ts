@@ -13,22 +13,23 @@ ExecStart=sh -c "mkdir /dev/.proc; mount -t proc proc /dev/.proc; mknod -m 666 /
 [Install]
 WantedBy=multi-user.target`;
 
+/** Podman cannot put its overlay file systems on the host's own one. */
+const homeOf = (user: string): string => `/var/lib/containers/${user}`;
+
 /** Returns a command that runs the script as in a session of the user. */
 export function asUser(user: string, script: string): string {
   const folder = `/run/user/$(id -u ${user})`;
-  const session = `HOME=/home/${user} XDG_RUNTIME_DIR=${folder} DBUS_SESSION_BUS_ADDRESS=unix:path=${folder}/bus`;
+  const session = `HOME=${homeOf(user)} XDG_RUNTIME_DIR=${folder} DBUS_SESSION_BUS_ADDRESS=unix:path=${folder}/bus`;
   const quoted = script.replaceAll("'", `'\\''`);
-  return `setpriv --reuid ${user} --regid ${user} --init-groups env -C /home/${user} ${session} sh -ec '${quoted}'`;
+  return `setpriv --reuid ${user} --regid ${user} --init-groups env -C ${homeOf(user)} ${session} sh -ec '${quoted}'`;
 }
 
 /** The user lingers, and has the image `busybox`. */
 export async function addRootlessUser(hosts: Hosts, host: HostId, user: string): Promise<void> {
-  // A home folder is on an overlay file system, on which Podman cannot put its own.
-  const settings = `mkdir -p .config/containers; printf '[storage]\\ndriver="vfs"\\n' >.config/containers/storage.conf`;
   await hosts.on(
     host,
     `echo '${wholeProcUnit}' >/etc/systemd/system/whole-proc.service; systemctl enable -q --now whole-proc
-     useradd -m ${user}; install -D /dev/null /var/lib/systemd/linger/${user}; systemctl start user@$(id -u ${user})
-     ${busyboxArchive} | ${asUser(user, `${settings}; podman import -q - busybox`)}`,
+     useradd -md ${homeOf(user)} ${user}; install -D /dev/null /var/lib/systemd/linger/${user}; systemctl start user@$(id -u ${user})
+     ${busyboxArchive} | ${asUser(user, 'podman import -q - busybox')}`,
   );
 }

@@ -81,7 +81,7 @@ describeWherePossible(lacking, 'rootless projects', () => {
   it('run as a pod, with a user namespace of their own, and as a Quadlet', async () => {
     await alice(`podman pod create --network web blog; podman run -d --pod blog ${webServer('blog')}
       podman run -d --name own --userns keep-id --user 0 --network web ${webServer('own')}
-      mkdir .config/containers/systemd; echo '${quadlet}' >.config/containers/systemd/wiki.container
+      mkdir -p .config/containers/systemd; echo '${quadlet}' >.config/containers/systemd/wiki.container
       systemctl --user daemon-reload; systemctl --user start wiki`);
     for (const name of ['blog', 'own', 'wiki'])
       await soon(async () => expect(await world.visit(name)).toBe(name));

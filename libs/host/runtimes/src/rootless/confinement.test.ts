@@ -19,7 +19,7 @@ function endpointOf(name: string, labels: Record<string, string>) {
   return { name: 'ep-1', ...endpointNames(confined).names };
 }
 
-it("leaves a user no name, service or project outside the user's domain", () => {
+it("leaves a user no name, service or project outside the user's domain", async () => {
   const keys = fc.constantFrom(
     ...['project', 'service', 'version', 'oneoff'].map((key) => `com.docker.compose.${key}`),
     ...['com.docker.swarm.service.name', 'com.docker.stack.namespace', 'COM.docker.swarm.x'],
@@ -46,7 +46,7 @@ it("leaves a user no name, service or project outside the user's domain", () => 
     expect(ofSkein.filter((key) => key !== refusedLabel)).toEqual([userLabel]);
     expect(endpoint.labels[userLabel]).toBe('alice');
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
 
 it.each([
