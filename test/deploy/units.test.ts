@@ -78,7 +78,7 @@ describeWherePossible(lacking, 'systemd', () => {
       const paths = [
         ...instances.map((name) => `skein@${name}.service`),
         ...['skein-agent.service', 'skein-shutdown.service', 'skein.target'],
-        'skein-plugin-proxy.service',
+        ...['skein-plugin-proxy.service', 'skein-podman@.socket', 'skein-podman@.service'],
       ];
       const verify = ['verify', '--man=no', ...paths.map((name) => join(folder, name))];
       const env = { PATH: process.env['PATH'] };

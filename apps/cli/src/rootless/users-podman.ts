@@ -2,10 +2,9 @@
 // nothing into the user's folders: it asks the API that systemd runs as that user.
 
 import { Readable } from 'node:stream';
-import { podmanSocketOf } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { systemctl } from '@skein/install';
-import { printableLine } from '@skein/machine';
+import { podmanSocketOf, printableLine } from '@skein/machine';
 import type { Admission } from '@skein/share';
 import * as z from 'zod';
 import { askEngine, refusalOf } from '../client/engine';

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Agent } from '@skein/agent';
-import { admissionsName, admissionsSocketName } from '@skein/contracts';
+import { admissionsName, admissionsSocketName } from '@skein/machine';
 import { loadLibc, UserSandboxes } from '@skein/netlink';
 import { NameserversFile, type NameFeed } from '@skein/resolver';
 import { RootlessPlugin } from '@skein/runtimes';

@@ -11,11 +11,3 @@ export const podmanSetupSchema = z.object({
   folder: z.string(),
 });
 export type PodmanSetup = z.output<typeof podmanSetupSchema>;
-
-/** In the agent's state folder: the users that `skein rootless allow` has admitted. */
-export const admissionsName = 'rootless-users.json';
-/** Beside it. The agent reads that file when root connects, and answers when it has followed it. */
-export const admissionsSocketName = 'rootless.sock';
-
-/** Where systemd lets root reach the Podman of a user. */
-export const podmanSocketOf = (uid: number): string => `/run/skein-podman/${uid}.sock`;

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { createConnection } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { stdout } from '@skein/machine';
+import { readText, stdout } from '@skein/machine';
 import type { RootlessAnswer, RootlessCall } from './protocol';
 
 /** The agent may be restarting, or the host booting. It also finds out by itself that a container has ended. */
@@ -14,7 +14,11 @@ const pauseMs = 200;
 
 async function ask(path: string, command: RootlessCall['command']): Promise<RootlessAnswer> {
   const signal = AbortSignal.timeout(waitSeconds[command] * 1_000);
-  const call = { command, id: randomBytes(5).toString('hex'), input: await text(process.stdin) };
+  const call = {
+    command,
+    id: randomBytes(5).toString('hex'),
+    input: readText('-', 'the call of netavark'),
+  };
   for (let isRepeated = false; !signal.aborted; await sleep(pauseMs)) {
     const socket = createConnection({ path, signal });
     socket.write(`${JSON.stringify({ ...call, isRepeated } satisfies RootlessCall)}\n`);

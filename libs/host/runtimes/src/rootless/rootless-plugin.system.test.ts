@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { withGivenRegistry } from '@skein/agent/test';
-import { admissionsName, SkeinError, type ShareEndpoint } from '@skein/contracts';
-import { systemTime } from '@skein/machine';
+import { SkeinError, type ShareEndpoint } from '@skein/contracts';
+import { admissionsName, systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import * as fc from 'fast-check';
 import { socketName } from './protocol';
@@ -46,8 +46,13 @@ beforeEach(async () => {
   const { endpoints } = withGivenRegistry({ time: systemTime, request, share });
   endpoints.cluster.connect();
   plugin = new RootlessPlugin({
-    ...{ hostId: 'h1', endpoints, time: systemTime, logger: silentLogger },
-    ...{ root, stateDir: root, folder: join(root, 'public') },
+    hostId: 'h1',
+    endpoints,
+    time: systemTime,
+    logger: silentLogger,
+    root,
+    stateDir: root,
+    folder: join(root, 'public'),
     names: { expectServers: async () => undefined, useServers: () => undefined },
     searchDomains: () => [],
     accountOf: async () => alice.user,
@@ -88,7 +93,11 @@ const container = (options: object = {}, more: object = {}): object => ({
   ...more,
 });
 const running = (id: string, more: object = {}): Partial<ShareEndpoint> => ({
-  ...{ id, host: 'h1', networkId: web.id, name: id, aliases: [] },
+  id,
+  host: 'h1',
+  networkId: web.id,
+  name: id,
+  aliases: [],
   ...more,
 });
 

@@ -52,3 +52,11 @@ export function remedyFor(program: string, home: string): string {
 /** In the agent's identity folder. The agent writes its status as JSON to each connection, and closes it. */
 export const statusSocketName = 'status.sock';
 export const withdrawSocketName = 'withdraw.sock';
+
+/** In the agent's state folder: the users that `skein rootless allow` has admitted. */
+export const admissionsName = 'rootless-users.json';
+/** Beside it. The agent reads that file when root connects, and answers when it has followed it. */
+export const admissionsSocketName = 'rootless.sock';
+
+/** Where systemd lets root reach the Podman of a user. */
+export const podmanSocketOf = (uid: number): string => `/run/skein-podman/${uid}.sock`;
