@@ -52,6 +52,7 @@ const directives: Readonly<Record<number, string>> = {
   234: 'CacheDirectoryMode RuntimeDirectoryMode StateDirectoryMode',
   235: 'CacheDirectory LockPersonality RuntimeDirectoryPreserve',
   242: 'ProtectHostname RestrictSUIDSGID',
+  243: 'ExecCondition',
   244: 'ProtectKernelLogs',
   245: 'ProtectClock',
   247: 'LoadCredential ProtectProc',

@@ -1,6 +1,7 @@
 // A rootless user is not trusted. alice is admitted to `web`, and bob is not.
 
 import { beforeAll, expect, it } from '@jest/globals';
+import { advised } from '@skein/advice';
 import { asUser } from '@skein/application';
 import { describeWherePossible } from '../../support/where-possible';
 import { lacking, soon, webServer } from '../booted-hosts';
@@ -93,10 +94,12 @@ describeWherePossible(lacking, 'a rootless user', () => {
 
   it('publishes only a port that root has permitted', async () => {
     const site = run('site', '--label skein.publish=8443:80');
-    expect(await refused('alice', `${site} || { podman rm site; false; }`)).toContain(
-      'may publish no port',
+    const refusal = await refused('alice', `${site} || { podman rm site; false; }`);
+    const values = { USER: 'alice', PORT: '8443' };
+    await world.on(
+      'h2',
+      advised('rootless/confinement: skein rootless allow --port', refusal, values),
     );
-    await world.on('h2', 'skein rootless allow alice --port 8443');
     await alice(site);
     const fetch = () => world.on('h1', 'timeout 3 busybox wget -qO- 192.0.2.1:8443 || echo none');
     await soon(async () => expect(await fetch()).toBe('rootless-site'));
@@ -120,6 +123,22 @@ describeWherePossible(lacking, 'a rootless user', () => {
     expect(await world.visit('beside')).toBe('beside');
     expect(await world.visit('app')).toBe('rootless-app');
     expect(await world.faultsOf('h2')).toBe('[]');
+  });
+
+  it('is admitted and removed by the commands that the messages name', async () => {
+    const create = 'podman network create --ignore -d skein web';
+    const values = { USER: 'bob', NETWORK: 'web' };
+    const refusal = await refused('bob', create);
+    await world.on(
+      'h2',
+      advised('rootless/call-socket: skein rootless allow --network', refusal, values),
+    );
+    await world.as('bob', 'h2', run('admitted'));
+    const plan = () => world.on('h1', 'skein access remove bob --dry-run');
+    const step = 'access/removal-plan: skein rootless remove';
+    await world.on('h2', await soon(async () => advised(step, await plan())));
+    await soon(async () => expect(await world.names()).not.toContain('admitted.user-bob'));
+    await soon(async () => expect(await plan()).not.toContain('rootless'));
   });
 
   it("does not pass the permission on to the next account with the user's id", async () => {

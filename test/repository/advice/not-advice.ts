@@ -2,7 +2,7 @@
 
 /** These commands change nothing, so no fault can end with them. */
 export const onlyReads =
-  / (doctor|status|show|list|top|addresses|keys|alarms)$| --help$|: skein (export|cluster test|doctor --all|explain --connect)$/;
+  / (doctor|status|show|list|top|addresses|keys|alarms|podman info)$| --help$|: skein (export|cluster test|doctor --all|explain --connect)$/;
 
 /** These texts describe something, or are no message. */
 const mentions = [
@@ -32,6 +32,7 @@ const mentions = [
   'machine/rule-checks: nft',
   'messaging/credentials: skein authority create',
   'nats/nats: skein nats credentials',
+  'rootless/rootless: podman run',
   'setup/leave: skein agent install',
 ];
 

@@ -152,10 +152,7 @@ async function save(admissions: readonly Admission[]): Promise<void> {
   const field = String(issue?.path[1] ?? 'user');
   if (issue) throw invalidField(optionOfField[field] ?? field, `is not valid: ${issue.message}`);
   if (!existsSync(stateDir))
-    throw new SkeinError(
-      'unavailable',
-      "This machine is in no cluster: run 'skein init' or 'skein join'",
-    );
+    throw new SkeinError('unavailable', 'This machine is not a host of a cluster');
   putFile(stateDir, { path: admissionsName, mode: 0o600, text: `${JSON.stringify(admissions)}\n` });
   const path = join(stateDir, admissionsSocketName);
   const socket = createConnection({ path, signal: AbortSignal.timeout(followWithinMs) });
