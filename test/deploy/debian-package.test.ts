@@ -115,7 +115,7 @@ describeWherePossible(lacking, 'the Debian package', () => {
     expect(lacking.filter((name) => !/^(golang-go\.crypto|@koromix\/)/.test(name))).toEqual([]);
   });
 
-  it('starts only programs that it contains', () => {
+  it('starts only programs that it contains, and the Podman of rootless users', () => {
     const units = execFileSync('sh', [
       '-c',
       `dpkg-deb --fsys-tarfile "$1" | tar -xO --wildcards './lib/systemd/system/*'`,
@@ -127,7 +127,7 @@ describeWherePossible(lacking, 'the Debian package', () => {
       ([, path]) => path,
     );
     expect(new Set(programs)).toEqual(
-      new Set(['/usr/lib/skein/node', '/usr/lib/skein/nats/nats-server']),
+      new Set(['/usr/lib/skein/node', '/usr/lib/skein/nats/nats-server', 'podman']),
     );
     // A distribution's nats-server starts at its installation, without a password.
     expect(ask('--field', archive, 'Depends', 'Recommends')).not.toContain('nats');
