@@ -165,6 +165,23 @@ const steps = {
     return { idle: trackedConnection(21_001), halfClosed: trackedConnection(21_002) };
   },
 
+  /** Counts the packets of each short connection that take the VXLAN device. */
+  async pairs() {
+    const connections = 200;
+    const sent = (): number =>
+      Number(inside('sk-h1-100', 'grep vxlan0 /proc/net/dev').trim().split(/\s+/)[10]);
+    const ordinaryPackets = async (): Promise<number> => {
+      const before = sent();
+      await one.run('ask', tcp(addressOfB), connections);
+      return (sent() - before) / connections;
+    };
+    await program(options);
+    const untracked = await ordinaryPackets();
+    await program(options, app);
+    const tracked = await ordinaryPackets();
+    return { untracked, tracked, throughService: await one.run('ask', tcp(vip4), 1) };
+  },
+
   async operatorRule() {
     await cachedConnection('ruled');
     inside(

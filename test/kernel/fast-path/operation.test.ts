@@ -41,6 +41,14 @@ it('keeps idle and half-closed connections tracked', () => {
   expect(halfClosed.seconds).toBeGreaterThan(3_000);
 });
 
+it('takes all of a connection but its SYN, until the network tracks connections', () => {
+  const { untracked, tracked, throughService } = observed.pairs;
+  expect(untracked).toBeGreaterThanOrEqual(1);
+  expect(untracked).toBeLessThan(2);
+  expect(tracked).toBeGreaterThanOrEqual(3);
+  expect(throughService).toEqual({ [answer]: 1 });
+});
+
 it("lets a new rule of the host's firewall see a busy connection", () => {
   expect(observed.operatorRule).toEqual([answer]);
 });

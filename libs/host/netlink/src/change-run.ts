@@ -209,9 +209,10 @@ export class ChangeRun {
     const { open, wireguard } = this.machine;
     switch (object.kind) {
       case 'sysctl':
-        return atPlaceOf(object, namespace, () =>
+        atPlaceOf(object, namespace, () =>
           writeSysctl(object.name, object.value, object.isRequired),
         );
+        return this.machine.fastPath.followTracking(object.netns, namespace);
       case 'link':
         if (object.type === 'wireguard' && (replaces || found === undefined)) {
           const privateKey = this.privateKeys.get(object.publicKey);

@@ -31,6 +31,8 @@ export interface CachedNetwork {
   readonly tunnel: number;
   readonly uplink: number;
   readonly hostUplink: number;
+  /** Its bridge does not call the firewall, so no rule there reads a port. */
+  readonly isUntracked: boolean;
 }
 
 const words = (...values: number[]): Buffer => struct(...values.map((word) => [4, word] as const));
@@ -119,8 +121,13 @@ export class CacheProgram {
     this.#put('settings', 0, words(this.#generation, this.#card, this.vxlanPort, 0, 0));
   }
 
-  setNetwork(number: number, { vni, clear, tunnel, uplink, hostUplink }: CachedNetwork): void {
-    this.#put('networks', number, words(vni, clear, tunnel, uplink, hostUplink));
+  setNetwork(number: number, network: CachedNetwork): void {
+    const { vni, clear, tunnel, uplink, hostUplink, isUntracked } = network;
+    this.#put(
+      'networks',
+      number,
+      words(vni, clear, tunnel, uplink, hostUplink, Number(isUntracked)),
+    );
   }
 
   /** 0: no card. Links of tcx need no qdisc, which would be in the way of other programs. */

@@ -6,6 +6,10 @@
 //   container ◄─ leave ◄┄┄ bridge, rules, NAT ┄┄ arrive ◄─ vxlan0 ◄┄┄ the host ┄┄ arrive_card ◄─
 //             ◄═════════════════════════════════ arrive ◄════ over the uplink ════════╝
 //
+// In a network that tracks no connections, nothing on the bridge reads a port. One entry then serves
+// all TCP connections of a *pair* of addresses. Their SYNs and resets still take the ordinary path,
+// so that path alone decides whether a connection opens.
+//
 // A packet on the ordinary path (┄) carries a ticket in `tc_index`, by which the next program
 // recognizes it. Run `npm run fast-path` after a change.
 
@@ -28,10 +32,15 @@ enum { HAS_TUNNEL_MARKS = 0xffff };
 // In place of a ticket: a copy that only connection tracking is to see. `leave` drops it.
 enum { ONLY_TRACKED = 0xfffe };
 
+// Added to the protocol in the flow of a pair. No packet has such a protocol.
+enum { OF_PAIR = 0x100 };
+// The VXLAN device chooses a connection's outer port from this default range of the kernel.
+enum { FIRST_OUTER_PORT = 32768, OUTER_PORTS = 60999 - FIRST_OUTER_PORT };
+
 // The agent writes `settings`, `networks` and `card_peers`. A new generation ends all entries.
 struct settings { __u32 generation, card, vxlan_port, is_uplink_broken, are_marks_passed_on; };
 // The indexes of devices, or 0. A filter's class is the number of its network.
-struct network { __u32 vni, clear, tunnel, uplink, host_uplink; };
+struct network { __u32 vni, clear, tunnel, uplink, host_uplink, is_untracked; };
 
 // An entry that is not LEARNED has only its flow and its age, and gives way to any other flow.
 // OPENING: a SYN has passed the other way. CLOSING: a FIN or a reset has passed either way.
@@ -115,10 +124,48 @@ INLINE bool is_alive(const struct entry *entry, __u32 generation, __u64 now_ns) 
   return entry->generation == generation && now_ns - entry->learned_ns < LIFETIME_NS;
 }
 
+INLINE bool fits_path(const struct packet *packet, const struct entry *entry, __u64 now_ns) {
+  return packet->size <= entry->largest || packet->size <= largest_on(path_of(entry, now_ns));
+}
+
+// Until the clock ticks, a packet may be in one burst with the watched one, and overtake it.
+INLINE bool may_overtake(const struct entry *entry, __u64 now_ns) {
+  return now_ns == entry->learned_ns && !entry->was_bare;
+}
+
+INLINE bool may_join_pair(const struct packet *packet) {
+  return packet->head.flow.protocol == IPPROTO_TCP && (packet->flags & ~FIN) == ACK;
+}
+
+// Connections that differ in their TTL or class get two entries, instead of taking turns in one.
+INLINE void forget_ports(struct head *head) {
+  head->flow.ports = head->ttl << 16 | head->dscp;
+  head->flow.protocol |= OF_PAIR;
+}
+
+INLINE bool is_of_pair(const struct entry *entry) { return entry->before.flow.protocol & OF_PAIR; }
+
+// Returns whether the entry of the packet's pair forwards it, and copies that entry.
+INLINE bool look_up_pair(const struct packet *packet, __u32 generation, struct entry *entry) {
+  if (!may_join_pair(packet)) return false;
+  struct head pair = packet->head;
+  forget_ports(&pair);
+  struct slot *slot = slot_of(&pair.flow);
+  if (!slot || !is_of_pair(&slot->entry)) return false;
+  bpf_spin_lock(&slot->lock);
+  *entry = slot->entry;
+  bpf_spin_unlock(&slot->lock);
+  __u64 now_ns = bpf_ktime_get_coarse_ns();
+  return entry->stage == LEARNED && is_alive(entry, generation, now_ns) &&
+         IS_EQUAL(entry->before, pair) && fits_path(packet, entry, now_ns) &&
+         !may_overtake(entry, now_ns);
+}
+
 enum advice { WATCH, PASS, REPEAT };
 
 // Copies the entry of the packet's slot, and returns what to do with the packet.
 INLINE enum advice look_up(const struct packet *packet, __u32 generation, struct entry *entry) {
+  if (look_up_pair(packet, generation, entry)) return REPEAT;
   if (is_signal(packet) && packet->flags != (SYN | ACK)) return PASS;
   struct slot *slot = slot_of(&packet->head.flow);
   if (!slot) return PASS;
@@ -134,11 +181,8 @@ INLINE enum advice look_up(const struct packet *packet, __u32 generation, struct
   if (stage != LEARNED) return is_own && stage == CLOSING && packet->is_bare ? PASS : WATCH;
   // A flow keeps its slot, so a flood of new flows can't push it out.
   if (!is_own) return PASS;
-  if (!IS_EQUAL(entry->before, packet->head)) return WATCH;
-  if (packet->size > entry->largest && packet->size > largest_on(path_of(entry, now_ns)))
-    return WATCH;
-  // Until the clock ticks, the packet may be in one burst with the watched one, and overtake it.
-  return now_ns == entry->learned_ns && !entry->was_bare ? PASS : REPEAT;
+  if (!IS_EQUAL(entry->before, packet->head) || !fits_path(packet, entry, now_ns)) return WATCH;
+  return may_overtake(entry, now_ns) ? PASS : REPEAT;
 }
 
 INLINE void remember(const struct entry *entry) {
@@ -253,6 +297,12 @@ INLINE bool fits_card(struct __sk_buff *skb, const struct packet *packet, __u32 
   return !is_batch && outer_length <= LARGEST_IP_PACKET;
 }
 
+// As the kernel's udp_flow_src_port(), so that a card spreads a pair's connections over its queues.
+INLINE __be16 outer_port_of(struct __sk_buff *skb) {
+  const __u32 hash = bpf_get_hash_recalc(skb), mixed = hash ^ hash << 16;
+  return bpf_htons(FIRST_OUTER_PORT + ((__u64)mixed * OUTER_PORTS >> 32));
+}
+
 // Returns false, and leaves the packet as it is, if the kernel refuses.
 INLINE bool make_room(struct __sk_buff *skb) {
   return !bpf_skb_adjust_room(skb, OUTER_BYTES, BPF_ADJ_ROOM_MAC, BPF_F_ADJ_ROOM_FIXED_GSO |
@@ -331,6 +381,7 @@ SEC("tc") int arrive(struct __sk_buff *skb) {
   const __u32 exit = entry->after.flow.device;
   if (exit == network->tunnel && exit != CLEAR_DEVICE) return bpf_redirect(exit, 0);
   if (exit != CLEAR_DEVICE) return deliver_to_port(skb, exit, is_between_agents(flow));
+  if (is_of_pair(entry)) entry->outer.udp.source = outer_port_of(skb);
   if (!entry->has_outer || !fits_card(skb, &packet, skb->len - ETH_HLEN + OUTER_BYTES) ||
       !can_hand_over(host, own, network) || !make_room(skb))
     return bpf_redirect(network->clear, 0);
@@ -367,6 +418,11 @@ SEC("tc") int leave(struct __sk_buff *skb) {
   // The packet may have begun a tracked connection, which changes where its replies go.
   struct flow translated_reply = reversed(&entry->before.flow);
   if (!is_signal(&packet)) forget(&reply, &translated_reply);
+  const int after_device = offsetof(struct flow, addresses);
+  const bool is_only_bridged = is_equal(&entry->before.flow.addresses, &entry->after.flow.addresses,
+                                        sizeof(struct head) - after_device);
+  if (network->is_untracked && is_only_bridged && entry->before.flow.protocol == IPPROTO_TCP)
+    forget_ports(&entry->before), forget_ports(&entry->after);
   // Older kernels can't clear the marks of tunnel offload, which must not reach another card.
   if (device == network->clear || device == network->tunnel || device == network->uplink)
     entry->has_outer = false;
@@ -454,9 +510,11 @@ SEC("tc") int arrive_card(struct __sk_buff *skb) {
     struct arrival *arrival = element(&arrivals, ticket % ARRIVALS);
     if (arrival) *arrival = (struct arrival){ *flow, outer, generation, ticket };
   }
-  if (advice != REPEAT || !entry->has_outer || !IS_EQUAL(entry->outer, outer)) return ORDINARY;
+  if (advice != REPEAT || !entry->has_outer) return ORDINARY;
+  if (is_of_pair(entry)) outer.udp.source = entry->outer.udp.source;
+  if (!IS_EQUAL(entry->outer, outer)) return ORDINARY;
   // The flow's next packets would overtake this one, so they take the VXLAN device too.
-  if (!is_plain) return forget(flow, NULL), ORDINARY;
+  if (!is_plain) return forget(&entry->before.flow, NULL), ORDINARY;
   struct network *network = element(&networks, entry->network);
   if (!network || !can_hand_over(host, own, network)) return ORDINARY;
 

@@ -5,6 +5,7 @@ import { hostNetns, type Change, type FastCount, type FastDevice } from '@skein/
 import type { Libc } from '../libc';
 import type { FoundLink } from '../link-messages';
 import type { Open, OpenNamespace } from '../open-namespace';
+import { readSysctl } from '../sysctls';
 import { existingLink } from '../write-links';
 import { CacheProgram, maxNetworks } from './cache-program';
 import {
@@ -41,6 +42,7 @@ interface Network {
   readonly devices: Map<string, { readonly role: FastDevice['role']; readonly index: number }>;
   /** The index of the host's end of the uplink, if that has its filter. Otherwise 0. */
   hostUplink: number;
+  isUntracked: boolean;
 }
 
 export class FastPath {
@@ -105,6 +107,18 @@ export class FastPath {
     this.#followCard();
   }
 
+  /** Invariant (P10): call when a setting of the namespace has changed, before `forgetFlows`. */
+  followTracking(netns: string, namespace: OpenNamespace): void {
+    const network = this.#networks.get(netns);
+    if (network === undefined) return;
+    network.isUntracked = namespace.inside(() =>
+      ['iptables', 'ip6tables'].every(
+        (tables) => readSysctl(`net/bridge/bridge-nf-call-${tables}`) === '0',
+      ),
+    );
+    this.#describe(network);
+  }
+
   /** Call when a namespace is removed. */
   forget(netns: string): void {
     const network = this.#networks.get(netns);
@@ -136,7 +150,7 @@ export class FastPath {
     if (error !== undefined) throw error;
     network.devices.set(device, { role, index: link.index });
     if (role === 'uplink') network.hostUplink = this.#putHostEnd(program, namespace, link, vni);
-    this.#describe(network);
+    this.followTracking(netns, namespace);
     socket.run(
       putFilter(blocks.arrive, program.filter('arrive'), network.number),
       putFilter(blocks.leave, program.filter('leave'), network.number),
@@ -182,16 +196,16 @@ export class FastPath {
     let number = 1;
     while (taken.has(number)) number += 1;
     if (number >= maxNetworks) throw new Error(`it serves at most ${maxNetworks - 1} networks`);
-    const network = { number, vni, devices: new Map(), hostUplink: 0 };
+    const network = { number, vni, devices: new Map(), hostUplink: 0, isUntracked: false };
     this.#networks.set(netns, network);
     return network;
   }
 
-  #describe({ number, vni, devices, hostUplink }: Network): void {
+  #describe({ number, vni, devices, hostUplink, isUntracked }: Network): void {
     const indexes = { clear: 0, tunnel: 0, uplink: 0, port: 0 };
     for (const { role, index } of devices.values()) indexes[role] = index;
     const uplink = hostUplink === 0 ? 0 : indexes.uplink;
-    this.#program?.setNetwork(number, { ...indexes, vni, uplink, hostUplink });
+    this.#program?.setNetwork(number, { ...indexes, vni, uplink, hostUplink, isUntracked });
   }
 
   /** The card has no program while no network could use it. */
