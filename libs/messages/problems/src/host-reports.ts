@@ -6,7 +6,7 @@ import type { AgentFault, ErrorCode, HostFault, ReportedProblem } from '@skein/c
 import { inNetwork, ofHost, ofNetwork, problemOf, type RaisedProblem } from './raise';
 import type { Circumstances, Subject } from './raise';
 import { hostProblems } from './table/hosts';
-import { isProblemCode, problemTable, usualPatienceMs, type ProblemCode } from './table/table';
+import { isProblemCode, problemTable, rebootMs, type ProblemCode } from './table/table';
 import { textOf, wordingOf, type ReportId, type ValuesOf } from './wording';
 
 /** Only `fault` and `report` make such a text, so no part can word a problem by itself. */
@@ -86,7 +86,8 @@ export function faultProblems(host: ReportingHost): RaisedProblem[] {
       }),
     );
   if (!isDraining) return problems;
-  const patienceMs = faults.some(isDrainFault) ? usualPatienceMs : undefined;
+  // Containers wait after each planned reboot, until the operator ends the drain.
+  const patienceMs = faults.some(isDrainFault) ? rebootMs : undefined;
   return [...problems, received('host_drained', ofHost(host), drainText(faults), { patienceMs })];
 }
 

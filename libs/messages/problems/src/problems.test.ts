@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals';
 import { fault, faultProblems, report, reportedProblem } from './host-reports';
 import { closedPortProblems, type Path } from './paths';
 import { ofCluster, ofHost, raise } from './raise';
-import { problemTable } from './table/table';
+import { problemTable, rebootMs } from './table/table';
 
 /** `a-b` works, and `a/b` carries nothing. */
 const pathsOf = (text: string): Path[] =>
@@ -36,6 +36,7 @@ it('a drain is one warning, with the containers that wait and the command that e
       severity: 'warning',
       detail: expect.stringMatching(/^is drained.*wait: db$/),
       remedy: [{ command: 'skein host undrain h4' }],
+      patienceMs: rebootMs,
     },
   ]);
 });
