@@ -3,7 +3,10 @@
 import { busyboxArchive } from './host-setup';
 import type { HostId, Hosts } from './hosts';
 
-/** A user namespace gets a /proc only if one is mounted that nothing covers, and a host's has the boot's id on top. */
+/**
+ * A user namespace gets a /proc only if one is mounted that nothing covers, and a host's has the
+ * boot's id on top.
+ */
 const wholeProcUnit = `[Unit]
 Before=systemd-logind.service
 [Service]

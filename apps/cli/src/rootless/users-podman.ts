@@ -20,7 +20,10 @@ const networkSchema = z.object({ driver: z.string() });
 const socketUnitOf = (uid: number): string => `skein-podman@${uid}.socket`;
 const needsPodman = 'Rootless containers need Podman 5 or later with netavark';
 
-/** Creates the networks in the user's Podman, which asks the agent. So this also tries the permission. */
+/**
+ * Creates the networks in the user's Podman, which asks the agent. So this also tries the
+ * permission.
+ */
 export async function openPodman({ user, uid }: Admission, networks: readonly string[]) {
   const refusal = (reason: string): SkeinError =>
     new SkeinError('host_check_failed', printableLine(reason).slice(0, 500), {

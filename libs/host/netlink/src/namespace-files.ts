@@ -12,7 +12,10 @@ export interface KernelSettings {
   readonly netnsPrefix: string;
 }
 
-/** What follows the prefix in the name of a rootless container's namespace: the user's id, and a random part. */
+/**
+ * What follows the prefix in the name of a rootless container's namespace: the user's id, and a
+ * random part.
+ */
 export const userSandboxNames = 'user-[0-9]+-[0-9a-f]{12}';
 
 const NSFS_MAGIC = 0x6e736673;

@@ -36,7 +36,10 @@ const kernelAddress = struct([2, AF.NETLINK], [2, 0], [4, 0], [4, 0]);
 /** The kernel's datagrams have at most 32 KiB. Each is parsed before the next one is read. */
 const received = Buffer.alloc(32 * 1024);
 
-/** Lists end after this many datagrams. Only closing its socket ends a list, so a new one is opened `inside` the namespace. */
+/**
+ * Lists end after this many datagrams. Only closing its socket ends a list, so a new one is opened
+ * `inside` the namespace.
+ */
 export interface ListLimit {
   readonly datagrams: number;
   readonly inside: (open: () => number) => number;

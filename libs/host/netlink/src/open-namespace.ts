@@ -18,7 +18,9 @@ const IFNAMSIZ = 16;
 const ifreq = Buffer.alloc(40);
 
 const userSandbox = new RegExp(`${userSandboxNames}$`);
-/** A rootless user can create millions of routes or sockets. These datagrams hold some thousands. */
+/**
+ * A rootless user can create millions of routes or sockets. These datagrams hold some thousands.
+ */
 const datagramsOfUser = 16;
 
 /** Undefined: the namespace does not exist. */

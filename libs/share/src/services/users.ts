@@ -8,10 +8,10 @@ import { nameSchema } from '../fields';
 import { projectSuffix } from './compose-labels';
 import { shortNamesLabel, userLabel } from './service-labels';
 
-export const maxUsersOfHost = 100;
+const maxUsersOfHost = 100;
 
 /** What root has permitted to one user of a host. */
-export const admissionSchema = z.object({
+const admissionSchema = z.object({
   /** The name of the account. It means the same person on all hosts. */
   user: z.string().min(1).max(32),
   uid: z.int().min(1),

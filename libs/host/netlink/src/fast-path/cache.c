@@ -6,9 +6,9 @@
 //   container ◄─ leave ◄┄┄ bridge, rules, NAT ┄┄ arrive ◄─ vxlan0 ◄┄┄ the host ┄┄ arrive_card ◄─
 //             ◄═════════════════════════════════ arrive ◄════ over the uplink ════════╝
 //
-// In a network that tracks no connections, nothing on the bridge reads a port. One entry then serves
-// all TCP connections of a *pair* of addresses. Their SYNs and resets still take the ordinary path,
-// so that path alone decides whether a connection opens.
+// In a network that tracks no connections, nothing on the bridge reads a port. One entry then
+// serves all TCP connections of a *pair* of addresses. Their SYNs and resets still take the
+// ordinary path, so that path alone decides whether a connection opens.
 //
 // A packet on the ordinary path (┄) carries a ticket in `tc_index`, by which the next program
 // recognizes it. Run `npm run fast-path` after a change.

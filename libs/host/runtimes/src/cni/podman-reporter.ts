@@ -135,7 +135,9 @@ export class PodmanReporter implements RuntimePlugin {
     this.#inspections.keepOnly(containers);
     const listed = containers.map(namesOf);
     this.options.standings.keepOnly(listed);
-    const existing = new Set(containers.flatMap((each) => [fullName(each.Id), nameOf(each)]));
+    const existing = new Set(
+      containers.flatMap((container) => [fullName(container.Id), nameOf(container)]),
+    );
     for (const { id, container: { id: containerId = '', name = '' } = {} } of stopped)
       if (!existing.has(containerId) && !existing.has(name)) void endpoints.giveBack(id);
     const pairs = withContainers(own, containers, fullName);
@@ -287,7 +289,8 @@ function withContainers(
 ): [ShareEndpoint, Container][] {
   const byDigest = new Map<string, Container>();
   for (const ifname of new Set(endpoints.map(({ sandbox }) => sandbox?.interface ?? ''))) {
-    for (const each of containers) byDigest.set(interfaceDigest(fullId(each.Id), ifname), each);
+    for (const container of containers)
+      byDigest.set(interfaceDigest(fullId(container.Id), ifname), container);
   }
   return endpoints.flatMap((endpoint): [ShareEndpoint, Container][] => {
     const container = byDigest.get(interfaceDigestIn(endpoint.id));

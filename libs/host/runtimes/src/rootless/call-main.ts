@@ -8,7 +8,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { readText, stdout } from '@skein/machine';
 import type { RootlessAnswer, RootlessCall } from './protocol';
 
-/** The agent may be restarting, or the host booting. It also finds out by itself that a container has ended. */
+/**
+ * The agent may be restarting, or the host booting. It also finds out by itself that a container
+ * has ended.
+ */
 const waitSeconds = { create: 10, setup: 60, teardown: 3 };
 const pauseMs = 200;
 

@@ -29,7 +29,9 @@ const maxCallBytes = 64 * 1_024;
 const sendWithinMs = 5_000;
 /** Podman makes one call at a time for each user. */
 const maxOpenCalls = 16;
-/** Refused callers may take a moment to read their answer. Beyond these, they get no time for it. */
+/**
+ * Refused callers may take a moment to read their answer. Beyond these, they get no time for it.
+ */
 const maxRefused = 64;
 const maxMessageLength = 500;
 
@@ -51,7 +53,9 @@ export class CallSocket {
 
   constructor(private readonly options: CallSocketOptions) {}
 
-  /** Also writes the program that the plugin runs, since users do not know where Skein's Node is. */
+  /**
+   * Also writes the program that the plugin runs, since users do not know where Skein's Node is.
+   */
   async open(): Promise<void> {
     if (this.#server.listening) return;
     const { folder } = this.options;

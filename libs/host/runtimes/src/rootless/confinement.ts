@@ -60,7 +60,10 @@ function refusalOf([key, value]: [string, string], { user, ports }: Admission): 
   return `The label ${key} is refused: ${user} may publish ${which}. Use -p, or ask root to run \`skein rootless allow USER --port PORT\``;
 }
 
-/** Returns the short names that root or another user has in a network, for running and stopped containers. */
+/**
+ * Returns the short names that root or another user has in a network, for running and stopped
+ * containers.
+ */
 export function namesOfOthers(
   endpoints: readonly ShareEndpoint[],
   networkId: string,

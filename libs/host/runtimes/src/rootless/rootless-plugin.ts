@@ -1,6 +1,6 @@
-// Serves the rootless Podman of each user whom root has admitted to this host. The agent puts a veth
-// into the user's namespace, and all the rest is the same as for root's containers. This file keeps
-// the users, and takes back what a user may no longer have, or no longer uses.
+// Serves the rootless Podman of each user whom root has admitted to this host. The agent puts a
+// veth into the user's namespace, and all the rest is the same as for root's containers. This file
+// keeps the users, and takes back what a user may no longer have, or no longer uses.
 
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -31,7 +31,10 @@ const sweepMs = 2_000;
 const emptyForMs = 10_000;
 
 export class RootlessPlugin {
-  /** Undefined while the file is missing or damaged. No user is served then, and none loses anything. */
+  /**
+   * Undefined while the file is missing or damaged. No user is served then, and none loses
+   * anything.
+   */
   admissions: readonly Admission[] | undefined;
   readonly #users = new Map<number | undefined, UserContainers>();
   readonly #socket: CallSocket;

@@ -168,7 +168,9 @@ export class UserContainers implements Caller, PodmanUser {
     return endpoints.cluster.findNetwork(name, limit);
   }
 
-  /** `podman network reload` asks for the same addresses again. The container gets its kept ones. */
+  /**
+   * `podman network reload` asks for the same addresses again. The container gets its kept ones.
+   */
   #noteFormer({ addresses, mac }: ShareEndpoint): void {
     const all = [...this.#formerAddresses, mac, ...addresses.map(withoutPrefix)];
     this.#formerAddresses = all.slice(-maxFormerAddresses);
@@ -282,7 +284,9 @@ export class UserContainers implements Caller, PodmanUser {
     return namesOfOthers([...side.share().endpoints, ...stored], networkId, this.admission.user);
   }
 
-  /** A container gets its short names at its start. It loses one for good when root takes it (P16). */
+  /**
+   * A container gets its short names at its start. It loses one for good when root takes it (P16).
+   */
   #keptShortNames(container: Standing): Record<string, string> {
     const { shortNames = [] } = this.options.endpoints.side.committed(container.endpointId) ?? {};
     const taken = shortNames.length === 0 ? undefined : this.#takenIn(container.networkId);

@@ -5,7 +5,9 @@ import { SkeinError } from '@skein/contracts';
 import { cidr } from '@skein/ip';
 import type { Admission } from '@skein/share';
 
-/** The most bytes of an answer of the user's Podman. A container takes 2 KB, and its inspection 15. */
+/**
+ * The most bytes of an answer of the user's Podman. A container takes 2 KB, and its inspection 15.
+ */
 export const maxBytes = { list: 2 ** 21, inspection: 2 ** 17 };
 /** The most containers in the list of the user's Podman. */
 export const maxListed = 500;
