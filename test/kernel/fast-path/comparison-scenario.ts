@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { gatewayMac, serviceMac } from '@skein/dataplane';
 import { seededRandom } from '@skein/swim';
 import { frameOf, inVxlan, protocols, readFrame, tcpFlags, type End, type Packet } from './packets';
-import { endings, openings, requestTurns, trackedStates, type Turn } from './short-connection';
+import { comparedTracking, endings, openings, requestTurns, type Turn } from './short-connection';
 import { packetBarrier, Tap } from './tap';
 import * as world from './twin-networks';
 import {
@@ -27,16 +27,22 @@ export interface Comparison {
   readonly fromCard: number;
   /**
    * How many packets of short connections have arrived, and how often the cache has forwarded one.
+   * `untracked`: how many of the connections it has taken past the tracking of the server's host.
    */
-  readonly short: { arrived: number; cached: number };
+  readonly short: { arrived: number; cached: number; untracked: number };
 }
 
 const seed = Number(process.env['SEED']);
 const rounds = Number(process.env['ROUNDS']);
 const packetsOfBatch = 40;
 const connectionsOfBatch = 6;
+/** The first fits both MTUs, and the rules lower the last for both. */
+const segmentSizes = [1_200, 1_380, 1_460];
 /** An entry counts from the next tick of the kernel's clock on, which ticks at least this often. */
 const tickMs = 11;
+
+/** Some rules allow only the port 80. */
+const otherPort = 81;
 
 const random = seededRandom(seed);
 const below = (limit: number): number => Math.floor(random() * limit);
@@ -49,7 +55,7 @@ const setup: Setup = {
   mtu: 1_450,
   policy: 'allow',
   outbound: true,
-  rules: ['any name=a', 'name=a any', 'name=b name=c', 'name=d any'],
+  rules: ['any name=a', 'name=a any', 'name=b name=c 80', 'name=d any 80'],
   backends: ['b', 'c'],
   hasServiceAddress: true,
   attached: Object.fromEntries(
@@ -61,7 +67,8 @@ const changes: Record<string, (container: Container) => unknown> = {
   policy: () => (setup.policy = setup.policy === 'deny' ? 'allow' : 'deny'),
   rule: (name) => {
     const other = pick(['any', 'outside=192.0.2.0/24', ...containers.map((to) => `name=${to}`)]);
-    const added = pick([`name=${name} ${other}`, `${other} name=${name}`]);
+    const ends = pick([`name=${name} ${other}`, `${other} name=${name}`]);
+    const added = pick([ends, `${ends} 80`]);
     return (setup.rules = toggled(setup.rules, pick([added, pick([added, ...setup.rules])])));
   },
   backend: (name) => (setup.backends = toggled(setup.backends, name)),
@@ -141,7 +148,7 @@ const tapOf = (twin: Twin, place: Place): Tap => taps.get(twin)?.get(place) as T
 const barrier = await packetBarrier();
 const conversations = Array.from({ length: 10 }, newConversation);
 const steps: string[] = [];
-const short = { arrived: 0, cached: 0 };
+const short = { arrived: 0, cached: 0, untracked: 0 };
 const result = { arrived: 0, damaged: 0, short };
 
 const anySize = (): number => pick([200, 200, 200, below(200), 1_200 + below(260)]);
@@ -168,6 +175,7 @@ async function exchange(conversation: Conversation, turn: Turn): Promise<string[
     tos: seldom([1, 2, 3, 0xb8], 0),
     sequence: sent[side],
     acknowledged: sent[1 - side] ?? 0,
+    segmentSize: flags & tcpFlags.SYN ? seldom([undefined, ...segmentSizes], 1_200) : undefined,
     payload: Buffer.alloc(size, below(256)),
   };
   const forger = seldom<Place | undefined>(places, undefined);
@@ -195,7 +203,14 @@ async function exchange(conversation: Conversation, turn: Turn): Promise<string[
 
 function arrivals(twin: Twin, replies?: Conversation['replies']): string[] {
   // NAT chooses a random port for a connection that would look like another.
-  const known = [0, 80, twin.publishedPort, lastPort, ...conversations.map(({ port }) => port)];
+  const known = [
+    0,
+    80,
+    otherPort,
+    twin.publishedPort,
+    lastPort,
+    ...conversations.map(({ port }) => port),
+  ];
   const endText = ({ mac, address, port }: End): string =>
     `${mac} ${address} port ${known.includes(port) ? port : 'of NAT'}`;
   return places.flatMap((place) =>
@@ -228,19 +243,59 @@ async function cachedPackets(isFromCard = false): Promise<number> {
   return counted.reduce((sum, { packets }) => sum + packets, 0);
 }
 
+/** Right after a connection, its server calls the client, and the client calls another port. */
+async function strayCalls({ request, replies }: Conversation): Promise<Comparison['difference']> {
+  const port = (lastPort += 1);
+  const callBack = (twin: Twin): Route => {
+    const route = replies.get(twin) ?? request(twin);
+    return { ...route, to: { ...route.to, port } };
+  };
+  const callOtherPort = (twin: Twin): Route => {
+    const { place, from, to } = request(twin);
+    return { place, from: { ...from, port }, to: { ...to, port: otherPort } };
+  };
+  for (const route of [callBack, callOtherPort]) {
+    const call: Conversation = {
+      protocol: protocols.tcp,
+      port,
+      request: route,
+      replies: new Map(),
+      sent: [0, 0],
+    };
+    const difference = judge(await exchange(call, { side: 0, flags: tcpFlags.SYN, size: 0 }));
+    if (difference !== undefined) return difference;
+  }
+  lastPort += 1;
+  return undefined;
+}
+
+/** Returns the host of the server, if the client is a container of the other host. */
+function remoteServerHost({ request, replies }: Conversation): string | undefined {
+  const [client, server] = [request(twins[0]), replies.get(twins[0])].map((route) =>
+    route === undefined || route.place === 'outside'
+      ? undefined
+      : setup.attached[route.place]?.host,
+  );
+  return client === undefined || client === server ? undefined : server;
+}
+
 /** One client opens several connections to one server, without a pause. Some reuse a port. */
 async function shortConnections(): Promise<Comparison['difference']> {
   const before = { arrived: result.arrived, cached: await cachedPackets() };
-  const first = newConversation();
+  let first = newConversation();
   const ports = new Set<number>();
+  let answered: Conversation | undefined;
   for (let count = 0; count < connectionsOfBatch; count += 1) {
+    // A server that has not answered two attempts is not worth more.
+    if (count > 0 && count % 2 === 0 && answered === undefined) first = newConversation();
     const port = lastPort;
     const start = count * 1_000_000;
+    const { request } = first;
     const conversation: Conversation = {
       protocol: protocols.tcp,
       port,
       request: (twin) => {
-        const route = first.request(twin);
+        const route = request(twin);
         return { ...route, from: { ...route.from, port } };
       },
       replies: new Map(),
@@ -255,6 +310,7 @@ async function shortConnections(): Promise<Comparison['difference']> {
       if (difference !== undefined) return difference;
       hasLoss ||= arrived[0]?.some((text) => text.endsWith('sound')) !== true;
     }
+    if (conversation.replies.size > 0) answered = conversation;
     // After a loss, the ordinary path distrusts a reset and keeps the connection. The cache ends
     // it.
     const isResetInDoubt = hasLoss && ending.some(({ flags }) => flags & tcpFlags.RST);
@@ -263,7 +319,11 @@ async function shortConnections(): Promise<Comparison['difference']> {
   }
   short.arrived += result.arrived - before.arrived;
   short.cached += (await cachedPackets()) - before.cached;
-  const [fast = [], plain = []] = twins.map(({ vni }) => trackedStates(vni, [...ports]));
+  answered ??= first;
+  const difference = await strayCalls(answered);
+  if (difference !== undefined) return difference;
+  const { fast, plain, untracked } = comparedTracking([...ports], remoteServerHost(answered));
+  short.untracked += untracked;
   return fast.join() === plain.join() ? undefined : { steps: steps.slice(-60), fast, plain };
 }
 

@@ -26,5 +26,6 @@ it.each(seeds)(
     expect(fromCard).toBeGreaterThan(10);
     expect(short.arrived).toBeGreaterThan(300);
     expect(short.cached).toBeGreaterThan(short.arrived / 10);
+    expect(short.untracked).toBeGreaterThan(0);
   },
 );

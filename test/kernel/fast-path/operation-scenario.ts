@@ -10,6 +10,7 @@ import { cachedAfterMs } from '@skein/contracts';
 import { vethName } from '@skein/dataplane';
 import { inNamespace, loadLibc, tcpSocketIn } from '@skein/netlink';
 import { bindSocketsWith, closeSockets } from '@skein/resolver';
+import { parseRule } from '@skein/share';
 import { eventually } from '@skein/waiting';
 import * as world from '../support/services-world';
 import { agentOf, peers, program, service, tcp, vip4, vip6 } from '../support/services-world';
@@ -95,6 +96,31 @@ const passingOn = (to: string): string =>
     chain pre { type nat hook prerouting priority -100; tcp dport 9000-9999 dnat to ${to}; }
     chain post { type nat hook postrouting priority 100; masquerade; }; }"`;
 
+/** Counts for each host the packets of a short connection that it sends through its VXLAN device. */
+async function ordinaryPackets(address: string) {
+  const connections = 200;
+  const sent = (host: string): number =>
+    Number(inside(`sk-${host}-100`, 'grep vxlan0 /proc/net/dev').trim().split(/\s+/)[10]);
+  const before = { client: sent('h1'), server: sent('h2') };
+  const answers = await one.run('ask', tcp(address), connections);
+  return {
+    answers,
+    client: (sent('h1') - before.client) / connections,
+    server: (sent('h2') - before.server) / connections,
+  };
+}
+
+/** Gives these hosts a policy, with or without a rule that lets everybody call 80 and 82. */
+async function programRule(hosts: string[], policy: world.Options, hasRule = true): Promise<void> {
+  const rule = parseRule({ from: 'any', to: 'any', ports: ['80', '82'] });
+  const rules = hasRule ? [{ ...rule, name: 'http', id: 'web/http', networkId: 'web' }] : [];
+  for (const host of hosts) {
+    const share = world.shareOf(host, { ...options, ...policy }, [app]);
+    const { faults } = await agentOf(host).program({ ...share, rules });
+    if (faults.length > 0) throw new Error(faults.join('\n'));
+  }
+}
+
 const steps = {
   async transfers() {
     await program(options, app);
@@ -165,21 +191,65 @@ const steps = {
     return { idle: trackedConnection(21_001), halfClosed: trackedConnection(21_002) };
   },
 
-  /** Counts the packets of each short connection that take the VXLAN device. */
-  async pairs() {
-    const connections = 200;
-    const sent = (): number =>
-      Number(inside('sk-h1-100', 'grep vxlan0 /proc/net/dev').trim().split(/\s+/)[10]);
-    const ordinaryPackets = async (): Promise<number> => {
-      const before = sent();
-      await one.run('ask', tcp(addressOfB), connections);
-      return (sent() - before) / connections;
-    };
+  async shortConnections() {
     await program(options);
-    const untracked = await ordinaryPackets();
+    const untracked = await ordinaryPackets(addressOfB);
     await program(options, app);
-    const tracked = await ordinaryPackets();
-    return { untracked, tracked, throughService: await one.run('ask', tcp(vip4), 1) };
+    const tracked = await ordinaryPackets(addressOfB);
+    await programRule(['h1', 'h2'], { policy: 'deny' });
+    return { untracked, tracked, denying: await ordinaryPackets(vip4) };
+  },
+
+  /** Only the server's host learns that the rule is gone. It has never tracked the connection. */
+  async deletedRule() {
+    let fromPort = 40_000;
+    await eventually(async () => {
+      await one.run('ask', tcp(vip4), 5);
+      await one.run('open', 'untracked', { ...tcp(vip4), fromPort: (fromPort += 1) });
+      await one.run('say', 'untracked');
+      inside('sk-h2-100', `! grep -w sport=${fromPort} /proc/net/nf_conntrack`);
+    });
+    await programRule(['h2'], { policy: 'deny' }, false);
+    const open = (): string => inside('b', `ss -Ht state established dport = ${fromPort}`);
+    await eventually(() => {
+      if (open() !== '') throw new Error('the server still has the connection');
+    });
+    return one.run('ask', tcp(vip4), 1);
+  },
+
+  /** Only the server's host has the policy, so that the client's host hides no fault of it. */
+  async strayCalls() {
+    const { b } = peers;
+    await programRule(['h1'], {});
+    await programRule(['h2'], { policy: 'deny' });
+    await Promise.all([b.run('listen', 82), one.run('listen', 50_000)]);
+    const allowed = await one.run('ask', tcp(addressOfB, 82), 20);
+    await b.run('stopListening', 82);
+    return {
+      allowed,
+      callBack: await b.run('ask', { ...tcp('10.1.0.2', 50_000), fromPort: 82 }),
+      otherPort: await one.run('ask', tcp(addressOfB, 81)),
+    };
+  },
+
+  /** `c` has no old connections, whose ports would make a client repeat its SYN. */
+  async countedFlows() {
+    const toC = tcp('10.1.0.6');
+    const counted: Record<string, number> = {};
+    const ways = { flows: { policy: 'deny', flows: true }, audit: { policy: 'audit' } } as const;
+    for (const [name, counting] of Object.entries(ways)) {
+      await programRule(['h1', 'h2'], { policy: 'deny' });
+      await one.run('ask', toC, 20);
+      await programRule(['h1', 'h2'], counting);
+      await one.run('ask', toC, 50);
+      const flows = inside(
+        'sk-h2-100',
+        'nft list set inet skein-policy sk-flows-allowed-ipv4-ports',
+      );
+      counted[name] = Number(/packets (\d+)/.exec(flows)?.[1]);
+    }
+    await program(options, app);
+    return counted;
   },
 
   async operatorRule() {

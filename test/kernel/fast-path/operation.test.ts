@@ -41,12 +41,35 @@ it('keeps idle and half-closed connections tracked', () => {
   expect(halfClosed.seconds).toBeGreaterThan(3_000);
 });
 
-it('takes all of a connection but its SYN, until the network tracks connections', () => {
-  const { untracked, tracked, throughService } = observed.pairs;
-  expect(untracked).toBeGreaterThanOrEqual(1);
-  expect(untracked).toBeLessThan(2);
-  expect(tracked).toBeGreaterThanOrEqual(3);
-  expect(throughService).toEqual({ [answer]: 1 });
+it('takes whole connections in a network that tracks none', () => {
+  const { answers, client, server } = observed.shortConnections.untracked;
+  expect(answers).toEqual({ [answer]: 200 });
+  expect(client).toBeLessThan(1);
+  expect(server).toBeLessThan(1);
+});
+
+it.each(['tracked', 'denying'] as const)(
+  "takes whole connections only on the server's host, if the network tracks them (%s)",
+  (network) => {
+    const { answers, client, server } = observed.shortConnections[network];
+    expect(answers).toEqual({ [answer]: 200 });
+    expect(client).toBeGreaterThanOrEqual(3);
+    expect(server).toBeLessThan(1);
+  },
+);
+
+it('resets a connection that it has opened when its rule is deleted', () => {
+  expect(observed.deletedRule).toEqual({ ECONNREFUSED: 1 });
+});
+
+it('lets no entry serve a call to another port, or from the server to its client', () => {
+  const refused = { ECONNREFUSED: 1 };
+  const allowed = { 'b 10.1.0.2 82': 20 };
+  expect(observed.strayCalls).toEqual({ allowed, callBack: refused, otherPort: refused });
+});
+
+it('lets flows and audit count each connection', () => {
+  expect(observed.countedFlows).toEqual({ flows: 50, audit: 50 });
 });
 
 it("lets a new rule of the host's firewall see a busy connection", () => {

@@ -18,6 +18,8 @@ export interface Packet {
   readonly flags: number;
   readonly sequence: number;
   readonly acknowledged: number;
+  /** The option of a TCP SYN. */
+  readonly segmentSize?: number | undefined;
   readonly payload: Buffer;
 }
 
@@ -46,8 +48,10 @@ export function frameOf(packet: Packet): Buffer {
   const { from, to, protocol, ttl, tos, flags, sequence, acknowledged, payload } = packet;
   const addresses = Buffer.concat([from, to].map((end) => addressBytes(address(end.address))));
   const isTcp = protocol === protocols.tcp;
+  const options = packet.segmentSize ? [Buffer.of(2, 4), short(packet.segmentSize)] : [];
+  const offsetAndFlags = Buffer.of(options.length > 0 ? 0x60 : 0x50, flags);
   const rest = isTcp
-    ? [long(sequence), long(acknowledged), Buffer.of(0x50, flags), short(0xffff), long(0)]
+    ? [long(sequence), long(acknowledged), offsetAndFlags, short(0xffff), long(0), ...options]
     : [short(8 + payload.length), short(0)];
   const segment = Buffer.concat([short(from.port), short(to.port), ...rest, payload]);
   const sum = checksum(addresses, short(protocol), short(segment.length), segment);

@@ -3,6 +3,7 @@
 import { egressCheckPort } from '@skein/dataplane';
 import { sh } from '../support/shell';
 import { tcpFlags } from './packets';
+import { twins } from './twin-networks';
 
 /** One packet. Side 0 is the client. */
 export interface Turn {
@@ -46,7 +47,7 @@ export const endings: readonly (readonly Turn[])[] = [
 ];
 
 /** Returns what the hosts know of the connections from these ports, without their timeouts. */
-export function trackedStates(vni: number, ports: readonly number[]): string[] {
+function trackedStates(vni: number, ports: readonly number[]): string[] {
   return ['h1', 'h2'].flatMap((host) =>
     sh(`nsenter --net=/run/netns/sk-${host}-${vni} cat /proc/net/nf_conntrack`)
       .split('\n')
@@ -59,4 +60,30 @@ export function trackedStates(vni: number, ports: readonly number[]): string[] {
       })
       .sort(),
   );
+}
+
+export interface Tracking {
+  readonly fast: string[];
+  readonly plain: string[];
+  /** The number of connections that the server's host tracks only without the cache. */
+  readonly untracked: number;
+}
+
+/**
+ * Returns the states that must be equal in both networks. If the server has another host than the
+ * client, the cache may take a connection past tracking there. That host must only not believe in a
+ * connection that has ended.
+ */
+export function comparedTracking(ports: readonly number[], serverHost?: string): Tracking {
+  const [fast = [], plain = []] = twins.map(({ vni }) => trackedStates(vni, ports));
+  const isOfServer = (state: string): boolean => state.startsWith(`${serverHost} `);
+  const connectionOf = (state: string): string => state.split(' ', 2).join(' ');
+  const isOpen = (state: string): boolean => state.includes('ESTABLISHED [ASSURED]');
+  const open = new Set(plain.filter((state) => state.includes('ESTABLISHED')).map(connectionOf));
+  const isStale = (state: string): boolean => isOpen(state) && !open.has(connectionOf(state));
+  return {
+    fast: fast.filter((state) => !isOfServer(state) || isStale(state)),
+    plain: plain.filter((state) => !isOfServer(state)),
+    untracked: plain.filter(isOfServer).length - fast.filter(isOfServer).length,
+  };
 }

@@ -23,7 +23,7 @@ export interface Setup {
   outbound: boolean;
   /** The only egress host. Absent: each container leaves through its own host. */
   egress?: { host: string; only?: Container | undefined } | undefined;
-  /** `FROM TO`. */
+  /** `FROM TO [PORT]`. */
   rules: string[];
   backends: Container[];
   /** Without a service address or a policy, the bridge does not call netfilter. */
@@ -109,8 +109,8 @@ function shareOf(twin: Twin, setup: Setup): Required<Omit<OverlayShare, 'hosts' 
       { ...named('web'), addresses: [], ports, backends: backends.slice(-1) },
     ],
     rules: setup.rules.map((name) => {
-      const [from = '', to = ''] = name.split(' ');
-      return { ...parseRule({ from, to }), ...named(name) };
+      const [from = '', to = '', onlyPort] = name.split(' ');
+      return { ...parseRule({ from, to, ...(onlyPort && { ports: [onlyPort] }) }), ...named(name) };
     }),
   };
 }

@@ -107,7 +107,7 @@ function toPort(figure: string, title: string, port: number): Figure {
     figure,
     title,
     group: 'tcp',
-    measures: [{ name: 'iperf3', unit: 'Gbit/s', goal: atLeast(0.85) }],
+    measures: [{ name: 'iperf3', unit: 'Gbit/s', goal: atLeast(1) }],
     measure: async (hosts, { host }, seconds) => {
       const iperf = `iperf3 --json -t ${seconds} -c ${addressOf(host)} -p ${port}`;
       return { iperf3: gigabitsIn(await hosts.on(outside, iperf)) };
@@ -162,7 +162,7 @@ export const figures: readonly Figure[] = [
   ),
   path(['tcp-ordinary', 'between hosts, without the fast path', 'Swarm'], betweenHosts('ordinary')),
   path(['tcp-host', 'on one host', 'bridge'], onHost, { rate: 1.25, time: 0.85 }),
-  path(['tcp-outside', 'to the outside', 'bridge'], toOutside, { rate: 0.9, time: 1.1 }),
+  path(['tcp-outside', 'to the outside', 'bridge'], toOutside, { rate: 1, time: 1 }),
   toPort('tcp-mapped', 'to a port of -p', ports.mapped),
   toPort('tcp-published', 'to a published port', ports.published),
   ...httpLoads.flatMap(http),

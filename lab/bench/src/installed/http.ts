@@ -33,7 +33,7 @@ export const httpLoads: readonly HttpLoad[] = [
     title: 'a new connection for each request',
     options: `-c 32 -H 'Connection: close'`,
     length: 1,
-    goals: { direct: 0.95, service: 0.85 },
+    goals: { direct: 1.25, service: 0.9 },
   },
 ];
 

@@ -6,7 +6,7 @@ import { tunnelVxlanName, vethName, vxlanName } from './names';
 import { hasClearDevice, mainDevice } from './overlay/paths';
 import { probePort } from './overlay/probes';
 import type { InNetwork, NetworkPart, OverlayNetwork, OverlaySettings, SharePart } from './share';
-import { hasUplink, uplinkName } from './uplink-plan';
+import { countsAllowedFlows, hasUplink, uplinkName } from './uplink-plan';
 
 export const fastPathPurpose = 'fast path';
 
@@ -68,5 +68,7 @@ export function onDevice(
   settings: OverlaySettings,
 ): FastDevice[] {
   if (!isCached(network, settings.hasFastPath)) return [];
-  return [{ kind: 'fastPath', netns, purpose: fastPathPurpose, device, role, vni: network.vni }];
+  const own = { kind: 'fastPath', netns, purpose: fastPathPurpose, vni: network.vni } as const;
+  const isCounted = (role === 'clear' || role === 'tunnel') && countsAllowedFlows(network);
+  return [{ ...own, device, role, ...(isCounted && { isCounted }) }];
 }

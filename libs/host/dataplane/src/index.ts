@@ -30,7 +30,6 @@ export {
   type BridgeGuard,
 } from './policy/bridge-guard';
 export { addressKindsIn, domainNumber } from './policy/policy-lookup';
-export type { Narrowed } from './policy/policies';
 export {
   probeDevice,
   probeOf,

@@ -50,6 +50,10 @@ export const deviceHostOf = (
 export const isWatched = (network: OverlayNetwork): boolean =>
   hasPolicy(network) || network.flows === true;
 
+/** Whether the network's firewall counts each new connection that it allows. */
+export const countsAllowedFlows = ({ policy, flows }: OverlayNetwork): boolean =>
+  policy === 'audit' || flows === true;
+
 export const familyOfAddress = (text: string): Family => (isIpv6(text) ? 'ipv6' : 'ipv4');
 
 export function familiesOf({ subnets }: OverlayNetwork): Family[] {

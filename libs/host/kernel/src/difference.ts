@@ -3,6 +3,7 @@
 import type {
   Chain,
   Destination,
+  FastDevice,
   Forwarding,
   ForwardingRow,
   KernelObject,
@@ -50,7 +51,7 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
     case 'fdb':
       return ofRow(wanted, like(wanted));
     case 'fastPath':
-      return like(wanted).state === 'outdated' ? { reason: 'its filters are outdated' } : null;
+      return ofFastDevice(wanted, like(wanted));
     case 'translation':
       return ofTranslation(wanted, like(wanted));
     case 'table':
@@ -68,6 +69,11 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
       // The key says everything.
       return null;
   }
+}
+
+function ofFastDevice(wanted: FastDevice, found: FastDevice): Difference | null {
+  if (found.state === 'outdated') return { reason: 'its filters are outdated' };
+  return found.state === 'foreign' ? null : inFields(wanted, found, ['isCounted']);
 }
 
 function inFields<T>(

@@ -312,6 +312,8 @@ export interface FastDevice extends Base {
   /** `clear` and `tunnel` are VXLAN devices. A `port` is any other veth. Not read, like `vni`. */
   readonly role: 'port' | 'clear' | 'tunnel' | 'uplink';
   readonly vni: number;
+  /** Of a VXLAN device: rules count the new connections that it brings, so they must see each. */
+  readonly isCounted?: true;
   /**
    * Only in found state. `outdated`: it lacks a filter, or is that of an earlier process.
    * `foreign`: another program has a qdisc on the device, so the device does without the cache.

@@ -37,7 +37,7 @@ function open() {
   };
   const options = { connections, desired: () => desired, logger: silentLogger };
   const forbidden = new ForbiddenConnections(options);
-  const end = (vni: number): void => forbidden.end({ netns: netnsOf(vni), isNew: false });
+  const end = (vni: number): void => forbidden.end(netnsOf(vni));
   return { desired, forbidden, sweeps, end };
 }
 

@@ -5,7 +5,7 @@
 // beside the programming of the kernel, and only the confirmation of that policy waits for it.
 
 import { hostNetns, type Connections, type ConnectionScope } from '@skein/kernel';
-import { canonicalAddress, policyTable, type DesiredState, type Narrowed } from '@skein/dataplane';
+import { canonicalAddress, policyTable, type DesiredState } from '@skein/dataplane';
 import type { Logger } from '@skein/messaging';
 
 export interface ForbiddenConnectionsOptions {
@@ -18,8 +18,8 @@ export interface ForbiddenConnectionsOptions {
 export class ForbiddenConnections {
   /** By namespace: its last sweep, which may not have begun. */
   readonly #last = new Map<string, Promise<void>>();
-  /** By namespace, for each sweep that has not begun: whether it must look into the sandboxes. */
-  readonly #due = new Map<string, boolean>();
+  /** The namespaces whose sweep has not begun. */
+  readonly #due = new Set<string>();
 
   constructor(private readonly options: ForbiddenConnectionsOptions) {}
 
@@ -28,12 +28,10 @@ export class ForbiddenConnections {
   }
 
   /** Call when the firewall refuses more than before. */
-  end({ netns, isNew }: Narrowed): void {
+  end(netns: string): void {
     const { connections, logger } = this.options;
-    if (connections === undefined) return;
-    const isDue = this.#due.has(netns);
-    this.#due.set(netns, isNew || this.#due.get(netns) === true);
-    if (isDue) return;
+    if (connections === undefined || this.#due.has(netns)) return;
+    this.#due.add(netns);
     const sweep = (this.#last.get(netns) ?? Promise.resolve())
       .then(() => this.#sweep(connections, netns))
       .catch((thrown: unknown) => {
@@ -51,11 +49,10 @@ export class ForbiddenConnections {
 
   async #sweep(connections: Pick<Connections, 'endRefused'>, netns: string): Promise<void> {
     const { desired } = this.options;
-    const isNew = this.#due.get(netns) === true;
     this.#due.delete(netns);
     for (let isComplete = false; !isComplete && desired().policies.isDenying(netns);) {
       isComplete = true;
-      await connections.endRefused(scopeOf(desired(), { netns, isNew }), (openings) => {
+      await connections.endRefused(scopeOf(desired(), netns), (openings) => {
         const { policies } = desired();
         // The kernel may not have the addresses of new domain rules yet.
         if (policies.isChanging(netns)) isComplete = false;
@@ -66,9 +63,10 @@ export class ForbiddenConnections {
   }
 }
 
-export function scopeOf({ kernel }: DesiredState, { netns, isNew }: Narrowed): ConnectionScope {
+/** Only the sandboxes know connections that are older than tracking, or opened by the fast path. */
+export function scopeOf({ kernel }: DesiredState, netns: string): ConnectionScope {
   const sandboxes: ConnectionScope['sandboxes'][number][] = [];
-  for (const each of isNew ? kernel.wantedIn(netns).values() : []) {
+  for (const each of kernel.wantedIn(netns).values()) {
     if (each.kind !== 'interface' || each.endpointId === undefined) continue;
     if (each.sandbox === null || each.sandbox === hostNetns) continue;
     sandboxes.push({ path: each.sandbox, addresses: each.addresses.map(canonicalAddress) });

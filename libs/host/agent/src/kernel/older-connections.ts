@@ -15,6 +15,6 @@ export async function trackOlderConnections(
     if (!changes.some(beginsTracking)) continue;
     const { subnets = [] } = desired.networks.find((known) => known.netns === netns)?.network ?? {};
     const prefixes = subnets.map(({ cidr }) => cidr);
-    await connections?.track(scopeOf(desired, { netns, isNew: true }), prefixes);
+    await connections?.track(scopeOf(desired, netns), prefixes);
   }
 }

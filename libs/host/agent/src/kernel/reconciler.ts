@@ -26,7 +26,6 @@ import {
   strangersIn,
   tablePrefixIn,
   type GuardedNetwork,
-  type Narrowed,
   type OverlaySettings,
   type TunnelPlan,
 } from '@skein/dataplane';
@@ -79,7 +78,8 @@ interface Pass {
   readonly made: ReadonlyMap<string, readonly Change[]>;
   /** Namespaces in which a change has failed for the first time. */
   readonly newlyFailed: readonly string[];
-  readonly narrowed: readonly Narrowed[];
+  /** The namespaces in which open connections may now be forbidden. */
+  readonly narrowed: readonly string[];
 }
 
 /** Delay for opening a resolver that no container can use yet, so that the current request is answered first. */
@@ -250,8 +250,7 @@ export class Reconciler {
     const { made } = await this.#pass();
     for (const [netns, changes] of made) {
       const wasOpen = changes.some(({ object }) => object.purpose === policyPurpose);
-      if (wasOpen && this.#desired.policies.isDenying(netns))
-        this.forbidden.end({ netns, isNew: true });
+      if (wasOpen && this.#desired.policies.isDenying(netns)) this.forbidden.end(netns);
     }
     // Changed settings are applied in a separate pass, since they do not count as repairs.
     if (this.#followSettings()) await this.#pass();
@@ -368,7 +367,7 @@ export class Reconciler {
       this.#observe(await this.#readAll(this.#failed.keys()));
       made.push(...(await this.#pass()).made.values());
     }
-    for (const network of first.narrowed) this.forbidden.end(network);
+    for (const netns of first.narrowed) this.forbidden.end(netns);
     return made.flat();
   }
 

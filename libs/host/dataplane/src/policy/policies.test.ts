@@ -108,8 +108,7 @@ it('asks for open connections only after changes that may forbid one', () => {
     { endpoints: [a, b], rules: [] },
   ];
   const narrowed = steps.map((step) => give(state, { networks: [deny], ...step }).narrowed);
-  const [first, later] = [[{ netns, isNew: true }], [{ netns, isNew: false }]];
-  expect(narrowed).toEqual([first, [], [], later, later]);
+  expect(narrowed).toEqual([[netns], [], [], [netns], [netns]]);
 });
 
 it('gives selectors with the same hash different numbers, and writes no text of them', () => {

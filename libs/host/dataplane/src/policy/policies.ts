@@ -14,13 +14,6 @@ export interface RuleChange {
   readonly after: SharedRule | undefined;
 }
 
-/** A network in which open connections may now be forbidden. */
-export interface Narrowed {
-  readonly netns: string;
-  /** It did not refuse before, so some of them may not be tracked. */
-  readonly isNew: boolean;
-}
-
 interface Known {
   readonly netns: string;
   readonly isDeny: boolean;
@@ -71,13 +64,16 @@ export class Policies {
     for (const { after } of changes) if (after !== undefined) this.#add(after);
   }
 
-  /** Call after changes of the share, before the kernel is programmed. */
-  settle(): Narrowed[] {
+  /**
+   * Call after changes of the share, before the kernel is programmed. Returns the namespaces in
+   * which open connections may now be forbidden.
+   */
+  settle(): string[] {
     if (this.#known.size + this.#checking.size === 0) return [];
     const all = [...this.#known.values()];
     const narrowed = all
       .filter(({ policy, isDeny }) => policy.settle() && isDeny)
-      .map(({ netns }) => ({ netns, isNew: !this.#denying.has(netns) }));
+      .map(({ netns }) => netns);
     this.#checking = new Set(this.domains.keys());
     this.#denying = new Set(all.flatMap(({ netns, isDeny }) => (isDeny ? netns : [])));
     return narrowed;

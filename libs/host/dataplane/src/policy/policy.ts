@@ -14,7 +14,14 @@ import {
 } from '@skein/kernel';
 import { hasPolicy } from '@skein/share';
 import type { Feature, OverlayNetwork } from '../share';
-import { familyOfAddress, hasUplink, isWatched, nftNames, uplinkName } from '../uplink-plan';
+import {
+  countsAllowedFlows,
+  familyOfAddress,
+  hasUplink,
+  isWatched,
+  nftNames,
+  uplinkName,
+} from '../uplink-plan';
 import { noteMidway, trackingSettings } from '../services/balancer';
 import { mappedPortsLink } from '../services/mapped-ports';
 import { marks, priorities } from '../marks';
@@ -35,7 +42,7 @@ export const policy: Feature = (part, { self, lacksHeaderWrites }) => {
   if (part.type !== 'network' || !isWatched(part.network)) return [];
   const { netns, network } = part;
   const isDeny = network.policy === 'deny';
-  const countsAllowed = network.policy === 'audit' || network.flows === true;
+  const countsAllowed = countsAllowedFlows(network);
   const countsCalled = countsAllowed && network.services === 'vip';
   const own = { netns, purpose: policyPurpose, table: policyTable };
   const check = isDeny

@@ -24,6 +24,10 @@ const oldKernel = 'the kernel lacks tcx, which came with Linux 6.6';
 const oldLibrary =
   'this distribution has only libbpf 0.x, and the fast path needs 1.0, as in Ubuntu 24.04 and Debian 12';
 
+/** As `enum tracking`: what a network's firewall does with the connections on its bridge. */
+const trackings = ['counted', 'tracked', 'untracked'] as const;
+export type Tracking = (typeof trackings)[number];
+
 /** As `struct network`. A device is its index, or 0. */
 export interface CachedNetwork {
   readonly vni: number;
@@ -31,8 +35,7 @@ export interface CachedNetwork {
   readonly tunnel: number;
   readonly uplink: number;
   readonly hostUplink: number;
-  /** Its bridge does not call the firewall, so no rule there reads a port. */
-  readonly isUntracked: boolean;
+  readonly tracking: Tracking;
 }
 
 const words = (...values: number[]): Buffer => struct(...values.map((word) => [4, word] as const));
@@ -122,12 +125,9 @@ export class CacheProgram {
   }
 
   setNetwork(number: number, network: CachedNetwork): void {
-    const { vni, clear, tunnel, uplink, hostUplink, isUntracked } = network;
-    this.#put(
-      'networks',
-      number,
-      words(vni, clear, tunnel, uplink, hostUplink, Number(isUntracked)),
-    );
+    const { vni, clear, tunnel, uplink, hostUplink } = network;
+    const tracking = trackings.indexOf(network.tracking);
+    this.#put('networks', number, words(vni, clear, tunnel, uplink, hostUplink, tracking));
   }
 
   /** 0: no card. Links of tcx need no qdisc, which would be in the way of other programs. */

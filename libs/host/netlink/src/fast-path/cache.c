@@ -6,14 +6,11 @@
 //   container ◄─ leave ◄┄┄ bridge, rules, NAT ┄┄ arrive ◄─ vxlan0 ◄┄┄ the host ┄┄ arrive_card ◄─
 //             ◄═════════════════════════════════ arrive ◄════ over the uplink ════════╝
 //
-// In a network that tracks no connections, nothing on the bridge reads a port. One entry then
-// serves all TCP connections of a *pair* of addresses. Their SYNs and resets still take the
-// ordinary path, so that path alone decides whether a connection opens.
-//
 // A packet on the ordinary path (┄) carries a ticket in `tc_index`, by which the next program
 // recognizes it. Run `npm run fast-path` after a change.
 
-#include "packet.h"
+#include "entries.h"
+#include "shared-entries.h"
 #include "trial.h"
 #include <linux/errno.h>
 #include <linux/if_packet.h>
@@ -21,10 +18,7 @@
 
 // The packet goes on as without this program. TC_ACT_OK would overwrite its ticket.
 #define ORDINARY TC_ACT_UNSPEC
-#define LIFETIME_NS 1000000000
-enum { SLOT_BITS = 14, PATH_BITS = 12, MAX_NETWORKS = 4096, MAX_SENDERS = 65536, ARRIVALS = 64 };
-// In a flow, this stands for the network's clear VXLAN device, whose index the card does not know.
-enum { CLEAR_DEVICE = 0 };
+enum { MAX_NETWORKS = 4096, MAX_SENDERS = 65536, ARRIVALS = 64 };
 // The priority of a packet that crosses the uplink. A veth clears the priority of all others.
 enum { HANDED_OVER = 0x534b0070 };
 // In place of a ticket: the kernel could not clear the marks of tunnel offload from this packet.
@@ -32,32 +26,11 @@ enum { HAS_TUNNEL_MARKS = 0xffff };
 // In place of a ticket: a copy that only connection tracking is to see. `leave` drops it.
 enum { ONLY_TRACKED = 0xfffe };
 
-// Added to the protocol in the flow of a pair. No packet has such a protocol.
-enum { OF_PAIR = 0x100 };
 // The VXLAN device chooses a connection's outer port from this default range of the kernel.
 enum { FIRST_OUTER_PORT = 32768, OUTER_PORTS = 60999 - FIRST_OUTER_PORT };
 
 // The agent writes `settings`, `networks` and `card_peers`. A new generation ends all entries.
 struct settings { __u32 generation, card, vxlan_port, is_uplink_broken, are_marks_passed_on; };
-// The indexes of devices, or 0. A filter's class is the number of its network.
-struct network { __u32 vni, clear, tunnel, uplink, host_uplink, is_untracked; };
-
-// An entry that is not LEARNED has only its flow and its age, and gives way to any other flow.
-// OPENING: a SYN has passed the other way. CLOSING: a FIN or a reset has passed either way.
-enum stage { ENDED, OPENING, CLOSING, LEARNED };
-
-struct entry {
-  struct head before, after;
-  // The headers with which the flow arrives at the card, or leaves it.
-  struct outer outer;
-  __u64 learned_ns;
-  // `largest` is the size of the packet that was watched.
-  __u32 generation, largest, priority, card_mark, card_priority;
-  __u16 network;
-  __u8 stage, has_outer, was_bare;
-};
-// The kernel's hash maps reuse an element while it is read, which could misdirect a packet.
-struct slot { struct bpf_spin_lock lock; struct entry entry; };
 
 // A packet goes from `arrive` to `leave` and `leave_card` without a pause, on one processor.
 struct processor {
@@ -73,110 +46,32 @@ struct arrival { struct flow flow; struct outer outer; __u32 generation, ticket;
 struct sender { __u32 vni; __be32 vtep; };
 struct count { __u64 packets, bytes; };
 
-#define MAP(name, kind, key_type, value_type, size, flags) struct { \
-    __uint(type, kind); __type(key, key_type); __type(value, value_type); \
-    __uint(max_entries, size); __uint(map_flags, flags); } name SEC(".maps")
 MAP(settings, BPF_MAP_TYPE_ARRAY, __u32, struct settings, 1, 0);
 MAP(networks, BPF_MAP_TYPE_ARRAY, __u32, struct network, MAX_NETWORKS, 0);
-MAP(slots, BPF_MAP_TYPE_ARRAY, __u32, struct slot, 1 << SLOT_BITS, 0);
-MAP(paths, BPF_MAP_TYPE_ARRAY, __u32, __u64, 1 << PATH_BITS, 0);
 MAP(processors, BPF_MAP_TYPE_PERCPU_ARRAY, __u32, struct processor, 1, 0);
 MAP(arrivals, BPF_MAP_TYPE_PERCPU_ARRAY, __u32, struct arrival, ARRIVALS, 0);
 MAP(counts, BPF_MAP_TYPE_PERCPU_HASH, struct sender, struct count, MAX_SENDERS, BPF_F_NO_PREALLOC);
 MAP(card_peers, BPF_MAP_TYPE_HASH, __be32, __u32, MAX_SENDERS, BPF_F_NO_PREALLOC);
 MAP(programs, BPF_MAP_TYPE_PROG_ARRAY, __u32, __u32, 3, 0);
 
-INLINE void *element(void *array, __u32 index) { return bpf_map_lookup_elem(array, &index); }
-
 // The verifier refuses a pointer to a field of the context, which clang would keep in a register.
 #define SET(field, value) asm volatile("*(u32 *)(%0 + %2) = %1" : \
     : "r"(skb), "r"((__u64)(value)), "i"(offsetof(struct __sk_buff, field)) : "memory")
 
-// The cache.
-
-INLINE __u64 mix(__u64 hash, __u64 word) { return (hash ^ hash >> 32 ^ word) * 0x9e3779b97f4a7c15; }
-
-INLINE struct slot *slot_of(const struct flow *flow) {
-  __u64 hash = 0;
-  for (int at = 0; at < sizeof *flow / 8; at++) hash = mix(hash, ((__u64 *)flow)[at]);
-  return element(&slots, hash >> (64 - SLOT_BITS));
-}
-
-// No packet may pass an MTU unseen. But ports choose no MTU, so flows that differ only in them are
-// one path, and learn from each other. A path's hash changes twice a second. Its word in `paths`
-// has that hash, and in the last 16 bits the size of the largest packet that was watched.
-INLINE __u64 path_of(const struct entry *entry, __u64 now_ns) {
-  const int ports = offsetof(struct head, flow.ports) / 8;
-  __u64 hash = mix(now_ns >> 29, (__u64)entry->generation << 32 | entry->before.flow.device);
-  for (int at = 0; at < sizeof entry->after / 8; at++)
-    hash = mix(hash, at == ports ? entry->has_outer : ((__u64 *)&entry->after)[at]);
-  return hash & ~(__u64)LARGEST_IP_PACKET;
-}
-
-INLINE __u64 *word_of(__u64 path) { return element(&paths, path >> (64 - PATH_BITS)); }
-
-INLINE __u32 largest_on(__u64 path) {
-  __u64 *word = word_of(path), size = word ? *word ^ path : 0;
-  return size <= LARGEST_IP_PACKET ? size : 0;
-}
-
-INLINE bool is_alive(const struct entry *entry, __u32 generation, __u64 now_ns) {
-  return entry->generation == generation && now_ns - entry->learned_ns < LIFETIME_NS;
-}
-
-INLINE bool fits_path(const struct packet *packet, const struct entry *entry, __u64 now_ns) {
-  return packet->size <= entry->largest || packet->size <= largest_on(path_of(entry, now_ns));
-}
-
-// Until the clock ticks, a packet may be in one burst with the watched one, and overtake it.
-INLINE bool may_overtake(const struct entry *entry, __u64 now_ns) {
-  return now_ns == entry->learned_ns && !entry->was_bare;
-}
-
-INLINE bool may_join_pair(const struct packet *packet) {
-  return packet->head.flow.protocol == IPPROTO_TCP && (packet->flags & ~FIN) == ACK;
-}
-
-// Connections that differ in their TTL or class get two entries, instead of taking turns in one.
-INLINE void forget_ports(struct head *head) {
-  head->flow.ports = head->ttl << 16 | head->dscp;
-  head->flow.protocol |= OF_PAIR;
-}
-
-INLINE bool is_of_pair(const struct entry *entry) { return entry->before.flow.protocol & OF_PAIR; }
-
-// Returns whether the entry of the packet's pair forwards it, and copies that entry.
-INLINE bool look_up_pair(const struct packet *packet, __u32 generation, struct entry *entry) {
-  if (!may_join_pair(packet)) return false;
-  struct head pair = packet->head;
-  forget_ports(&pair);
-  struct slot *slot = slot_of(&pair.flow);
-  if (!slot || !is_of_pair(&slot->entry)) return false;
-  bpf_spin_lock(&slot->lock);
-  *entry = slot->entry;
-  bpf_spin_unlock(&slot->lock);
-  __u64 now_ns = bpf_ktime_get_coarse_ns();
-  return entry->stage == LEARNED && is_alive(entry, generation, now_ns) &&
-         IS_EQUAL(entry->before, pair) && fits_path(packet, entry, now_ns) &&
-         !may_overtake(entry, now_ns);
-}
+// Learning.
 
 enum advice { WATCH, PASS, REPEAT };
 
-// Copies the entry of the packet's slot, and returns what to do with the packet.
+// Copies the entry that forwards the packet, if there is one, and returns what to do with it.
 INLINE enum advice look_up(const struct packet *packet, __u32 generation, struct entry *entry) {
-  if (look_up_pair(packet, generation, entry)) return REPEAT;
-  if (is_signal(packet) && packet->flags != (SYN | ACK)) return PASS;
+  const __u64 now_ns = bpf_ktime_get_coarse_ns();
+  if (look_up_shared(packet, generation, now_ns, entry)) return REPEAT;
+  if (is_signal(packet)) return packet->flags & SYN ? WATCH : PASS;
   struct slot *slot = slot_of(&packet->head.flow);
   if (!slot) return PASS;
-  bpf_spin_lock(&slot->lock);
-  *entry = slot->entry;
-  bpf_spin_unlock(&slot->lock);
-  __u64 now_ns = bpf_ktime_get_coarse_ns();
+  copy_entry(slot, entry);
   const enum stage stage = is_alive(entry, generation, now_ns) ? entry->stage : ENDED;
   const bool is_own = IS_EQUAL(entry->before.flow, packet->head.flow);
-  // The answer to a SYN goes the way of the packets after it. A stray one would pass without NAT.
-  if (is_signal(packet)) return is_own && stage == OPENING ? WATCH : PASS;
   // The last packets of a connection are not worth a slot.
   if (stage != LEARNED) return is_own && stage == CLOSING && packet->is_bare ? PASS : WATCH;
   // A flow keeps its slot, so a flood of new flows can't push it out.
@@ -185,44 +80,8 @@ INLINE enum advice look_up(const struct packet *packet, __u32 generation, struct
   return may_overtake(entry, now_ns) ? PASS : REPEAT;
 }
 
-INLINE void remember(const struct entry *entry) {
-  struct slot *slot = slot_of(&entry->before.flow);
-  if (!slot) return;
-  bpf_spin_lock(&slot->lock);
-  slot->entry = *entry;
-  bpf_spin_unlock(&slot->lock);
-  if (entry->was_bare || entry->largest > LARGEST_IP_PACKET) return;
-  __u64 path = path_of(entry, entry->learned_ns), *word = word_of(path);
-  if (word && entry->largest > largest_on(path)) *word = path | entry->largest;
-}
-
-// Replaces the entry of a flow by a stage other than LEARNED.
-INLINE void set_stage(const struct flow *flow, enum stage stage, __u32 generation) {
-  struct slot *slot = slot_of(flow);
-  if (!slot) return;
-  struct entry *entry = &slot->entry;
-  __u64 now_ns = bpf_ktime_get_coarse_ns();
-  bpf_spin_lock(&slot->lock);
-  bool is_taken = entry->stage == LEARNED && is_alive(entry, generation, now_ns);
-  if (!is_taken || IS_EQUAL(entry->before.flow, *flow)) {
-    entry->before.flow = *flow;
-    entry->stage = stage, entry->generation = generation, entry->learned_ns = now_ns;
-  }
-  bpf_spin_unlock(&slot->lock);
-}
-
 INLINE enum stage stage_after(const struct packet *signal) {
   return signal->flags & (FIN | RST) ? CLOSING : ENDED;
-}
-
-// Ends the entry of a flow, unless it turns that flow into `kept`.
-INLINE void forget(const struct flow *flow, const struct flow *kept) {
-  struct slot *slot = slot_of(flow);
-  if (!slot) return;
-  bpf_spin_lock(&slot->lock);
-  bool is_kept = kept && IS_EQUAL(slot->entry.after.flow, *kept);
-  if (IS_EQUAL(slot->entry.before.flow, *flow) && !is_kept) slot->entry.stage = ENDED;
-  bpf_spin_unlock(&slot->lock);
 }
 
 // Connection tracking has missed segments of a cached connection, so it distrusts the sequence
@@ -297,7 +156,7 @@ INLINE bool fits_card(struct __sk_buff *skb, const struct packet *packet, __u32 
   return !is_batch && outer_length <= LARGEST_IP_PACKET;
 }
 
-// As the kernel's udp_flow_src_port(), so that a card spreads a pair's connections over its queues.
+// As the kernel's udp_flow_src_port(), so that a card spreads connections over its queues.
 INLINE __be16 outer_port_of(struct __sk_buff *skb) {
   const __u32 hash = bpf_get_hash_recalc(skb), mixed = hash ^ hash << 16;
   return bpf_htons(FIRST_OUTER_PORT + ((__u64)mixed * OUTER_PORTS >> 32));
@@ -358,16 +217,20 @@ SEC("tc") int arrive(struct __sk_buff *skb) {
 
   struct entry *entry = &own->found;
   enum advice advice = ticket == HAS_TUNNEL_MARKS ? PASS : look_up(&packet, generation, entry);
-  if (advice == PASS && is_signal(&packet)) set_stage(flow, stage_after(&packet), generation);
-  if (advice == PASS) return ORDINARY;
   // The host's filter tells the network's filter in the priority whether it has accepted a frame.
-  if (advice == WATCH || entry->priority != skb->priority) {
+  if (advice == REPEAT && entry->priority != skb->priority) advice = WATCH;
+  enum stage former = ENDED;
+  if (advice != REPEAT && is_signal(&packet))
+    former = set_stage(flow, stage_after(&packet), generation);
+  if (advice == PASS) return ORDINARY;
+  if (advice == WATCH) {
     struct arrival *arrival = element(&arrivals, ticket % ARRIVALS);
     if (!arrival) return ORDINARY;
     own->watched = (struct entry){
       .before = packet.head, .outer = arrival->outer, .learned_ns = bpf_ktime_get_coarse_ns(),
       .generation = generation, .largest = packet.size, .priority = skb->priority,
       .network = number, .stage = LEARNED, .was_bare = packet.is_bare,
+      .opening = packet.opening, .answers_syn = former == OPENING && packet.flags == (SYN | ACK),
     };
     own->watched.has_outer = arrival->ticket == ticket && arrival->generation == generation &&
                              IS_EQUAL(arrival->flow, *flow);
@@ -381,7 +244,7 @@ SEC("tc") int arrive(struct __sk_buff *skb) {
   const __u32 exit = entry->after.flow.device;
   if (exit == network->tunnel && exit != CLEAR_DEVICE) return bpf_redirect(exit, 0);
   if (exit != CLEAR_DEVICE) return deliver_to_port(skb, exit, is_between_agents(flow));
-  if (is_of_pair(entry)) entry->outer.udp.source = outer_port_of(skb);
+  if (is_shared(entry)) entry->outer.udp.source = outer_port_of(skb);
   if (!entry->has_outer || !fits_card(skb, &packet, skb->len - ETH_HLEN + OUTER_BYTES) ||
       !can_hand_over(host, own, network) || !make_room(skb))
     return bpf_redirect(network->clear, 0);
@@ -405,6 +268,7 @@ SEC("tc") int leave(struct __sk_buff *skb) {
   if (!host || !own || !network || !read_packet(skb, 0, &packet)) return ORDINARY;
   packet.head.flow.vni = network->vni;
   packet.head.flow.device = device == network->clear ? CLEAR_DEVICE : device;
+  if (network->tracking == TRACKED) leave_to_tracking(&packet.head.flow);
   struct flow reply = reversed(&packet.head.flow);
   // Connection tracking must see the answer too, or it would choose the wrong timeout.
   if (is_signal(&packet))
@@ -418,11 +282,10 @@ SEC("tc") int leave(struct __sk_buff *skb) {
   // The packet may have begun a tracked connection, which changes where its replies go.
   struct flow translated_reply = reversed(&entry->before.flow);
   if (!is_signal(&packet)) forget(&reply, &translated_reply);
-  const int after_device = offsetof(struct flow, addresses);
-  const bool is_only_bridged = is_equal(&entry->before.flow.addresses, &entry->after.flow.addresses,
-                                        sizeof(struct head) - after_device);
-  if (network->is_untracked && is_only_bridged && entry->before.flow.protocol == IPPROTO_TCP)
-    forget_ports(&entry->before), forget_ports(&entry->after);
+  // A rule has lowered the segment size, which the cache does not repeat.
+  if (entry->opening != packet.opening) entry->opening = 0;
+  // The answer to a SYN goes the way of the packets after it. A stray one would pass without NAT.
+  if (!share(entry, network) && is_signal(&packet) && !entry->answers_syn) return ORDINARY;
   // Older kernels can't clear the marks of tunnel offload, which must not reach another card.
   if (device == network->clear || device == network->tunnel || device == network->uplink)
     entry->has_outer = false;
@@ -511,7 +374,7 @@ SEC("tc") int arrive_card(struct __sk_buff *skb) {
     if (arrival) *arrival = (struct arrival){ *flow, outer, generation, ticket };
   }
   if (advice != REPEAT || !entry->has_outer) return ORDINARY;
-  if (is_of_pair(entry)) outer.udp.source = entry->outer.udp.source;
+  if (is_shared(entry)) outer.udp.source = entry->outer.udp.source;
   if (!IS_EQUAL(entry->outer, outer)) return ORDINARY;
   // The flow's next packets would overtake this one, so they take the VXLAN device too.
   if (!is_plain) return forget(&entry->before.flow, NULL), ORDINARY;

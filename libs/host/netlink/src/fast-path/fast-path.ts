@@ -7,7 +7,7 @@ import type { FoundLink } from '../link-messages';
 import type { Open, OpenNamespace } from '../open-namespace';
 import { readSysctl } from '../sysctls';
 import { existingLink } from '../write-links';
-import { CacheProgram, maxNetworks } from './cache-program';
+import { CacheProgram, maxNetworks, type Tracking } from './cache-program';
 import {
   addClsact,
   addedQdiscs,
@@ -35,11 +35,15 @@ const isBlockOfUplink = (block = 0): boolean => block >>> 24 === blockOfUplink(0
 /** The cache would skip another program's filters and limits, so it leaves such a device alone. */
 const isForeign = ({ block }: Qdisc): boolean => block !== blocks.arrive;
 
+interface Device extends Pick<FastDevice, 'role' | 'isCounted'> {
+  readonly index: number;
+}
+
 interface Network {
   readonly number: number;
   readonly vni: number;
-  /** The indexes of the devices that this process has put the cache on, by name. */
-  readonly devices: Map<string, { readonly role: FastDevice['role']; readonly index: number }>;
+  /** The devices that this process has put the cache on, by name. */
+  readonly devices: Map<string, Device>;
   /** The index of the host's end of the uplink, if that has its filter. Otherwise 0. */
   hostUplink: number;
   isUntracked: boolean;
@@ -91,12 +95,13 @@ export class FastPath {
         if (network !== undefined) this.#drop(network, device);
         return { ...found, state: 'foreign' };
       }
-      const isUplink = network?.devices.get(device)?.role === 'uplink';
+      const { role, isCounted } = network?.devices.get(device) ?? {};
       const isWhole =
         known.has(index) &&
         hasFilters &&
-        (!isUplink || this.#hasHostEnd(network, namespace, index));
-      return isWhole && !foreign.has(index) ? found : { ...found, state: 'outdated' };
+        (role !== 'uplink' || this.#hasHostEnd(network as Network, namespace, index));
+      if (!isWhole || foreign.has(index)) return { ...found, state: 'outdated' };
+      return isCounted ? { ...found, isCounted } : found;
     });
   }
 
@@ -134,7 +139,7 @@ export class FastPath {
   }
 
   #put(namespace: OpenNamespace, wanted: FastDevice, hasQdisc: boolean): void {
-    const { netns, device, role, vni } = wanted;
+    const { netns, device, role, vni, isCounted } = wanted;
     const program = this.#program;
     if (program === undefined) throw new Error('the programs of the fast path are not loaded');
     const link = existingLink(namespace, device);
@@ -148,7 +153,7 @@ export class FastPath {
       : socket.tryAll([addClsact(link.index, blocks.arrive, blocks.leave)]).values();
     if (error !== undefined && ingressQdisc(namespace, link.index) !== undefined) return;
     if (error !== undefined) throw error;
-    network.devices.set(device, { role, index: link.index });
+    network.devices.set(device, { role, isCounted, index: link.index });
     if (role === 'uplink') network.hostUplink = this.#putHostEnd(program, namespace, link, vni);
     this.followTracking(netns, namespace);
     socket.run(
@@ -205,7 +210,9 @@ export class FastPath {
     const indexes = { clear: 0, tunnel: 0, uplink: 0, port: 0 };
     for (const { role, index } of devices.values()) indexes[role] = index;
     const uplink = hostUplink === 0 ? 0 : indexes.uplink;
-    this.#program?.setNetwork(number, { ...indexes, vni, uplink, hostUplink, isUntracked });
+    const isCounted = devices.values().some((device) => device.isCounted);
+    const tracking: Tracking = isUntracked ? 'untracked' : isCounted ? 'counted' : 'tracked';
+    this.#program?.setNetwork(number, { ...indexes, vni, uplink, hostUplink, tracking });
   }
 
   /** The card has no program while no network could use it. */

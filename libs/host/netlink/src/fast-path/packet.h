@@ -1,5 +1,6 @@
 // Reads and rewrites the headers of TCP and UDP packets, over IPv4 and IPv6.
 
+#pragma once
 #include <stdbool.h>
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
@@ -13,6 +14,10 @@
 #define ALIGNED __attribute__((aligned(8)))
 
 enum { FIN = 0x01, SYN = 0x02, RST = 0x04, ACK = 0x10, URG = 0x20, TCP_FLAGS_OFFSET = 13 };
+// The kind and the length of TCP's option for the maximum segment size.
+enum { SEGMENT_SIZE_OPTION = 0x0204 };
+// The upper half of the sequence numbers of `skein explain --connect`, as in traced-sequences.ts.
+enum { TRACED = 0x534b };
 enum { ECN_BITS = 3, ECN_CAPABLE = 2, ECN_CONGESTED = 3 };
 enum { IPV4_WITHOUT_OPTIONS = 0x45, FRAGMENT_BITS = 0x3fff, LARGEST_IP_PACKET = 0xffff };
 
@@ -36,6 +41,8 @@ struct packet {
   struct head head;
   // The size that must fit the MTU. Of a packet that is cut up later, it is that of a segment.
   __u32 size;
+  // Of a SYN or its answer that the cache may forward: the flags, and below them the segment size.
+  __u32 opening;
   __u8 ecn;
   // The TCP flags that connection tracking reads. UDP counts as ACK.
   __u8 flags;
@@ -106,6 +113,20 @@ INLINE __u32 read_ip(struct __sk_buff *skb, __u32 at, __be16 type, struct packet
   return length == skb->len - at || skb->len - at > LARGEST_IP_PACKET ? header : 0;
 }
 
+struct tcp { __be32 ports, sequence, acknowledged; __u8 offset, flags; };
+
+// Returns the `opening` of a packet with a SYN, whose options begin at this offset. The rules may
+// lower its segment size, which Linux sends as the first option, and they may trace it.
+INLINE __u32 read_opening(struct __sk_buff *skb, __u32 at, const struct tcp *tcp,
+                          const struct packet *packet) {
+  struct { __be16 kind_and_length, size; } option;
+  if (!packet->is_bare || (packet->flags & ~ACK) != SYN) return 0;
+  if (bpf_ntohl(packet->flags & ACK ? tcp->acknowledged : tcp->sequence) >> 16 == TRACED) return 0;
+  if (bpf_skb_load_bytes(skb, at, &option, sizeof option)) return 0;
+  if (option.kind_and_length != bpf_htons(SEGMENT_SIZE_OPTION)) return 0;
+  return packet->flags << 16 | bpf_ntohs(option.size);
+}
+
 // Reads the frame at this offset. Returns false unless it has a well-formed unicast packet.
 INLINE bool read_packet(struct __sk_buff *skb, __u32 at, struct packet *packet) {
   struct ethhdr ethernet ALIGNED;
@@ -117,13 +138,14 @@ INLINE bool read_packet(struct __sk_buff *skb, __u32 at, struct packet *packet) 
   at += ETH_HLEN + ip_bytes;
   __u32 length = skb->len - at;
   if (packet->head.flow.protocol == IPPROTO_TCP) {
-    struct { __be32 ports, sequence, acknowledged; __u8 offset, flags; } tcp;
+    struct tcp tcp;
     if (bpf_skb_load_bytes(skb, at, &tcp, sizeof tcp)) return false;
     header = (tcp.offset >> 4) * 4;
     if (header < 20 || header > length) return false;
     packet->head.flow.ports = tcp.ports;
     packet->flags = tcp.flags & (FIN | SYN | RST | ACK | URG);
     packet->is_bare = header == length;
+    packet->opening = read_opening(skb, at + 20, &tcp, packet);
   } else {
     struct { __be32 ports; __be16 length, checksum; } udp;
     if (packet->head.flow.protocol != IPPROTO_UDP) return false;
