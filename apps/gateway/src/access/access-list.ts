@@ -6,25 +6,24 @@ import {
   keys,
   listDevicesContract,
   listJoinTokensContract,
-  managersRecordSchema,
   natsCredentialRecordSchema,
   readLongList,
   removeDeviceContract,
   revokeJoinTokenContract,
   SkeinError,
+  undefinedIf,
   type AccessEntry,
   type AccessRemoval,
   type AccessRemovalRequest,
-  type Contract,
   type HostIdentityRecord,
   type NatsCredentialRecord,
-  type ReplyOf,
-  type RequestOf,
 } from '@skein/contracts';
-import { parseValue, readAll, type Store } from '@skein/store-client';
+import type { Store } from '@skein/store-client';
+import type { RouteContext } from '../routes/route';
+import { readManagers, readRecords } from '../stored-records';
 import { canEnd, entriesOf, findKept, labelOf, remainingOf } from './removal-plan';
 import type { TokenCache } from './token-cache';
-import { configuredAuthor, type Caller, type TokenGrant } from './tokens';
+import { configuredAuthor, type TokenGrant } from './tokens';
 
 export interface AccessListParts {
   readonly store: Store;
@@ -34,23 +33,18 @@ export interface AccessListParts {
 }
 
 /** The parts of a route's context that are needed here. */
-interface Asking {
-  readonly ask: <C extends Contract>(contract: C, body: RequestOf<C>) => Promise<ReplyOf<C>>;
-  readonly caller: Caller;
-  readonly requestId: string;
-  readonly newId: (index?: number) => string;
-}
+type Asking = Pick<RouteContext, 'ask' | 'caller' | 'requestId' | 'newId'>;
 
 /** The person may create more while the removal runs, but only until their tokens are revoked. */
 const maxRounds = 5;
 /** Each removal may wait for a host. */
 const devicesAtOnce = 100;
-const goneCodes = new Set([
+const unlessGone = undefinedIf(
   'token_not_found',
   'join_token_unknown',
   'device_not_found',
   'network_not_found',
-]);
+);
 
 export class AccessList {
   readonly #now: () => number;
@@ -149,16 +143,8 @@ export class AccessList {
     return usable.map((token) => {
       const { id, name, role, created, expiresAt, lastUsedAt } = token;
       const author = tokens.creatorOf(token);
-      return {
-        kind: 'token',
-        id,
-        name,
-        role,
-        author,
-        createdAt: created.at,
-        expiresAt,
-        lastUsedAt,
-      };
+      const times = { createdAt: created.at, expiresAt, lastUsedAt };
+      return { kind: 'token', id, name, role, author, ...times };
     });
   }
 
@@ -169,21 +155,13 @@ export class AccessList {
     return tokens
       .filter(({ state }) => state === 'usable')
       .map(({ id, host: name, created: { author, at: createdAt }, expiresAt }) => {
-        return {
-          kind: 'join-token',
-          id,
-          name,
-          author,
-          createdAt,
-          expiresAt,
-          lastUsedAt: usedAt.get(id),
-        };
+        const lastUsedAt = usedAt.get(id);
+        return { kind: 'join-token', id, name, author, createdAt, expiresAt, lastUsedAt };
       });
   }
 
   async #natsCredentials(): Promise<AccessEntry[]> {
-    const kv = await this.parts.store.get(keys.managers);
-    const { rollout } = kv ? managersRecordSchema.parse(parseValue(kv)) : {};
+    const { rollout } = (await readManagers(this.parts.store)) ?? {};
     // A generation is the time at which its secrets were made.
     const replacedAt = rollout?.isFinished ? rollout.generation : 0;
     return (await this.#natsRecords())
@@ -194,8 +172,7 @@ export class AccessList {
   }
 
   async #rootlessUsers(): Promise<AccessEntry[]> {
-    const { kvs } = await readAll(this.parts.store, { prefix: keys.hosts });
-    const hosts = kvs.map((kv) => hostRecordSchema.parse(parseValue(kv)));
+    const hosts = await readRecords(this.parts.store, keys.hosts, hostRecordSchema);
     return hosts.flatMap(({ id: host, rootlessUsers = [] }) =>
       rootlessUsers.flatMap(({ user: name, networks, since: createdAt }) =>
         networks.map((network): AccessEntry => {
@@ -207,14 +184,12 @@ export class AccessList {
     );
   }
 
-  async #natsRecords(): Promise<NatsCredentialRecord[]> {
-    const { kvs } = await readAll(this.parts.store, { prefix: keys.natsCredentials });
-    return kvs.map((kv) => natsCredentialRecordSchema.parse(parseValue(kv)));
+  #natsRecords(): Promise<NatsCredentialRecord[]> {
+    return readRecords(this.parts.store, keys.natsCredentials, natsCredentialRecordSchema);
   }
 
-  async #identities(): Promise<HostIdentityRecord[]> {
-    const { kvs } = await readAll(this.parts.store, { prefix: keys.hostIdentities });
-    return kvs.map((kv) => hostIdentityRecordSchema.parse(parseValue(kv)));
+  #identities(): Promise<HostIdentityRecord[]> {
+    return readRecords(this.parts.store, keys.hostIdentities, hostIdentityRecordSchema);
   }
 }
 
@@ -234,9 +209,4 @@ function demandOwnAccess(person: string, due: readonly AccessEntry[], { caller }
   if (own === undefined || own.name?.toLowerCase() === person.toLowerCase()) return;
   const message = `This would revoke your own ${labelOf(own)}, which comes from ${person}: keep it, or remove ${person} as root on a manager`;
   throw new SkeinError('invalid_request', message, { field: 'keep' });
-}
-
-function unlessGone(thrown: unknown): undefined {
-  if (!goneCodes.has(SkeinError.from(thrown).code)) throw thrown;
-  return undefined;
 }

@@ -135,8 +135,7 @@ export class TokenCache {
     const key = keys.accessToken(id);
     const compare: Compare[] = [{ key, target: 'version', operator: '=', value: 0 }];
     // Invariant (P13): a revoked token creates no other, even if this gateway lags behind.
-    if (by.id !== undefined && by.isConfigured !== true)
-      compare.push({ key: keys.accessToken(by.id), target: 'version', operator: '>', value: 0 });
+    if (by.id !== undefined && by.isConfigured !== true) compare.push(exists(by.id));
     const success = [{ type: 'put', key, value: JSON.stringify(record) } as const];
     const { store } = this.parts;
     const { succeeded, revision } = await commitAuthored(
@@ -169,19 +168,11 @@ export class TokenCache {
 
   /** Throws `token_not_found`. */
   async revoke(id: string, author?: Author): Promise<{ revision: number }> {
-    const key = keys.accessToken(id);
-    const { succeeded, revision } = await commitAuthored(
-      this.parts.store,
-      {
-        compare: [{ key, target: 'version', operator: '>', value: 0 }],
-        success: [
-          { type: 'delete', key },
-          { type: 'delete', key: keys.accessUse(id) },
-        ],
-      },
-      {},
-      author,
-    );
+    const compare = [exists(id)];
+    const own = [keys.accessToken(id), keys.accessUse(id)];
+    const success = own.map((key) => ({ type: 'delete', key }) as const);
+    const { store } = this.parts;
+    const { succeeded, revision } = await commitAuthored(store, { compare, success }, {}, author);
     if (!succeeded) {
       const facts = { token: id };
       throw new SkeinError('token_not_found', `Token '${id}' not found`, {
@@ -202,11 +193,9 @@ export class TokenCache {
       ([id, at]) => at - (this.#written.get(id) ?? -useGrainMs) >= useGrainMs,
     );
     for (const [id, at] of due) {
-      const key = keys.accessToken(id);
       const put = { type: 'put' as const, key: keys.accessUse(id), value: JSON.stringify({ at }) };
-      const compare = [{ key, target: 'version' as const, operator: '>' as const, value: 0 }];
       try {
-        await this.parts.store.txn({ compare, success: [put], failure: [] });
+        await this.parts.store.txn({ compare: [exists(id)], success: [put], failure: [] });
         this.#written.set(id, at);
       } catch (thrown) {
         this.parts.warn(
@@ -314,6 +303,10 @@ export class TokenCache {
       ...(lastUsedAt === undefined ? {} : { lastUsedAt }),
     };
   }
+}
+
+function exists(id: string): Compare {
+  return { key: keys.accessToken(id), target: 'version', operator: '>', value: 0 };
 }
 
 function recordOf(kv: KeyValue): AccessRecord {

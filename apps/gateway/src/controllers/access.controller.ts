@@ -1,6 +1,6 @@
 // Routes to see who can get in, and to remove a person. access/access-list.ts does the work.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   accessEntrySchema,
   accessRemovalRequestSchema,
@@ -13,7 +13,7 @@ import {
 import * as z from 'zod';
 import { AccessList } from '../access/access-list';
 import type { Body, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 import { pageQuery, type Paged } from '../routes/shapes';
 
 const at = 1_795_000_000_000;
@@ -30,8 +30,7 @@ const removalBody = accessRemovalRequestSchema.extend({
   name: personSchema.meta({ description: "The name of the person's tokens." }),
 });
 
-@Controller()
-@Tag('tokens')
+@ApiController('tokens')
 export class AccessController {
   constructor(@Inject(AccessList) private readonly access: AccessList) {}
 

@@ -1,6 +1,5 @@
 // Routes for the address audit and for excluded prefixes, which no network may use.
 
-import { Controller } from '@nestjs/common';
 import {
   auditContract,
   cidrSchema,
@@ -14,7 +13,7 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import type { Body, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 import { isSameCidr, pageQuery, type Paged } from '../routes/shapes';
 
 const exclusionExample = {
@@ -34,8 +33,7 @@ const auditBody = z.strictObject({
 });
 const prefixQuery = z.strictObject({ cidr: cidrSchema.meta({ description: 'The prefix.' }) });
 
-@Controller()
-@Tag('networks')
+@ApiController('networks')
 export class AddressesController {
   @Route('POST', '/v1/addresses:audit', {
     summary:

@@ -1,13 +1,14 @@
 // Routes for the schedule on which each manager writes backups. `skein upkeep` follows it.
 
-import { unchanged } from '@skein/basics';
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import { backupScheduleSchema, defaultBackupSchedule, keys } from '@skein/contracts';
 import { STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import type { Body } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
+import { readRecord, updateRecord } from '../stored-records';
 
+const key = keys.backupSchedule;
 const change = backupScheduleSchema.partial().strict();
 const answer = {
   returns: 'The schedule.',
@@ -15,8 +16,7 @@ const answer = {
   example: defaultBackupSchedule,
 } as const;
 
-@Controller()
-@Tag('cluster')
+@ApiController('cluster')
 export class BackupScheduleController {
   constructor(@Inject(STORE) private readonly store: Store) {}
 
@@ -26,7 +26,7 @@ export class BackupScheduleController {
     ...answer,
   })
   async getBackupSchedule() {
-    return (await this.#read()).schedule;
+    return (await readRecord(this.store, key, backupScheduleSchema)) ?? defaultBackupSchedule;
   }
 
   @Route('PATCH', '/v1/cluster/backup-schedule', {
@@ -38,22 +38,9 @@ export class BackupScheduleController {
     isUnkeyed: true,
     ...answer,
   })
-  async setBackupSchedule({ body }: Body<typeof change>) {
-    const key = keys.backupSchedule;
-    for (;;) {
-      const { schedule: before, revision } = await this.#read();
-      const schedule = backupScheduleSchema.parse({ ...before, ...body });
-      const { succeeded } = await this.store.txn({
-        compare: [unchanged(key, revision)],
-        success: [{ type: 'put', key, value: JSON.stringify(schedule) }],
-      });
-      if (succeeded) return schedule;
-    }
-  }
-
-  async #read() {
-    const kv = await this.store.get(keys.backupSchedule);
-    const schedule = kv ? backupScheduleSchema.parse(JSON.parse(kv.value)) : defaultBackupSchedule;
-    return { schedule, revision: kv?.modRevision ?? 0 };
+  setBackupSchedule({ body }: Body<typeof change>) {
+    return updateRecord(this.store, key, backupScheduleSchema, (before = defaultBackupSchedule) =>
+      backupScheduleSchema.parse({ ...before, ...body }),
+    );
   }
 }

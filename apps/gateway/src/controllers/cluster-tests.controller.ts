@@ -1,18 +1,11 @@
 // Routes for tests of the cluster with real traffic.
 
-import { Controller } from '@nestjs/common';
 import { getTestContract, startTestContract, type TestReport } from '@skein/contracts';
-import * as z from 'zod';
-import type { Body, Params, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import type { Of } from '../routes/path-parameters';
+import type { Body, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
 
 const startBody = startTestContract.request.omit({ command: true });
-const testParams = z.strictObject({
-  test: getTestContract.request.shape.test.meta({
-    description: 'Id of a test.',
-    example: 'k3x9d0qa',
-  }),
-});
 
 const started: TestReport = {
   id: 'k3x9d0qa',
@@ -26,8 +19,7 @@ const started: TestReport = {
   leftovers: [],
 };
 
-@Controller()
-@Tag('cluster')
+@ApiController('cluster')
 export class ClusterTestsController {
   @Route('POST', '/v1/cluster/tests', {
     summary: 'Starts a test of the cluster with temporary networks and real traffic.',
@@ -51,7 +43,6 @@ export class ClusterTestsController {
   @Route('GET', '/v1/cluster/tests/{test}', {
     summary: 'Returns the progress or the results of one of the last eight tests.',
     role: 'viewer',
-    params: testParams,
     returns: 'The test. It has its results when `state` is `done`.',
     reply: getTestContract.reply,
     example: {
@@ -63,9 +54,8 @@ export class ClusterTestsController {
       pairs: { tested: 1, total: 1 },
       hosts: ['h1', 'h2'].map((name) => ({ name, checks: { names: 'passed', clear: 'passed' } })),
     },
-    errors: ['test_not_found'],
   })
-  showTest({ params }: Params<typeof testParams>, { ask }: RouteContext) {
+  showTest({ params }: Of<'test'>, { ask }: RouteContext) {
     return ask(getTestContract, params);
   }
 }

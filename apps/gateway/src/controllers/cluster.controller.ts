@@ -1,7 +1,7 @@
 // Routes for the Raft group, answered by its leader: status, members, alarms, settings. Routes that ask a single replica and
 // work without a leader are in replicas.controller.ts.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   alarmSchema,
   alarmsContract,
@@ -10,8 +10,6 @@ import {
   clusterStatusContract,
   clusterStatusSchema,
   idSchema,
-  keys,
-  managersRecordSchema,
   setSettingsContract,
   settingsContract,
   SkeinError,
@@ -25,17 +23,15 @@ import * as z from 'zod';
 import type { GatewayConfig } from '../gateway.config';
 import { EnrolmentFile } from '../access/enrolment-file';
 import { unknownIf, unknownOutcome } from '../idempotency/resume';
-import type { Body, Input, Params, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import type { Of } from '../routes/path-parameters';
+import type { Body, Input, Query, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
 import { queryInteger } from '../routes/shapes';
+import { readManagers } from '../stored-records';
 
 /** Longer than an election, but short, so that the user soon learns that there is no leader. */
 const statusTimeoutMs = 2_000;
 
-const memberParams = z.strictObject({
-  member: idSchema.meta({ description: 'Id of a manager.', example: 'm4' }),
-});
-type Member = Params<typeof memberParams>;
 const indexQuery = z.strictObject({
   expectedIndex: queryInteger(
     { min: 0, max: Number.MAX_SAFE_INTEGER },
@@ -77,7 +73,6 @@ const changeErrors = [
 /** A learner becomes a voter, or the other way round. */
 const shift = {
   role: 'admin',
-  params: memberParams,
   body: z.strictObject({ expectedIndex: z.int().min(0).optional() }),
   bodyExample: {},
   ...changed,
@@ -107,8 +102,7 @@ const alarmQuery = z.strictObject({
   replica: idSchema.optional().meta({ description: 'Replica that the alarm belongs to.' }),
 });
 
-@Controller()
-@Tag('cluster')
+@ApiController('cluster')
 export class ClusterController {
   constructor(
     @Inject(CONFIG) private readonly config: GatewayConfig,
@@ -177,12 +171,14 @@ export class ClusterController {
   @Route('DELETE', '/v1/cluster/members/{member}', {
     summary: 'Removes a manager, voter or learner.',
     role: 'admin',
-    params: memberParams,
     query: indexQuery,
     ...changed,
-    errors: [...changeErrors, 'member_not_found'],
+    errors: changeErrors,
   })
-  async removeMember({ params, query }: Member & Query<typeof indexQuery>, { ask }: RouteContext) {
+  async removeMember(
+    { params, query }: Of<'member'> & Query<typeof indexQuery>,
+    { ask }: RouteContext,
+  ) {
     // Consensus takes a removal without a member for the repetition of one.
     const { members } = await ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
     if (!members.some(({ id }) => id === params.member)) {
@@ -195,18 +191,18 @@ export class ClusterController {
   @Route('POST', '/v1/cluster/members/{member}:promote', {
     ...shift,
     summary: 'Promotes a learner to voter. Refused until it has nearly caught up.',
-    errors: [...changeErrors, 'member_not_found', 'learner_behind'],
+    errors: [...changeErrors, 'learner_behind'],
   })
-  promoteMember({ params, body }: Member & Body<typeof shift.body>, { ask }: RouteContext) {
+  promoteMember({ params, body }: Of<'member'> & Body<typeof shift.body>, { ask }: RouteContext) {
     return this.#change(ask, { action: 'promote', id: params.member, ...body });
   }
 
   @Route('POST', '/v1/cluster/members/{member}:demote', {
     ...shift,
     summary: 'Demotes a voter to learner.',
-    errors: [...changeErrors, 'member_not_found'],
+    errors: changeErrors,
   })
-  demoteMember({ params, body }: Member & Body<typeof shift.body>, { ask }: RouteContext) {
+  demoteMember({ params, body }: Of<'member'> & Body<typeof shift.body>, { ask }: RouteContext) {
     return this.#change(ask, { action: 'demote', id: params.member, ...body });
   }
 
@@ -290,8 +286,8 @@ export class ClusterController {
   /** In a cluster of `skein init`, the registry makes the members match its list of managers, and would undo any other change. */
   async #change(ask: RouteContext['ask'], change: RequestOf<typeof changeMembersContract>) {
     const { action, id } = change;
-    const kv = this.config.managerSecretsFile && (await this.store.get(keys.managers));
-    const managers = kv ? managersRecordSchema.parse(JSON.parse(kv.value)).managers : [];
+    const list = this.config.managerSecretsFile ? await readManagers(this.store) : undefined;
+    const managers = list?.managers ?? [];
     const isStray = action === 'remove' && !managers.some((each) => each.id === id);
     if (managers.length === 0 || isStray) return ask(changeMembersContract, change);
     // The list can't be changed until the damaged member has been replaced.

@@ -2,7 +2,7 @@
 // controllers that would get them, with a copy of the cluster behind those controllers.
 
 import { randomBytes } from 'node:crypto';
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import { Mutex } from '@skein/basics';
 import {
   clusterStatusContract,
@@ -21,10 +21,11 @@ import { Deadline } from '@skein/messaging';
 import { STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import { authorize, type Caller } from '../access/tokens';
+import { networkParam } from '../routes/path-parameters';
 import { bodyLimitBytes, type Body, type Query, type RouteContext } from '../routes/route';
 import { routeMatcher } from '../routes/route-matcher';
-import { Route, Tag } from '../routes/route.decorator';
-import { networkParam, pageQuery } from '../routes/shapes';
+import { ApiController, Route } from '../routes/route.decorator';
+import { pageQuery } from '../routes/shapes';
 import { BackupScheduleController } from './backup-schedule.controller';
 import { DevicesController } from './devices.controller';
 import { HostsController } from './hosts.controller';
@@ -69,8 +70,7 @@ const checkTimeoutMs = 50_000;
 const settingsQuery = pageQuery.extend({ network: networkParam.optional() });
 const randomHex = (): string => randomBytes(9).toString('hex');
 
-@Controller()
-@Tag('cluster')
+@ApiController('cluster')
 export class ConfigurationController {
   /** One plan is checked at a time, since each check has a copy of the whole state. */
   readonly #mutex = new Mutex();

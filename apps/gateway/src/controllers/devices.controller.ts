@@ -1,23 +1,18 @@
 // Routes for devices: laptops, phones and machines of CI that enter a network by WireGuard.
 
-import { Controller } from '@nestjs/common';
 import {
   addDeviceContract,
   deviceSpecSchema,
   listDevicesContract,
-  referenceSchema,
   removeDeviceContract,
 } from '@skein/contracts';
 import { renameField } from '../errors/rename-field';
-import type { Body, Params, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import { networkParam, networkParams, pageQuery, waitOf, waitQuery } from '../routes/shapes';
-import type { InNetwork } from '../routes/shapes';
+import { networkParam, type InNetwork } from '../routes/path-parameters';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
+import { pageQuery, waitOf, waitQuery, type Waiting } from '../routes/shapes';
 
 const listQuery = pageQuery.extend({ network: networkParam.optional() });
-const deviceParams = networkParams.extend({
-  device: referenceSchema.meta({ description: 'Name or id of a device.', example: 'laptop' }),
-});
 
 const publicKey = 'uCPTzQ0nDkHmY3S6Wq1ZbR8xJf5vLtE2aGo7iKd9c1Y=';
 const device = {
@@ -43,8 +38,7 @@ const settings = {
   allowedIps: ['10.1.0.0/24'],
 };
 
-@Controller()
-@Tag('devices')
+@ApiController('devices')
 export class DevicesController {
   @Route('GET', '/v1/devices', {
     summary: 'Lists the devices of one network or of all, with their last handshakes.',
@@ -64,7 +58,6 @@ export class DevicesController {
     description:
       'If the network has a device with this name and key, the request changes the labels and the expiry that it gives.',
     role: 'operator',
-    params: networkParams,
     query: waitQuery,
     body: deviceSpecSchema,
     bodyExample: { name: 'laptop', publicKey, labels: { team: 'dev' } },
@@ -72,7 +65,6 @@ export class DevicesController {
     reply: addDeviceContract.reply,
     example: { device, settings, isNew: true, revision: 24, behind: [] },
     errors: [
-      'network_not_found',
       'host_not_found',
       'host_not_up',
       'host_draining',
@@ -88,7 +80,7 @@ export class DevicesController {
     resume: (earlier) => earlier.run(),
   })
   async addDevice(
-    { params, query, body }: InNetwork & Query<typeof waitQuery> & Body<typeof deviceSpecSchema>,
+    { params, query, body }: InNetwork & Waiting & Body<typeof deviceSpecSchema>,
     { ask, newId }: RouteContext,
   ) {
     const { waitMs, timeoutMs } = waitOf(query);
@@ -101,17 +93,12 @@ export class DevicesController {
   @Route('DELETE', '/v1/networks/{network}/devices/{device}', {
     summary: 'Removes a device. It is out, unless the answer has `unconfirmedHost`.',
     role: 'operator',
-    params: deviceParams,
     query: waitQuery,
     returns: 'Revision of the removal, and the hosts that have not confirmed it.',
     reply: removeDeviceContract.reply,
     example: { revision: 25, behind: [] },
-    errors: ['network_not_found', 'device_not_found'],
   })
-  removeDevice(
-    { params, query }: Params<typeof deviceParams> & Query<typeof waitQuery>,
-    { ask, newId }: RouteContext,
-  ) {
+  removeDevice({ params, query }: InNetwork<'device'> & Waiting, { ask, newId }: RouteContext) {
     const { waitMs, timeoutMs } = waitOf(query);
     return ask(removeDeviceContract, { ...params, command: newId(), waitMs }, { timeoutMs });
   }

@@ -1,6 +1,6 @@
 // Routes to attach, list and detach the endpoints of a network. `registry` does the work.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   createEndpointsContract,
   createEndpointsEachContract,
@@ -15,7 +15,6 @@ import {
   listEndpointsContract,
   maxBatch,
   networkFaultSchema,
-  referenceSchema,
   revisionSchema,
   SkeinError,
   updateEndpointContract,
@@ -34,27 +33,18 @@ import { Idempotency } from '../idempotency/idempotency';
 import { measureAttach } from '../http/metrics';
 import { renameField } from '../errors/rename-field';
 import { RetryingMessenger } from '../routes/retrying-messenger';
-import type { Body, Params, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import {
-  networkParams,
-  pageQuery,
-  queryFlag,
-  waitOf,
-  waitQuery,
-  type InNetwork,
-} from '../routes/shapes';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
+import { pageQuery, queryFlag, waitOf, waitQuery, type Waiting } from '../routes/shapes';
 import { readsSecrets } from '../access/tokens';
+import type { InNetwork } from '../routes/path-parameters';
 
-const endpointParams = networkParams.extend({
-  endpoint: referenceSchema.meta({ description: 'Name or id of an endpoint.', example: 'a' }),
-});
 const listQuery = pageQuery.extend({
   stopped: queryFlag(
     'Lists the endpoints that hosts keep for stopped containers, instead of the attached ones.',
   ).optional(),
 });
-type Attach = InNetwork & Query<typeof waitQuery>;
+type Attach = InNetwork & Waiting;
 const endpointSchema = endpointViewSchema.meta({ id: 'Endpoint' });
 
 const behindSchema = z.array(idSchema).meta({
@@ -68,7 +58,6 @@ const attachedSchema = endpointViewSchema
   .meta({ id: 'AttachedEndpoint' });
 
 const attachErrors: readonly ErrorCode[] = [
-  'network_not_found',
   'host_not_found',
   'host_not_up',
   'host_draining',
@@ -114,8 +103,7 @@ function attachRequest(
 
 const batchBody = z.strictObject({ endpoints: z.array(endpointSpecSchema).min(1).max(maxBatch) });
 
-@Controller()
-@Tag('endpoints')
+@ApiController('endpoints')
 export class EndpointsController {
   /** Attach requests that arrive at the same time share a message. */
   readonly #attaches: RequestBatcher<typeof createEndpointsContract>;
@@ -131,12 +119,10 @@ export class EndpointsController {
   @Route('GET', '/v1/networks/{network}/endpoints', {
     summary: 'Lists the endpoints of a network.',
     role: 'viewer',
-    params: networkParams,
     query: listQuery,
     returns: 'A page of endpoints. `cursor` is set if there are more.',
     reply: listEndpointsContract.reply,
     example: { endpoints: [endpointExample], revision: 20 },
-    errors: ['network_not_found'],
   })
   async listEndpoints(
     { params, query }: InNetwork & Query<typeof listQuery>,
@@ -154,7 +140,6 @@ export class EndpointsController {
       'Attaches an endpoint. Answers when every live host of the network has programmed it, or when `wait` has passed; `behind` then ' +
       'lists the hosts that have not. Without a sandbox, the endpoint has no interface until a container runtime joins it.',
     role: 'operator',
-    params: networkParams,
     query: waitQuery,
     body: endpointSpecSchema,
     bodyExample: { host: 'h1', name: 'a', sandbox: { netns: '/run/netns/a' } },
@@ -192,7 +177,6 @@ export class EndpointsController {
   @Route('POST', '/v1/networks/{network}/endpoints:batch', {
     summary: 'Attaches several endpoints, all or nothing.',
     role: 'operator',
-    params: networkParams,
     query: waitQuery,
     body: batchBody,
     bodyExample: {
@@ -231,14 +215,12 @@ export class EndpointsController {
   @Route('GET', '/v1/networks/{network}/endpoints/{endpoint}', {
     summary: 'Returns an endpoint.',
     role: 'viewer',
-    params: endpointParams,
     returns: 'The endpoint.',
     reply: endpointSchema,
     example: endpointExample,
     hasEtag: true,
-    errors: ['network_not_found', 'endpoint_not_found'],
   })
-  async getEndpoint({ params }: Params<typeof endpointParams>, { ask, caller }: RouteContext) {
+  async getEndpoint({ params }: InNetwork<'endpoint'>, { ask, caller }: RouteContext) {
     const endpoint = await ask(getEndpointContract, params);
     return readsSecrets(caller) ? endpoint : withHiddenLabels(endpoint);
   }
@@ -246,7 +228,6 @@ export class EndpointsController {
   @Route('PATCH', '/v1/networks/{network}/endpoints/{endpoint}', {
     summary: 'Replaces the further addresses that an endpoint may send from.',
     role: 'operator',
-    params: endpointParams,
     query: waitQuery,
     body: endpointChangeSchema,
     bodyExample: { allowedAddresses: ['10.1.0.100', '192.168.7.0/24'] },
@@ -255,8 +236,6 @@ export class EndpointsController {
     example: { ...endpointExample, allowedAddresses: ['10.1.0.100'], behind: [] },
     hasEtag: true,
     errors: [
-      'network_not_found',
-      'endpoint_not_found',
       'feature_missing',
       'address_taken',
       'address_reserved',
@@ -265,9 +244,7 @@ export class EndpointsController {
     ],
   })
   updateEndpoint(
-    input: Params<typeof endpointParams> &
-      Query<typeof waitQuery> &
-      Body<typeof endpointChangeSchema>,
+    input: InNetwork<'endpoint'> & Waiting & Body<typeof endpointChangeSchema>,
     { ask }: RouteContext,
   ) {
     const { waitMs, timeoutMs } = waitOf(input.query);
@@ -279,7 +256,6 @@ export class EndpointsController {
     summary:
       'Detaches an endpoint. Its addresses become free when its host has removed the interface and a quarantine of 30 seconds has ended.',
     role: 'operator',
-    params: endpointParams,
     query: waitQuery,
     returns: 'Revision of the deletion.',
     reply: z.object({
@@ -288,10 +264,10 @@ export class EndpointsController {
       hostFaults: hostFaultsSchema,
     }),
     example: { revision: 21, behind: [] },
-    errors: ['network_not_found', 'endpoint_not_found', 'precondition_failed'],
+    errors: ['precondition_failed'],
   })
   deleteEndpoint(
-    { params, query, precondition }: Params<typeof endpointParams> & Query<typeof waitQuery>,
+    { params, query, precondition }: InNetwork<'endpoint'> & Waiting,
     { ask, newId }: RouteContext,
   ) {
     const { waitMs, timeoutMs } = waitOf(query);

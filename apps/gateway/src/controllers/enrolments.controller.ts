@@ -2,7 +2,7 @@
 
 import { createSocket } from 'node:dgram';
 import type { Socket } from 'node:net';
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   checkJoinContract,
   enrolmentReplySchema,
@@ -11,10 +11,9 @@ import {
 } from '@skein/contracts';
 import { EnrolmentFile } from '../access/enrolment-file';
 import type { Body, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 
-@Controller()
-@Tag('hosts')
+@ApiController('hosts')
 export class EnrolmentsController {
   constructor(@Inject(EnrolmentFile) private readonly file: EnrolmentFile) {}
 

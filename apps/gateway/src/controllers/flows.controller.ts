@@ -1,11 +1,11 @@
 // Routes for the flows of a network, the rules that they suggest, and the ways past the rules.
 
-import { Controller } from '@nestjs/common';
 import { flowsContract, suggestPolicyContract, waysOutContract } from '@skein/contracts';
 import * as z from 'zod';
+import type { InNetwork } from '../routes/path-parameters';
 import type { Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import { networkParams, queryFlag, type InNetwork } from '../routes/shapes';
+import { ApiController, Route } from '../routes/route.decorator';
+import { queryFlag } from '../routes/shapes';
 
 const flowsQuery = z.strictObject({
   denied: queryFlag('Only flows that were denied, or would be.').optional(),
@@ -17,13 +17,11 @@ const suggestionQuery = z.strictObject({
 const at = 1_790_000_000_000;
 const coverage = { collected: 'all' as const, since: at, silent: [], restarted: [], missed: 0 };
 
-@Controller()
-@Tag('policies')
+@ApiController('policies')
 export class FlowsController {
   @Route('GET', '/v1/networks/{network}/flows', {
     summary: 'Lists who has talked to whom in a network. Read from the hosts on request.',
     role: 'viewer',
-    params: networkParams,
     query: flowsQuery,
     returns: 'The flows, refused ones first, and the hosts that did not answer.',
     reply: flowsContract.reply,
@@ -42,7 +40,6 @@ export class FlowsController {
       ],
       ...coverage,
     },
-    errors: ['network_not_found'],
   })
   listFlows({ params, query }: InNetwork & Query<typeof flowsQuery>, { ask }: RouteContext) {
     return ask(flowsContract, { ...params, ...query });
@@ -52,7 +49,6 @@ export class FlowsController {
     summary:
       'Lists the ways by which containers of a network can get past its policy. Read from the hosts on request.',
     role: 'viewer',
-    params: networkParams,
     returns: 'Each way with its containers, and the hosts whose containers are missing.',
     reply: waysOutContract.reply,
     example: {
@@ -70,7 +66,6 @@ export class FlowsController {
       silent: [],
       olderHosts: [],
     },
-    errors: ['network_not_found'],
   })
   listWaysOut({ params }: InNetwork, { ask }: RouteContext) {
     return ask(waysOutContract, params);
@@ -79,7 +74,6 @@ export class FlowsController {
   @Route('GET', '/v1/networks/{network}/policy/suggestion', {
     summary: 'Suggests rules that allow the flows of a network. Changes nothing.',
     role: 'viewer',
-    params: networkParams,
     query: suggestionQuery,
     returns:
       'The existing rules and the suggested ones, whose names are in `added`. `leftOut` has the flows that `deny` would still refuse.',
@@ -90,7 +84,7 @@ export class FlowsController {
       leftOut: [],
       ...coverage,
     },
-    errors: ['network_not_found', 'limit_reached'],
+    errors: ['limit_reached'],
   })
   suggestPolicy(
     { params, query }: InNetwork & Query<typeof suggestionQuery>,

@@ -1,6 +1,6 @@
 // Routes for `skein forward`. The gateway keeps nothing about a connection, so its client can go on with another gateway.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   closeForwardContract,
   forwardBytesSchema,
@@ -20,9 +20,9 @@ import {
 import { Messenger } from '@skein/messaging';
 import * as z from 'zod';
 import { bytesType, type Body, type Params, type Query, type RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import { networkParams, type InNetwork } from '../routes/shapes';
+import { ApiController, Route } from '../routes/route.decorator';
 import { TokenCache } from '../access/token-cache';
+import type { InNetwork } from '../routes/path-parameters';
 
 const { chunkBytes, requestBytes, readsAtOnce, writesAhead, waitMs, idleMs } = forwardLimits;
 const openBody = openForwardContract.request.pick({ target: true, port: true, dryRun: true });
@@ -48,8 +48,7 @@ const ofConnection = {
   isUnkeyed: true,
 } as const;
 
-@Controller()
-@Tag('endpoints')
+@ApiController('endpoints')
 export class ForwardsController {
   constructor(
     @Inject(Messenger) private readonly messenger: Pick<Messenger, 'request'>,
@@ -60,13 +59,12 @@ export class ForwardsController {
     summary: 'Opens a TCP connection to a service or a container, as `skein forward` does.',
     description: `Opens a TCP connection to a service or a container, as \`skein forward\` does. Only the token that has opened it can use it. It is closed after ${idleMs / 1_000} s without a read or a write.`,
     role: 'operator',
-    params: networkParams,
     body: openBody,
     bodyExample: { target: 'db', port: 5432 },
     returns: 'The connection, and the endpoint that has accepted it.',
     reply: openForwardContract.reply,
     example: { id: 'k3x9d0qa', host: 'h1', endpoint: 'shop-db-1', address: '10.1.0.5' },
-    errors: ['network_not_found', 'endpoint_not_found', 'connect_failed', 'limit_reached'],
+    errors: ['endpoint_not_found', 'connect_failed', 'limit_reached'],
     resume: (earlier) => earlier.run(),
   })
   openForward({ params, body }: InNetwork & Body<typeof openBody>, context: RouteContext) {

@@ -1,9 +1,8 @@
 // Routes for the holders of an address, the path between two endpoints, and events. streams/event-feed.ts streams new events.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   addressHistoryContract,
-  addressSchema,
   eventsContract,
   explainContract,
   notCheckedText,
@@ -14,9 +13,10 @@ import {
 import * as z from 'zod';
 import { EventFeed } from '../streams/event-feed';
 import { prefersJson } from '../http/preference';
-import type { Body, Params, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import { maxRevision, networkParam, queryInteger } from '../routes/shapes';
+import { networkParam, type Of } from '../routes/path-parameters';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
+import { maxRevision, queryInteger } from '../routes/shapes';
 import { resumeRevision, Streams } from '../streams/streams';
 
 const holdingExample = {
@@ -63,7 +63,6 @@ const eventsQuery = z.strictObject({
   limit: queryInteger({ min: 1, max: 1_000 }, 'Maximum number of events per JSON page.').optional(),
 });
 
-const addressParams = z.strictObject({ address: addressSchema.meta({ example: '10.1.0.2' }) });
 const addressQuery = z.strictObject({
   network: networkParam.optional(),
   at: z
@@ -84,8 +83,7 @@ const explainQuery = z.strictObject({
 });
 const connectBody = tryConnectionContract.request.omit({ by: true, client: true });
 
-@Controller()
-@Tag('history')
+@ApiController('history')
 export class HistoryController {
   constructor(
     @Inject(Streams) private readonly streams: Streams,
@@ -96,16 +94,15 @@ export class HistoryController {
     summary:
       'Returns the current holder of an address and its earlier holders, with time and request.',
     role: 'viewer',
-    params: addressParams,
     query: addressQuery,
     returns: 'The current holder in each network, and earlier holders, latest first.',
     reply: addressHistoryContract.reply,
     example: { address: '10.1.0.2', revision: 21, holders: [holdingExample], past: [] },
     hasEtag: true,
-    errors: ['address_not_found', 'network_not_found', 'revision_future', 'revision_compacted'],
+    errors: ['network_not_found', 'revision_future', 'revision_compacted'],
   })
   showAddress(
-    { params, query: { at, ...rest } }: Params<typeof addressParams> & Query<typeof addressQuery>,
+    { params, query: { at, ...rest } }: Of<'address'> & Query<typeof addressQuery>,
     { ask }: RouteContext,
   ) {
     return ask(addressHistoryContract, {

@@ -1,9 +1,8 @@
 // Routes for the keys with which hosts encrypt their traffic.
 
-import { Controller } from '@nestjs/common';
 import { listHostKeysContract, rotateHostKeysContract } from '@skein/contracts';
 import type { Body, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 import { pageQuery, type Paged } from '../routes/shapes';
 
 const keyExample = {
@@ -15,8 +14,7 @@ const keyExample = {
   waitsFor: ['h2'],
 };
 
-@Controller()
-@Tag('hosts')
+@ApiController('hosts')
 export class HostKeysController {
   @Route('GET', '/v1/host-keys', {
     summary: 'Lists the public keys of hosts, and the progress of their rotations.',

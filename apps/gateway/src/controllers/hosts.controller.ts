@@ -1,6 +1,6 @@
 // Routes for hosts: state, networks, draining and removal.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   drainHostContract,
   hostBackendsContract,
@@ -12,9 +12,7 @@ import {
   idSchema,
   keys,
   listHostsContract,
-  managersRecordSchema,
   readmitHostContract,
-  referenceSchema,
   removeHostContract,
   setRelayContract,
   updateHostContract,
@@ -25,14 +23,12 @@ import type { Store } from '@skein/store-client';
 import * as z from 'zod';
 import { undoneSince, type Resumption } from '../idempotency/resume';
 import type { Body, Params, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 import { emptyBody, pageQuery, queryFlag, type Paged } from '../routes/shapes';
 import { authorize } from '../access/tokens';
+import type { Of } from '../routes/path-parameters';
+import { readManagers } from '../stored-records';
 
-export const hostParams = z.strictObject({
-  host: referenceSchema.meta({ description: 'Name or id of a host.', example: 'h1' }),
-});
-export type OfHost = Params<typeof hostParams>;
 const hostSchema = hostViewSchema.meta({ id: 'Host' });
 
 const hostExample = {
@@ -77,7 +73,6 @@ const drainBody = z.strictObject({
 function drainOptions(isDraining: boolean) {
   return {
     role: 'operator',
-    params: hostParams,
     ...emptyBody,
     returns: 'The host and its remaining endpoints.',
     reply: drainHostContract.reply,
@@ -85,7 +80,6 @@ function drainOptions(isDraining: boolean) {
       host: isDraining ? { ...hostExample, isDraining } : hostExample,
       remaining: { ...holdingsExample, state: 'up' },
     },
-    errors: ['host_not_found'],
     resume: resumeMark('isDraining', isDraining),
   } as const;
 }
@@ -93,19 +87,22 @@ function drainOptions(isDraining: boolean) {
 function relayOptions(isRelay: boolean) {
   return {
     role: 'operator',
-    params: hostParams,
     ...emptyBody,
     returns: 'The host.',
     reply: hostSchema,
     example: isRelay ? { ...hostExample, isRelay } : hostExample,
-    errors: ['host_not_found', 'feature_missing'],
+    errors: ['feature_missing'],
     resume: resumeMark('isRelay', isRelay),
   } as const;
 }
 
 /** A repeated request must not undo a later one. */
 function resumeMark(mark: 'isDraining' | 'isRelay', wanted: boolean) {
-  return async <Reply>(earlier: Resumption<Reply>, { params }: OfHost, { ask }: RouteContext) => {
+  return async <Reply>(
+    earlier: Resumption<Reply>,
+    { params }: Of<'host'>,
+    { ask }: RouteContext,
+  ) => {
     const { id } = await ask(getHostContract, params);
     const states: boolean[] = [];
     for await (const { type, kv } of earlier.changes({ key: keys.host(id) })) {
@@ -123,8 +120,7 @@ const idParams = z.strictObject({
   host: idSchema.meta({ description: 'Id of a host.', example: 'h1' }),
 });
 
-@Controller()
-@Tag('hosts')
+@ApiController('hosts')
 export class HostsController {
   constructor(@Inject(STORE) private readonly store: Store) {}
 
@@ -143,14 +139,12 @@ export class HostsController {
   @Route('GET', '/v1/hosts/{host}', {
     summary: 'Returns a host.',
     role: 'viewer',
-    params: hostParams,
     returns: 'The host.',
     reply: hostSchema,
     example: hostExample,
     hasEtag: true,
-    errors: ['host_not_found'],
   })
-  getHost({ params }: OfHost, { ask }: RouteContext) {
+  getHost({ params }: Of<'host'>, { ask }: RouteContext) {
     return ask(getHostContract, params);
   }
 
@@ -159,7 +153,6 @@ export class HostsController {
     description:
       'Labels that are left out stay as they are, and null removes one. The endpoints of the host stay.',
     role: 'operator',
-    params: hostParams,
     body: hostChangeSchema,
     needsBody: true,
     bodyExample: { trustedLabels: { zone: 'a', old: null } },
@@ -167,10 +160,10 @@ export class HostsController {
     reply: hostSchema,
     example: { ...hostExample, trustedLabels: { zone: 'a' } },
     hasEtag: true,
-    errors: ['host_not_found', 'limit_reached', 'precondition_failed'],
+    errors: ['limit_reached', 'precondition_failed'],
   })
   updateHost(
-    { params, body, precondition }: OfHost & Body<typeof hostChangeSchema>,
+    { params, body, precondition }: Of<'host'> & Body<typeof hostChangeSchema>,
     { ask }: RouteContext,
   ) {
     return ask(updateHostContract, { ...params, change: body, ...precondition });
@@ -181,29 +174,21 @@ export class HostsController {
     description:
       'Removes a host that is down, with its endpoints. Only an admin can remove a manager.',
     role: 'operator',
-    params: hostParams,
     query: removeQuery,
     returns: 'Revision of the removal, or with `dryRun`, what would be removed.',
     reply: removeHostContract.reply,
     example: { revision: 43, releasedEndpoints: 0, preview: holdingsExample },
-    errors: [
-      'host_not_found',
-      'host_in_use',
-      'invalid_configuration',
-      'unavailable',
-      'precondition_failed',
-    ],
+    errors: ['host_in_use', 'invalid_configuration', 'unavailable', 'precondition_failed'],
   })
   async removeHost(
-    { params, query, precondition }: OfHost & Query<typeof removeQuery>,
+    { params, query, precondition }: Of<'host'> & Query<typeof removeQuery>,
     { ask, caller }: RouteContext,
   ) {
-    const list =
-      caller.role === 'admin' || query.dryRun ? undefined : await this.store.get(keys.managers);
+    const mayRemoveAny = caller.role === 'admin' || query.dryRun;
+    const list = mayRemoveAny ? undefined : await readManagers(this.store);
     if (list !== undefined) {
       const { id } = await ask(getHostContract, params);
-      const { managers } = managersRecordSchema.parse(JSON.parse(list.value));
-      if (managers.some((each) => each.id === id)) authorize(caller, 'admin');
+      if (list.managers.some((each) => each.id === id)) authorize(caller, 'admin');
     }
     return ask(removeHostContract, { ...params, dryRun: false, ...query, ...precondition });
   }
@@ -233,7 +218,7 @@ export class HostsController {
     body: drainBody,
     bodyExample: { traffic: true },
   })
-  drainHost({ params, body }: OfHost & Body<typeof drainBody>, { ask }: RouteContext) {
+  drainHost({ params, body }: Of<'host'> & Body<typeof drainBody>, { ask }: RouteContext) {
     return ask(drainHostContract, { ...params, ...body, isDraining: true });
   }
 
@@ -241,7 +226,7 @@ export class HostsController {
     summary: 'Ends a drain: the host gets new endpoints and traffic again.',
     ...drainOptions(false),
   })
-  undrainHost({ params }: OfHost, { ask }: RouteContext) {
+  undrainHost({ params }: Of<'host'>, { ask }: RouteContext) {
     return ask(drainHostContract, { ...params, isDraining: false });
   }
 
@@ -249,7 +234,6 @@ export class HostsController {
     summary:
       'Lists the backends of a host that still serve, and the open connections of those that a drain has withdrawn.',
     role: 'viewer',
-    params: hostParams,
     returns: 'The traffic has left when `connections` is 0 and `behind` is empty.',
     reply: hostBackendsContract.reply,
     example: {
@@ -258,9 +242,8 @@ export class HostsController {
       connections: 2,
       behind: [],
     },
-    errors: ['host_not_found'],
   })
-  listHostBackends({ params }: OfHost, { ask }: RouteContext) {
+  listHostBackends({ params }: Of<'host'>, { ask }: RouteContext) {
     return ask(hostBackendsContract, params);
   }
 
@@ -268,7 +251,7 @@ export class HostsController {
     summary: 'Lets a host relay the encrypted packets of hosts that do not reach each other.',
     ...relayOptions(true),
   })
-  startRelay({ params }: OfHost, { ask }: RouteContext) {
+  startRelay({ params }: Of<'host'>, { ask }: RouteContext) {
     return ask(setRelayContract, { ...params, isRelay: true });
   }
 
@@ -276,14 +259,13 @@ export class HostsController {
     summary: 'Stops using a host as a relay.',
     ...relayOptions(false),
   })
-  stopRelay({ params }: OfHost, { ask }: RouteContext) {
+  stopRelay({ params }: Of<'host'>, { ask }: RouteContext) {
     return ask(setRelayContract, { ...params, isRelay: false });
   }
 
   @Route('GET', '/v1/hosts/{host}/networks', {
     summary: 'Lists the networks that a host belongs to, and the revision that it has programmed.',
     role: 'viewer',
-    params: hostParams,
     returns: 'Networks of the host.',
     reply: hostNetworksContract.reply,
     example: {
@@ -293,9 +275,8 @@ export class HostsController {
       networks: [{ id: 'n-3f9a', name: 'web', vni: 1_000_001, endpoints: 2 }],
     },
     hasEtag: true,
-    errors: ['host_not_found'],
   })
-  hostNetworks({ params }: OfHost, { ask }: RouteContext) {
+  hostNetworks({ params }: Of<'host'>, { ask }: RouteContext) {
     return ask(hostNetworksContract, params);
   }
 }

@@ -1,6 +1,6 @@
 // Routes for join tokens, with which new hosts join the cluster. A token is shown only when it is created; its digest is stored.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   createJoinTokenContract,
   idSchema,
@@ -12,7 +12,7 @@ import {
 import * as z from 'zod';
 import { EnrolmentFile } from '../access/enrolment-file';
 import type { Body, Params, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 import { pageQuery, type Paged } from '../routes/shapes';
 
 const tokenExample = {
@@ -40,8 +40,7 @@ const tokenReply = createJoinTokenContract.reply.extend({
   }),
 });
 
-@Controller()
-@Tag('hosts')
+@ApiController('hosts')
 export class JoinTokensController {
   constructor(@Inject(EnrolmentFile) private readonly enrolment: EnrolmentFile) {}
 

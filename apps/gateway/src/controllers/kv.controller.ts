@@ -1,6 +1,6 @@
 // Routes for direct access to the keys of the store.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   compactContract,
   consistencySchema,
@@ -24,7 +24,7 @@ import type { Store } from '@skein/store-client';
 import * as z from 'zod';
 import { Idempotency } from '../idempotency/idempotency';
 import type { Body, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 import { maxRevision, queryFlag, queryInteger } from '../routes/shapes';
 import { resumeRevision, Streams } from '../streams/streams';
 import { readsSecrets } from '../access/tokens';
@@ -128,8 +128,7 @@ const watchQuery = z.strictObject({
     .meta({ description: 'Leave out put events or delete events.' }),
 });
 
-@Controller()
-@Tag('store')
+@ApiController('store')
 export class KvController {
   constructor(
     @Inject(STORE) private readonly store: Store,

@@ -1,10 +1,8 @@
 // Routes for leases of the store. A lease's keys are deleted with it.
 
-import { Controller } from '@nestjs/common';
 import {
   grantLeaseContract,
   keepAliveContract,
-  leaseIdSchema,
   leasesContract,
   leaseTimeToLiveContract,
   pageOf,
@@ -12,20 +10,15 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { unknownIf } from '../idempotency/resume';
-import type { Body, Params, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import type { Of } from '../routes/path-parameters';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
 import { emptyBody, pageQuery, queryFlag, type Paged } from '../routes/shapes';
-
-const leaseParams = z.strictObject({
-  lease: leaseIdSchema.meta({ description: 'Name of a lease.', example: 'l1' }),
-});
-type OfLease = Params<typeof leaseParams>;
 
 const grantBody = grantLeaseContract.request.omit({ once: true });
 const keysQuery = z.strictObject({ keys: queryFlag('Also list the attached keys.').optional() });
 
-@Controller()
-@Tag('store')
+@ApiController('store')
 export class LeasesController {
   @Route('GET', '/v1/leases', {
     summary: 'Lists leases and their remaining time.',
@@ -65,7 +58,6 @@ export class LeasesController {
   @Route('GET', '/v1/leases/{lease}', {
     summary: 'Returns the remaining time of a lease and the number of keys attached to it.',
     role: 'viewer',
-    params: leaseParams,
     query: keysQuery,
     returns: 'The lease.',
     reply: leaseTimeToLiveContract.reply,
@@ -77,37 +69,35 @@ export class LeasesController {
       keys: 1,
       attached: ['greeting'],
     },
-    errors: ['no_leader', 'lease_not_found'],
+    errors: ['no_leader'],
   })
-  showLease({ params, query }: OfLease & Query<typeof keysQuery>, { ask }: RouteContext) {
+  showLease({ params, query }: Of<'lease'> & Query<typeof keysQuery>, { ask }: RouteContext) {
     return ask(leaseTimeToLiveContract, { ...params, ...query });
   }
 
   @Route('POST', '/v1/leases/{lease}:keepalive', {
     summary: 'Renews a lease for its full time-to-live.',
     role: 'operator',
-    params: leaseParams,
     ...emptyBody,
     returns: 'The lease and its time-to-live.',
     reply: keepAliveContract.reply,
     example: { lease: 'l1', ttlMs: 60_000 },
-    errors: ['no_leader', 'lease_not_found'],
+    errors: ['no_leader'],
     isUnkeyed: true,
   })
-  keepLeaseAlive({ params }: OfLease, { ask }: RouteContext) {
+  keepLeaseAlive({ params }: Of<'lease'>, { ask }: RouteContext) {
     return ask(keepAliveContract, params);
   }
 
   @Route('DELETE', '/v1/leases/{lease}', {
     summary: 'Revokes a lease and deletes the keys attached to it.',
     role: 'operator',
-    params: leaseParams,
     returns: 'Number of deleted keys.',
     reply: revokeLeaseContract.reply,
     example: { revision: 1040, deleted: 2 },
-    errors: ['no_leader', 'lease_not_found'],
+    errors: ['no_leader'],
   })
-  revokeLease({ params }: OfLease, { ask }: RouteContext) {
+  revokeLease({ params }: Of<'lease'>, { ask }: RouteContext) {
     return ask(revokeLeaseContract, params);
   }
 }

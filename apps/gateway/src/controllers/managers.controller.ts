@@ -1,13 +1,12 @@
 // Routes for the hosts that are managers, in a cluster that looks after them itself.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   accessReplySchema,
   changeRoleContract,
   hostIdentityRecordSchema,
   keys,
   listManagersContract,
-  managersRecordSchema,
   recordManagersContract,
   rollOutSecretsContract,
   secretsRequestSchema,
@@ -21,10 +20,11 @@ import * as z from 'zod';
 import type { GatewayConfig } from '../gateway.config';
 import { EnrolmentFile } from '../access/enrolment-file';
 import type { Body, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 import { demandHost, demandManager } from '../access/secrets-rule';
+import type { Of } from '../routes/path-parameters';
 import { emptyBody } from '../routes/shapes';
-import { hostParams, type OfHost } from './hosts.controller';
+import { readManagers, readRecord } from '../stored-records';
 
 const h1 = { id: 'h1', address: '192.0.2.1' };
 const example = {
@@ -35,7 +35,6 @@ const secretsReply = z.object({ secrets: z.unknown() });
 
 const changeOptions = {
   role: 'admin',
-  params: hostParams,
   ...emptyBody,
   returns: 'The managers. `GET /v1/managers` shows the progress.',
   reply: changeRoleContract.reply,
@@ -43,8 +42,7 @@ const changeOptions = {
   isUnkeyed: true,
 } as const;
 
-@Controller()
-@Tag('hosts')
+@ApiController('hosts')
 export class ManagersController {
   constructor(
     @Inject(CONFIG) private readonly config: GatewayConfig,
@@ -81,20 +79,20 @@ export class ManagersController {
     summary: 'Starts to make a host a manager.',
     ...changeOptions,
     errors: [
-      ...(['host_not_found', 'host_not_up', 'host_not_joined', 'joining_disabled'] as const),
+      ...(['host_not_up', 'host_not_joined', 'joining_disabled'] as const),
       ...(['change_in_progress', 'limit_reached', 'invalid_configuration'] as const),
     ],
   })
-  promoteHost({ params }: OfHost, { ask }: RouteContext) {
+  promoteHost({ params }: Of<'host'>, { ask }: RouteContext) {
     return ask(changeRoleContract, { ...params, role: 'manager' });
   }
 
   @Route('POST', '/v1/hosts/{host}:demote', {
     summary: 'Starts to make a manager a worker.',
     ...changeOptions,
-    errors: ['host_not_found', 'joining_disabled', 'invalid_configuration'],
+    errors: ['joining_disabled', 'invalid_configuration'],
   })
-  demoteHost({ params }: OfHost, { ask }: RouteContext) {
+  demoteHost({ params }: Of<'host'>, { ask }: RouteContext) {
     return ask(changeRoleContract, { ...params, role: 'worker' });
   }
 
@@ -135,8 +133,8 @@ export class ManagersController {
       throw new SkeinError('joining_disabled', 'This gateway has no secrets to give');
     }
     const [list, identity] = await Promise.all([
-      this.#read(keys.managers, managersRecordSchema),
-      this.#read(keys.hostIdentity(body.host), hostIdentityRecordSchema),
+      readManagers(this.store),
+      readRecord(this.store, keys.hostIdentity(body.host), hostIdentityRecordSchema),
     ]);
     demandManager(body, list?.managers ?? [], identity, Date.now());
     return { secrets: readJson(path, 'SKEIN_MANAGER_SECRETS_FILE') };
@@ -163,7 +161,11 @@ export class ManagersController {
   })
   async clusterAccess({ body }: Body<typeof secretsRequestSchema>) {
     const { ca, joinCredentials, gossipKeys, generation = 0 } = this.enrolment.read();
-    const identity = await this.#read(keys.hostIdentity(body.host), hostIdentityRecordSchema);
+    const identity = await readRecord(
+      this.store,
+      keys.hostIdentity(body.host),
+      hostIdentityRecordSchema,
+    );
     demandHost(body, identity, Date.now());
     return { access: { ca, joinCredentials, gossipKeys }, generation };
   }
@@ -182,10 +184,5 @@ export class ManagersController {
   })
   rollOutSecrets({ body }: Body<typeof rollOutSecretsContract.request>, { ask }: RouteContext) {
     return ask(rollOutSecretsContract, body);
-  }
-
-  async #read<Schema extends z.ZodType>(key: string, schema: Schema) {
-    const kv = await this.store.get(key);
-    return kv && schema.parse(JSON.parse(kv.value));
   }
 }

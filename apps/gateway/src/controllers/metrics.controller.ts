@@ -1,6 +1,6 @@
 // The routes with which one job of Prometheus finds all services and agents, and scrapes them through this gateway.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   agentMetricsContract,
   metricsContracts,
@@ -15,7 +15,7 @@ import { onlyAgentMetrics, type PrometheusMeter } from '@skein/telemetry';
 import * as z from 'zod';
 import type { GatewayConfig } from '../gateway.config';
 import type { Input, Params, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 import { MetricsTargets } from '../metrics-targets';
 
 const targetParams = z.strictObject({
@@ -29,8 +29,7 @@ const targetGroups = z.array(
   z.object({ targets: z.array(z.string()), labels: z.record(z.string(), z.string()) }),
 );
 
-@Controller()
-@Tag('metrics')
+@ApiController('metrics')
 export class MetricsController {
   constructor(
     @Inject(CONFIG) private readonly config: Pick<GatewayConfig, 'replicaId'>,

@@ -1,9 +1,8 @@
 // Routes for the options that new networks get.
 
-import { Controller } from '@nestjs/common';
 import { networkDefaultsContract, networkDefaultsSchema } from '@skein/contracts';
 import type { Body, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 
 const answer = {
   returns: 'Every option, and the revision of their last change.',
@@ -13,8 +12,7 @@ const answer = {
   errors: ['precondition_failed'],
 } as const;
 
-@Controller()
-@Tag('cluster')
+@ApiController('cluster')
 export class NetworkDefaultsController {
   @Route('GET', '/v1/cluster/defaults', {
     summary: 'Returns the options that new networks get.',

@@ -1,6 +1,5 @@
 // Routes for networks, their subnets and the holders of their addresses.
 
-import { Controller } from '@nestjs/common';
 import {
   addressRecordSchema,
   addSubnetContract,
@@ -25,18 +24,10 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { renameField } from '../errors/rename-field';
+import type { InNetwork } from '../routes/path-parameters';
 import type { Body, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import {
-  isSameCidr,
-  networkParams,
-  pageQuery,
-  queryFlag,
-  waitOf,
-  waitQuery,
-  type InNetwork,
-  type Paged,
-} from '../routes/shapes';
+import { ApiController, Route } from '../routes/route.decorator';
+import { isSameCidr, pageQuery, queryFlag, waitOf, waitQuery, type Paged } from '../routes/shapes';
 
 const networkSchema = networkViewSchema.meta({ id: 'Network' });
 
@@ -97,8 +88,7 @@ const deleteQuery = z.strictObject({
   force: queryFlag('Also delete its endpoints on hosts that are down.').optional(),
 });
 
-@Controller()
-@Tag('networks')
+@ApiController('networks')
 export class NetworksController {
   @Route('GET', '/v1/networks', {
     summary: 'Lists networks.',
@@ -153,12 +143,10 @@ export class NetworksController {
   @Route('GET', '/v1/networks/{network}', {
     summary: 'Returns a network.',
     role: 'viewer',
-    params: networkParams,
     returns: 'The network.',
     reply: networkSchema,
     example: networkExample,
     hasEtag: true,
-    errors: ['network_not_found'],
   })
   getNetwork({ params }: InNetwork, { ask }: RouteContext) {
     return ask(getNetworkContract, params);
@@ -170,7 +158,6 @@ export class NetworksController {
       'Fields that are left out stay as they are. Answers when every live host of the network has programmed the change, or when ' +
       '`wait` has passed; `behind` then lists the hosts that have not.',
     role: 'operator',
-    params: networkParams,
     query: updateQuery,
     body: networkChangeSchema,
     needsBody: true,
@@ -180,7 +167,6 @@ export class NetworksController {
     example: { ...networkExample, mtu: 1_400, behind: [] },
     hasEtag: true,
     errors: [
-      'network_not_found',
       'endpoint_not_found',
       'host_not_found',
       'feature_missing',
@@ -205,12 +191,11 @@ export class NetworksController {
   @Route('DELETE', '/v1/networks/{network}', {
     summary: 'Deletes a network that has no endpoints.',
     role: 'operator',
-    params: networkParams,
     query: deleteQuery,
     returns: 'Revision of the deletion.',
     reply: z.object({ revision: revisionSchema, releasedEndpoints: z.int() }),
     example: { revision: 42, releasedEndpoints: 0 },
-    errors: ['network_not_found', 'network_in_use', 'precondition_failed'],
+    errors: ['network_in_use', 'precondition_failed'],
   })
   deleteNetwork(
     { params, query, precondition }: InNetwork & Query<typeof deleteQuery>,
@@ -222,7 +207,6 @@ export class NetworksController {
   @Route('POST', '/v1/networks/{network}/subnets', {
     summary: 'Adds a subnet to an existing network.',
     role: 'operator',
-    params: networkParams,
     body: subnetSpecSchema,
     bodyExample: { cidr: '10.2.0.0/24', range: '10.2.0.128/25' },
     status: 201,
@@ -232,7 +216,6 @@ export class NetworksController {
     location: ({ id }) => `/v1/networks/${id}`,
     hasEtag: true,
     errors: [
-      'network_not_found',
       'subnet_malformed',
       'subnet_overlap',
       'subnet_excluded',
@@ -271,7 +254,6 @@ export class NetworksController {
   @Route('GET', '/v1/networks/{network}/addresses', {
     summary: 'Returns the address usage of a network and the holder of each address.',
     role: 'viewer',
-    params: networkParams,
     query: pageQuery,
     returns: 'Address usage of the network, and a page of holders.',
     reply: usageSchema,
@@ -299,7 +281,6 @@ export class NetworksController {
       holders: [],
     },
     hasEtag: true,
-    errors: ['network_not_found'],
   })
   async networkAddresses({ params, query }: InNetwork & Paged, { ask }: RouteContext) {
     const { networkId, subnets, ...usage } = await ask(usageContract, { ...params, ...query });

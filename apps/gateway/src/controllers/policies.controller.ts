@@ -1,6 +1,5 @@
 // Routes for the rules of a network's policy.
 
-import { Controller } from '@nestjs/common';
 import {
   changePolicyContract,
   givenRuleSchema,
@@ -8,9 +7,10 @@ import {
   policyContract,
 } from '@skein/contracts';
 import * as z from 'zod';
+import type { InNetwork } from '../routes/path-parameters';
 import type { Body, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import { networkParams, queryFlag, waitOf, waitQuery, type InNetwork } from '../routes/shapes';
+import { ApiController, Route } from '../routes/route.decorator';
+import { queryFlag, waitOf, waitQuery } from '../routes/shapes';
 
 const changeQuery = waitQuery.extend({
   dryRun: queryFlag('Returns the change without making it.').optional(),
@@ -35,20 +35,16 @@ const changing = {
   example: { ...head, added: [rule], removed: [], ruleCount: 1, behind: [] },
   hasEtag: true,
 } as const;
-const errors = ['network_not_found', 'precondition_failed'] as const;
 
-@Controller()
-@Tag('policies')
+@ApiController('policies')
 export class PoliciesController {
   @Route('GET', '/v1/networks/{network}/policy', {
     summary: 'Returns the rules of a network.',
     role: 'viewer',
-    params: networkParams,
     returns: 'All rules, sorted by name, and the selectors that match no endpoint.',
     reply: policyContract.reply,
     example: { ...head, rules: [rule] },
     hasEtag: true,
-    errors: ['network_not_found'],
   })
   getPolicy({ params }: InNetwork, { ask }: RouteContext) {
     return ask(policyContract, params);
@@ -57,10 +53,9 @@ export class PoliciesController {
   @Route('POST', '/v1/networks/{network}/policy', {
     summary: 'Replaces all rules of a network at one revision.',
     ...changing,
-    params: networkParams,
     body: rulesBody,
     bodyExample: { rules: [rule] },
-    errors: [...errors, 'limit_reached'],
+    errors: ['precondition_failed', 'limit_reached'],
     resume: (earlier) => earlier.run(),
   })
   applyPolicy(input: Change & Body<typeof rulesBody>, context: RouteContext) {
@@ -70,10 +65,9 @@ export class PoliciesController {
   @Route('POST', '/v1/networks/{network}/policy/rules', {
     summary: 'Adds a rule, or replaces the rule of that name.',
     ...changing,
-    params: networkParams,
     body: givenRuleSchema,
     bodyExample: rule,
-    errors: [...errors, 'limit_reached'],
+    errors: ['precondition_failed', 'limit_reached'],
     resume: (earlier) => earlier.run(),
   })
   addRule(input: Change & Body<typeof givenRuleSchema>, context: RouteContext) {
@@ -83,9 +77,8 @@ export class PoliciesController {
   @Route('DELETE', '/v1/networks/{network}/policy/rules', {
     summary: 'Deletes rules, and ends the connections that only they allowed.',
     ...changing,
-    params: networkParams,
     query: deleteQuery,
-    errors: [...errors, 'rule_not_found'],
+    errors: ['precondition_failed', 'rule_not_found'],
   })
   deleteRule(input: InNetwork & Query<typeof deleteQuery>, context: RouteContext) {
     return change(input, { delete: input.query.names.split(',') }, context);

@@ -1,13 +1,12 @@
 // Routes for published ports: ports of the hosts that lead to a service.
 
-import { Controller } from '@nestjs/common';
 import { publishPortsContract, unpublishPortsContract } from '@skein/contracts';
 import * as z from 'zod';
-import type { Body, Params, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import { serviceParams, waitOf, waitQuery } from '../routes/shapes';
+import type { InNetwork } from '../routes/path-parameters';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
+import { waitOf, waitQuery, type Waiting } from '../routes/shapes';
 
-type OfService = Params<typeof serviceParams>;
 const portsBody = publishPortsContract.request.pick({ ports: true, hosts: true });
 const portsQuery = waitQuery.extend({
   ports: z
@@ -28,8 +27,7 @@ const example = {
   behind: [],
 };
 
-@Controller()
-@Tag('services')
+@ApiController('services')
 export class PortsController {
   @Route('POST', '/v1/networks/{network}/services/{service}/ports', {
     summary: 'Publishes ports of a service on hosts.',
@@ -37,25 +35,17 @@ export class PortsController {
       'Publishes ports of a service, all or none. Each is written as `[ADDRESS:]PORT[:TARGET][/udp]`, with ranges such as `7000-7009`. ' +
       '`hosts` selects hosts by their labels. Publishing a port again changes its target and its hosts.',
     role: 'operator',
-    params: serviceParams,
     query: waitQuery,
     body: portsBody,
     bodyExample: { ports: ['8080:80'] },
     returns: 'All ports of the service, and the hosts that do not accept them yet.',
     reply,
     example,
-    errors: [
-      'network_not_found',
-      'service_not_found',
-      'port_taken',
-      'feature_missing',
-      'limit_reached',
-      'version_unsupported',
-    ],
+    errors: ['port_taken', 'feature_missing', 'limit_reached', 'version_unsupported'],
     resume: (earlier) => earlier.run(),
   })
   async publishPorts(
-    { params, query, body }: OfService & Query<typeof waitQuery> & Body<typeof portsBody>,
+    { params, query, body }: InNetwork<'service'> & Waiting & Body<typeof portsBody>,
     { ask }: RouteContext,
   ) {
     const { waitMs, timeoutMs } = waitOf(query);
@@ -65,14 +55,16 @@ export class PortsController {
   @Route('DELETE', '/v1/networks/{network}/services/{service}/ports', {
     summary: 'Removes published ports of a service.',
     role: 'operator',
-    params: serviceParams,
     query: portsQuery,
     returns: 'The remaining ports, and the hosts that have not closed the others yet.',
     reply,
     example,
-    errors: ['network_not_found', 'service_not_found', 'port_not_found'],
+    errors: ['port_not_found'],
   })
-  unpublishPorts({ params, query }: OfService & Query<typeof portsQuery>, { ask }: RouteContext) {
+  unpublishPorts(
+    { params, query }: InNetwork<'service'> & Query<typeof portsQuery>,
+    { ask }: RouteContext,
+  ) {
     const { waitMs, timeoutMs } = waitOf(query);
     const ports = query.ports.trim().toLowerCase() === 'all' ? 'all' : [query.ports];
     return ask(unpublishPortsContract, { ...params, ports, waitMs }, { timeoutMs });

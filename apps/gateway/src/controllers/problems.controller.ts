@@ -1,7 +1,6 @@
 // Routes for the list of problems, and for the mutes that the registry applies to it.
 
-import { Controller, Inject } from '@nestjs/common';
-import { unchanged } from '@skein/basics';
+import { Inject } from '@nestjs/common';
 import {
   keys,
   listProblemsContract,
@@ -10,14 +9,14 @@ import {
   mutesSchema,
   problemQuerySchema,
   SkeinError,
-  type Mute,
 } from '@skein/contracts';
 import { keyOf, parseMute } from '@skein/problems';
 import { STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import type { Body, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 import { queryFlag } from '../routes/shapes';
+import { readRecord, updateRecord } from '../stored-records';
 
 const problemQuery = problemQuerySchema.extend({
   fresh: queryFlag(problemQuerySchema.shape.fresh.description ?? '').optional(),
@@ -25,8 +24,7 @@ const problemQuery = problemQuerySchema.extend({
 const mute = { code: 'port_refuses_ipv6', subject: 'shop/nginx' };
 const allMutes = { returns: 'All mutes.', reply: mutesSchema, example: { mutes: [mute] } };
 
-@Controller()
-@Tag('problems')
+@ApiController('problems')
 export class ProblemsController {
   constructor(@Inject(STORE) private readonly store: Store) {}
 
@@ -66,7 +64,7 @@ export class ProblemsController {
     ...allMutes,
   })
   async listMutes() {
-    return { mutes: (await this.#read()).mutes };
+    return (await readRecord(this.store, keys.mutes, mutesSchema)) ?? { mutes: [] };
   }
 
   @Route('POST', '/v1/mutes', {
@@ -82,24 +80,13 @@ export class ProblemsController {
   })
   async changeMutes({ body }: Body<typeof muteChangesSchema>) {
     const added = body.add.map(parseMute);
-    for (;;) {
-      const { mutes: before, revision } = await this.#read();
+    return updateRecord(this.store, keys.mutes, mutesSchema, (stored) => {
+      const before = stored?.mutes ?? [];
       const byKey = new Map([...before, ...added].map((given) => [keyOf(given), given]));
       for (const removed of body.remove) byKey.delete(keyOf(removed));
       if (byKey.size > maxMutes)
         throw new SkeinError('limit_reached', `A cluster can have ${maxMutes} mutes`);
-      const mutes = [...byKey.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
-      const { succeeded } = await this.store.txn({
-        compare: [unchanged(keys.mutes, revision)],
-        success: [{ type: 'put', key: keys.mutes, value: JSON.stringify({ mutes }) }],
-      });
-      if (succeeded) return { mutes };
-    }
-  }
-
-  async #read(): Promise<{ mutes: Mute[]; revision: number }> {
-    const kv = await this.store.get(keys.mutes);
-    const { mutes } = kv ? mutesSchema.parse(JSON.parse(kv.value)) : { mutes: [] };
-    return { mutes, revision: kv?.modRevision ?? 0 };
+      return { mutes: [...byKey.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)) };
+    });
   }
 }

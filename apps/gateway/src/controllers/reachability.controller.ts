@@ -1,12 +1,10 @@
 // Routes for the reachability and the traffic between hosts in the overlay.
 
-import { Controller } from '@nestjs/common';
 import { reachabilityContract, trafficContract } from '@skein/contracts';
 import type { Input, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import { ApiController, Route } from '../routes/route.decorator';
 
-@Controller()
-@Tag('hosts')
+@ApiController('hosts')
 export class ReachabilityController {
   @Route('GET', '/v1/reachability', {
     summary: 'Shows which hosts reach each other over the overlay, measured with full-size frames.',

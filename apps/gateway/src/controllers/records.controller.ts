@@ -1,26 +1,23 @@
 // Routes for the DNS records of a network.
 
-import { Controller } from '@nestjs/common';
 import { changeRecordsContract, listRecordsContract, recordChangesSchema } from '@skein/contracts';
-import type { Body, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import { networkParams, pageQuery, waitOf, waitQuery } from '../routes/shapes';
-import type { InNetwork, Paged } from '../routes/shapes';
+import type { InNetwork } from '../routes/path-parameters';
+import type { Body, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
+import { pageQuery, waitOf, waitQuery, type Waiting } from '../routes/shapes';
+import type { Paged } from '../routes/shapes';
 
 const record = { name: '*.apps.example.com', targets: ['traefik'] };
 
-@Controller()
-@Tag('records')
+@ApiController('records')
 export class RecordsController {
   @Route('GET', '/v1/networks/{network}/records', {
     summary: 'Lists the DNS records of a network.',
     role: 'viewer',
-    params: networkParams,
     query: pageQuery,
     returns: 'A page of records. `cursor` is set if there are more.',
     reply: listRecordsContract.reply,
     example: { records: [record], revision: 26 },
-    errors: ['network_not_found'],
   })
   listRecords({ params, query }: InNetwork & Paged, { ask }: RouteContext) {
     return ask(listRecordsContract, { ...params, ...query });
@@ -31,7 +28,6 @@ export class RecordsController {
     description:
       'All changes are checked before the first is made. Up to 100 are made at one revision.',
     role: 'operator',
-    params: networkParams,
     query: waitQuery,
     body: recordChangesSchema,
     needsBody: true,
@@ -47,11 +43,11 @@ export class RecordsController {
       revision: 26,
       behind: [],
     },
-    errors: ['network_not_found', 'record_not_found', 'limit_reached', 'version_unsupported'],
+    errors: ['record_not_found', 'limit_reached', 'version_unsupported'],
     resume: (earlier) => earlier.run(),
   })
   async changeRecords(
-    { params, query, body }: InNetwork & Query<typeof waitQuery> & Body<typeof recordChangesSchema>,
+    { params, query, body }: InNetwork & Waiting & Body<typeof recordChangesSchema>,
     { ask }: RouteContext,
   ) {
     const { waitMs, timeoutMs } = waitOf(query);

@@ -1,7 +1,7 @@
 // Routes that ask a single replica by its id. They work without a leader or quorum, so they use nothing that is kept in the
 // store, such as idempotency keys. An operator decides about the recovery from a lost quorum, after a preview.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   clusterStatusContract,
   clusterStatusSchema,
@@ -19,22 +19,18 @@ import type { GatewayConfig } from '../gateway.config';
 import { sealFor } from '../streams/backup-seal';
 import { streamBackup } from '../streams/backup-stream';
 import { EnrolmentFile } from '../access/enrolment-file';
-import type { Body, Params, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
+import type { Of } from '../routes/path-parameters';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
 import { Streams } from '../streams/streams';
 
 const statusTimeoutMs = 2_000;
-const replicaParams = z.strictObject({
-  replica: idSchema.meta({ description: 'Id of a manager.', example: 'm2' }),
-});
-type OfReplica = Params<typeof replicaParams>;
 
 const backupQuery = z.strictObject({
   replica: idSchema.optional().meta({ description: 'Read from this replica.' }),
 });
 
-@Controller()
-@Tag('cluster')
+@ApiController('cluster')
 export class ReplicasController {
   constructor(
     @Inject(Streams) private readonly streams: Streams,
@@ -45,7 +41,6 @@ export class ReplicasController {
   @Route('GET', '/v1/cluster/replicas/{replica}', {
     summary: 'Returns the status of a replica, as reported by itself. Works without a leader.',
     role: 'viewer',
-    params: replicaParams,
     returns: 'Status of the replica. Only the leader reports on the other members.',
     reply: clusterStatusSchema.meta({ id: 'Replica' }),
     example: {
@@ -61,16 +56,14 @@ export class ReplicasController {
       members: [],
     },
     hasEtag: true,
-    errors: ['member_not_found'],
   })
-  getReplica({ params }: OfReplica, { ask }: RouteContext) {
+  getReplica({ params }: Of<'replica'>, { ask }: RouteContext) {
     return ask(replicaStatusContract, {}, { instance: params.replica, timeoutMs: statusTimeoutMs });
   }
 
   @Route('GET', '/v1/cluster/replicas/{replica}/hash', {
     summary: "Returns the rolling hash of a replica's state, to compare it with other replicas.",
     role: 'viewer',
-    params: replicaParams,
     returns:
       'The hash now and at recent log indexes. Replicas must have the same hash at the same index.',
     reply: replicaHashContract.reply,
@@ -81,9 +74,9 @@ export class ReplicasController {
       hash: '9f86d081884c7d65',
       points: [{ appliedIndex: 1000, revision: 990, hash: '2c26b46b68ffc68f' }],
     },
-    errors: ['member_not_found', 'locked'],
+    errors: ['locked'],
   })
-  getReplicaHash({ params }: OfReplica, { ask }: RouteContext) {
+  getReplicaHash({ params }: Of<'replica'>, { ask }: RouteContext) {
     return ask(replicaHashContract, {}, { instance: params.replica });
   }
 
@@ -95,7 +88,6 @@ export class ReplicasController {
       'preview. Preview every remaining replica and confirm on the one with the highest `lastTerm`, then `lastIndex`. Data that only lost ' +
       'replicas had is lost. Other replicas of the old epoch are ignored afterwards.',
     role: 'admin',
-    params: replicaParams,
     body: recoverContract.request,
     bodyExample: { action: 'preview' },
     returns: 'State of the replica, and the cluster after the recovery.',
@@ -117,11 +109,11 @@ export class ReplicasController {
       confirmed: false,
       token: '7-6-1042-1',
     },
-    errors: ['member_not_found', 'quorum_present', 'preview_outdated', 'locked'],
+    errors: ['quorum_present', 'preview_outdated', 'locked'],
     isUnkeyed: true,
   })
   recoverReplica(
-    { params, body }: OfReplica & Body<typeof recoverContract.request>,
+    { params, body }: Of<'replica'> & Body<typeof recoverContract.request>,
     { ask }: RouteContext,
   ) {
     return ask(recoverContract, body, { instance: params.replica });
@@ -130,17 +122,16 @@ export class ReplicasController {
   @Route('POST', '/v1/cluster/replicas/{replica}:unlock', {
     summary: 'Unlocks the encrypted log of a replica.',
     role: 'admin',
-    params: replicaParams,
     body: unlockContract.request,
     bodyExample: { key: 'AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=' },
     returns: 'Whether the replica was locked.',
     reply: unlockContract.reply,
     example: { replicaId: 'm2', wasLocked: true },
-    errors: ['member_not_found', 'wrong_key', 'not_encrypted'],
+    errors: ['wrong_key', 'not_encrypted'],
     isUnkeyed: true,
   })
   unlockReplica(
-    { params, body }: OfReplica & Body<typeof unlockContract.request>,
+    { params, body }: Of<'replica'> & Body<typeof unlockContract.request>,
     { ask }: RouteContext,
   ) {
     return ask(unlockContract, body, { instance: params.replica });
@@ -149,17 +140,16 @@ export class ReplicasController {
   @Route('POST', '/v1/cluster/replicas/{replica}:rotate-key', {
     summary: "Rotates the key of a replica's encrypted log.",
     role: 'admin',
-    params: replicaParams,
     body: rotateKeyContract.request,
     bodyExample: { kind: 'data' },
     returns: 'The key that was rotated.',
     reply: rotateKeyContract.reply,
     example: { replicaId: 'm2', kind: 'data' },
-    errors: ['member_not_found', 'locked', 'not_encrypted'],
+    errors: ['locked', 'not_encrypted'],
     isUnkeyed: true,
   })
   rotateReplicaKey(
-    { params, body }: OfReplica & Body<typeof rotateKeyContract.request>,
+    { params, body }: Of<'replica'> & Body<typeof rotateKeyContract.request>,
     { ask }: RouteContext,
   ) {
     return ask(rotateKeyContract, body, { instance: params.replica });

@@ -1,6 +1,6 @@
 // The route that waits until Docker and Podman on the hosts have a network. It asks the agents themselves, and stores nothing.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   awaitNetworkContract,
   getNetworkContract,
@@ -13,9 +13,10 @@ import {
 import { isChosen } from '@skein/share';
 import { Messenger } from '@skein/messaging';
 import * as z from 'zod';
+import type { InNetwork } from '../routes/path-parameters';
 import type { Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import { networkParams, queryInteger, type InNetwork } from '../routes/shapes';
+import { ApiController, Route } from '../routes/route.decorator';
+import { queryInteger } from '../routes/shapes';
 
 const defaultWaitMs = 10_000;
 /** In addition to the time that an agent may wait. */
@@ -28,20 +29,17 @@ const runtimesQuery = z.strictObject({
   ).optional(),
 });
 
-@Controller()
-@Tag('networks')
+@ApiController('networks')
 export class RuntimesController {
   constructor(@Inject(Messenger) private readonly messenger: Pick<Messenger, 'request'>) {}
 
   @Route('GET', '/v1/networks/{network}/runtimes', {
     summary: 'Waits until the container runtimes of all live hosts have a network.',
     role: 'viewer',
-    params: networkParams,
     query: runtimesQuery,
     returns: 'The hosts that have not confirmed it in time.',
     reply: networkInRuntimesSchema,
     example: { unconfirmed: [{ host: 'h3', reason: 'its agent has not answered in time' }] },
-    errors: ['network_not_found'],
   })
   async awaitRuntimes(
     { params, query }: InNetwork & Query<typeof runtimesQuery>,

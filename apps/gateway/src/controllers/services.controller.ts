@@ -1,13 +1,11 @@
 // Routes for services: names that resolve to all endpoints attached with them.
 
-import { Controller } from '@nestjs/common';
 import {
   declareServiceContract,
   getNetworkContract,
   getServiceContract,
   keys,
   listServicesContract,
-  revisionSchema,
   serviceChangeSchema,
   serviceViewSchema,
   storedServiceSchema,
@@ -16,16 +14,10 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { undoneSince } from '../idempotency/resume';
-import type { Body, Params, Query, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import {
-  networkParams,
-  pageQuery,
-  queryFlag,
-  serviceParams,
-  type InNetwork,
-  type Paged,
-} from '../routes/shapes';
+import type { InNetwork } from '../routes/path-parameters';
+import type { Body, Query, RouteContext } from '../routes/route';
+import { ApiController, Route } from '../routes/route.decorator';
+import { pageQuery, queryFlag, revisionReply, type Paged } from '../routes/shapes';
 
 const serviceSchema = serviceViewSchema.meta({ id: 'Service' });
 
@@ -58,18 +50,15 @@ const deleteQuery = z.strictObject({
   ).optional(),
 });
 
-@Controller()
-@Tag('services')
+@ApiController('services')
 export class ServicesController {
   @Route('GET', '/v1/networks/{network}/services', {
     summary: 'Lists the services of a network and their backends.',
     role: 'viewer',
-    params: networkParams,
     query: pageQuery,
     returns: 'A page of services. `cursor` is set if there are more.',
     reply: listServicesContract.reply,
     example: { services: [serviceExample], revision: 20 },
-    errors: ['network_not_found'],
   })
   listServices({ params, query }: InNetwork & Paged, { ask }: RouteContext) {
     return ask(listServicesContract, { ...params, ...query });
@@ -81,7 +70,6 @@ export class ServicesController {
       'Creates a service that exists even without backends. This is optional: attaching an endpoint with a `service` is enough. The ' +
       'backends of a service are the endpoints attached with its name as `service`; its name resolves to those that are live.',
     role: 'operator',
-    params: networkParams,
     body: serviceBody,
     bodyExample: { name: 'api' },
     status: 201,
@@ -90,7 +78,7 @@ export class ServicesController {
     example: serviceExample,
     location: ({ networkId, name }) => `/v1/networks/${networkId}/services/${name}`,
     hasEtag: true,
-    errors: ['network_not_found', 'service_exists', 'limit_reached', 'pool_exhausted'],
+    errors: ['service_exists', 'limit_reached', 'pool_exhausted'],
     // ipam recognizes the command while the service exists.
     resume: async (earlier, { params: { network }, body: { name } }, { ask, newId }) => {
       const { id } = await ask(getNetworkContract, { network });
@@ -114,14 +102,12 @@ export class ServicesController {
   @Route('GET', '/v1/networks/{network}/services/{service}', {
     summary: 'Returns a service and its backends.',
     role: 'viewer',
-    params: serviceParams,
     returns: 'The service.',
     reply: serviceSchema,
     example: serviceExample,
     hasEtag: true,
-    errors: ['network_not_found', 'service_not_found'],
   })
-  getService({ params }: Params<typeof serviceParams>, { ask }: RouteContext) {
+  getService({ params }: InNetwork<'service'>, { ask }: RouteContext) {
     return ask(getServiceContract, params);
   }
 
@@ -131,7 +117,6 @@ export class ServicesController {
       'Fields that are left out stay as they are, and null removes one. The options of a service take precedence over the labels of ' +
       'its containers. A service that its backends only implied is declared by this, and exists until it is deleted.',
     role: 'operator',
-    params: serviceParams,
     body: serviceChangeSchema,
     needsBody: true,
     bodyExample: {
@@ -141,10 +126,10 @@ export class ServicesController {
     reply: serviceSchema,
     example: serviceExample,
     hasEtag: true,
-    errors: ['network_not_found', 'service_not_found', 'limit_reached', 'precondition_failed'],
+    errors: ['limit_reached', 'precondition_failed'],
   })
   updateService(
-    { params, body, precondition }: Params<typeof serviceParams> & Body<typeof serviceChangeSchema>,
+    { params, body, precondition }: InNetwork<'service'> & Body<typeof serviceChangeSchema>,
     { ask }: RouteContext,
   ) {
     return ask(updateServiceContract, { ...params, change: body, ...precondition });
@@ -153,15 +138,14 @@ export class ServicesController {
   @Route('DELETE', '/v1/networks/{network}/services/{service}', {
     summary: 'Deletes a service that has no backends, and releases its addresses.',
     role: 'operator',
-    params: serviceParams,
     query: deleteQuery,
     returns: 'Revision of the deletion.',
-    reply: z.object({ revision: revisionSchema }),
+    reply: revisionReply,
     example: { revision: 22 },
-    errors: ['network_not_found', 'service_not_found', 'service_in_use', 'precondition_failed'],
+    errors: ['service_in_use', 'precondition_failed'],
   })
   withdrawService(
-    { params, query, precondition }: Params<typeof serviceParams> & Query<typeof deleteQuery>,
+    { params, query, precondition }: InNetwork<'service'> & Query<typeof deleteQuery>,
     { ask }: RouteContext,
   ) {
     return ask(withdrawServiceContract, { ...params, ...query, ...precondition });

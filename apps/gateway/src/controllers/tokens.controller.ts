@@ -1,6 +1,6 @@
 // Routes to create, list and revoke API tokens. Tokens from the gateway's configuration are not included.
 
-import { Controller, Inject } from '@nestjs/common';
+import { Inject } from '@nestjs/common';
 import {
   accessRequestSchema,
   accessViewSchema,
@@ -11,8 +11,8 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import type { Body, Input, Params, RouteContext } from '../routes/route';
-import { Route, Tag } from '../routes/route.decorator';
-import { pageQuery, type Paged } from '../routes/shapes';
+import { ApiController, Route } from '../routes/route.decorator';
+import { pageQuery, revisionReply, type Paged } from '../routes/shapes';
 import { TokenCache } from '../access/token-cache';
 
 const tokenExample = {
@@ -29,8 +29,7 @@ const tokenParams = z.strictObject({
   token: idSchema.meta({ description: 'Id of a token.', example: 'k7q2mzra' }),
 });
 
-@Controller()
-@Tag('tokens')
+@ApiController('tokens')
 export class TokensController {
   constructor(@Inject(TokenCache) private readonly tokens: TokenCache) {}
 
@@ -93,7 +92,7 @@ export class TokensController {
     role: 'admin',
     params: tokenParams,
     returns: 'Revision of the change.',
-    reply: z.object({ revision: revisionSchema }),
+    reply: revisionReply,
     example: { revision: 45 },
     errors: ['token_not_found', 'no_leader'],
   })

@@ -42,8 +42,7 @@ export class HttpHooks {
       const limit = options.config?.route?.bodyLimitBytes;
       if (limit !== undefined) options.bodyLimit = limit;
     });
-    acceptJson(fastify);
-    acceptBytes(fastify);
+    acceptBodies(fastify);
     fastify.addHook('preHandler', (request, _reply, done) => {
       refuseEmptyParams(request);
       done();
@@ -70,26 +69,20 @@ export class HttpHooks {
   }
 }
 
-function acceptJson(fastify: FastifyInstance): void {
+function acceptBodies(fastify: FastifyInstance): void {
   const parseForUnknownPath = fastify.getDefaultJsonParser('error', 'error');
   fastify.removeAllContentTypeParsers();
-  fastify.addContentTypeParser<Buffer>(
-    'application/json',
-    { parseAs: 'buffer' },
-    (request, bytes, done) => {
-      if (request.is404) return parseForUnknownPath(request, bytes.toString(), done);
-      try {
-        demandSize(request.caller, bytes.length);
-        done(null, parseJson(bytes));
-      } catch (thrown) {
-        done(thrown as Error);
-      }
-    },
-  );
-}
-
-function acceptBytes(fastify: FastifyInstance): void {
-  fastify.addContentTypeParser<Buffer>(bytesType, { parseAs: 'buffer' }, (request, bytes, done) => {
+  const asBuffer = { parseAs: 'buffer' } as const;
+  fastify.addContentTypeParser<Buffer>('application/json', asBuffer, (request, bytes, done) => {
+    if (request.is404) return parseForUnknownPath(request, bytes.toString(), done);
+    try {
+      demandSize(request.caller, bytes.length);
+      done(null, parseJson(bytes));
+    } catch (thrown) {
+      done(thrown as Error);
+    }
+  });
+  fastify.addContentTypeParser<Buffer>(bytesType, asBuffer, (request, bytes, done) => {
     try {
       if (!request.is404 && request.routeOptions.config.route?.takesBytes !== true)
         throw new errorCodes.FST_ERR_CTP_INVALID_MEDIA_TYPE();

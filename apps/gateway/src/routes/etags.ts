@@ -40,14 +40,8 @@ export function refuseUnsupportedPrecondition(
 export function demandTag(header: string | undefined, current: string): void {
   if (header === undefined || header.trim() === '*' || etags(header).includes(current)) return;
   const revision = Number(current.slice(1, -1));
-  throw new SkeinError(
-    'precondition_failed',
-    `The resource has changed: its revision is ${revision}`,
-    {
-      field: 'If-Match',
-      facts: { revision },
-    },
-  );
+  const message = `The resource has changed: its revision is ${revision}`;
+  throw new SkeinError('precondition_failed', message, { field: 'If-Match', facts: { revision } });
 }
 
 /** Replaces the field name of the service's request by the header's name. For use in `catch`. */

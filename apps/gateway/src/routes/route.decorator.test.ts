@@ -1,14 +1,15 @@
 import { expect, it } from '@jest/globals';
 import * as z from 'zod';
+import { parametersOf } from './path-parameters';
 import type { Body, Params } from './route';
-import { fastifyPath, Route, routesOf, Tag } from './route.decorator';
+import { ApiController, fastifyPath, Route, routesOf } from './route.decorator';
 
 const params = z.strictObject({ name: z.string() });
 const reply = z.object({ length: z.int() });
 const options = { summary: '', role: 'viewer', params, returns: '', reply, example: {} } as const;
 
 // The type check fails if one of the expected errors is missing.
-@Tag('names')
+@ApiController('names')
 class NamesController {
   @Route('GET', '/v1/names/{name}', options)
   measure({ params: { name } }: Params<typeof params>) {
@@ -45,6 +46,14 @@ it('lists the routes of a controller in order, named after their methods', () =>
     { operation: 'wrongInput' },
     { operation: 'wrongEtag' },
   ]);
+});
+
+it('takes the schema and the error of a resource from the path', () => {
+  const { params: schema, errors } = parametersOf('/v1/networks/{network}/services/{service}');
+  expect(errors).toEqual(['network_not_found', 'service_not_found']);
+  expect(schema.safeParse({ network: 'web', service: 'api' }).success).toBe(true);
+  expect(schema.safeParse({ network: 'web', service: '' }).success).toBe(false);
+  expect(() => parametersOf('/v1/names/{name}')).toThrow('no schema for {name}');
 });
 
 it('distinguishes a colon in the path from a parameter', () => {

@@ -3,6 +3,8 @@
 // A route does not compile if its reply does not fit the type that `GatewayClient` returns for it.
 
 import {
+  applyDecorators,
+  Controller,
   createParamDecorator,
   Delete,
   Get,
@@ -15,11 +17,12 @@ import {
 } from '@nestjs/common';
 import { MetadataScanner, Reflector } from '@nestjs/core';
 import { RouteConfig } from '@nestjs/platform-fastify';
-import type { Replies } from '@skein/gateway-client';
+import type { NamesIn, Replies } from '@skein/gateway-client';
 import * as z from 'zod';
 import { ContextPipe } from './context.pipe';
 import { HeadersInterceptor } from './headers.interceptor';
 import { IdempotencyInterceptor } from './idempotency.interceptor';
+import { parametersOf } from './path-parameters';
 import { isRecorded, RecordInterceptor } from './record.interceptor';
 import {
   takesKey,
@@ -33,7 +36,9 @@ import {
 import { ZodPipe } from './zod.pipe';
 
 /** The heading of a controller's routes in the API documentation. */
-export const Tag = Reflector.createDecorator<string>();
+const Tag = Reflector.createDecorator<string>();
+
+export const ApiController = (tag: string) => applyDecorators(Controller(), Tag(tag));
 
 const routeKey = Symbol('route');
 const mappings = { GET: Get, POST: Post, PATCH: Patch, DELETE: Delete };
@@ -54,7 +59,7 @@ export function Route<
   Verb extends Method,
   Path extends string,
   R extends z.ZodType,
-  P extends z.ZodType = z.ZodUnknown,
+  P extends z.ZodType = z.ZodType<Record<NamesIn<Path>, string>>,
   Q extends z.ZodType = z.ZodUnknown,
   B extends z.ZodType = z.ZodUnknown,
   J extends z.ZodType = z.ZodNever,
@@ -68,8 +73,10 @@ export function Route<
     operation: string,
     descriptor: TypedPropertyDescriptor<M>,
   ): void => {
-    const defaults = { params: nothing, query: nothing, status: 200, errors: [] };
-    const route = { method, path, operation, ...defaults, ...options } as DeclaredRoute;
+    const ofPath = options.params === undefined ? parametersOf(path) : undefined;
+    const errors = [...(ofPath?.errors ?? []), ...(options.errors ?? [])];
+    const defaults = { params: ofPath?.params, query: nothing, status: 200 };
+    const route = { method, path, operation, ...defaults, ...options, errors } as DeclaredRoute;
     FromRequest(ZodPipe)(target, operation, 0);
     FromHttp(ContextPipe)(target, operation, 1);
     for (const decorate of decoratorsOf(route)) decorate(target, operation, descriptor);

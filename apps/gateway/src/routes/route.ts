@@ -59,8 +59,9 @@ export interface RouteOptions<
   readonly description?: string;
   /** `none`: it needs no bearer token, since the request carries another proof. */
   readonly role: Role | 'none';
-  /** Without a schema, the request must not have that part. */
+  /** Default: the schemas of the resources that the path names, from path-parameters.ts. */
   readonly params?: P;
+  /** Without a schema, the request must not have that part. */
   readonly query?: Q;
   readonly body?: B;
   /** All fields of the body are optional, but a request without a body would do nothing: its sender has lost it. */
@@ -86,7 +87,7 @@ export interface RouteOptions<
   readonly hasEtag?: z.output<R> extends { revision: number } ? boolean : never;
   /** The body changes only with its revision, without any live state, so that `If-None-Match` can be answered with 304. */
   readonly isStill?: boolean;
-  /** Errors specific to this route. The OpenAPI document adds those that any route can return. */
+  /** Errors specific to this route, besides those for the resources of its path. */
   readonly errors?: readonly ErrorCode[];
   /**
    * Ignores idempotency keys, which are kept in the store: for requests that are safe to repeat and must work while the store is

@@ -1,9 +1,9 @@
-// Schemas of path and query parameters that many routes share. They convert text to the types of the contracts.
+// Schemas of queries, bodies and replies that many routes share. They convert text to the types of the contracts.
 
-import { anyCaseNameSchema, referenceSchema } from '@skein/contracts';
+import { revisionSchema } from '@skein/contracts';
 import { cidrText, parseCidr } from '@skein/ip';
 import * as z from 'zod';
-import type { Params, Query } from './route';
+import type { Query } from './route';
 
 /** A whole number in a query. */
 export function queryInteger(bounds: { min: number; max: number }, description: string) {
@@ -42,17 +42,9 @@ export const waitQuery = z.strictObject({
     'How long to wait, in milliseconds, until all hosts have programmed the change. Default 3000.',
   ).optional(),
 });
+export type Waiting = Query<typeof waitQuery>;
 
-export const networkParam = referenceSchema.meta({
-  description: 'Name or id of a network.',
-  example: 'web',
-});
-export const networkParams = z.strictObject({ network: networkParam });
-export type InNetwork = Params<typeof networkParams>;
-
-export const serviceParams = networkParams.extend({
-  service: anyCaseNameSchema.meta({ description: 'Name of a service.', example: 'api' }),
-});
+export const revisionReply = z.object({ revision: revisionSchema });
 
 /** The body of an action that has no arguments. */
 export const emptyBody = { body: z.strictObject({}), bodyExample: {} };

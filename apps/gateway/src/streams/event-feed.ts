@@ -84,7 +84,7 @@ export class EventFeed {
       );
     }
     const limitMs = this.sources.stallLimitMs ?? stallLimitMs;
-    const reader = new Reader(response, request.prefix, limitMs);
+    const reader = new Reader(response, request.prefix ?? '', limitMs);
     this.#readers.add(reader);
     const { tokenEnd } = request;
     tokenEnd.addEventListener('abort', () => reader.cutOff(SkeinError.from(tokenEnd.reason)));
@@ -166,32 +166,30 @@ export function formatEvents(events: readonly HistoryEvent[]): string {
 }
 
 class Reader {
-  readonly #response: ServerResponse;
-  readonly #prefix: string;
   readonly #transient: TransientEvent[] = [];
   #heartbeat: NodeJS.Timeout | undefined;
   readonly #waiters = new Waiters(systemTime);
   #isNotified = false;
   #eagerPollsLeft = 0;
-  readonly #stallLimitMs: number;
   open = true;
 
-  constructor(response: ServerResponse, prefix: string | undefined, limitMs: number) {
-    this.#response = response;
-    this.#prefix = prefix ?? '';
-    this.#stallLimitMs = limitMs;
+  constructor(
+    private readonly response: ServerResponse,
+    private readonly prefix: string,
+    private readonly limitMs: number,
+  ) {
     response.on('close', () => this.end());
   }
 
   /** Sends `after`, the revision to resume after, as the first id: a client may reconnect before the first event. */
   begin(requestId: string, after: number): void {
-    beginEvents(this.#response, requestId);
-    this.#response.write(`id: ${after}\n\n`);
+    beginEvents(this.response, requestId);
+    this.response.write(`id: ${after}\n\n`);
     this.#heartbeat = setInterval(() => this.comment('heartbeat'), heartbeatMs);
   }
 
   notify(event: TransientEvent): void {
-    if (!isInHistory(event.type) && event.type.startsWith(this.#prefix)) {
+    if (!isInHistory(event.type) && event.type.startsWith(this.prefix)) {
       this.#transient.push(event);
       if (this.#transient.length > maxWaiting) this.#transient.shift();
     }
@@ -211,7 +209,7 @@ class Reader {
   }
 
   comment(text: string): void {
-    if (this.open && !this.#response.writableNeedDrain) this.#response.write(`: ${text}\n\n`);
+    if (this.open && !this.response.writableNeedDrain) this.response.write(`: ${text}\n\n`);
   }
 
   /** Waits until an event is published, the stream ends, or it is time to poll. */
@@ -231,20 +229,19 @@ class Reader {
     this.open = false;
     clearInterval(this.#heartbeat);
     this.#waiters.check();
-    if (this.#response.headersSent && !this.#response.writableEnded) this.#response.end();
+    if (this.response.headersSent && !this.response.writableEnded) this.response.end();
   }
 
   /** Ends the stream with the reason as its last event. */
   cutOff(reason: SkeinError): void {
     if (!this.open) return;
-    if (this.#response.headersSent) cutOff(this.#response, reason, this.#stallLimitMs);
+    if (this.response.headersSent) cutOff(this.response, reason, this.limitMs);
     this.end();
   }
 
   async #write(text: string): Promise<void> {
-    if (!this.open || this.#response.write(text)) return;
-    if ((await untilDrained(this.#response, this.#stallLimitMs)) === 'stalled')
-      this.cutOff(tooSlow);
+    if (!this.open || this.response.write(text)) return;
+    if ((await untilDrained(this.response, this.limitMs)) === 'stalled') this.cutOff(tooSlow);
   }
 }
 

@@ -4,7 +4,7 @@
 
 import type { ServerResponse } from 'node:http';
 import { SkeinError, withHiddenValues, type RevisionEvents } from '@skein/contracts';
-import type { Store, Watch } from '@skein/store-client';
+import type { Store, Watch, WatchRequest } from '@skein/store-client';
 import { cutOff, tooSlow } from './cut-off';
 import { beginEvents, type StreamContext } from './streams';
 
@@ -16,12 +16,10 @@ const cutOffGraceMs = 30_000;
 const heartbeatMs = 15_000;
 const openTimeoutMs = 5_000;
 
-export interface WatchFeedRequest {
-  readonly key?: string | undefined;
-  readonly prefix?: string | undefined;
-  readonly fromRevision?: number | undefined;
-  readonly previous?: boolean | undefined;
-  readonly filters?: ('noput' | 'nodelete')[] | undefined;
+export interface WatchFeedRequest extends Pick<
+  WatchRequest,
+  'key' | 'prefix' | 'fromRevision' | 'previous' | 'filters'
+> {
   /** Leave out what a viewer may not read. */
   readonly hides?: boolean | undefined;
   /** Send `progress` too. */
@@ -57,8 +55,7 @@ class WatchFeed {
   #watch: Watch | undefined;
   #compacted: number | undefined;
   #isEnded = false;
-  #finish: () => void = () => undefined;
-  readonly #finished = new Promise<void>((resolve) => (this.#finish = resolve));
+  readonly #finished = Promise.withResolvers<void>();
   /** Events that arrived before the response headers were sent; undefined afterwards. */
   #early: string[] | undefined = [];
 
@@ -90,7 +87,7 @@ class WatchFeed {
     const revision = await this.#opened(this.#watch);
     this.#begin(revision);
     const heartbeat = setInterval(() => this.#write(': heartbeat\n\n'), heartbeatMs);
-    await this.#finished;
+    await this.#finished.promise;
     clearInterval(heartbeat);
   }
 
@@ -99,20 +96,14 @@ class WatchFeed {
     this.#isEnded = true;
     this.#watch?.close();
     if (this.#response.headersSent && !this.#response.writableEnded) this.#response.end();
-    this.#finish();
+    this.#finished.resolve();
   }
 
   /** Waits until the watch is open, for `openTimeoutMs` at most. Without a leader, the client must retry. */
   async #opened(watch: Watch): Promise<number> {
-    let timer: NodeJS.Timeout | undefined;
-    const limit = new Promise<undefined>((resolve) => {
-      timer = setTimeout(resolve, openTimeoutMs, undefined);
-    });
-    const revision = await Promise.race([
-      watch.opened,
-      limit,
-      this.#finished.then(() => undefined),
-    ]);
+    const late = Promise.withResolvers<void>();
+    const timer = setTimeout(late.resolve, openTimeoutMs);
+    const revision = await Promise.race([watch.opened, late.promise, this.#finished.promise]);
     clearTimeout(timer);
     this.context.tokenEnd.throwIfAborted();
     if (this.#compacted !== undefined) {

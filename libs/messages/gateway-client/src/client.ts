@@ -21,7 +21,7 @@ export interface Query {
   readonly [name: string]: string | number | boolean | undefined;
 }
 
-type NamesIn<Route extends string> = Route extends `${string}{${infer Name}}${infer Rest}`
+export type NamesIn<Route extends string> = Route extends `${string}{${infer Name}}${infer Rest}`
   ? Name | NamesIn<Rest>
   : never;
 /** Values for the `{name}` parts of a route, and its query. */
