@@ -1,5 +1,6 @@
 // Commands that show who can get in, and remove a person.
 
+import { repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
 
 export function registerAccessCommands(program: SkeinCommand): void {
@@ -7,7 +8,6 @@ export function registerAccessCommands(program: SkeinCommand): void {
   const load = () => import('./access');
   access
     .command('list')
-    .alias('ls')
     .description('list tokens, join tokens, devices, rootless users and NATS credentials')
     .examples('skein access list')
     .lists(load, 'list');
@@ -18,7 +18,7 @@ export function registerAccessCommands(program: SkeinCommand): void {
     .option(
       '--keep <name>',
       'spare this token or device, by its name or id; can be repeated',
-      (name: string, earlier: string[] = []) => [...earlier, name],
+      repeat,
     )
     .option('--dry-run', 'only list what would end')
     .yesOption()

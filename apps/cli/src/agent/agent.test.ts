@@ -17,6 +17,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createAuthorityKeys, userCredentials } from '@skein/authority';
+import { Output } from '@skein/cli-output';
 import { resolverAddress } from '@skein/names';
 import { install, uninstall, type InstallOptions } from './agent';
 
@@ -51,11 +52,9 @@ afterEach(() => {
 
 async function installed(more: Partial<InstallOptions> = {}) {
   output = '';
-  await install({
-    json: true,
+  await install(new Output(true), {
     dryRun: false,
     root,
-    home,
     start: true,
     docker: true,
     replace: false,
@@ -74,7 +73,7 @@ async function installed(more: Partial<InstallOptions> = {}) {
 
 function uninstalled(more: { dryRun?: boolean; purge?: boolean } = {}) {
   output = '';
-  uninstall({ home, json: true, dryRun: false, purge: false, root, ...more });
+  uninstall(new Output(true), { dryRun: false, purge: false, root, ...more });
   return JSON.parse(output) as { removed: string[]; left: { path: string; reason: string }[] };
 }
 

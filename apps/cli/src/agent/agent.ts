@@ -14,7 +14,7 @@ import {
 import { dirname, join, relative, resolve } from 'node:path';
 import { idSchema, joinTokenPattern } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { readCertificates, readOwnFile, readSettings } from '@skein/machine';
+import { homeFolder, readCertificates, readOwnFile, readSettings } from '@skein/machine';
 import { readCredentialsText } from '@skein/messaging';
 import { plainValue } from '@skein/basics';
 import { parseAddress } from '@skein/ip';
@@ -52,9 +52,6 @@ const stopCommand = `systemctl stop ${agentUnit}`;
 const startCommand = `systemctl start ${agentUnit}`;
 
 interface Common {
-  /** Folder of the program. */
-  readonly home: string;
-  readonly json?: boolean;
   readonly dryRun?: boolean;
   readonly root: string;
 }
@@ -79,9 +76,8 @@ export interface UninstallOptions extends Common {
   readonly purge?: boolean;
 }
 
-export async function install(options: InstallOptions): Promise<void> {
-  const { json = false, dryRun = false, root, replace, start } = options;
-  const out = new Output(json);
+export async function install(out: Output, options: InstallOptions): Promise<void> {
+  const { dryRun = false, root, replace, start } = options;
   const files = filesOf(options);
   const found = foundIn(root);
   const before = readManifest(found);
@@ -136,9 +132,7 @@ async function startAgent(): Promise<void> {
   await waitUntilUp(stateDir, () => loggedError(sinceMs));
 }
 
-export function uninstall(options: UninstallOptions): void {
-  const { home, json = false, dryRun = false, root, purge } = options;
-  const out = new Output(json);
+export function uninstall(out: Output, { dryRun = false, root, purge }: UninstallOptions): void {
   const found = foundIn(root);
   if (found(manifestPath) === null) {
     throw new SkeinError(
@@ -154,7 +148,7 @@ export function uninstall(options: UninstallOptions): void {
   let inUse = namespacesIn(root);
   if (!dryRun) {
     for (const command of commands) run(command);
-    if (isLive) inUse = cleanUp(home);
+    if (isLive) inUse = cleanUp();
     for (const path of [...remove, manifestPath]) rmSync(join(root, path));
     rmSync(join(root, agentCache), { recursive: true, force: true });
     if (purge) rmSync(join(root, stateDir), { recursive: true, force: true });
@@ -179,7 +173,7 @@ export function uninstall(options: UninstallOptions): void {
 }
 
 function filesOf(options: InstallOptions): InstalledFile[] {
-  const { home, creds, ca, settings, gossipPort, docker, label: labels = {} } = options;
+  const { creds, ca, settings, gossipPort, docker, label: labels = {} } = options;
   const hostId = plainValue(options.hostId);
   const vtep = plainValue(options.vtep);
   const nats = plainValue(options.nats);
@@ -213,7 +207,7 @@ function filesOf(options: InstallOptions): InstalledFile[] {
       : [{ path: authorityPath, mode: 0o644, text: readCertificates(ca, 'ca') }]),
     { path: settingsPath, mode: 0o600, text: settingsText(choices) },
     ...(token === undefined ? [] : [{ path: joinTokenPath, mode: 0o600, text: `${token}\n` }]),
-    ...(existsSync(join(options.root, packagedUnitPath)) ? [] : unitFiles(home)),
+    ...(existsSync(join(options.root, packagedUnitPath)) ? [] : unitFiles(homeFolder())),
   ];
 }
 
@@ -278,8 +272,8 @@ function leftBehind(root: string, removed: readonly string[]) {
 }
 
 /** Removes what the agent has created on this machine. Returns what running containers still need. */
-export function cleanUp(home: string): { path: string; reason: string }[] {
-  const script = join(home, 'deploy/skein-cleanup');
+export function cleanUp(): { path: string; reason: string }[] {
+  const script = join(homeFolder(), 'deploy/skein-cleanup');
   const printed = execFileSync('sh', [script, 'start'], { encoding: 'utf8' });
   return [...printed.matchAll(/^(.+?): (.+)$/gm)].map(([, path = '', reason = '']) => ({
     path,

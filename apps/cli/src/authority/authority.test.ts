@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from '@jest/globals';
+import { Output } from '@skein/cli-output';
 import { create } from './authority';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-authority-'));
@@ -12,8 +13,8 @@ it.each(['', '{}', '[]', 'null', '{"url":"http://gateway"}', '{"operator":"SOAAA
   async (content) => {
     const path = join(folder, 'keys.json');
     writeFileSync(path, content);
-    const options = { json: true, server: [], manager: [], joinToken: false, renew: [] };
-    await expect(create(folder, options)).rejects.toThrow(`File '${path}'`);
+    const options = { server: [], manager: [], joinToken: false, renew: [] };
+    await expect(create(new Output(true), folder, options)).rejects.toThrow(`File '${path}'`);
     expect([readdirSync(folder), readFileSync(path, 'utf8')]).toEqual([['keys.json'], content]);
   },
 );

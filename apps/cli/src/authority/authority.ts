@@ -18,7 +18,6 @@ import {
 } from '@skein/install';
 
 export interface CreateOptions {
-  readonly json?: boolean;
   /** NATS servers that get a certificate: `nats-1`, or `nats-1=name,address` for a server with several names. */
   readonly server: readonly string[];
   /** Machines that run all services, as `h1=192.0.2.1`. Each gets a folder for its /etc/skein. */
@@ -29,8 +28,7 @@ export interface CreateOptions {
 }
 
 /** Keeps existing keys, except those to renew, and signs everything again, for example after an upgrade. */
-export async function create(folder: string, options: CreateOptions): Promise<void> {
-  const out = new Output(options.json === true);
+export async function create(out: Output, folder: string, options: CreateOptions): Promise<void> {
   const renew = options.renew.map(parseRenewable);
   const servers = options.server.map(parseServer);
   const managers = options.manager.map(parseManager);

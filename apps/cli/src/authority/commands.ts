@@ -2,7 +2,6 @@
 
 import { repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
-import type { CreateOptions } from './authority';
 
 export function registerAuthorityCommands(program: SkeinCommand): void {
   program
@@ -36,8 +35,5 @@ export function registerAuthorityCommands(program: SkeinCommand): void {
       'skein authority create authority --manager h1=192.0.2.1 --manager h2=192.0.2.2 --manager h3=192.0.2.3',
       'skein authority create /etc/skein/authority --renew admin-token',
     )
-    .action(async (folder: string, options: CreateOptions) => {
-      const { create } = await import('./authority');
-      await create(folder, options);
-    });
+    .runsLocally(() => import('./authority'), 'create');
 }

@@ -24,8 +24,7 @@ import { demandRootAndSystemd } from '../machine/machine-checks';
 import { Steps } from '../output/steps';
 import { untilAnswered } from '../client/until-answered';
 
-export async function adopt(folder: string, options: { readonly json?: boolean }): Promise<void> {
-  const out = new Output(options.json === true);
+export async function adopt(out: Output, folder: string): Promise<void> {
   const steps = new Steps(out);
   demandRootAndSystemd();
   const known = readSetup();

@@ -1,11 +1,9 @@
 // Commands for the managers, their secrets and their backups.
 
-import { commandName, homeFolder } from '@skein/machine';
+import { commandName } from '@skein/machine';
 import { Argument } from 'commander';
-import type { RestoreOptions } from '../backup/restore-target';
-import { commas, count, seconds, type Options } from '../framework/command-options';
+import { commas, count, seconds } from '../framework/command-options';
 import { withNetworkOptions } from '../network/network-options';
-import type { RotateOptions } from './rotate-secrets';
 import type { SkeinCommand } from '../framework/skein-command';
 
 const waiting = (command: SkeinCommand): SkeinCommand =>
@@ -55,31 +53,22 @@ export function registerClusterCommands(program: SkeinCommand): void {
       'with --all: do not wait for these workers, separated by commas; they must then join again',
       (text, earlier: string[] = []) => [...earlier, ...commas(text.toLowerCase()).filter(Boolean)],
     )
-    .outputOptions()
     .examples('skein cluster rotate-secrets', 'skein cluster rotate-secrets --all')
-    .action(async (options: RotateOptions) =>
-      (await import('./rotate-secrets')).rotateSecrets(options),
-    );
+    .runsLocally(() => import('./rotate-secrets'), 'rotateSecrets');
   group
     .command('renew-authority')
     .description(
       'bring a manager back after the certificate authority has expired; run it on each manager',
     )
-    .outputOptions()
     .examples('skein cluster renew-authority')
-    .action(async (options: { json?: boolean }) =>
-      (await import('./renew-authority')).renewAuthority(options),
-    );
+    .runsLocally(() => import('./renew-authority'), 'renewAuthority');
   group
     .command('adopt <folder>')
     .description(
       "let a cluster of 'skein authority create --manager' look after itself; run it on a manager, with that folder",
     )
-    .outputOptions()
     .examples('skein cluster adopt /root/authority')
-    .action(async (folder: string, options: { json?: boolean }) =>
-      (await import('./adopt')).adopt(folder, options),
-    );
+    .runsLocally(() => import('./adopt'), 'adopt');
   withNetworkOptions(group.command('defaults'))
     .description('show or set the options that new networks get')
     .examples('skein cluster defaults', 'skein cluster defaults --services auto --outbound')
@@ -117,14 +106,13 @@ export function registerClusterCommands(program: SkeinCommand): void {
 
 function memberCommands(group: SkeinCommand): void {
   const load = () => import('./members');
-  waiting(
-    group
-      .command('add <name>')
-      .description(
-        'add a manager as a learner and promote it to voter once it has caught up; a local cluster also starts it',
-      )
-      .option('--no-promote', 'do not promote it: it stays a learner'),
-  )
+  const add = group
+    .command('add <name>')
+    .description(
+      'add a manager as a learner and promote it to voter once it has caught up; a local cluster also starts it',
+    )
+    .option('--no-promote', 'do not promote it: it stays a learner');
+  waiting(add)
     .examples('skein cluster add m4', 'skein cluster add m4 --no-promote')
     .runs(load, 'add');
   waiting(
@@ -205,11 +193,7 @@ function backups(group: SkeinCommand): void {
       `${commandName()} down; skein cluster restore monday.skein-backup; ${commandName()} up`,
       'skein cluster restore monday.skein-backup --data-dir /var/lib/skein/m1 --replica-id m1 --members m1,m2,m3',
     )
-    .action(async (file: string, { json, color: _color, ...options }: Options) => {
-      const { restore } = await import('./restore');
-      const home = homeFolder();
-      await restore(json === true, home, file, options as unknown as RestoreOptions);
-    });
+    .runsLocally(() => import('./restore'), 'restore');
   group
     .command('confirm-restore')
     .description('end the warnings about what a restore or a recovery may have opened again')

@@ -10,7 +10,7 @@ import { checkFailed, demandRootAndSystemd } from '../machine/machine-checks';
 const startLimitMs = 60_000;
 const lookEveryMs = 250;
 
-export async function renewAuthority(options: { readonly json?: boolean }): Promise<void> {
+export async function renewAuthority(out: Output): Promise<void> {
   demandRootAndSystemd();
   const renewed = await changeManager(async (before) => {
     const setup = await withRenewedAuthority(before, Date.now());
@@ -30,7 +30,7 @@ export async function renewAuthority(options: { readonly json?: boolean }): Prom
       "Run 'skein doctor' for the cause, and then this command on each other manager.",
     );
   }
-  new Output(options.json === true).show({ ca: renewed.access.ca }, () =>
+  out.show({ ca: renewed.access.ca }, () =>
     [
       'This manager has a valid certificate authority again. Next:',
       '1. Run this command on each other manager.',

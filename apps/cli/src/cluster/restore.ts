@@ -5,7 +5,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { configFolder, descriptionName, readSetup } from '@skein/install';
-import { commandName, readOwnFile, replaceFile } from '@skein/machine';
+import { commandName, homeFolder, readOwnFile, replaceFile } from '@skein/machine';
 import { liveRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
 import { fields, formatBytes, time, Output } from '@skein/cli-output';
 import { localName } from '../local/cluster';
@@ -25,8 +25,8 @@ import {
 import { invalidOption } from '../framework/invalid-field';
 
 /** Does not use the gateway, which is not running. */
-export async function restore(json: boolean, home: string, file: string, options: RestoreOptions) {
-  const out = new Output(json);
+export async function restore(out: Output, file: string, options: RestoreOptions) {
+  const home = homeFolder();
   const load = (reached?: number): Promise<LoadedBackup> => {
     const [bar, total] = [out.bar('reading the backup'), sizeOf(file)];
     const loading = loadBackup(file, options.bump, (bytes) => bar.at(bytes, total), reached);

@@ -23,15 +23,13 @@ import { Steps } from '../output/steps';
 import { untilAnswered } from '../client/until-answered';
 
 export interface RotateOptions {
-  readonly json?: boolean;
   readonly all?: boolean;
   readonly without?: readonly string[];
 }
 
-export async function rotateSecrets(options: RotateOptions): Promise<void> {
+export async function rotateSecrets(out: Output, options: RotateOptions): Promise<void> {
   if (options.without !== undefined && options.all !== true)
     throw invalidField('without', 'needs --all');
-  const out = new Output(options.json === true);
   const steps = new Steps(out);
   demandRootAndSystemd();
   const setup = readSetup();

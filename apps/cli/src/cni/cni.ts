@@ -3,13 +3,12 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { ensureFolder, readOwnFile, replaceFile } from '@skein/machine';
+import { ensureFolder, homeFolder, readOwnFile, replaceFile } from '@skein/machine';
 import { cniConfigurationOf, plainValue } from '@skein/basics';
 import { Output } from '@skein/cli-output';
 import { invalidField } from '../framework/invalid-field';
 
 export interface CniOptions {
-  readonly home: string;
   readonly network: string;
   readonly name?: string | undefined;
   readonly binDir: string;
@@ -17,11 +16,10 @@ export interface CniOptions {
   readonly calls: string;
   readonly netavarkDir?: string | undefined;
   readonly dryRun?: boolean | undefined;
-  readonly json?: boolean | undefined;
 }
 
-export function installCni(options: CniOptions): void {
-  const { home, binDir, confDir, netavarkDir, calls, dryRun = false, json = false } = options;
+export function installCni(out: Output, options: CniOptions): void {
+  const { binDir, confDir, netavarkDir, calls, dryRun = false } = options;
   const network = plainValue(options.network);
   const name = plainValue(options.name ?? network);
   if (!/^[A-Za-z0-9][\w.-]*$/.test(name)) {
@@ -31,7 +29,7 @@ export function installCni(options: CniOptions): void {
     );
   }
   if (!/^\/[\w./-]+$/.test(calls)) throw invalidField('calls', 'must be an absolute path');
-  const template = readOwnFile(join(home, 'deploy/cni/skein'));
+  const template = readOwnFile(join(homeFolder(), 'deploy/cni/skein'));
   const script = { mode: 0o755, text: template.replace('/var/lib/skein-agent/cni', calls) };
   const files = [
     { ...script, path: join(binDir, 'skein') },
@@ -48,7 +46,7 @@ export function installCni(options: CniOptions): void {
   });
   if (!dryRun) for (const file of files) put(file);
   const hasAgent = existsSync(calls);
-  new Output(json).show({ dryRun, steps, hasAgent }, () =>
+  out.show({ dryRun, steps, hasAgent }, () =>
     [
       ...steps.map(({ path, action }) => `${action.padEnd(8)}${path}`),
       ...(hasAgent ? [] : [`the agent does not take calls yet: set SKEIN_CNI_DIR=${calls} for it`]),

@@ -1,7 +1,5 @@
 // The command that lets container runtimes on this machine use Skein's networks through CNI. It asks no gateway.
 
-import { homeFolder } from '@skein/machine';
-import type { CniOptions } from './cni';
 import type { SkeinCommand } from '../framework/skein-command';
 
 export function registerCniCommands(program: SkeinCommand): void {
@@ -28,13 +26,9 @@ export function registerCniCommands(program: SkeinCommand): void {
       'also install the plugin for Podman 5 and later, for example into /usr/local/libexec/netavark',
     )
     .option('--dry-run', 'only print what would be done')
-    .outputOptions()
     .examples(
       'skein cni install --network web',
       'skein cni install --network web --bin-dir /usr/lib/cni',
     )
-    .action(async (given: Omit<CniOptions, 'home'>) => {
-      const { installCni } = await import('./cni');
-      installCni({ ...given, home: homeFolder() });
-    });
+    .runsLocally(() => import('./cni'), 'installCni');
 }

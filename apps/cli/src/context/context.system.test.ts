@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createCertificateAuthority, createServerCertificate } from '@skein/authority';
+import { Output } from '@skein/cli-output';
 import { stdout } from '@skein/machine';
 import { findGateway } from '../client/address';
 import { Api } from '../client/api';
@@ -61,7 +62,7 @@ afterEach(() => {
 
 function addText(name: string, text: string, replace = false) {
   writeFileSync(join(folder, 'login'), text);
-  return add(name, join(folder, 'login'), { replace });
+  return add(new Output(false), name, join(folder, 'login'), { replace });
 }
 const login = (name: string, changes = {}): string =>
   JSON.stringify({ urls: [gateways.ready], token: `secret-${name}`, ca, ...changes });
@@ -72,9 +73,9 @@ it('uses the first context until another is chosen, and none after that is delet
   await addText(' Staging ', `Welcome\r\n${login('staging')}\r\n`);
   expect(found()).toMatchObject({ token: 'secret-prod', ca, source: 'context prod' });
   expect(found({ SKEIN_CONTEXT: 'STAGING' }).token).toBe('secret-staging');
-  use('staging', {});
+  use(new Output(false), 'staging');
   expect(found().token).toBe('secret-staging');
-  remove('staging', {});
+  remove(new Output(false), 'staging');
   expect(found()).toMatchObject({ token: undefined, source: 'default' });
   expect(() => found({ SKEIN_CONTEXT: 'staging' })).toThrow("Context 'staging' not found");
 });
@@ -89,8 +90,8 @@ it('is named by skein status, which then does not advise a local cluster', async
 
 it('keeps tokens from other users, from its output and from other gateways', async () => {
   await addText('prod', login('prod'));
-  list({});
-  list({ json: true });
+  list(new Output(false));
+  list(new Output(true));
   expect(printed).toContain(gateways.ready);
   expect(printed).not.toContain('secret');
   expect(statSync(join(folder, '.config/skein/contexts.json')).mode & 0o777).toBe(0o600);

@@ -21,8 +21,7 @@ import { otherTarget } from '../client/other-target';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
 
-interface Options {
-  readonly json?: boolean;
+interface AddOptions {
   readonly replace?: boolean;
 }
 
@@ -43,7 +42,12 @@ export async function exportLogin(
 }
 
 /** The first context becomes the current one. */
-export async function add(typed: string, file: string | undefined, options: Options) {
+export async function add(
+  out: Output,
+  typed: string,
+  file: string | undefined,
+  options: AddOptions,
+) {
   const name = contextName(typed);
   if (!/^[a-z0-9][\w.-]{0,62}$/.test(name))
     throw invalidField('name', "expected up to 63 letters, digits, '.', '_' and '-'");
@@ -56,7 +60,7 @@ export async function add(typed: string, file: string | undefined, options: Opti
     throw invalidField('name', `context '${name}' exists; add --replace, or choose another name`);
   const isCurrent = contexts.length === 0 || current === name;
   writeContexts({ current: isCurrent ? name : current, contexts: [...others, context] });
-  new Output(options.json === true).show({ name, urls: context.urls, role, isCurrent }, () =>
+  out.show({ name, urls: context.urls, role, isCurrent }, () =>
     [
       `context ${name} added, with the role ${role}`,
       isCurrent ? contextUsage(name) : `to use it: skein context use ${name}`,
@@ -91,8 +95,7 @@ function checkedUrl(text: string): string {
   throw invalidField('urls', `${url} would get the token without encryption; use https://`);
 }
 
-export function list({ json = false }: Options): void {
-  const out = new Output(json);
+export function list(out: Output): void {
   const { current, contexts } = readContexts(process.env);
   const shown = contexts.map(({ name, urls }) => ({ name, urls, isCurrent: name === current }));
   out.show({ contexts: shown }, () =>
@@ -104,20 +107,20 @@ export function list({ json = false }: Options): void {
   );
 }
 
-export function use(typed: string, { json = false }: Options): void {
+export function use(out: Output, typed: string): void {
   const known = readContexts(process.env);
   const { name } = findContext(known, typed);
   writeContexts({ ...known, current: name });
-  new Output(json).show({ current: name }, () => contextUsage(name));
+  out.show({ current: name }, () => contextUsage(name));
 }
 
 /** No other context becomes the current one, so that no command goes to a cluster that nobody chose. */
-export function remove(typed: string, { json = false }: Options): void {
+export function remove(out: Output, typed: string): void {
   const known = readContexts(process.env);
   const { name } = findContext(known, typed);
   const contexts = known.contexts.filter((each) => each.name !== name);
   writeContexts({ current: known.current === name ? undefined : known.current, contexts });
-  new Output(json).show({ name }, () => `context ${name} deleted`);
+  out.show({ name }, () => `context ${name} deleted`);
 }
 
 export function contextUsage(name: string): string {

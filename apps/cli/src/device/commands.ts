@@ -37,7 +37,6 @@ export function registerDeviceCommands(program: SkeinCommand): void {
     .runs(load, 'add');
   device
     .command('list [network]')
-    .alias('ls')
     .description('list the devices of one network or of all, with their last handshakes')
     .examples('skein device list shop')
     .lists(load, 'list');

@@ -1,6 +1,5 @@
 // The command that shows what proxies on this machine see. It asks no gateway.
 
-import type { DiscoveryOptions } from './discovery';
 import type { SkeinCommand } from '../framework/skein-command';
 
 export function registerDiscoveryCommands(program: SkeinCommand): void {
@@ -12,9 +11,6 @@ export function registerDiscoveryCommands(program: SkeinCommand): void {
       'list the containers that proxies on this machine see, and why others are left out',
     )
     .option('--socket <path>', 'the socket for proxies', '/run/skein/discovery/docker.sock')
-    .outputOptions()
     .examples('skein discovery list')
-    .action(async (options: DiscoveryOptions) =>
-      (await import('./discovery')).listDiscovered(options),
-    );
+    .runsLocally(() => import('./discovery'), 'listDiscovered');
 }

@@ -8,11 +8,6 @@ import { discoveryReportPath, maxListingBytes } from '@skein/share';
 import { invalidField } from '../framework/invalid-field';
 import { warn } from '../output/texts';
 
-export interface DiscoveryOptions {
-  readonly socket: string;
-  readonly json?: boolean | undefined;
-}
-
 const timeoutMs = 5_000;
 
 const explanations: Readonly<Record<LeftOutReason, string>> = {
@@ -32,11 +27,7 @@ const explanations: Readonly<Record<LeftOutReason, string>> = {
   duplicate_id: 'a container on another host has the same id; create one of them again',
 };
 
-export async function listDiscovered({
-  socket,
-  json: isJson = false,
-}: DiscoveryOptions): Promise<void> {
-  const out = new Output(isJson);
+export async function listDiscovered(out: Output, { socket }: { socket: string }): Promise<void> {
   const report = await askSocket(socket);
   const containers = report.containers.toSorted(
     (a, b) =>

@@ -1,6 +1,5 @@
 // The commands that prepare this machine's Docker engine for Swarm services. They ask no gateway.
 
-import type { SwarmOptions } from './docker-swarm';
 import type { SkeinCommand } from '../framework/skein-command';
 
 export function registerDockerCommands(program: SkeinCommand): void {
@@ -16,14 +15,12 @@ export function registerDockerCommands(program: SkeinCommand): void {
       'skein docker enable-swarm          # on each node of the swarm',
       'docker service create --name api --network web_swarm …',
     )
-    .action(async (options: SwarmOptions) => (await load()).enableSwarm(options));
+    .runsLocally(load, 'enableSwarm');
   withEngine(docker.command('disable-swarm'))
     .description("remove the plugin for services of Docker Swarm from this machine's engine")
     .examples('skein docker disable-swarm')
-    .action(async (options: SwarmOptions) => (await load()).disableSwarm(options));
+    .runsLocally(load, 'disableSwarm');
 }
 
 const withEngine = (command: SkeinCommand): SkeinCommand =>
-  command
-    .option('--docker-socket <path>', "socket of the Docker engine's API", '/run/docker.sock')
-    .outputOptions();
+  command.option('--docker-socket <path>', "socket of the Docker engine's API", '/run/docker.sock');

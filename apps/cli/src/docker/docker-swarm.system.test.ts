@@ -5,6 +5,7 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/contracts';
 import { disableSwarm, enableSwarm } from './docker-swarm';
 
@@ -42,19 +43,21 @@ const refused = async (command: Promise<void>): Promise<SkeinError> =>
 
 it('without an engine, the error names the socket', async () => {
   const missing = join(folder, 'missing.sock');
-  const { code, message } = await refused(enableSwarm({ dockerSocket: missing }));
+  const { code, message } = await refused(
+    enableSwarm(new Output(false), { dockerSocket: missing }),
+  );
   expect([code, message]).toEqual(['unavailable', expect.stringContaining(missing)]);
 });
 
 it('without an agent, the error says how to start it', async () => {
   refusals['/plugins/skein-swarm/json'] = 'not found';
   refusals['/plugins/skein-swarm/enable'] = 'dial unix /run/docker/plugins/x/skein.sock: refused';
-  const { facts } = await refused(enableSwarm({ dockerSocket }));
+  const { facts } = await refused(enableSwarm(new Output(false), { dockerSocket }));
   expect(facts['hint']).toContain('systemctl start skein-agent');
 });
 
 it('while services use the plugin, the error says what to do with them', async () => {
   refusals['/plugins/skein-swarm/disable'] = 'plugin skein-swarm:latest is in use';
-  const { code, facts } = await refused(disableSwarm({ dockerSocket }));
+  const { code, facts } = await refused(disableSwarm(new Output(false), { dockerSocket }));
   expect([code, facts['hint']]).toEqual(['network_in_use', expect.stringContaining('drain')]);
 });

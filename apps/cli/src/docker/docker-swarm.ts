@@ -14,7 +14,6 @@ import { askEngine, refusalOf } from '../client/engine';
 
 export interface SwarmOptions {
   readonly dockerSocket: string;
-  readonly json?: boolean;
 }
 
 /** The engine calls a managed plugin at a socket in this folder, which is a folder of its own in the engine's folder for plugins. */
@@ -48,12 +47,12 @@ export async function ensureSwarmPlugin(dockerSocket: string): Promise<boolean> 
   return wasEnabled;
 }
 
-export async function enableSwarm({ dockerSocket, json = false }: SwarmOptions): Promise<void> {
+export async function enableSwarm(out: Output, { dockerSocket }: SwarmOptions): Promise<void> {
   const { Swarm } = infoSchema.parse((await ask(dockerSocket, 'GET', '/info')).body);
   const wasEnabled = await ensureSwarmPlugin(dockerSocket);
   const inSwarm = Swarm.LocalNodeState === 'active';
   const result = { plugin: swarmPlugin, changed: !wasEnabled, swarm: Swarm.LocalNodeState };
-  new Output(json).show(result, () =>
+  out.show(result, () =>
     [
       `plugin ${swarmPlugin} ${wasEnabled ? 'is already enabled' : 'enabled'}`,
       ...(inSwarm
@@ -64,7 +63,7 @@ export async function enableSwarm({ dockerSocket, json = false }: SwarmOptions):
   );
 }
 
-export async function disableSwarm({ dockerSocket, json = false }: SwarmOptions): Promise<void> {
+export async function disableSwarm(out: Output, { dockerSocket }: SwarmOptions): Promise<void> {
   const found = await ask(dockerSocket, 'GET', `/plugins/${swarmPlugin}/json`, 404);
   if (found.status !== 404) {
     if (pluginSchema.parse(found.body).Enabled) await disablePlugin(dockerSocket);
@@ -72,7 +71,7 @@ export async function disableSwarm({ dockerSocket, json = false }: SwarmOptions)
   }
   const kept = await removeNetworks(dockerSocket);
   const result = { plugin: swarmPlugin, changed: found.status !== 404, kept };
-  new Output(json).show(result, () =>
+  out.show(result, () =>
     [
       `plugin ${swarmPlugin} ${result.changed ? 'removed' : 'is not installed'}`,
       ...kept.map(({ network, reason }) => `kept network ${network}: ${reason}`),

@@ -40,7 +40,6 @@ export function registerEndpointCommands(program: SkeinCommand): void {
   attach(endpoint.command('create <network>'));
   endpoint
     .command('list [network]')
-    .alias('ls')
     .description('list endpoints of one network, or of all')
     .option('--stopped', 'list those that hosts keep for stopped containers instead')
     .examples('skein endpoint list web', 'skein endpoint list --stopped')

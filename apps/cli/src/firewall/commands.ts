@@ -2,7 +2,6 @@
 
 import { repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
-import type { OpenOptions } from './firewall';
 
 export function registerFirewallCommands(program: SkeinCommand): void {
   program
@@ -17,13 +16,10 @@ export function registerFirewallCommands(program: SkeinCommand): void {
       repeat,
     )
     .option('--dry-run', 'only print the commands')
-    .outputOptions()
     .examples(
       'skein firewall open',
       'skein firewall open 4789/udp',
       'skein firewall open 4222/tcp 8480/tcp --dry-run',
     )
-    .action(async (ports: string[], options: OpenOptions) =>
-      (await import('./firewall')).open(ports, options),
-    );
+    .runsLocally(() => import('./firewall'), 'open');
 }

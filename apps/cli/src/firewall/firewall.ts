@@ -14,7 +14,6 @@ import { clientsOf, obstaclesOf, openingsOf, type Opening } from './openings';
 export interface OpenOptions {
   readonly interface?: readonly string[];
   readonly dryRun?: boolean;
-  readonly json?: boolean;
 }
 
 const answerLimitMs = 3_000;
@@ -22,10 +21,9 @@ const answerLimitMs = 3_000;
 const wordsIn = (texts: readonly string[] = []): string[] =>
   texts.flatMap((text) => text.split(/[\s,]+/).filter(Boolean));
 
-export async function open(given: readonly string[], options: OpenOptions): Promise<void> {
+export async function open(out: Output, given: readonly string[], options: OpenOptions) {
   const named = [...new Set(wordsIn(given).map(portOf))];
   demandRootAndSystemd();
-  const out = new Output(options.json === true);
   const place = await withWorkers(readClusterPlace(), out);
   const ports = given.length > 0 ? named : (place?.ports ?? []);
   if (ports.length === 0)

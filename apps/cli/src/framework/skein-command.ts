@@ -1,13 +1,16 @@
 // Commander's `Command` with what most of Skein's commands share: output options, confirmation, examples, and the session with the
 // gateway. The code of a command is loaded when it runs, so that help is fast.
 
-import { Command } from 'commander';
+import { Output } from '@skein/cli-output';
+import { Command, Option } from 'commander';
 import type { Options } from './command-options';
 import type { Session } from './session';
 
-/** Gets the session, then the command's arguments, then its options. */
-type Handler = (session: Session, ...rest: never[]) => Promise<void>;
-type Load<Name extends string> = () => Promise<Record<NoInfer<Name>, Handler>>;
+/** Gets the session or the output, then the command's arguments, then its options. */
+type Handler<First> = (first: First, ...rest: never[]) => Promise<void> | void;
+type Load<Name extends string, First = Session> = () => Promise<
+  Record<NoInfer<Name>, Handler<First>>
+>;
 
 const removingVerbs = new Set([
   ...['remove', 'delete', 'del', 'revoke', 'unpublish', 'include', 'clear', 'detach'],
@@ -19,6 +22,16 @@ export class SkeinCommand extends Command {
 
   override createCommand(name?: string): SkeinCommand {
     return new SkeinCommand(name);
+  }
+
+  /** An option that takes one of these values. */
+  choiceOption(
+    flags: string,
+    description: string,
+    values: readonly string[],
+    usual?: string,
+  ): this {
+    return this.addOption(new Option(flags, description).choices(values).default(usual));
   }
 
   outputOptions(): this {
@@ -50,12 +63,21 @@ export class SkeinCommand extends Command {
     });
   }
 
-  /** Like `runs`, for a function that prints a list. With `--watch` it prints the list again when it changes. */
+  /** Like `runs`, for a command that needs no gateway, or finds its own. */
+  runsLocally<Name extends string>(load: Load<Name, Output>, name: Name): this {
+    return this.#withOptions(async (json, options) => {
+      const { Output } = await import('@skein/cli-output');
+      await (await load())[name](new Output(json), ...this.#argumentsWith(options));
+    });
+  }
+
+  /** Like `runs`, for a function that prints a list. `--watch` prints it again when it changes. */
   lists<Name extends string>(load: Load<Name>, name: Name): this {
+    if (this.name() === 'list') this.alias('ls');
     this.option('-w, --watch', 'print the list again whenever it changes');
     return this.#withSession(async (session, { watch, ...options }) => {
       const handler = (await load())[name];
-      const print = (shown: Session): Promise<void> =>
+      const print = async (shown: Session): Promise<void> =>
         handler(shown, ...this.#argumentsWith(options));
       await (watch === true
         ? (await import('./watch-list')).watchList(session, print)
@@ -64,11 +86,19 @@ export class SkeinCommand extends Command {
   }
 
   #withSession(run: (session: Session, options: Options) => Promise<void>): this {
-    return this.outputOptions().action(async () => {
+    return this.#withOptions(async (json, options) => {
+      const { openSession } = await import('./session');
+      await run(openSession(json), options);
+    });
+  }
+
+  /** Adds the output options, unless the command has put them elsewhere in its help. */
+  #withOptions(run: (json: boolean, options: Options) => Promise<void>): this {
+    if (!this.options.some(({ long }) => long === '--json')) this.outputOptions();
+    return this.action(() => {
       const { json, color: _color, ...options } = this.opts<Options>();
       if (this.#ignoresYes) delete options['yes'];
-      const { openSession } = await import('./session');
-      await run(openSession(json === true), options);
+      return run(json === true, options);
     });
   }
 

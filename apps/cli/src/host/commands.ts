@@ -8,7 +8,6 @@ export function registerHostCommands(program: SkeinCommand): void {
   const load = () => import('./host');
   host
     .command('list')
-    .alias('ls')
     .description('list hosts')
     .addHelpText(
       'after',
@@ -127,7 +126,6 @@ function registerJoinTokenCommands(host: SkeinCommand): void {
     .runs(load, 'create');
   token
     .command('list')
-    .alias('ls')
     .description('list join tokens and their remaining uses')
     .examples('skein host token list')
     .lists(load, 'list');

@@ -25,12 +25,11 @@ export interface InstallOptions {
   readonly managers?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
-  readonly json?: boolean;
 }
 
 type Connections = ReadonlyMap<Machine, Ssh>;
 
-export async function install(typed: readonly string[], options: InstallOptions): Promise<void> {
+export async function install(out: Output, typed: readonly string[], options: InstallOptions) {
   const destinations = new Set(typed.flatMap((text) => text.match(/[^\s,]+/g) ?? text));
   for (const file of options.package ?? []) {
     if (!succeeds(() => accessSync(file, constants.R_OK)) || !statSync(file).isFile())
@@ -38,7 +37,7 @@ export async function install(typed: readonly string[], options: InstallOptions)
   }
   if (!(await hasProgram('ssh')))
     throw checkFailed('ssh is not on PATH', "Install OpenSSH's client.");
-  const steps = new Steps(new Output(options.json === true));
+  const steps = new Steps(out);
   const folder = mkdtempSync(join(tmpdir(), 'skein-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   process.once('SIGINT', () => {

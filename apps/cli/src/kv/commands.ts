@@ -1,6 +1,6 @@
 // Commands for the keys of the store.
 
-import { Argument, Option } from 'commander';
+import { Argument } from 'commander';
 import { count, repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
 
@@ -19,8 +19,8 @@ export function registerKvCommands(program: SkeinCommand): void {
     .option('--revision <revision>', 'read at this revision', count)
     .option('--keys-only', 'print only the keys')
     .option('--count-only', 'print only the number of keys')
-    .addOption(new Option('--sort <by>', 'sort by this field').choices(sortable))
-    .addOption(new Option('--order <order>', 'sort order').choices(['ascending', 'descending']))
+    .choiceOption('--sort <by>', 'sort by this field', sortable)
+    .choiceOption('--order <order>', 'sort order', ['ascending', 'descending'])
     .option(
       '--min-mod-revision <revision>',
       'only keys last modified at this revision or later',
@@ -41,7 +41,7 @@ export function registerKvCommands(program: SkeinCommand): void {
       'only keys created at this revision or earlier',
       count,
     )
-    .addOption(new Option('--consistency <level>', 'consistency of the read').choices(levels))
+    .choiceOption('--consistency <level>', 'consistency of the read', levels)
     .option('--max-staleness <duration>', 'maximum age of the data with --consistency bounded')
     .option('--replica <id>', 'read from this replica instead of the leader')
     .examples(
@@ -100,9 +100,7 @@ export function registerKvCommands(program: SkeinCommand): void {
     .option('--from <revision>', 'start at this revision', count)
     .option('--previous', 'print the previous value too')
     .option('--progress', 'print the current revision while nothing changes')
-    .addOption(
-      new Option('--filter <kind>', 'leave out these events').choices(['noput', 'nodelete']),
-    )
+    .choiceOption('--filter <kind>', 'leave out these events', ['noput', 'nodelete'])
     .examples('skein kv watch jobs/ --prefix', 'skein kv watch greeting --from 1 --json')
     .runs(loadHistory, 'watch');
   group

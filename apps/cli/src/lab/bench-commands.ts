@@ -36,14 +36,11 @@ export function registerBenchCommands(program: SkeinCommand): void {
       ]),
     )
     .description('measure the store or a whole cluster, optionally with a peer for comparison')
-    .addOption(
-      new Option('--vs <peer>', 'also measure this peer').choices(['etcd', 'serf', 'swarm']),
-    )
-    .addOption(
-      new Option(
-        '--store <store>',
-        'addresses: also measure Skein on this external store, for a ratio',
-      ).choices(['etcd']),
+    .choiceOption('--vs <peer>', 'also measure this peer', ['etcd', 'serf', 'swarm'])
+    .choiceOption(
+      '--store <store>',
+      'addresses: also measure Skein on this external store, for a ratio',
+      ['etcd'],
     )
     .addOption(
       new Option(
@@ -56,16 +53,13 @@ export function registerBenchCommands(program: SkeinCommand): void {
     .option('--rounds <n>', 'rounds of each measurement', count)
     .option('--duration <seconds>', 'duration of each measurement', seconds)
     .option('--kills <n>', 'number of leaders or agents to kill; kills: of each target', count)
-    .addOption(
-      new Option('--preset <timing>', "membership: the agents' gossip").choices(['lan', 'local']),
-    )
+    .choiceOption('--preset <timing>', "membership: the agents' gossip", ['lan', 'local'])
     .option('--pause <ms>', 'membership: how long agents are paused', milliseconds)
     .option('--containers <n>', 'docker: number of containers started at once; default 100', count)
-    .addOption(
-      new Option(
-        '--engine <release>',
-        "all, docker, dataplane: Debian's packages of it, unpacked; the machine's own Docker",
-      ).choices(engineReleases),
+    .choiceOption(
+      '--engine <release>',
+      "all, docker, dataplane: Debian's packages of it, unpacked; the machine's own Docker",
+      engineReleases,
     )
     .option('--hosts <n,…>', 'hosts: numbers of simulated hosts; 100,1000')
     .option('--endpoints <n,…>', 'scale: sizes of the network; 1000,10000,50000')

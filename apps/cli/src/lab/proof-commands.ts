@@ -85,12 +85,9 @@ export function registerProofCommands(program: SkeinCommand): void {
       'etcd-api: number of random requests to compare with an etcd; default 10000',
       count,
     )
-    .addOption(
-      new Option(
-        '--store <store>',
-        "system: run on this store instead of Skein's managers",
-      ).choices(['etcd']),
-    )
+    .choiceOption('--store <store>', "system: run on this store instead of Skein's managers", [
+      'etcd',
+    ])
     .option(
       '--package <file>',
       'application, changes, clusters, kernels, underlays, firewalls, advice: install this Debian package; default: one of this clone',
@@ -110,14 +107,12 @@ export function registerProofCommands(program: SkeinCommand): void {
         'adopt',
       ]),
     )
-    .addOption(
-      new Option('--distribution <name>', 'application: of the hosts; default debian-13').choices([
-        'debian-11',
-        'debian-12',
-        'debian-13',
-        'debian-testing',
-      ]),
-    )
+    .choiceOption('--distribution <name>', 'application: of the hosts; default debian-13', [
+      'debian-11',
+      'debian-12',
+      'debian-13',
+      'debian-testing',
+    ])
     .option('--kernel <versions>', 'kernels: some of 5.10,6.1,6.12', commaList)
     .outputOptions()
     .examples(

@@ -17,7 +17,6 @@ export function registerLeaseCommands(program: SkeinCommand): void {
     .runs(load, 'grant');
   group
     .command('list')
-    .alias('ls')
     .description('list leases and their remaining time')
     .examples('skein lease list')
     .lists(load, 'list');

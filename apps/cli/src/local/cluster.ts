@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { commandName, stdout } from '@skein/machine';
+import { commandName, homeFolder, stdout } from '@skein/machine';
 import {
   fixedStore,
   listRuns,
@@ -42,7 +42,8 @@ export interface UpOptions {
   store?: string;
 }
 
-export async function up(home: string, path: string, options: UpOptions): Promise<void> {
+export async function up(options: UpOptions): Promise<void> {
+  const home = homeFolder();
   const { single = false, store } = options;
   if (single && store !== undefined) {
     throw invalidOption('store', '--single runs on its own manager: leave out --store');
@@ -69,7 +70,7 @@ export async function up(home: string, path: string, options: UpOptions): Promis
   try {
     cluster = await LocalCluster.start({
       home,
-      path,
+      path: process.env['PATH'] ?? '',
       name,
       hosts,
       managers,
@@ -147,11 +148,12 @@ async function sizeOf({ control, record }: LocalCluster): Promise<string> {
 
 const mib = (kib: number): string => `${Math.round(kib / 1_024)} MiB`;
 
-export async function down(options: { home: string; purge: boolean }): Promise<void> {
-  const { ended, removed } = await sweep(options.home);
+export async function down(options: { purge?: boolean }): Promise<void> {
+  const home = homeFolder();
+  const { ended, removed } = await sweep(home);
   const isPurged = (name: string): boolean =>
     [localName, singleName, etcdName].includes(name) || name.startsWith(`${etcdName}-`);
-  for (const { dataDir } of options.purge ? listRuns(options.home) : []) {
+  for (const { dataDir } of options.purge ? listRuns(home) : []) {
     if (isPurged(basename(dataDir))) rmSync(dataDir, { recursive: true, force: true });
   }
   const purged = options.purge ? '; data deleted' : '';
@@ -162,10 +164,11 @@ export async function down(options: { home: string; purge: boolean }): Promise<v
   stdout.line(`${parts.length === 0 ? 'no local cluster is running' : parts.join('\n')}${purged}`);
 }
 
-export async function status(options: { home: string; json: boolean }): Promise<void> {
+export async function status(json: boolean): Promise<void> {
+  const home = homeFolder();
   const runs = [];
-  for (const record of liveRuns(options.home)) {
-    const cluster = await LocalCluster.find(options.home, record.name).catch(() => null);
+  for (const record of liveRuns(home)) {
+    const cluster = await LocalCluster.find(home, record.name).catch(() => null);
     // A cluster that is just starting or stopping returns no processes.
     const seen = await cluster?.control.call('status', {}).catch(() => null);
     const pids = outerPids(record.supervisor.pid);
@@ -176,11 +179,11 @@ export async function status(options: { home: string; json: boolean }): Promise<
     runs.push({ ...record, processes, containers: seen?.containers ?? [] });
     cluster?.detach();
   }
-  if (options.json) {
+  if (json) {
     stdout.line(JSON.stringify(runs, null, 2));
     return;
   }
-  if (runs.length === 0) stdout.line(noClusterNote(commandName(options.home)));
+  if (runs.length === 0) stdout.line(noClusterNote(commandName(home)));
   for (const run of runs) {
     stdout.line(`${run.name}  ${run.url}  data ${run.dataDir}`);
     const head = ['process', 'state', 'pid', 'restarts', 'memory'];

@@ -100,18 +100,12 @@ function registerCluster(program: SkeinCommand): void {
       'after',
       '\nWith OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318 a trace of each request is sent to that collector.',
     )
-    .action(async (options: UpOptions) => {
-      const { up } = await import('./cluster');
-      await up(homeFolder(), searchPath(), options);
-    });
+    .action(async (options: UpOptions) => (await import('./cluster')).up(options));
   program
     .command('down')
     .description('stop all local clusters and demos and clean up after crashed ones')
     .option('--purge', 'also delete the data of the local cluster')
-    .action(async (options: { purge?: boolean }) => {
-      const { down } = await import('./cluster');
-      await down({ home: homeFolder(), purge: options.purge ?? false });
-    });
+    .action(async (options: { purge?: boolean }) => (await import('./cluster')).down(options));
 }
 
 function registerContainers(program: SkeinCommand): void {
@@ -133,11 +127,7 @@ function registerContainers(program: SkeinCommand): void {
     .command('list')
     .alias('ls')
     .description('list test containers and their endpoints')
-    .outputOptions()
-    .action(async ({ json }: { json?: boolean }) => {
-      const { printContainers } = await import('./containers');
-      await printContainers({ home: homeFolder(), json: json ?? false });
-    });
+    .runsLocally(() => import('./containers'), 'printContainers');
   container
     .command('remove <name>')
     .alias('rm')

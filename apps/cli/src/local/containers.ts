@@ -10,7 +10,7 @@ import {
   LocalCluster,
   netnsOfContainer,
 } from '@skein/local-cluster';
-import { commandName, stdout } from '@skein/machine';
+import { commandName, homeFolder, stdout } from '@skein/machine';
 import { resolverOf } from '@skein/names';
 import { Output } from '@skein/cli-output';
 import { Api } from '../client/api';
@@ -114,9 +114,8 @@ async function attachedBySandbox(cluster: LocalCluster): Promise<Map<string, Att
   return bySandbox;
 }
 
-export async function printContainers(options: { home: string; json: boolean }): Promise<void> {
-  const out = new Output(options.json);
-  const containers = await listContainers(options.home);
+export async function printContainers(out: Output): Promise<void> {
+  const containers = await listContainers(homeFolder());
   out.show({ containers }, () => {
     const rows = containers.flatMap(({ name, netns, endpoints }) =>
       endpoints === undefined || endpoints.length === 0

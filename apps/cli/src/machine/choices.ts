@@ -12,7 +12,6 @@ import { invalidField } from '../framework/invalid-field';
 import type { PortOptions } from './ports';
 
 export interface HostOptions extends PortOptions {
-  readonly json?: boolean;
   readonly dryRun?: boolean;
   readonly address?: string;
   /** False: none. */

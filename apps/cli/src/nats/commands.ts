@@ -1,6 +1,5 @@
 // Commands for people who use the NATS CLI.
 
-import type { CredentialsOptions } from './nats';
 import type { SkeinCommand } from '../framework/skein-command';
 
 export function registerNatsCommands(program: SkeinCommand): void {
@@ -21,7 +20,6 @@ export function registerNatsCommands(program: SkeinCommand): void {
       'how long they are valid, such as 2h or 30d; they cannot be revoked',
       '1d',
     )
-    .outputOptions()
     .examples('skein nats credentials', 'skein nats credentials --output alice.creds --ttl 30d')
-    .action(async (options: CredentialsOptions) => (await import('./nats')).credentials(options));
+    .runsLocally(() => import('./nats'), 'credentials');
 }

@@ -2,6 +2,7 @@ import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals'
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Output } from '@skein/cli-output';
 import {
   createCluster,
   defaultPorts,
@@ -68,8 +69,8 @@ it('writes credentials that end, for their owner only, and prints the command th
   jest.spyOn(stdout, 'write').mockImplementation((text) => void (printed = String(text)));
   jest.spyOn(stderr, 'write').mockImplementation(() => undefined);
   jest.spyOn(Date, 'now').mockReturnValue(1_800_000_000_000);
-  await credentials({ output, ttl: '1d' }, root, note);
-  await credentials({ output, ttl: '2h' }, root, note);
+  await credentials(new Output(false), { output, ttl: '1d' }, root, note);
+  await credentials(new Output(false), { output, ttl: '2h' }, root, note);
   expect(writtenClaims()).toMatchObject({
     name: 'viewer',
     exp: 1_800_007_200,
@@ -86,7 +87,7 @@ it('allows a request to all services only when no server passes it on to hosts',
   jest.spyOn(stderr, 'write').mockImplementation(() => undefined);
   const mayAskAll = async (secrets: ManagerSecrets): Promise<boolean> => {
     await writeManager(secrets);
-    await credentials({ output, ttl: '1d' }, root, note);
+    await credentials(new Output(false), { output, ttl: '1d' }, root, note);
     return writtenClaims().nats.pub.allow.includes('$SRV.INFO');
   };
   const { rootKeys, secrets, access } = cluster;
@@ -104,11 +105,13 @@ it.each([
   [{ ttl: '0' }, 'expected 1m to 365d'],
   [{ ttl: '366d' }, 'expected 1m to 365d'],
 ])('refuses %j', async (options, reason) => {
-  await expect(credentials({ output, ttl: '1d', ...options }, root)).rejects.toThrow(reason);
+  await expect(
+    credentials(new Output(false), { output, ttl: '1d', ...options }, root),
+  ).rejects.toThrow(reason);
 });
 
 it('refuses a machine that is not a manager', async () => {
-  await expect(credentials({ output, ttl: '1d' }, join(root, 'none'))).rejects.toThrow(
-    'not a manager',
-  );
+  await expect(
+    credentials(new Output(false), { output, ttl: '1d' }, join(root, 'none')),
+  ).rejects.toThrow('not a manager');
 });

@@ -25,7 +25,6 @@ export interface CredentialsOptions {
   readonly output: string;
   readonly ttl: string;
   readonly name?: string;
-  readonly json?: boolean;
 }
 
 /** There is a minimum because clocks differ by seconds, and a maximum because credentials cannot be revoked. */
@@ -37,6 +36,7 @@ const noteInCluster: Note = (noted) =>
   new Api(managerGateway(), 1).post('/v1/access/nats-credentials', noted);
 
 export async function credentials(
+  out: Output,
   options: CredentialsOptions,
   root = '/',
   note = noteInCluster,
@@ -54,7 +54,6 @@ export async function credentials(
   const ca = join(root, authorityPath);
   const inboxPrefix = inboxPrefixOf('viewer');
   const command = shellCommand`nats context add skein --server ${servers} --creds ${file} --tlsca ${ca} --inbox-prefix ${inboxPrefix} --select`;
-  const out = new Output(options.json === true);
   out.show(
     { file, expiresAt, servers: servers.split(','), ca, inboxPrefix, command },
     () => command,

@@ -37,7 +37,6 @@ export function registerNetworkCommands(program: SkeinCommand): void {
     .runs(load, 'create');
   network
     .command('list')
-    .alias('ls')
     .description('list networks')
     .examples('skein network list --json')
     .lists(load, 'list');
@@ -120,7 +119,6 @@ function routes(network: SkeinCommand): void {
     .runs(load, 'add');
   route
     .command('list <network>')
-    .alias('ls')
     .description('list the routes of a network')
     .examples('skein network route list web')
     .lists(load, 'list');

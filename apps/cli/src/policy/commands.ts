@@ -16,31 +16,29 @@ export function registerPolicyCommands(program: SkeinCommand): void {
   const load = () => import('./policy');
   policy
     .command('list <network>')
-    .alias('ls')
     .description('list the rules')
     .examples('skein policy list shop')
     .lists(load, 'list');
-  changing(
-    policy
-      .command('allow <network>')
-      .description('add a rule; rules count in networks with --policy audit or deny')
-      .requiredOption(
-        '--from <selector>',
-        'service=NAME, name=NAME, device=NAME, label:KEY=VALUE, any, host, outside, a prefix or via=forward',
-        repeat,
-      )
-      .requiredOption(
-        '--to <selector>',
-        'as --from, or domain=NAME or domain=*.NAME for outside servers',
-        repeat,
-      )
-      .option(
-        '--port <ports>',
-        'such as 5432, 53/udp, 8000-8009 or icmp; can be repeated (default: all)',
-        repeat,
-      )
-      .option('--name <name>', 'the name of the rule; replaces a rule of that name'),
-  )
+  const allow = policy
+    .command('allow <network>')
+    .description('add a rule; rules count in networks with --policy audit or deny')
+    .requiredOption(
+      '--from <selector>',
+      'service=NAME, name=NAME, device=NAME, label:KEY=VALUE, any, host, outside, a prefix or via=forward',
+      repeat,
+    )
+    .requiredOption(
+      '--to <selector>',
+      'as --from, or domain=NAME or domain=*.NAME for outside servers',
+      repeat,
+    )
+    .option(
+      '--port <ports>',
+      'such as 5432, 53/udp, 8000-8009 or icmp; can be repeated (default: all)',
+      repeat,
+    )
+    .option('--name <name>', 'the name of the rule; replaces a rule of that name');
+  changing(allow)
     .examples(
       'skein policy allow shop --from service=web --to service=db --port 5432',
       'skein policy allow shop --from label:tier=front --to outside --port 443',
@@ -52,14 +50,11 @@ export function registerPolicyCommands(program: SkeinCommand): void {
     .description('delete rules, and end the connections that only they allowed')
     .examples('skein policy delete shop web-to-db-5432')
     .runs(load, 'remove');
-  changing(
-    policy
-      .command('apply <network>')
-      .description('replace all rules by those of a file, at one revision')
-      .requiredOption('-f, --file <path>', 'YAML or JSON; - is standard input', repeat),
-  )
-    .examples('skein policy apply shop -f rules.yaml --dry-run')
-    .runs(load, 'apply');
+  const apply = policy
+    .command('apply <network>')
+    .description('replace all rules by those of a file, at one revision')
+    .requiredOption('-f, --file <path>', 'YAML or JSON; - is standard input', repeat);
+  changing(apply).examples('skein policy apply shop -f rules.yaml --dry-run').runs(load, 'apply');
   policy
     .command('suggest <network>')
     .description('print a file for apply: the rules, and new ones for the flows that have passed')

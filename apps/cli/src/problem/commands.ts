@@ -7,7 +7,6 @@ export function registerProblemCommands(program: SkeinCommand): void {
   const load = () => import('./problem');
   problem
     .command('list')
-    .alias('ls')
     .description('list the problems of the cluster with their codes and subjects, and the mutes')
     .examples('skein problem list')
     .lists(load, 'list');

@@ -22,7 +22,6 @@ export function registerRecordCommands(program: SkeinCommand): void {
     .runs(load, 'add');
   record
     .command('list <network>')
-    .alias('ls')
     .description('list the records')
     .examples('skein record list shop')
     .lists(load, 'list');

@@ -2,7 +2,6 @@
 
 import { repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
-import type { AllowOptions, RemoveOptions } from './rootless';
 
 export function registerRootlessCommands(program: SkeinCommand): void {
   const rootless = program
@@ -15,23 +14,20 @@ export function registerRootlessCommands(program: SkeinCommand): void {
     .option('--network <network>', 'a network that the user may join; repeatable', repeat)
     .option('--port <port>', 'a port that the user may publish on all hosts; repeatable', repeat)
     .option('--limit <count>', 'the most containers of the user in each network; default: 32')
-    .outputOptions()
     .examples('skein rootless allow alice --network web', 'skein rootless allow alice --port 8443')
-    .action(async (user: string, options: AllowOptions) => (await load()).allow(user, options));
+    .runsLocally(load, 'allow');
   rootless
     .command('list')
     .alias('ls')
     .description('list the users that this machine admits')
-    .outputOptions()
     .examples('skein rootless list')
-    .action(async (options: { json?: boolean }) => (await load()).list(options));
+    .runsLocally(load, 'list');
   rootless
     .command('remove <user>')
     .alias('rm')
     .description("take a user's permissions away, and detach the containers that have used them")
     .option('--network <network>', 'only for this network; repeatable', repeat)
     .option('--port <port>', 'only for this port; repeatable', repeat)
-    .outputOptions()
     .examples('skein rootless remove alice', 'skein rootless remove alice --network web')
-    .action(async (user: string, options: RemoveOptions) => (await load()).remove(user, options));
+    .runsLocally(load, 'remove');
 }

@@ -18,7 +18,6 @@ import { closePodman, openPodman } from './users-podman';
 export interface RemoveOptions {
   readonly network?: string[];
   readonly port?: string[];
-  readonly json?: boolean;
 }
 
 export interface AllowOptions extends RemoveOptions {
@@ -29,9 +28,8 @@ const defaultLimit = 32;
 /** The agent waits some seconds for the other hosts with each endpoint that it detaches. */
 const followWithinMs = 120_000;
 
-export async function allow(name: string, options: AllowOptions): Promise<void> {
+export async function allow(out: Output, name: string, options: AllowOptions): Promise<void> {
   demandRootAndSystemd();
-  const out = new Output(options.json === true);
   const account = await accountOf(name);
   const { user, uid } = account;
   const given = permissionsOf(options);
@@ -70,9 +68,8 @@ export async function allow(name: string, options: AllowOptions): Promise<void> 
   out.show(admission, () => lines.join('\n'));
 }
 
-export function list({ json = false }): void {
+export function list(out: Output): void {
   demandRootAndSystemd();
-  const out = new Output(json);
   const users = readAdmissions();
   const rows = users.map(({ user, networks, ports, limit, since }) => [
     ...[user, networks.join(', '), ports.join(', ') || undefined],
@@ -83,9 +80,8 @@ export function list({ json = false }): void {
 }
 
 /** It also works for an account that has been deleted. */
-export async function remove(name: string, options: RemoveOptions): Promise<void> {
+export async function remove(out: Output, name: string, options: RemoveOptions): Promise<void> {
   demandRootAndSystemd();
-  const out = new Output(options.json === true);
   const user = plainValue(name);
   const given = permissionsOf(options);
   const left = await thisMachine.locked(async () => {

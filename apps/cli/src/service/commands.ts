@@ -31,7 +31,6 @@ export function registerServiceCommands(program: SkeinCommand): void {
   const load = () => import('./service');
   service
     .command('list <network>')
-    .alias('ls')
     .description('list services and their backends')
     .examples('skein service list web')
     .lists(load, 'list');

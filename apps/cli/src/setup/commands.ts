@@ -1,10 +1,6 @@
 // Commands that make this machine a host of a cluster, and undo that.
 
-import { Option } from 'commander';
 import { count, repeat } from '../framework/command-options';
-import type { InitOptions } from './init';
-import type { JoinOptions } from './join';
-import type { LeaveOptions } from './leave';
 import type { SkeinCommand } from '../framework/skein-command';
 
 const withHostOptions = (command: SkeinCommand): SkeinCommand =>
@@ -43,11 +39,10 @@ export function registerSetupCommands(program: SkeinCommand): void {
     .option('--public-address <address>', 'behind 1:1 NAT or forwarded ports: the address outside')
     .option('--encrypted', 'encrypt new networks, also between private addresses')
     .option('--no-encrypted', 'do not encrypt new networks')
-    .addOption(
-      new Option(
-        '--layout <layout>',
-        "a manager's services in one process, or in one each; default: combined",
-      ).choices(['combined', 'separate']),
+    .choiceOption(
+      '--layout <layout>',
+      "a manager's services in one process, or in one each; default: combined",
+      ['combined', 'separate'],
     )
     .option('--manager <id=address>', 'another manager that has moved too; repeatable', repeat)
     .option('--restore <file>', 'bring back the cluster of this backup, whose managers are lost')
@@ -62,7 +57,7 @@ export function registerSetupCommands(program: SkeinCommand): void {
       'skein init --address 192.0.2.1 --dns-name m1.example.com',
       'skein init --restore monday.skein-backup',
     )
-    .action(async (options: InitOptions) => (await import('./init')).init(options));
+    .runsLocally(() => import('./init'), 'init');
   withHostOptions(program.command('join [token]'))
     .description('add this machine to a cluster; the token - is read from standard input')
     .option('--token-file <file>', 'read the token from this file')
@@ -72,9 +67,7 @@ export function registerSetupCommands(program: SkeinCommand): void {
       'skein join --token-file /run/secrets/skein',
       'skein join --address 192.0.2.12',
     )
-    .action(async (token: string | undefined, options: JoinOptions) =>
-      (await import('./join')).join(token, options),
-    );
+    .runsLocally(() => import('./join'), 'join');
   program
     .command('leave')
     .description('remove this machine from its cluster, with its keys and networks')
@@ -83,9 +76,8 @@ export function registerSetupCommands(program: SkeinCommand): void {
       'also with containers, without an answer of the cluster, or as its only manager',
     )
     .yesOption()
-    .outputOptions()
     .examples('skein leave')
-    .action(async (options: LeaveOptions) => (await import('./leave')).leave(options));
+    .runsLocally(() => import('./leave'), 'leave');
   program
     .command('upkeep', { hidden: true })
     .description('make this host match its role and renew its certificate; systemd runs it')

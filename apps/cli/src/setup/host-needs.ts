@@ -28,7 +28,7 @@ export const hostNeeds = (steps: Steps): HostNeeds => ({
   homeFolder,
   findNatsServer,
   tellCluster,
-  cleanUp: () => cleanUp(homeFolder()),
+  cleanUp,
   bringUp: (setup, start) => bringUp(steps, setup, start),
 });
 

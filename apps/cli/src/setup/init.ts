@@ -76,7 +76,7 @@ export interface InitOptions extends HostOptions, RestoreHostOptions {
  */
 const firstPool = '10.84.0.0/14:24';
 
-export async function init(given: InitOptions): Promise<void> {
+export async function init(out: Output, given: InitOptions): Promise<void> {
   const options = {
     ...given,
     store: given.store === undefined ? undefined : storeOf(given.store),
@@ -84,7 +84,7 @@ export async function init(given: InitOptions): Promise<void> {
       given.publicAddress === undefined ? undefined : givenPublicAddress(given.publicAddress),
   };
   demandFittingOptions(options);
-  const steps = new Steps(new Output(options.json === true));
+  const steps = new Steps(out);
   demandRootAndSystemd();
   const docker = await findDocker();
   const { existing, plan } = await thisMachine.locked(() => setUpManager(steps, options, docker));
@@ -264,7 +264,7 @@ async function check(
   const hostId = hostIdOf(options.hostId);
   const address =
     options.address === undefined
-      ? await chooseAddress(docker?.swarmAddress, options.json !== true)
+      ? await chooseAddress(docker?.swarmAddress, !steps.out.json)
       : givenAddress(options.address);
   await steps.out.progress('checking the kernel', checkKernel(steps));
   checkManagerPrograms(steps, true);

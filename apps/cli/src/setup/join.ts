@@ -53,14 +53,14 @@ export interface JoinOptions extends HostOptions {
   readonly manager?: boolean;
 }
 
-export async function join(given: string | undefined, options: JoinOptions): Promise<void> {
+export async function join(out: Output, given: string | undefined, options: JoinOptions) {
   const { address: to, dnsName, gossipPort, tunnelPort } = options;
   const mayMove = (to ?? dnsName ?? gossipPort ?? tunnelPort) !== undefined;
   // A host of a cluster needs no token to move.
   const isBare = given === undefined && options.tokenFile === undefined;
   const needsToken = !(isBare && mayMove && existsSync(`${configFolder}/${descriptionName}`));
   const token = needsToken ? parseClusterToken(tokenText(given, options.tokenFile)) : undefined;
-  const steps = new Steps(new Output(options.json === true));
+  const steps = new Steps(out);
   demandRootAndSystemd();
   const { setup, isNew, isUp, isMove } = await thisMachine.locked(() =>
     setUpMember(steps, token, options),

@@ -22,15 +22,14 @@ import { demandRootAndSystemd } from '../machine/machine-checks';
 import { Steps } from '../output/steps';
 
 export interface LeaveOptions {
-  readonly json?: boolean;
   readonly force?: boolean;
   readonly yes?: boolean;
 }
 
 const answerMs = 5_000;
 
-export async function leave({ json = false, force = false, yes }: LeaveOptions): Promise<void> {
-  const steps = new Steps(new Output(json));
+export async function leave(out: Output, { force = false, yes }: LeaveOptions): Promise<void> {
+  const steps = new Steps(out);
   demandRootAndSystemd();
   const needs = hostNeeds(steps);
   const unfinished = await thisMachine.locked(() => removeUnfinished(needs));

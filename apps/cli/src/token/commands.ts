@@ -1,6 +1,5 @@
 // Commands for API tokens.
 
-import { Option } from 'commander';
 import { count } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
 
@@ -10,13 +9,11 @@ export function registerTokenCommands(program: SkeinCommand): void {
   token
     .command('create <name>')
     .description('create a token; it is only shown once')
-    .addOption(
-      new Option(
-        '--role <role>',
-        'viewer can read, operator can also change networks and endpoints, admin can do everything',
-      )
-        .choices(['viewer', 'operator', 'admin'])
-        .default('viewer'),
+    .choiceOption(
+      '--role <role>',
+      'viewer can read, operator can also change networks and endpoints, admin can do everything',
+      ['viewer', 'operator', 'admin'],
+      'viewer',
     )
     .option(
       '--ttl <duration>',
@@ -31,7 +28,6 @@ export function registerTokenCommands(program: SkeinCommand): void {
     .runs(load, 'create');
   token
     .command('list')
-    .alias('ls')
     .description('list tokens and when each was last used')
     .examples('skein token list')
     .lists(load, 'list');
