@@ -34,21 +34,15 @@ export async function remove({ api, out }: Session, name: string, options: Remov
     yes || done.removed.length !== plan.removed.length
       ? `${tableOf(out, done.removed, nothing)}\n\n`
       : '';
-  out.show(
-    done,
-    () =>
-      `${table}${counted(done.removed.length, 'entry', 'entries')} ended\n\n${remainingText(done)}`,
-  );
+  const ended = counted(done.removed.length, 'entry', 'entries');
+  out.show(done, () => `${table}${ended} ended\n\n${remainingText(done)}`);
   // Invariant (P11): success means that the devices are out.
   if (done.unconfirmedHosts === undefined) return;
   const hosts = done.unconfirmedHosts.join(', ');
   const hint =
     'A device may reach the containers there until the agent reaches a manager. To be sure, shut the host down.';
-  throw new SkeinError(
-    'deadline_exceeded',
-    `The removal of a device is not confirmed by ${hosts}`,
-    { facts: { hint } },
-  );
+  const message = `The removal of a device is not confirmed by ${hosts}`;
+  throw new SkeinError('deadline_exceeded', message, { facts: { hint } });
 }
 
 function tableOf(out: Session['out'], entries: readonly AccessEntry[], empty: string): string {
@@ -56,21 +50,17 @@ function tableOf(out: Session['out'], entries: readonly AccessEntry[], empty: st
     `${network} ${name} ${kind}`;
   const rows = entries
     .toSorted((one, other) => sortKey(one).localeCompare(sortKey(other), 'en'))
-    .map((entry) => [
-      entry.network === undefined ? entry.name : `${entry.network}/${entry.name}`,
-      entry.kind,
-      entry.kind === 'device' ? undefined : entry.id,
-      entry.role,
-      entry.author && authorText(entry.author),
-      time(entry.createdAt),
-      time(entry.expiresAt),
-      lastUseOf(entry),
-    ]);
-  return out.table(
-    ['name', 'kind', 'id', 'role', 'created by', 'created', 'expires', 'last used'],
-    rows,
-    empty,
-  );
+    .map((entry) => ({
+      name: entry.network === undefined ? entry.name : `${entry.network}/${entry.name}`,
+      kind: entry.kind,
+      id: entry.kind === 'device' ? undefined : entry.id,
+      role: entry.role,
+      'created by': entry.author && authorText(entry.author),
+      created: time(entry.createdAt),
+      expires: time(entry.expiresAt),
+      'last used': lastUseOf(entry),
+    }));
+  return out.tableOf(rows, empty);
 }
 
 /** A host forgets the handshakes of its devices when it boots. */

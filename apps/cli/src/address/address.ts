@@ -16,24 +16,21 @@ export async function show(
   const { network, at: moment } = options;
   const at = moment === undefined ? undefined : parseMoment(moment, Date.now());
   const found = await api.get('/v1/addresses/{address}', { address, network, at });
-  const head = ['network', 'holder', 'host', 'since', 'until', 'request'];
-  const row = (each: Holding) => [
-    each.network,
-    each.endpointName ?? each.endpointId ?? each.kind,
-    each.host,
-    `${time(each.since)} (${each.sinceRevision})`,
-    each.until === undefined ? undefined : `${time(each.until)} (${each.untilRevision})`,
-    each.request,
-  ];
-  out.show(found, () => {
-    const when = at === undefined ? 'now' : `at ${at}`;
-    const holders = out.table(head, found.holders.map(row), `${address} is not allocated ${when}`);
-    const before = `${colors.bold('before')}\n${out.table(head, found.past.map(row), '')}`;
-    const missing = (found.missing ?? []).map(gapText);
-    return [holders, found.past.length === 0 ? '' : before, missing.join('\n')]
-      .filter((part) => part !== '')
-      .join('\n\n');
+  const row = (each: Holding) => ({
+    network: each.network,
+    holder: each.endpointName ?? each.endpointId ?? each.kind,
+    host: each.host,
+    since: `${time(each.since)} (${each.sinceRevision})`,
+    until: each.until === undefined ? undefined : `${time(each.until)} (${each.untilRevision})`,
+    request: each.request,
   });
+  const { holders, past, missing = [] } = found;
+  const when = at === undefined ? 'now' : `at ${at}`;
+  out.show(found, () => [
+    out.tableOf(holders.map(row), `${address} is not allocated ${when}`),
+    past.length > 0 && `\n${colors.bold('before')}\n${out.tableOf(past.map(row), '')}`,
+    missing.length > 0 && `\n${missing.map(gapText).join('\n')}`,
+  ]);
 }
 
 function gapText({ fromRevision, throughRevision, since, until }: HistoryGap): string {
@@ -52,30 +49,19 @@ export async function audit(
     'comparing the store, the services and the kernels of all hosts',
     asked,
   );
-  out.show(found, () => {
-    const examined = Object.entries(found.examined).map(([what, count]) => `${count} ${what}`);
-    const head = `checked ${examined.join(', ')} at revision ${found.revision}`;
-    const silent =
-      found.silent.length === 0
-        ? ''
-        : `\n${colors.yellow(`no answer from ${found.silent.join(', ')}`)}`;
-    const rows = found.findings.map((each) => [
-      each.kind,
-      each.subject,
-      each.outcome,
-      each.repair === undefined ? each.message : `${each.message}; ${each.repair}`,
-    ]);
-    const table = out.table(
-      ['finding', 'subject', 'outcome', 'details'],
-      rows,
-      'no differences found',
-    );
-    const left = found.findings.some((each) => each.outcome === 'repairable');
-    const command = 'skein address audit --repair';
-    const scope = network === undefined ? '' : ` --network ${network}`;
-    const hint = left ? `\nto repair them, run \`${command}${scope}\`` : '';
-    return `${head}${silent}\n\n${table}${hint}`;
+  const examined = Object.entries(found.examined).map(([what, count]) => `${count} ${what}`);
+  const rows = found.findings.map(({ kind, subject, outcome, message, repair: step }) => {
+    const details = step === undefined ? message : `${message}; ${step}`;
+    return { finding: kind, subject, outcome, details };
   });
+  const isRepairable = found.findings.some((each) => each.outcome === 'repairable');
+  const scope = network === undefined ? '' : ` --network ${network}`;
+  out.show(found, () => [
+    `checked ${examined.join(', ')} at revision ${found.revision}`,
+    found.silent.length > 0 && colors.yellow(`no answer from ${found.silent.join(', ')}`),
+    `\n${out.tableOf(rows, 'no differences found')}`,
+    isRepairable && `to repair them, run \`skein address audit --repair${scope}\``,
+  ]);
   if (!found.ok) process.exitCode = 4;
 }
 

@@ -113,13 +113,11 @@ export async function install(out: Output, options: InstallOptions): Promise<voi
   if (!dryRun) for (const command of first) run(command);
   if (!dryRun && starts) await out.progress('waiting for the host', startAgent());
   const done = `agent installed for host ${options.hostId}${starts ? ', which is up' : ''}`;
-  out.show({ dryRun, root, steps, commands }, () =>
-    [
-      ...steps.map(({ path, action }) => `${action.padEnd(8)}${path}`),
-      ...commands.map((command) => `run     ${command}`),
-      dryRun ? 'dry run: nothing was changed' : done,
-    ].join('\n'),
-  );
+  out.show({ dryRun, root, steps, commands }, () => [
+    ...steps.map(({ path, action }) => `${action.padEnd(8)}${path}`),
+    ...commands.map((command) => `run     ${command}`),
+    dryRun ? 'dry run: nothing was changed' : done,
+  ]);
 }
 
 async function startAgent(): Promise<void> {
@@ -159,17 +157,15 @@ export function uninstall(out: Output, { dryRun = false, root, purge }: Uninstal
   }
   const removed = [...remove, manifestPath, ...(purge ? [stateDir] : [])];
   const stays = [...left, ...(purge ? [] : leftBehind(root, remove)), ...inUse];
-  out.show({ dryRun, root, removed, left: stays, commands: [...commands, ...after] }, () =>
-    [
-      ...commands.map((command) => `run     ${command}`),
-      ...removed.map((path) => `remove  ${path}`),
-      ...after.map((command) => `run     ${command}`),
-      ...stays.map(({ path, reason }) => `left    ${path}: ${reason}`),
-      dryRun
-        ? 'dry run: nothing was changed'
-        : 'agent uninstalled; remove the host from the cluster with `skein host remove`',
-    ].join('\n'),
-  );
+  out.show({ dryRun, root, removed, left: stays, commands: [...commands, ...after] }, () => [
+    ...commands.map((command) => `run     ${command}`),
+    ...removed.map((path) => `remove  ${path}`),
+    ...after.map((command) => `run     ${command}`),
+    ...stays.map(({ path, reason }) => `left    ${path}: ${reason}`),
+    dryRun
+      ? 'dry run: nothing was changed'
+      : 'agent uninstalled; remove the host from the cluster with `skein host remove`',
+  ]);
 }
 
 function filesOf(options: InstallOptions): InstalledFile[] {

@@ -40,9 +40,7 @@ export async function recoveryKey({ api, out }: Session, options: { new?: true; 
   if (id !== undefined && !(await demandConsent(question, options.yes))) return;
   const made = await replaceRecoveryKey(api);
   const next = 'It opens only new backups. To write one now, run: skein cluster backup';
-  out.show({ id: made.id, recoveryKey: made.text }, () =>
-    [...recoveryKeyLines(made.text), next].join('\n'),
-  );
+  out.show({ id: made.id, recoveryKey: made.text }, () => [...recoveryKeyLines(made.text), next]);
 }
 
 export async function demandOwnBackups(api: Api): Promise<void> {

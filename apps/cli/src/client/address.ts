@@ -1,7 +1,7 @@
 // Finds the gateway's address and token for a command. A command never guesses between two clusters,
 // and a saved token goes only to the address with which it was saved.
 
-import { accessSync, constants } from 'node:fs';
+import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { closest, distance } from 'fastest-levenshtein';
 import { SkeinError } from '@skein/errors';
@@ -114,6 +114,9 @@ function readContext(environment: NodeJS.ProcessEnv, typed?: string): GatewayAdd
 export function addressOfContext({ name, urls, token, ca }: Context): GatewayAddress {
   return { url: urls[0], urls, token, ca, source: `context ${name}` };
 }
+
+/** Whether `init` or `join` has made this machine a host. Any user can tell. */
+export const isSetUp = (): boolean => existsSync('/etc/skein/host.json');
 
 /** The gateway of this manager, whatever the environment says. */
 export function managerGateway(): GatewayAddress {

@@ -2,7 +2,7 @@
 
 import { SkeinError } from '@skein/errors';
 import { GatewayClient } from '@skein/gateway-client';
-import type { GatewayAddress } from './address';
+import { managerGateway, type GatewayAddress } from './address';
 import { sendToReady } from './ready-gateway';
 import { sendWithNode } from './send-http';
 
@@ -46,3 +46,6 @@ export class Api extends GatewayClient {
     return new SkeinError(refusal.code, refusal.message, { facts: { ...refusal.facts, hint } });
   }
 }
+
+/** Returns a client for the gateway of this manager, with the token and certificate it has now. */
+export const managerApi = (attempts?: number): Api => new Api(managerGateway(), attempts);

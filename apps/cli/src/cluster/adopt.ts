@@ -15,8 +15,7 @@ import {
   type Keys,
 } from '@skein/install';
 import { fileError } from '@skein/machine';
-import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { Api, managerApi } from '../client/api';
 import { readKeys } from '../authority/authority';
 import { promoteAndWait } from '../host/host-role';
 import { managerNeeds } from '../upkeep/manager-needs';
@@ -45,19 +44,17 @@ export async function adopt(out: Output, folder: string): Promise<void> {
       () => `Restarted the services of ${hostId}`,
     );
   }
-  const api = new Api(managerGateway());
+  const api = managerApi();
   const { managers } = await untilAnswered(() => api.post('/v1/managers', { managers: first }));
   for (const { id } of managers.filter(({ state }) => state === 'active')) {
     await untilAnswered(() => demandHealthy(api));
     await steps.run(`adopting ${id}`, promoteAndWait({ api, out }, id, {}), () => `Adopted ${id}`);
   }
   await untilAnswered(() => demandHealthy(api));
-  out.show({ clusterId, managers: managers.map(({ id }) => id) }, () =>
-    [
-      "\nThe cluster now looks after itself. Add hosts with 'skein host token create'.",
-      `Its gateways serve only HTTPS now. Keep ${resolve(folder)} offline.`,
-    ].join('\n'),
-  );
+  out.show({ clusterId, managers: managers.map(({ id }) => id) }, () => [
+    "\nThe cluster now looks after itself. Add hosts with 'skein host token create'.",
+    `Its gateways serve only HTTPS now. Keep ${resolve(folder)} offline.`,
+  ]);
 }
 
 function keysIn(folder: string, { access }: HostSetup): Keys {

@@ -9,8 +9,9 @@ import {
   formatBytes,
   parseBytes,
   time,
-  type Cell,
+  type Row,
 } from '@skein/cli-output';
+import { commas } from '../framework/command-options';
 import { localManagers } from '../local/managers';
 import { pause, untilInterrupt } from '../framework/interrupt';
 import type { Session } from '../framework/session';
@@ -26,8 +27,8 @@ export interface StatusOptions {
 
 export async function status(session: Session, { watch, local }: StatusOptions) {
   const { out } = session;
-  const look =
-    local === undefined ? () => leaderView(session) : () => localView(session, idsOf(local));
+  const named = typeof local === 'string' ? commas(local) : undefined;
+  const look = () => (local === undefined ? leaderView(session) : localView(session, named));
   if (watch === undefined) {
     const seen = await look();
     out.show(seen.value, () => seen.text());
@@ -61,7 +62,7 @@ async function leaderView({ api, out }: Session): Promise<View> {
     value: { ...cluster, quorum: margin },
     isIll: false,
     text: () =>
-      `${summary(cluster, marginText(margin))}\n\n${out.table(memberHead, cluster.members.map(memberRow), 'no members')}`,
+      `${summary(cluster, marginText(margin))}\n\n${out.tableOf(cluster.members.map(memberRow), 'no members')}`,
   };
 }
 
@@ -113,30 +114,16 @@ function alarmText({ alarm, replica }: Alarm): string {
   return replica === undefined ? alarm : `${alarm} (${replica})`;
 }
 
-const memberHead = [
-  'member',
-  'role',
-  'match index',
-  'lag',
-  'disk',
-  'snapshot',
-  'version',
-  'state',
-] as const;
-
-function memberRow(member: MemberStatus): Cell[] {
-  const { id, role, matchIndex, lag, diskLatencyMs, snapshotIndex, version } = member;
-  return [
-    id,
-    role,
-    matchIndex,
-    lag,
-    latency(diskLatencyMs),
-    snapshotIndex,
-    version,
-    stateText(member),
-  ];
-}
+const memberRow = (member: MemberStatus): Row => ({
+  member: member.id,
+  role: member.role,
+  'match index': member.matchIndex,
+  lag: member.lag,
+  disk: latency(member.diskLatencyMs),
+  snapshot: member.snapshotIndex,
+  version: member.version,
+  state: stateText(member),
+});
 
 function latency(ms: number | undefined): string | undefined {
   return ms === undefined ? undefined : `${ms.toFixed(1)} ms`;
@@ -181,48 +168,31 @@ async function localView(session: Session, named: string[] | undefined): Promise
   return {
     value: { replicas },
     isIll: replicas.every((replica) => 'error' in replica),
-    text: () => out.table(replicaHead, replicas.map(replicaRow), 'no replicas'),
+    text: () => out.tableOf(replicas.map(replicaRow), 'no replicas'),
   };
 }
 
-const replicaHead = [
-  'replica',
-  'role',
-  'leader',
-  'term',
-  'last',
-  'committed',
-  'applied',
-  'revision',
-  'disk',
-  'snapshot',
-  'epoch',
-  'version',
-  'state',
-] as const;
-
-function replicaRow(replica: ClusterStatus | AbsentReplica): Cell[] {
-  if ('error' in replica) {
-    const state = replica.error.code === 'member_not_found' ? 'not a member' : 'unreachable';
-    return [replica.replicaId, ...Array<Cell>(11).fill(undefined), colors.red(state)];
-  }
-  const { replicaId, role, leaderId, term, lastIndex, commitIndex, appliedIndex } = replica;
-  return [
-    replicaId,
-    role,
-    leaderId,
-    term,
-    lastIndex,
-    commitIndex,
-    appliedIndex,
-    replica.revision,
-    latency(replica.diskLatencyMs),
-    replica.snapshotIndex,
-    replica.epoch,
-    replica.version,
-    stateText(replica),
-  ];
+function replicaRow(replica: ClusterStatus | AbsentReplica): Row {
+  const own = 'error' in replica ? undefined : replica;
+  return {
+    replica: replica.replicaId,
+    role: own?.role,
+    leader: own?.leaderId,
+    term: own?.term,
+    last: own?.lastIndex,
+    committed: own?.commitIndex,
+    applied: own?.appliedIndex,
+    revision: own?.revision,
+    disk: latency(own?.diskLatencyMs),
+    snapshot: own?.snapshotIndex,
+    epoch: own?.epoch,
+    version: own?.version,
+    state: 'error' in replica ? absenceText(replica) : stateText(replica),
+  };
 }
+
+const absenceText = ({ error }: AbsentReplica): string =>
+  colors.red(error.code === 'member_not_found' ? 'not a member' : 'unreachable');
 
 /** Asks the leader, or else the local cluster that the gateway belongs to. */
 async function knownReplicas({ api }: Session): Promise<string[]> {
@@ -242,22 +212,20 @@ async function knownReplicas({ api }: Session): Promise<string[]> {
 
 export async function members({ api, out }: Session) {
   const found = await api.get('/v1/cluster/members');
-  out.show(found, () => {
-    const outgoing: string[] = found.configuration?.outgoing ?? [];
-    const rows = found.members.map((each) => [
-      each.id,
-      each.isLearner === true ? 'learner' : outgoing.includes(each.id) ? 'voter, leaving' : 'voter',
-      each.id === found.leaderId ? 'leader' : '',
-      each.priority,
-      each.matchIndex,
-      each.lag,
-      each.version,
-      stateText(each),
-    ]);
-    const head = ['member', 'part', '', 'priority', 'match index', 'lag', 'version', 'state'];
-    const margin = marginText(quorumMargin(found.members, found.configuration));
-    return `${out.table(head, rows, 'no members')}\n\n${margin}`;
-  });
+  const voterText = (id: string) =>
+    found.configuration?.outgoing.includes(id) ? 'voter, leaving' : 'voter';
+  const rows = found.members.map((each) => ({
+    member: each.id,
+    part: each.isLearner === true ? 'learner' : voterText(each.id),
+    '': each.id === found.leaderId ? 'leader' : '',
+    priority: each.priority,
+    'match index': each.matchIndex,
+    lag: each.lag,
+    version: each.version,
+    state: stateText(each),
+  }));
+  const margin = marginText(quorumMargin(found.members, found.configuration));
+  out.show(found, () => [out.tableOf(rows, 'no members'), '', margin]);
 }
 
 export async function transfer({ api, out }: Session, to: string | undefined) {
@@ -268,11 +236,8 @@ export async function transfer({ api, out }: Session, to: string | undefined) {
 
 export async function alarms({ api, out }: Session) {
   const found = await api.get('/v1/cluster/alarms');
-  out.show(found, () => {
-    const rows = found.alarms.map((each) => [each.alarm, each.replica, time(each.at)]);
-    const full = `store  ${storeText(found)}`;
-    return `${out.table(['alarm', 'replica', 'since'], rows, 'no alarms')}\n\n${full}`;
-  });
+  const rows = found.alarms.map(({ alarm, replica, at }) => ({ alarm, replica, since: time(at) }));
+  out.show(found, () => [out.tableOf(rows, 'no alarms'), '', `store  ${storeText(found)}`]);
 }
 
 export async function clearAlarm(
@@ -305,10 +270,6 @@ async function warnOfUse({ api, out }: Session, quotaBytes: number): Promise<voi
       'raises the alarm nospace; reads and deletes still work. Delete keys and compact (skein kv compact <revision>), ' +
       'or raise the quota, then run: skein cluster alarms clear nospace',
   );
-}
-
-function idsOf(local: string | boolean): string[] | undefined {
-  return typeof local === 'string' ? local.split(',').map((id) => id.trim()) : undefined;
 }
 
 function secondsOf(watch: string | boolean): number {

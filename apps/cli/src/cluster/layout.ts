@@ -59,13 +59,11 @@ export async function layout(
       : await out.progress('changing the layout', change(wanted));
   const managers = now.map(({ id, layout }) => ({ id, layout }));
   out.show({ managers }, () =>
-    managers
-      .map(({ id, layout }) =>
-        layout === undefined
-          ? `${id} has not reported its layout`
-          : `${id} is ${layout}: ${texts[layout]}`,
-      )
-      .join('\n'),
+    managers.map(({ id, layout }) =>
+      layout === undefined
+        ? `${id} has not reported its layout`
+        : `${id} is ${layout}: ${texts[layout]}`,
+    ),
   );
 }
 

@@ -94,27 +94,19 @@ export async function remove(session: Session, id: string, options: { yes?: bool
 }
 
 /** Promotes a learner when it is close to the end of the leader's log. Until then the leader refuses. */
-async function promoteWhenReady(
-  session: Session,
-  id: string,
-  waitSeconds: number,
-): Promise<Changed> {
+function promoteWhenReady(session: Session, id: string, waitSeconds: number): Promise<Changed> {
   const { api, out } = session;
   const bar = out.bar(`waiting for ${id} to catch up`);
-  try {
-    return await poll(within(waitSeconds * 1_000, pollMs), async () => {
-      const { members, lastIndex } = await api.get('/v1/cluster');
-      const seen = demandMember(members, id);
-      bar.at(seen.matchIndex, lastIndex);
-      if (seen.healthy && seen.lag <= 1_000) {
-        const promoted = await tryPromote(session, id);
-        if (promoted !== undefined) return promoted;
-      }
-      return new NotYet(stillBehind(id, seen, waitSeconds));
-    });
-  } finally {
-    bar.end();
-  }
+  return poll(within(waitSeconds * 1_000, pollMs), async () => {
+    const { members, lastIndex } = await api.get('/v1/cluster');
+    const seen = demandMember(members, id);
+    bar.at(seen.matchIndex, lastIndex);
+    if (seen.healthy && seen.lag <= 1_000) {
+      const promoted = await tryPromote(session, id);
+      if (promoted !== undefined) return promoted;
+    }
+    return new NotYet(stillBehind(id, seen, waitSeconds));
+  }).finally(() => bar.end());
 }
 
 function tryPromote({ api }: Session, id: string): Promise<Changed | undefined> {

@@ -1,7 +1,5 @@
 // skein cluster recover, unlock, rotate-key: operations on single replicas. They need the gateway and NATS, but no leader.
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type {
   ClusterStatus,
   recoverContract,
@@ -10,11 +8,11 @@ import type {
   unlockContract,
 } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { configFolder, descriptionName } from '@skein/install';
 import { counted, fields } from '@skein/cli-output';
 import { within } from '../client/poll';
 import { untilAnswered } from '../client/until-answered';
 import { keyFrom } from '../backup/log-key';
+import { isSetUp } from '../client/address';
 import { localManagers } from '../local/managers';
 import { demandConsent, type Session } from '../framework/session';
 import { invalidOption } from '../framework/invalid-field';
@@ -40,13 +38,9 @@ export async function recover(session: Session, replica: string, options: Recove
   out.note(previewText(out, chosen, rivals));
   const ahead = rivals.find((each) => each.error === undefined && isAhead(each, chosen));
   if (ahead !== undefined && options.force !== true) {
-    throw new SkeinError(
-      'configuration_changed',
-      `${ahead.replicaId} has newer log entries than ${replica}`,
-      {
-        facts: { next: `skein cluster recover ${ahead.replicaId}` },
-      },
-    );
+    const message = `${ahead.replicaId} has newer log entries than ${replica}`;
+    const facts = { next: `skein cluster recover ${ahead.replicaId}` };
+    throw new SkeinError('configuration_changed', message, { facts });
   }
   const question = `Make ${replica} the only voter of epoch ${chosen.nextEpoch}? Data that only other replicas have is lost.`;
   if (!(await demandConsent(question, options.yes))) return;
@@ -55,10 +49,7 @@ export async function recover(session: Session, replica: string, options: Recove
   const confirmed = api.post('/v1/cluster/replicas/{replica}:recover', body, { replica });
   const done = await out.progress(`recovering from ${replica}`, confirmed);
   const cluster = await out.progress('waiting for a leader', leaderOf(session, replica));
-  const isManaged = existsSync(join(configFolder, descriptionName));
-  out.show({ ...done, leaderId: cluster.leaderId }, () =>
-    doneText(done, cluster, rivals, isManaged),
-  );
+  out.show({ ...done, leaderId: cluster.leaderId }, () => doneText(done, cluster, rivals));
 }
 
 function preview({ api }: Session, replica: string): Promise<Preview> {
@@ -103,21 +94,19 @@ function previewText(out: Session['out'], chosen: Preview, rivals: Rival[]): str
     ['connected to', chosen.heard.join(', ')],
     ['damaged', chosen.isRecovering ? 'log entries are missing' : undefined],
   ]);
-  const rows = rivals.map((each) =>
-    each.error === undefined
-      ? [
-          each.replicaId,
-          each.lastTerm,
-          each.lastIndex,
-          each.revision,
-          isAhead(each, chosen) ? 'newer' : 'not newer',
-        ]
-      : [each.replicaId, undefined, undefined, undefined, each.error.code],
-  );
+  const rows = rivals.map((each) => {
+    const log = each.error === undefined ? each : undefined;
+    return {
+      other: each.replicaId,
+      'last term': log?.lastTerm,
+      'last index': log?.lastIndex,
+      revision: log?.revision,
+      log: each.error?.code ?? (log && isAhead(log, chosen) ? 'newer' : 'not newer'),
+    };
+  });
   const warning =
     'What was revoked, removed or closed last is open again if only the lost replicas had that change.';
-  const head = ['other', 'last term', 'last index', 'revision', 'log'];
-  return `${facts}\n\n${out.table(head, rows, 'no other members')}\n\n${warning}`;
+  return `${facts}\n\n${out.tableOf(rows, 'no other members')}\n\n${warning}`;
 }
 
 function undecidedText({ lastIndex, commitIndex }: Preview): string {
@@ -133,17 +122,12 @@ function leaderOf({ api }: Session, replica: string): Promise<ClusterStatus> {
   return untilAnswered(ask, within(15_000, 200));
 }
 
-function doneText(
-  done: Preview,
-  cluster: ClusterStatus,
-  rivals: Rival[],
-  isManaged: boolean,
-): string {
+function doneText(done: Preview, cluster: ClusterStatus, rivals: Rival[]): string {
   const old = rivals.map(({ replicaId }) => replicaId).join(', ');
   const next =
     old === ''
       ? ''
-      : isManaged
+      : isSetUp()
         ? `\nThe other managers (${old}) follow when they run. Remove those that are lost for good, once they are listed as down: skein host remove HOST`
         : `
 The other replicas (${old}) belong to the old epoch and are ignored. Stop them, delete their data
@@ -163,9 +147,7 @@ export async function unlock(
     done.push(await out.progress(`unlocking ${replica}`, opened));
   }
   out.show({ replicas: done }, () =>
-    done
-      .map((each) => `${each.replicaId} ${each.wasLocked ? 'unlocked' : 'was not locked'}`)
-      .join('\n'),
+    done.map((each) => `${each.replicaId} ${each.wasLocked ? 'unlocked' : 'was not locked'}`),
   );
 }
 

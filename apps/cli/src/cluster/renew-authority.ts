@@ -30,12 +30,10 @@ export async function renewAuthority(out: Output): Promise<void> {
       "Run 'skein doctor' for the cause, and then this command on each other manager.",
     );
   }
-  out.show({ ca: renewed.access.ca }, () =>
-    [
-      'This manager has a valid certificate authority again. Next:',
-      '1. Run this command on each other manager.',
-      "2. Run 'skein host token create' on a manager, and the printed line on each worker.",
-      "3. Run 'skein cluster rotate-secrets --all'.",
-    ].join('\n'),
-  );
+  out.show({ ca: renewed.access.ca }, () => [
+    'This manager has a valid certificate authority again. Next:',
+    '1. Run this command on each other manager.',
+    "2. Run 'skein host token create' on a manager, and the printed line on each worker.",
+    "3. Run 'skein cluster rotate-secrets --all'.",
+  ]);
 }

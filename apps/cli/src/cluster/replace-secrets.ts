@@ -54,14 +54,12 @@ export async function replaceAllSecrets(steps: Steps, without: readonly string[]
     revoked,
     warnings: steps.warnings,
   };
-  steps.out.show(result, () =>
-    [
-      '',
-      `All secrets are replaced. The new admin token is in ${managerFile}.`,
-      'Older backups have the old keys, so take a new one: skein cluster backup FILE',
-      'Other machines need the new certificate: skein context export NAME --role ROLE',
-    ].join('\n'),
-  );
+  steps.out.show(result, () => [
+    '',
+    `All secrets are replaced. The new admin token is in ${managerFile}.`,
+    'Older backups have the old keys, so take a new one: skein cluster backup FILE',
+    'Other machines need the new certificate: skein context export NAME --role ROLE',
+  ]);
 }
 
 async function demandAllHosts(

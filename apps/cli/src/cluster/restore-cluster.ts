@@ -16,8 +16,7 @@ import {
 import { homeFolder, readValue } from '@skein/machine';
 import { holdsLog } from '@skein/raft-sqlite';
 import { pollWhile, within } from '../client/poll';
-import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { managerApi } from '../client/api';
 import { epochFor, keyBytes, writeTarget, type RestoreOptions } from '../backup/restore-target';
 import { markRestored, type LoadedBackup } from '../backup/restore-directory';
 import {
@@ -40,11 +39,8 @@ export const unknownEpochs = 17 * 2 ** 20;
 
 /** After an earlier restore, the running store is further ahead of the backup than `--bump`. 0 if it does not answer. */
 export async function reachedRevision(): Promise<number> {
-  try {
-    return (await new Api(managerGateway(), 1).get('/v1/cluster')).revision;
-  } catch {
-    return 0;
-  }
+  const cluster = managerApi(1).get('/v1/cluster');
+  return (await cluster.catch(() => undefined))?.revision ?? 0;
 }
 
 export async function restoreCluster(
@@ -77,7 +73,7 @@ export async function restoreCluster(
       ['taken', `${time(plan.takenAt)} at revision ${plan.backupRevision}, checksum verified`],
       ['keys', plan.keys],
       ['managers', plan.members.join(', ')],
-      ...(newer.length === 0 ? [] : [['left out', advice] as [string, string]]),
+      ['left out', newer.length === 0 ? undefined : advice],
     ]) + protectionsText(plan);
   if (options.preview === true) return out.show({ ...plan, restored: false }, () => text);
   const key = options.keyFile === undefined ? undefined : keyBytes(options.keyFile);
@@ -122,7 +118,7 @@ export async function restoreCluster(
 /** Undefined if not even the store of this manager answers. */
 async function readToday(hostId: string): Promise<Today | undefined> {
   const read = async (replica?: string): Promise<Today> => ({
-    records: await recordsOfCluster(new Api(managerGateway()), replica),
+    records: await recordsOfCluster(managerApi(), replica),
     mayBeBehind: replica !== undefined,
   });
   return read()
@@ -193,7 +189,7 @@ async function replaceStore(
 
 /** The other managers keep answering with the former data until they hear of the new epoch. */
 async function statusIn(epoch: number) {
-  const cluster = await new Api(managerGateway(), 1).get('/v1/cluster');
+  const cluster = await managerApi(1).get('/v1/cluster');
   if (cluster.epoch === epoch && cluster.leaderId !== null) return cluster;
   const hint =
     "See journalctl -u 'skein@*'. If other managers have a higher epoch, repeat with --epoch.";

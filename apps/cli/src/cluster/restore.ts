@@ -4,7 +4,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { configFolder, descriptionName, readSetup } from '@skein/install';
+import { readSetup } from '@skein/install';
 import { commandName, homeFolder, readOwnFile, replaceFile } from '@skein/machine';
 import { liveRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
 import { fields, formatBytes, time, Output } from '@skein/cli-output';
@@ -12,7 +12,7 @@ import { localName } from '../local/cluster';
 import { loadBackup, markRestored, type LoadedBackup } from '../backup/restore-directory';
 import { planProtections, protectionsText } from '../backup/restore-protections';
 import { recordsOfBackup } from '../backup/restore-records';
-import { findGateway } from '../client/address';
+import { findGateway, isSetUp } from '../client/address';
 import { demandConsent } from '../framework/session';
 import { demandRootAndSystemd } from '../machine/machine-checks';
 import {
@@ -22,18 +22,19 @@ import {
   type RestoreOptions,
   type Target,
 } from '../backup/restore-target';
+import { commas } from '../framework/command-options';
 import { invalidOption } from '../framework/invalid-field';
 
 /** Does not use the gateway, which is not running. */
 export async function restore(out: Output, file: string, options: RestoreOptions) {
   const home = homeFolder();
   const load = (reached?: number): Promise<LoadedBackup> => {
-    const [bar, total] = [out.bar('reading the backup'), sizeOf(file)];
+    const bar = out.bar('reading the backup');
+    const total = existsSync(file) ? statSync(file).size : 0;
     const loading = loadBackup(file, options.bump, (bytes) => bar.at(bytes, total), reached);
     return loading.finally(() => bar.end());
   };
-  const isInstalled =
-    options.dataDir === undefined && existsSync(join(configFolder, descriptionName));
+  const isInstalled = options.dataDir === undefined && isSetUp();
   // Such a machine may also have a local cluster. Only that has a gateway without TLS.
   const isLocal = (): boolean =>
     existsSync(join(runsDir(home), localName)) &&
@@ -136,14 +137,9 @@ function replicaTarget(directory: string, options: RestoreOptions, loaded: Loade
     const field = replicaId === undefined ? 'replica-id' : 'members';
     throw invalidOption(field, `--data-dir requires --${field}`);
   }
-  const members = listed.split(',').map((id) => id.trim());
+  const members = commas(listed);
   if (!members.includes(replicaId)) {
     throw invalidOption('members', `'${replicaId}' is not in --members`);
   }
   return { clusterId, members, places: [{ replicaId, directory }], settle: () => undefined };
-}
-
-/** Returns 0 if the size is unknown. */
-function sizeOf(file: string): number {
-  return existsSync(file) ? statSync(file).size : 0;
 }

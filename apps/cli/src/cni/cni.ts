@@ -46,13 +46,11 @@ export function installCni(out: Output, options: CniOptions): void {
   });
   if (!dryRun) for (const file of files) put(file);
   const hasAgent = existsSync(calls);
-  out.show({ dryRun, steps, hasAgent }, () =>
-    [
-      ...steps.map(({ path, action }) => `${action.padEnd(8)}${path}`),
-      ...(hasAgent ? [] : [`the agent does not take calls yet: set SKEIN_CNI_DIR=${calls} for it`]),
-      dryRun ? 'dry run: nothing was changed' : `containers can use the CNI network '${name}'`,
-    ].join('\n'),
-  );
+  out.show({ dryRun, steps, hasAgent }, () => [
+    ...steps.map(({ path, action }) => `${action.padEnd(8)}${path}`),
+    !hasAgent && `the agent does not take calls yet: set SKEIN_CNI_DIR=${calls} for it`,
+    dryRun ? 'dry run: nothing was changed' : `containers can use the CNI network '${name}'`,
+  ]);
 }
 
 function put({ path, mode, text }: { path: string; mode: number; text: string }): void {

@@ -60,12 +60,10 @@ export async function add(
     throw invalidField('name', `context '${name}' exists; add --replace, or choose another name`);
   const isCurrent = contexts.length === 0 || current === name;
   writeContexts({ current: isCurrent ? name : current, contexts: [...others, context] });
-  out.show({ name, urls: context.urls, role, isCurrent }, () =>
-    [
-      `context ${name} added, with the role ${role}`,
-      isCurrent ? contextUsage(name) : `to use it: skein context use ${name}`,
-    ].join('\n'),
-  );
+  out.show({ name, urls: context.urls, role, isCurrent }, () => [
+    `context ${name} added, with the role ${role}`,
+    isCurrent ? contextUsage(name) : `to use it: skein context use ${name}`,
+  ]);
 }
 
 function readLogin(file = '-'): ClusterLogin {
@@ -98,13 +96,10 @@ function checkedUrl(text: string): string {
 export function list(out: Output): void {
   const { current, contexts } = readContexts(process.env);
   const shown = contexts.map(({ name, urls }) => ({ name, urls, isCurrent: name === current }));
-  out.show({ contexts: shown }, () =>
-    out.table(
-      ['name', 'current', 'gateways'],
-      shown.map(({ name, urls, isCurrent }) => [name, isCurrent ? 'yes' : '', urls.join(' ')]),
-      'no contexts; add one with `skein context add`',
-    ),
-  );
+  const rows = shown.map(({ name, urls, isCurrent }) => {
+    return { name, current: isCurrent ? 'yes' : '', gateways: urls.join(' ') };
+  });
+  out.showTable({ contexts: shown }, rows, 'no contexts; add one with `skein context add`');
 }
 
 export function use(out: Output, typed: string): void {

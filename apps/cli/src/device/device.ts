@@ -3,7 +3,7 @@
 
 import { plainValue } from '@skein/basics';
 import { colors, formatDuration, parseDuration, time } from '@skein/cli-output';
-import type { addDeviceContract, DeviceView, ReplyOf } from '@skein/contracts';
+import type { addDeviceContract, ReplyOf } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { withoutPrefix } from '@skein/ip';
 import { makeOutputPrivate, newWireguardKey } from '@skein/machine';
@@ -89,25 +89,18 @@ function tell({ out }: Session, added: Added, { endpoint, publicKey }: AddOption
 
 export async function list({ api, out }: Session, network: string | undefined) {
   const devices = await api.list('/v1/devices', 'devices', { network });
-  const head = ['device', 'addresses', 'enters at', 'state', 'last handshake', 'expires', 'labels'];
-  const rowOf = (device: DeviceView) => [
-    ...(network === undefined ? [device.network] : []),
-    device.name,
-    device.addresses.map(withoutPrefix).join(', '),
-    `${device.host}:${device.port}`,
-    device.state,
-    device.lastHandshakeAt &&
-      `${formatDuration(Math.max(0, Date.now() - device.lastHandshakeAt))} ago`,
-    time(device.expiresAt),
-    labelsText(device.labels),
-  ];
-  out.show({ devices }, () =>
-    out.table(
-      network === undefined ? ['network', ...head] : head,
-      devices.map(rowOf),
-      `no devices; add one with \`skein device add ${network ?? 'NETWORK'} NAME\``,
-    ),
-  );
+  const rows = devices.map(({ lastHandshakeAt: at, ...device }) => ({
+    ...(network === undefined && { network: device.network }),
+    device: device.name,
+    addresses: device.addresses.map(withoutPrefix).join(', '),
+    'enters at': `${device.host}:${device.port}`,
+    state: device.state,
+    'last handshake': at && `${formatDuration(Math.max(0, Date.now() - at))} ago`,
+    expires: time(device.expiresAt),
+    labels: labelsText(device.labels),
+  }));
+  const none = `no devices; add one with \`skein device add ${network ?? 'NETWORK'} NAME\``;
+  out.showTable({ devices }, rows, none);
 }
 
 export async function remove(

@@ -52,15 +52,11 @@ export async function enableSwarm(out: Output, { dockerSocket }: SwarmOptions): 
   const wasEnabled = await ensureSwarmPlugin(dockerSocket);
   const inSwarm = Swarm.LocalNodeState === 'active';
   const result = { plugin: swarmPlugin, changed: !wasEnabled, swarm: Swarm.LocalNodeState };
-  out.show(result, () =>
-    [
-      `plugin ${swarmPlugin} ${wasEnabled ? 'is already enabled' : 'enabled'}`,
-      ...(inSwarm
-        ? []
-        : ['this engine is not in Swarm mode: docker swarm init, or docker swarm join']),
-      `on a manager, give services a network: docker service create --network ${swarmNetwork('NETWORK')} …`,
-    ].join('\n'),
-  );
+  out.show(result, () => [
+    `plugin ${swarmPlugin} ${wasEnabled ? 'is already enabled' : 'enabled'}`,
+    !inSwarm && 'this engine is not in Swarm mode: docker swarm init, or docker swarm join',
+    `on a manager, give services a network: docker service create --network ${swarmNetwork('NETWORK')} …`,
+  ]);
 }
 
 export async function disableSwarm(out: Output, { dockerSocket }: SwarmOptions): Promise<void> {
@@ -71,12 +67,10 @@ export async function disableSwarm(out: Output, { dockerSocket }: SwarmOptions):
   }
   const kept = await removeNetworks(dockerSocket);
   const result = { plugin: swarmPlugin, changed: found.status !== 404, kept };
-  out.show(result, () =>
-    [
-      `plugin ${swarmPlugin} ${result.changed ? 'removed' : 'is not installed'}`,
-      ...kept.map(({ network, reason }) => `kept network ${network}: ${reason}`),
-    ].join('\n'),
-  );
+  out.show(result, () => [
+    `plugin ${swarmPlugin} ${result.changed ? 'removed' : 'is not installed'}`,
+    ...kept.map(({ network, reason }) => `kept network ${network}: ${reason}`),
+  ]);
 }
 
 /** Throws if the engine refuses the request, unless its HTTP status is `also`. */
@@ -123,15 +117,10 @@ async function disablePlugin(socket: string): Promise<void> {
   if (!reason.includes('in use')) {
     throw new SkeinError('unavailable', `Failed to disable the plugin: ${reason}`);
   }
-  throw new SkeinError(
-    'network_in_use',
-    "Services still have containers with Skein's networks on this node",
-    {
-      facts: {
-        hint: 'Remove these services, or move their containers away: docker node update --availability drain NODE. If you have just done so, try again in a few seconds.',
-      },
-    },
-  );
+  const message = "Services still have containers with Skein's networks on this node";
+  const hint =
+    'Remove these services, or move their containers away: docker node update --availability drain NODE. If you have just done so, try again in a few seconds.';
+  throw new SkeinError('network_in_use', message, { facts: { hint } });
 }
 
 /**

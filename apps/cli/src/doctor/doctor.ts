@@ -7,14 +7,13 @@ import { join } from 'node:path';
 import { colors, counted } from '@skein/cli-output';
 import {
   configFolder,
-  descriptionName,
   ignoredSettings,
   readDescription,
   type HostDescription,
 } from '@skein/install';
 import { commandName, readText } from '@skein/machine';
 import { reportedProblem } from '@skein/problems';
-import { managerFile } from '../client/address';
+import { isSetUp, managerFile } from '../client/address';
 import { Api } from '../client/api';
 import { contextRenewal } from '../client/contexts';
 import type { Session } from '../framework/session';
@@ -33,9 +32,7 @@ import { checkServices } from './unit-checks';
 
 export async function doctor({ api: { address }, out }: Session, options: { all?: boolean }) {
   // With a context or SKEIN_URL, the cluster may be another one than that of this host.
-  const isHost =
-    ['default', managerFile].includes(address.source) &&
-    existsSync(join(configFolder, descriptionName));
+  const isHost = ['default', managerFile].includes(address.source) && isSetUp();
   // Only root can read the files and sockets of a host.
   if (isHost) demandRootAndSystemd();
   const host = isHost ? readDescription() : undefined;
@@ -73,9 +70,10 @@ export async function doctor({ api: { address }, out }: Session, options: { all?
   ];
   const ofMuted = colors.dim(`- ${counted(muted.length, 'muted problem')}: see skein doctor --all`);
   const inShort = [...passedLines(findings), ...(muted.length > 0 ? [ofMuted] : [])];
-  out.show({ ok, causes, findings, muted, ...(options.all && { notes }) }, () =>
-    [...causes.flatMap(causeLines), ...(options.all ? inFull : inShort)].join('\n'),
-  );
+  out.show({ ok, causes, findings, muted, ...(options.all && { notes }) }, () => [
+    ...causes.flatMap(causeLines),
+    ...(options.all ? inFull : inShort),
+  ]);
   if (!ok) process.exitCode = 5;
 }
 

@@ -24,6 +24,8 @@ export interface AttachOptions {
   readonly wait?: number;
 }
 
+const route = '/v1/networks/{network}/endpoints/{endpoint}';
+
 export async function attach({ api, out }: Session, network: string, options: AttachOptions) {
   const { host, name, netns, wait } = options;
   const body = {
@@ -64,28 +66,23 @@ export async function list(
     const place = '/v1/networks/{network}/endpoints';
     endpoints.push(...(await api.list(place, 'endpoints', { network: each, stopped })));
   }
-  out.show({ endpoints }, () =>
-    out.table(
-      ['name', 'network', 'host', 'container', 'addresses', 'mac', 'state', 'id'],
-      endpoints.map((each) => [
-        each.shared?.name ?? each.name,
-        each.network,
-        each.host,
-        containerText(each, shortId),
-        each.addresses.join(', '),
-        each.mac,
-        stopped ? 'stopped' : stateText(each.state),
-        each.id,
-      ]),
-      stopped
-        ? 'no host keeps an endpoint for a stopped container'
-        : 'no endpoints; create one with `skein attach <network> --host <host>`',
-    ),
-  );
+  const rows = endpoints.map((each) => ({
+    name: each.shared?.name ?? each.name,
+    network: each.network,
+    host: each.host,
+    container: containerText(each, shortId),
+    addresses: each.addresses.join(', '),
+    mac: each.mac,
+    state: stopped ? 'stopped' : stateText(each.state),
+    id: each.id,
+  }));
+  const none = stopped
+    ? 'no host keeps an endpoint for a stopped container'
+    : 'no endpoints; create one with `skein attach <network> --host <host>`';
+  out.showTable({ endpoints }, rows, none);
 }
 
 export async function show(session: Session, network: string, endpoint: string) {
-  const route = '/v1/networks/{network}/endpoints/{endpoint}';
   const found = await session.api.get(route, { network, endpoint });
   const subject = `${found.network}/${found.service ?? found.shared?.name ?? found.name}`;
   await showWithProblems(session, found, { subject }, () => describe(found));
@@ -100,9 +97,8 @@ export async function update(
   if (allowAddress === undefined) {
     throw new SkeinError('invalid_request', 'Give --allow-address or --no-allow-address');
   }
-  const place = '/v1/networks/{network}/endpoints/{endpoint}';
   const body = { allowedAddresses: allowAddress || [] };
-  const changing = api.patch(place, body, { network, endpoint, wait });
+  const changing = api.patch(route, body, { network, endpoint, wait });
   out.show(await out.progress(`updating ${endpoint}`, changing), describe);
 }
 
@@ -113,19 +109,18 @@ export async function detach(
   options: { yes?: boolean; wait?: number },
 ) {
   if (!(await demandConsent(`Detach ${endpoint} from ${network}?`, options.yes))) return;
-  const detached = api.delete('/v1/networks/{network}/endpoints/{endpoint}', {
-    network,
-    endpoint,
-    wait: options.wait,
-  });
+  const detached = api.delete(route, { network, endpoint, wait: options.wait });
   const gone = await out.progress(`detaching ${endpoint}`, detached);
-  out.show(
-    gone,
-    () => `detached ${endpoint} at revision ${gone.revision}${behindText(gone.behind)}`,
-  );
+  const text = `detached ${endpoint} at revision ${gone.revision}${behindText(gone.behind)}`;
+  out.show(gone, () => text);
 }
 
 function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
+  const faults = [
+    ...faultsOfLabels(endpoint.labels, allNamesOf(endpoint)),
+    ...ignoredOptionWarnings('its container', endpoint.labels),
+    ...(endpoint.faults ?? []).map(({ message, code }) => `${message} (${code})`),
+  ];
   return fields([
     ['name', shownNameOf(endpoint)],
     ['id', endpoint.id],
@@ -146,14 +141,7 @@ function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
     ['created', causeText(endpoint.created)],
     ['revision', endpoint.revision],
     ['programmed', endpoint.behind && programmedText(endpoint.behind)],
-    ...[
-      ...faultsOfLabels(endpoint.labels, allNamesOf(endpoint)),
-      ...ignoredOptionWarnings('its container', endpoint.labels),
-    ].map((fault): [string, string] => ['fault', colors.red(fault)]),
-    ...(endpoint.faults ?? []).map(({ message, code }): [string, string] => [
-      'fault',
-      colors.red(`${message} (${code})`),
-    ]),
+    ...faults.map((fault) => ['fault', colors.red(fault)] as const),
   ]);
 }
 

@@ -49,12 +49,10 @@ export async function open(out: Output, given: readonly string[], options: OpenO
   const interfaces = [...new Set(wanted.map(({ device }) => device))];
   const result = { changed: commands.length > 0, ports, interfaces, openings, unsure };
   const unchanged = `No firewall of this machine closes ${ports.join(' ')} on ${interfaces.join(', ')}, apart from rules for single clients. Look for one before it, such as that of a cloud, and at the rules for outgoing packets.`;
-  out.show(result, () =>
-    [
-      ...(changes.length > 0 ? changes : [unchanged]),
-      ...unsure.map((rule) => `Skein cannot tell whether this rule drops the packets, in ${rule}`),
-    ].join('\n'),
-  );
+  out.show(result, () => [
+    ...(changes.length > 0 ? changes : [unchanged]),
+    ...unsure.map((rule) => `Skein cannot tell whether this rule drops the packets, in ${rule}`),
+  ]);
 }
 
 /** A host's files name only the managers. A manager can ask the cluster for the other hosts. */

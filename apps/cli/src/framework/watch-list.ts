@@ -3,7 +3,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import { colors, Output, time } from '@skein/cli-output';
+import { colors, joinLines, type Lines, Output, time } from '@skein/cli-output';
 import { followEvents } from '../client/event-stream';
 import type { Session } from './session';
 import { pause } from './interrupt';
@@ -51,8 +51,8 @@ export async function watchList(
 class WatchedOutput extends Output {
   #last = '';
 
-  override show<T>(value: T, render: (value: T) => string): void {
-    this.#print(this.json ? JSON.stringify(value) : render(value));
+  override show<T>(value: T, render: (value: T) => Lines): void {
+    this.#print(this.json ? JSON.stringify(value) : joinLines(render(value)));
   }
 
   fail(thrown: unknown): void {

@@ -1,6 +1,6 @@
 // skein host drain and undrain.
 
-import { counted, formatDuration, parseDuration } from '@skein/cli-output';
+import { counted, type Lines, formatDuration, parseDuration } from '@skein/cli-output';
 import type { HostBackends, HostFault, HostView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { leavingRemedy } from '@skein/share';
@@ -42,25 +42,21 @@ export async function drain(session: Session, host: string, options: DrainOption
   out.show({ ...done, backends }, () => drainedText(name, backends));
 }
 
-async function untilTrafficLeaves(
+function untilTrafficLeaves(
   { api, out }: Session,
   host: string,
   limitMs: number,
 ): Promise<HostBackends> {
   const bar = out.bar('waiting for connections to end');
   let most = 0;
-  try {
-    return await poll(within(limitMs, pollMs), async () => {
-      const backends = await api.get('/v1/hosts/{host}/backends', { host });
-      const { connections, behind } = backends;
-      if (connections === 0 && behind.length === 0) return backends;
-      most = Math.max(most, connections);
-      bar.at(most - connections, most, `${connections} open`);
-      return new NotYet(stillBusy(host, backends, limitMs));
-    });
-  } finally {
-    bar.end();
-  }
+  return poll(within(limitMs, pollMs), async () => {
+    const backends = await api.get('/v1/hosts/{host}/backends', { host });
+    const { connections, behind } = backends;
+    if (connections === 0 && behind.length === 0) return backends;
+    most = Math.max(most, connections);
+    bar.at(most - connections, most, `${connections} open`);
+    return new NotYet(stillBusy(host, backends, limitMs));
+  }).finally(() => bar.end());
 }
 
 function stillBusy(host: string, backends: HostBackends, limitMs: number): SkeinError {
@@ -79,16 +75,15 @@ function stillBusy(host: string, backends: HostBackends, limitMs: number): Skein
   });
 }
 
-function drainedText(host: string, { serving, withdrawn }: HostBackends): string {
+function drainedText(host: string, { serving, withdrawn }: HostBackends): Lines {
   const last = new Set(serving.map(({ network, service }) => `  ${service} on ${network}`));
   return [
     `${host} accepts no new endpoints`,
     `${counted(withdrawn.length, 'backend')} withdrawn, and no connection is left`,
-    ...(last.size === 0
-      ? []
-      : [`These services still use ${host}, since no other host has a backend that serves:`]),
+    last.size > 0 &&
+      `These services still use ${host}, since no other host has a backend that serves:`,
     ...last,
-  ].join('\n');
+  ];
 }
 
 const hasWaiting = ({ state, faults = [] }: HostView): boolean =>
@@ -117,7 +112,7 @@ export async function undrain({ api, out }: Session, host: string): Promise<void
     ...started.map((name) => `started ${name}`),
     ...failures.map(({ message }) => message),
   ];
-  out.show({ ...done, host: now, started }, () => lines.join('\n'));
+  out.show({ ...done, host: now, started }, () => lines);
 }
 
 function containersOf(faults: readonly HostFault[]): string[] {

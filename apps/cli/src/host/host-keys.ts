@@ -32,25 +32,21 @@ export async function rotate(session: Session, named: string[], options: { wait?
   });
 }
 
-async function follow({ api, out }: Session, hosts: ReadonlySet<string>, waitSeconds: number) {
+function follow({ api, out }: Session, hosts: ReadonlySet<string>, waitSeconds: number) {
   const bar = out.bar('rotating');
-  try {
-    return await poll(within(waitSeconds * 1_000, pollMs), async () => {
-      const all = await untilAnswered(() => api.list('/v1/host-keys', 'keys'));
-      const keys = all.filter(({ host }) => hosts.has(host));
-      const left = keys.filter(({ state }) => state !== 'current');
-      const [first] = left;
-      if (first === undefined) return keys;
-      const detail = `${first.name} is ${stateText(first)}`;
-      bar.at(keys.length - left.length, keys.length, detail);
-      const message = `After ${waitSeconds} s, the old keys of ${hostNames(left)} are still accepted: ${detail}`;
-      const hint =
-        'The cluster keeps trying; see `skein host keys`. Both UDP ports of the tunnel must be open, and the agents must run.';
-      return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
-    });
-  } finally {
-    bar.end();
-  }
+  return poll(within(waitSeconds * 1_000, pollMs), async () => {
+    const all = await untilAnswered(() => api.list('/v1/host-keys', 'keys'));
+    const keys = all.filter(({ host }) => hosts.has(host));
+    const left = keys.filter(({ state }) => state !== 'current');
+    const [first] = left;
+    if (first === undefined) return keys;
+    const detail = `${first.name} is ${stateText(first)}`;
+    bar.at(keys.length - left.length, keys.length, detail);
+    const message = `After ${waitSeconds} s, the old keys of ${hostNames(left)} are still accepted: ${detail}`;
+    const hint =
+      'The cluster keeps trying; see `skein host keys`. Both UDP ports of the tunnel must be open, and the agents must run.';
+    return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
+  }).finally(() => bar.end());
 }
 
 function hostNames(keys: readonly HostKey[]): string {

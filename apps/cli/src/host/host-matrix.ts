@@ -20,26 +20,20 @@ const colours: Readonly<Record<string, (text: string) => string>> = {
 export async function matrix({ api, out }: Session) {
   const found = await api.get('/v1/reachability');
   const known = await api.list('/v1/hosts', 'hosts');
-  out.show(found, () => {
-    const { hosts, pairs } = found;
-    const cells = new Map(pairs.map((pair) => [`${pair.from} ${pair.to}`, pair]));
-    const rows = hosts.map((from) => [
-      from.name,
-      ...hosts.map((to) => cell(from, to, cells.get(`${from.id} ${to.id}`))),
-    ]);
-    const heads = ['from \\ to', ...hosts.map(({ name }) => name)];
-    const shown = out.table(heads, rows, 'no hosts; a host registers when its agent starts');
-    const faulty = pairs.filter(({ state }) => state !== 'ok');
-    const legend = pairs.some(({ path }) => path)
-      ? [colors.dim('in brackets: the time since the last handshake')]
-      : [];
-    const hostOf = (id: string) => known.find((host) => host.id === id);
-    return [
-      shown,
-      ...legend,
-      ...faulty.map((pair) => textOf('path_broken', brokenPath(pair, hostOf))),
-    ].join('\n');
-  });
+  const { hosts, pairs } = found;
+  const cells = new Map(pairs.map((pair) => [`${pair.from} ${pair.to}`, pair]));
+  const rows = hosts.map((from) => [
+    from.name,
+    ...hosts.map((to) => cell(from, to, cells.get(`${from.id} ${to.id}`))),
+  ]);
+  const heads = ['from \\ to', ...hosts.map(({ name }) => name)];
+  const faulty = pairs.filter(({ state }) => state !== 'ok');
+  const hostOf = (id: string) => known.find((host) => host.id === id);
+  out.show(found, () => [
+    out.table(heads, rows, 'no hosts; a host registers when its agent starts'),
+    pairs.some(({ path }) => path) && colors.dim('in brackets: the time since the last handshake'),
+    ...faulty.map((pair) => textOf('path_broken', brokenPath(pair, hostOf))),
+  ]);
 }
 
 function cell(from: NamedHost, to: NamedHost, pair: Pair | undefined): string {

@@ -32,32 +32,28 @@ export async function create({ api, out }: Session, options: CreateOptions) {
           `on the host, set SKEIN_JOIN_TOKEN or write it to the file join-token in the agent's state folder`,
         ]
       : [`skein join ${made.clusterToken}${manager ? ' --manager' : ''}`];
-  out.show(made, () => lines.join('\n'));
+  out.show(made, () => lines);
   // Not on standard output, which a script may write into a file for `skein join`.
   if (made.clusterToken !== undefined) out.note(`\n${facts}`);
 }
 
 export async function list({ api, out }: Session) {
-  const found = { tokens: await api.list('/v1/join-tokens', 'tokens') };
-  out.show(found, () => {
-    const rows = found.tokens.map((each) => [
-      each.id,
-      `${each.host ?? 'any'}${each.manager === true ? ', as manager' : ''}`,
-      each.state,
-      `${each.usesLeft} of ${each.uses}`,
-      time(each.expiresAt),
-    ]);
-    return out.table(['id', 'host', 'state', 'uses left', 'expires'], rows, 'no join tokens');
-  });
+  const tokens = await api.list('/v1/join-tokens', 'tokens');
+  const rows = tokens.map((each) => ({
+    id: each.id,
+    host: `${each.host ?? 'any'}${each.manager === true ? ', as manager' : ''}`,
+    state: each.state,
+    'uses left': `${each.usesLeft} of ${each.uses}`,
+    expires: time(each.expiresAt),
+  }));
+  out.showTable({ tokens }, rows, 'no join tokens');
 }
 
 export async function revoke({ api, out }: Session, typed: string) {
   const tokens = await api.list('/v1/join-tokens', 'tokens');
   const usable = tokens.filter(({ state }) => state === 'usable');
-  const id = idOfToken(
-    typed,
-    usable.map(({ id, host }) => ({ id, name: host })),
-  );
+  const named = usable.map(({ id, host }) => ({ id, name: host }));
+  const id = idOfToken(typed, named);
   const gone = await api.delete('/v1/join-tokens/{token}', { token: id });
   out.show(
     gone,

@@ -18,58 +18,33 @@ export async function list({ api, out }: Session) {
   // Only a cluster of `init` has a list of its managers.
   const { managers } = await api.get('/v1/managers').catch(() => ({ managers: [] }));
   const ids = managers.map(({ id }) => id);
-  const role = (text: string | undefined) => (ids.length > 0 ? [text] : []);
   const more = {
     ...(ids.length > 0 && { managers: ids }),
     ...(unregistered.length > 0 && { unregistered }),
   };
-  out.show({ hosts, ...more }, () =>
-    out.table(
-      [
-        'name',
-        'state',
-        'vtep',
-        ...(ids.length > 0 ? ['role'] : []),
-        'networks',
-        'endpoints',
-        'programmed',
-        'repairs',
-        'since',
-        'version',
-      ],
-      [
-        ...hosts.map((each) => [
-          each.name,
-          stateText(each),
-          each.vtep,
-          ...role(ids.includes(each.id) ? 'manager' : 'worker'),
-          each.networks,
-          each.endpoints,
-          each.programmed,
-          each.repairs,
-          time(each.since),
-          versionOf(each),
-        ]),
-        ...unregistered.map(({ id, joinedAt }) => [
-          id,
-          'not registered',
-          undefined,
-          ...role(undefined),
-          0,
-          0,
-          0,
-          0,
-          time(joinedAt),
-          undefined,
-        ]),
-      ],
-      'no hosts; a host registers when its agent starts',
-    ),
-  );
+  const row = (name: string, state: string, since: number, host?: HostView) => ({
+    name,
+    state,
+    vtep: host?.vtep,
+    ...(ids.length > 0 && { role: host && (ids.includes(host.id) ? 'manager' : 'worker') }),
+    networks: host?.networks ?? 0,
+    endpoints: host?.endpoints ?? 0,
+    programmed: host?.programmed ?? 0,
+    repairs: host?.repairs ?? 0,
+    since: time(since),
+    version: host && versionOf(host),
+  });
+  const rows = [
+    ...hosts.map((host) => row(host.name, stateText(host), host.since, host)),
+    ...unregistered.map(({ id, joinedAt }) => row(id, 'not registered', joinedAt)),
+  ];
+  out.showTable({ hosts, ...more }, rows, 'no hosts; a host registers when its agent starts');
 }
 
 export async function show(session: Session, host: string) {
   const found = await session.api.get('/v1/hosts/{host}', { host });
+  const { faults = [] } = found;
+  const pathMtus = (found.pathMtus ?? []).map((path) => `${path.mtu} to ${path.host}`);
   await showWithProblems(session, found, { host: found.id }, () =>
     fields([
       ['name', found.name],
@@ -81,13 +56,7 @@ export async function show(session: Session, host: string) {
       ['behind NAT at', found.publicAddress],
       ['gossip', found.gossip],
       ['udp blocked', blockedText(found.udpBlockedFrom)],
-      [
-        'underlay mtu',
-        [
-          found.underlayMtu,
-          ...(found.pathMtus ?? []).map((path) => `${path.mtu} to ${path.host}`),
-        ].join(', '),
-      ],
+      ['underlay mtu', [found.underlayMtu, ...pathMtus].join(', ')],
       ['version', versionOf(found)],
       ['features', featuresText(found)],
       ...lackTexts(found).map((text): [string, string] => ['lacks', text]),
@@ -102,10 +71,7 @@ export async function show(session: Session, host: string) {
       ['repairs', found.repairs],
       ['dropped', droppedText(found.dropped)],
       ['revision', found.revision],
-      ...(found.faults ?? []).map((fault): [string, string] => [
-        'fault',
-        colors.red(hostFaultText(fault)),
-      ]),
+      ...faults.map((fault) => ['fault', colors.red(hostFaultText(fault))] as const),
     ]),
   );
 }
@@ -133,12 +99,10 @@ function featuresText({ features }: HostView): string | undefined {
 export function droppedText(dropped: HostView['dropped']): string | undefined {
   const { spoofed = 0, strangers = 0 } = dropped ?? {};
   const texts = [
-    ...(spoofed === 0
-      ? []
-      : [`${counted(spoofed, 'frame')} from its endpoints with a spoofed source address`]),
-    ...(strangers === 0 ? [] : [`${counted(strangers, 'frame')} from outside the network`]),
+    spoofed > 0 && `${counted(spoofed, 'frame')} from its endpoints with a spoofed source address`,
+    strangers > 0 && `${counted(strangers, 'frame')} from outside the network`,
   ];
-  return texts.length === 0 ? undefined : texts.join(', ');
+  return texts.filter(Boolean).join(', ') || undefined;
 }
 
 /** Lists what will be removed with the host before it asks for confirmation. */
@@ -181,11 +145,8 @@ export async function readmit({ api, out }: Session, host: string) {
 }
 
 export async function relay({ api, out }: Session, host: string, { off }: { off?: boolean }) {
-  const done = await api.post(
-    `/v1/hosts/{host}:${off === true ? 'stop' : 'start'}-relay`,
-    {},
-    { host },
-  );
+  const verb = off === true ? 'stop' : 'start';
+  const done = await api.post(`/v1/hosts/{host}:${verb}-relay`, {}, { host });
   out.show(done, () =>
     off === true
       ? `${done.name} does not relay`
@@ -223,20 +184,13 @@ export function holdingsText(
 
 export async function networks({ api, out }: Session, host: string) {
   const found = await api.get('/v1/hosts/{host}/networks', { host });
-  out.show(found, () => {
-    const rows = found.networks.map(({ name, id, vni, endpoints, reason }) => [
-      name,
-      id,
-      vni,
-      reason ? `0 (${onlyText(reason)})` : endpoints,
-    ]);
-    const shown = out.table(
-      ['name', 'id', 'vni', 'endpoints'],
-      rows,
-      'no endpoints on any network',
-    );
-    return `${shown}\n\nprogrammed revision ${found.programmed} of ${found.revision}`;
+  const rows = found.networks.map(({ name, id, vni, endpoints, reason }) => {
+    return { name, id, vni, endpoints: reason ? `0 (${onlyText(reason)})` : endpoints };
   });
+  out.show(found, () => [
+    out.tableOf(rows, 'no endpoints on any network'),
+    `\nprogrammed revision ${found.programmed} of ${found.revision}`,
+  ]);
 }
 
 /** Returns undefined if UDP is not blocked, which omits the line. */

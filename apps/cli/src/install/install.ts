@@ -98,12 +98,10 @@ async function installOn(connections: Connections, steps: Steps, options: Instal
       steps.warn(`${id} is not named, and keeps its release`);
   }
   const lines = planLines(plan, version);
-  const planText = ['', 'The plan:', ...lines.map((line, at) => `  ${at + 1}. ${line}`), ''].join(
-    '\n',
-  );
+  const planText = ['', 'The plan:', ...lines.map((line, at) => `  ${at + 1}. ${line}`), ''];
   if (options.dryRun === true)
     return out.show({ plan: lines, warnings: steps.warnings }, () => planText);
-  out.note(planText);
+  out.note(planText.join('\n'));
   if (!(await demandConsent('Carry out this plan?', options.yes))) return;
 
   const installation = new Installation(plan, { steps, version, sshOf, packageFor });
@@ -111,13 +109,11 @@ async function installOn(connections: Connections, steps: Steps, options: Instal
   const context = await ensureContext(sshOf(plan.lead), steps);
   const test = await installation.test();
   const recoveryKey = await installation.unshownRecoveryKey();
-  out.show({ version, context, test, recoveryKey, warnings: steps.warnings }, () =>
-    [
-      '',
-      reportText(test, out),
-      ...(recoveryKey ? ['', ...recoveryKeyLines(recoveryKey)] : []),
-    ].join('\n'),
-  );
+  out.show({ version, context, test, recoveryKey, warnings: steps.warnings }, () => [
+    '',
+    reportText(test, out),
+    ...(recoveryKey ? ['', ...recoveryKeyLines(recoveryKey)] : []),
+  ]);
   await installation.finish();
   if (!test.ok) process.exitCode = 5;
 }

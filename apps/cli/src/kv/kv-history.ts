@@ -32,16 +32,13 @@ export async function history({ api, out }: Session, key: string, options: Histo
   }
   const from = page.nextRevision;
   const { revision, compactRevision } = page;
-  out.show({ revision, compactRevision, revisions, nextRevision: from }, () => {
-    const rows = revisions.flatMap((each) => each.events.map((event) => row(each, event)));
-    const head = ['revision', 'time', 'change', 'key', 'version', 'lease', 'value'];
-    const shown = out.table(head, rows, 'no revisions found');
-    const notes = [
-      compactRevision > 0 ? `revisions up to ${compactRevision} have been compacted` : '',
-      from === undefined ? '' : `… more: continue with --from ${from}`,
-    ].filter((note) => note !== '');
-    return [shown, ...notes.map((note) => colors.dim(note))].join('\n');
-  });
+  const rows = revisions.flatMap((each) => each.events.map((event) => row(each, event)));
+  const head = ['revision', 'time', 'change', 'key', 'version', 'lease', 'value'];
+  out.show({ revision, compactRevision, revisions, nextRevision: from }, () => [
+    out.table(head, rows, 'no revisions found'),
+    compactRevision > 0 && colors.dim(`revisions up to ${compactRevision} have been compacted`),
+    from !== undefined && colors.dim(`… more: continue with --from ${from}`),
+  ]);
   if (revisions.length === 0) process.exitCode = 3;
 }
 
@@ -62,12 +59,7 @@ export interface WatchOptions {
 export async function watch(session: Session, key: string, options: WatchOptions) {
   const signal = untilInterrupt();
   const { prefix, from, previous, progress, filter } = options;
-  const query = {
-    ...(prefix === true ? { prefix: key } : { key }),
-    previous,
-    filter,
-    progress: progress === true ? true : undefined,
-  };
+  const query = { ...(prefix === true ? { prefix: key } : { key }), previous, filter, progress };
   const place: Place = { next: from, hasOpened: false };
   while (!signal.aborted) {
     try {
@@ -121,13 +113,8 @@ async function follow(
     parser.feed(decoder.decode(part, { stream: true }));
   }
   if (compacted === undefined) return;
-  throw new SkeinError(
-    'revision_compacted',
-    'Watch canceled: its next revision has been compacted',
-    {
-      facts: { compactRevision: compacted },
-    },
-  );
+  const message = 'Watch canceled: its next revision has been compacted';
+  throw new SkeinError('revision_compacted', message, { facts: { compactRevision: compacted } });
 }
 
 function print(out: Session['out'], event: string, body: RevisionEvents): void {

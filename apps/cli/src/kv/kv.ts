@@ -3,7 +3,7 @@
 import { unchanged } from '@skein/basics';
 import type { KeyValue, OperationResult, ReplyOf, transactionContract } from '@skein/contracts';
 import { readBytes } from '@skein/machine';
-import { counted, parseDuration } from '@skein/cli-output';
+import { counted } from '@skein/cli-output';
 import { canAsk, demandConsent, type Session } from '../framework/session';
 import {
   changesOwnKeys,
@@ -16,6 +16,7 @@ import {
 } from './kv-input';
 import { parseCompare, parseOperation } from './txn-text';
 import { invalidOption } from '../framework/invalid-field';
+import { optionalDuration } from '../output/moment';
 
 export interface GetOptions {
   readonly prefix?: boolean;
@@ -38,11 +39,8 @@ export interface GetOptions {
 export async function get({ api, out }: Session, key: string, options: GetOptions) {
   const { prefix, maxStaleness, ...rest } = options;
   const span = prefix === true ? { prefix: key } : { key };
-  const bound =
-    maxStaleness === undefined
-      ? {}
-      : { maxStalenessMs: parseDuration(maxStaleness, 'max-staleness') };
-  const found = await api.get('/v1/kv', { ...span, ...rest, ...bound });
+  const maxStalenessMs = optionalDuration(maxStaleness, 'max-staleness');
+  const found = await api.get('/v1/kv', { ...span, ...rest, maxStalenessMs });
   const isOne = prefix !== true && options.rangeEnd === undefined;
   if (found.kvs.length === 0 && options.countOnly !== true) process.exitCode = 3;
   if (options.countOnly === true) return out.show(found, () => String(found.count));
@@ -56,15 +54,11 @@ export async function get({ api, out }: Session, key: string, options: GetOption
       found,
       found.kvs[0]?.value ?? `key not found at revision ${found.revision}`,
     );
-  out.show(found, () => {
-    const rows = found.kvs.map((kv) => [kv.key, kv.modRevision, kv.version, kv.lease, kv.value]);
-    const shown = out.table(
-      ['key', 'revision', 'version', 'lease', 'value'],
-      rows,
-      'no keys found',
-    );
-    return found.more ? `${shown}\n${partText(found)}` : shown;
-  });
+  const rows = found.kvs.map((kv) => [kv.key, kv.modRevision, kv.version, kv.lease, kv.value]);
+  out.show(found, () => [
+    out.table(['key', 'revision', 'version', 'lease', 'value'], rows, 'no keys found'),
+    found.more && partText(found),
+  ]);
 }
 
 function partText({ kvs, count }: { kvs: readonly KeyValue[]; count: number }): string {
@@ -128,13 +122,12 @@ export async function del({ api, out }: Session, key: string, options: DeleteOpt
   const operation = { type: 'delete', key, prefix, rangeEnd, previous };
   const reply = await api.post('/v1/kv/txn', { success: [operation] });
   const [result] = reply.results;
-  const { deleted, previous: gone = [] } =
-    result?.type === 'delete' ? result : { deleted: 0, previous: [] };
-  out.show(reply, () => {
-    const rows = gone.map((kv) => [kv.key, kv.modRevision, kv.value]);
-    const shown = previous === true ? `\n${out.table(['key', 'revision', 'value'], rows, '')}` : '';
-    return `${deleted} deleted, revision ${reply.revision}${rows.length === 0 ? '' : shown}`;
-  });
+  const { deleted = 0, previous: gone = [] } = result?.type === 'delete' ? result : {};
+  const rows = gone.map((kv) => ({ key: kv.key, revision: kv.modRevision, value: kv.value }));
+  out.show(reply, () => [
+    `${deleted} deleted, revision ${reply.revision}`,
+    previous === true && rows.length > 0 && out.tableOf(rows, ''),
+  ]);
 }
 
 async function manyText(api: Session['api'], key: string, options: DeleteOptions) {

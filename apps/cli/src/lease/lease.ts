@@ -15,17 +15,15 @@ export async function grant({ api, out }: Session, ttl: string, options: { name?
 }
 
 export async function list({ api, out }: Session) {
-  const found = { leases: await api.list('/v1/leases', 'leases') };
-  out.show(found, () => {
-    const rows = found.leases.map((each) => [
-      each.lease,
-      formatDuration(each.ttlMs),
-      formatDuration(each.remainingMs),
-      each.keys,
-      each.owner,
-    ]);
-    return out.table(['lease', 'ttl', 'remaining', 'keys', 'owner'], rows, 'no leases');
-  });
+  const leases = await api.list('/v1/leases', 'leases');
+  const rows = leases.map((each) => ({
+    lease: each.lease,
+    ttl: formatDuration(each.ttlMs),
+    remaining: formatDuration(each.remainingMs),
+    keys: each.keys,
+    owner: each.owner,
+  }));
+  out.showTable({ leases }, rows, 'no leases');
 }
 
 export async function show({ api, out }: Session, lease: string, options: { keys?: boolean }) {
@@ -65,9 +63,6 @@ export async function keepAlive({ api, out }: Session, lease: string, options: {
 
 export async function revoke({ api, out }: Session, lease: string) {
   const gone = await api.delete('/v1/leases/{lease}', { lease });
-  out.show(
-    gone,
-    () =>
-      `lease ${lease} revoked, ${counted(gone.deleted, 'key')} deleted, revision ${gone.revision}`,
-  );
+  const deleted = counted(gone.deleted, 'key');
+  out.show(gone, () => `lease ${lease} revoked, ${deleted} deleted, revision ${gone.revision}`);
 }

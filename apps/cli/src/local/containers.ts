@@ -116,21 +116,14 @@ async function attachedBySandbox(cluster: LocalCluster): Promise<Map<string, Att
 
 export async function printContainers(out: Output): Promise<void> {
   const containers = await listContainers(homeFolder());
-  out.show({ containers }, () => {
-    const rows = containers.flatMap(({ name, netns, endpoints }) =>
-      endpoints === undefined || endpoints.length === 0
-        ? [[name, undefined, undefined, undefined, netns]]
-        : endpoints.map((each) => [
-            name,
-            each.network,
-            each.host,
-            each.addresses.join(', '),
-            netns,
-          ]),
-    );
-    const none = `no containers; create one with \`${commandName()} container add <name>\``;
-    return out.table(['name', 'network', 'host', 'addresses', 'netns'], rows, none);
-  });
+  const rows = containers.flatMap(({ name, netns, endpoints }) =>
+    (endpoints?.length ? endpoints : [undefined]).map((endpoint) => {
+      const addresses = endpoint?.addresses.join(', ');
+      return { name, network: endpoint?.network, host: endpoint?.host, addresses, netns };
+    }),
+  );
+  const none = `no containers; create one with \`${commandName()} container add <name>\``;
+  out.showTable({ containers }, rows, none);
   if (containers.some(({ endpoints }) => endpoints === undefined))
     out.note('endpoints are not shown: the gateway did not answer');
 }

@@ -16,8 +16,7 @@ import { Output, parseDuration, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { authorityPath, natsUrlsOf, readSetup, type ManagerSecrets } from '@skein/install';
 import { fileError, readOwnFile, replaceFile } from '@skein/machine';
-import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { managerApi } from '../client/api';
 import { invalidField } from '../framework/invalid-field';
 import { warn } from '../output/texts';
 
@@ -32,8 +31,7 @@ const ttlLimitsMs = { min: 60_000, max: 365 * 86_400_000 };
 
 type Note = (credentials: { name: string; expiresAt: number }) => Promise<unknown>;
 
-const noteInCluster: Note = (noted) =>
-  new Api(managerGateway(), 1).post('/v1/access/nats-credentials', noted);
+const noteInCluster: Note = (noted) => managerApi(1).post('/v1/access/nats-credentials', noted);
 
 export async function credentials(
   out: Output,

@@ -88,25 +88,22 @@ function egressRouteIn(prefix: string, { via, viaHosts, from, source }: AddOptio
 
 export async function list({ api, out }: Session, network: string) {
   const found = await api.get('/v1/networks/{network}', { network });
-  const routes = routesOf(found);
+  const routes = Object.entries(found.routes ?? {}).map(([prefix, via]) => {
+    return { prefix, via, address: found.routeGateways?.[prefix] };
+  });
   const egressRoutes = Object.entries(found.egressRoutes ?? {}).map(([prefix, route]) => {
     return { prefix, ...route };
   });
   const rows = [
     ...routes.map(({ prefix, via, address }) => {
-      return [prefix, via, address ?? colors.yellow('none: not attached'), 'any'];
+      return { prefix, via, address: address ?? colors.yellow('none: not attached'), from: 'any' };
     }),
     ...egressRoutes.map(({ prefix, hosts, from = ['any'], source = "the egress host's" }) => {
-      return [prefix, `hosts ${hosts.join()}`, source, from.join(', ')];
+      return { prefix, via: `hosts ${hosts.join()}`, address: source, from: from.join(', ') };
     }),
   ];
-  out.show({ routes, egressRoutes }, () =>
-    out.table(
-      ['prefix', 'via', 'address', 'from'],
-      rows,
-      `no routes; add one with \`skein network route add ${network} <prefix> --via <endpoint>\``,
-    ),
-  );
+  const none = `no routes; add one with \`skein network route add ${network} <prefix> --via <endpoint>\``;
+  out.showTable({ routes, egressRoutes }, rows, none);
 }
 
 export async function remove(
@@ -127,12 +124,4 @@ export async function remove(
     made,
     () => `deleted the route to ${prefix}, programmed ${programmedText(made.behind)}`,
   );
-}
-
-function routesOf({ routes = {}, routeGateways = {} }: NetworkView) {
-  return Object.entries(routes).map(([prefix, via]) => ({
-    prefix,
-    via,
-    address: routeGateways[prefix],
-  }));
 }

@@ -163,20 +163,11 @@ export async function defaults({ api, out }: Session, options: HostOptions) {
 
 export async function list({ api, out }: Session) {
   const networks = await api.list('/v1/networks', 'networks');
-  out.show({ networks }, () =>
-    out.table(
-      ['name', 'id', 'vni', 'subnets', 'endpoints', 'hosts'],
-      networks.map((each) => [
-        each.name,
-        each.id,
-        each.vni,
-        cidrs(each),
-        each.endpoints,
-        each.hosts.length,
-      ]),
-      'no networks; create one with `skein network create <name>`',
-    ),
-  );
+  const rows = networks.map((network) => {
+    const { name, id, vni, endpoints, hosts } = network;
+    return { name, id, vni, subnets: cidrs(network), endpoints, hosts: hosts.length };
+  });
+  out.showTable({ networks }, rows, 'no networks; create one with `skein network create <name>`');
 }
 
 export async function show(session: Session, network: string) {
@@ -213,19 +204,14 @@ export async function addSubnet(
 }
 
 export async function exclusions({ api, out }: Session) {
-  const found = { exclusions: await api.list('/v1/exclusions', 'exclusions') };
-  out.show(found, () =>
-    out.table(
-      ['prefix', 'excluded by', 'reason', 'since'],
-      found.exclusions.map((each) => [
-        each.cidr,
-        each.host === undefined ? each.excludedBy : `host ${each.host}`,
-        each.reason,
-        time(each.created?.at),
-      ]),
-      'no excluded prefixes',
-    ),
-  );
+  const found = await api.list('/v1/exclusions', 'exclusions');
+  const rows = found.map((each) => ({
+    prefix: each.cidr,
+    'excluded by': each.host === undefined ? each.excludedBy : `host ${each.host}`,
+    reason: each.reason,
+    since: time(each.created?.at),
+  }));
+  out.showTable({ exclusions: found }, rows, 'no excluded prefixes');
 }
 
 export async function exclude({ api, out }: Session, cidr: string, options: { reason?: string }) {
@@ -247,29 +233,21 @@ export async function addresses({ api, out }: Session, network: string) {
     page = await api.get(place, { network, limit: 1_000, cursor: page.cursor });
     usage.holders.push(...page.holders);
   }
-  out.show(usage, () => {
-    const subnets = out.table(
-      ['subnet', 'total', 'used', 'resting', 'reserved'],
-      usage.subnets.map((each) => [each.cidr, each.total, each.used, each.resting, each.reserved]),
-      'no subnets',
-    );
-    const holders = out.table(
-      ['address', 'state', 'holder', 'host', 'since', 'request'],
-      usage.holders.map((each) => [
-        each.address,
-        each.state,
-        each.endpointId ??
-          (each.service && `service ${each.service}`) ??
-          each.reservedAs ??
-          each.kind,
-        each.host,
-        time(each.cause?.at),
-        each.cause?.request,
-      ]),
-      'no addresses in use',
-    );
-    return `${subnets}\n\n${holders}`;
+  const subnets = usage.subnets.map(({ cidr: subnet, total, used, resting, reserved }) => {
+    return { subnet, total, used, resting, reserved };
   });
+  const holders = usage.holders.map(({ endpointId, service, reservedAs, ...each }) => ({
+    address: each.address,
+    state: each.state,
+    holder: endpointId ?? (service && `service ${service}`) ?? reservedAs ?? each.kind,
+    host: each.host,
+    since: time(each.cause?.at),
+    request: each.cause?.request,
+  }));
+  out.show(usage, () => [
+    out.tableOf(subnets, 'no subnets'),
+    `\n${out.tableOf(holders, 'no addresses in use')}`,
+  ]);
 }
 
 const pendingFence = ({ name }: NetworkView): string =>

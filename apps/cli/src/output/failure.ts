@@ -7,7 +7,7 @@ import { errorCodes, parseErrorHelp, SkeinError } from '@skein/errors';
 import { builtFile, readOwnFile, stderr } from '@skein/machine';
 import { withSources } from '@skein/telemetry';
 import { colors, time } from '@skein/cli-output';
-import { defaultUrl, managerFile } from '../client/address';
+import { defaultUrl, isSetUp, managerFile } from '../client/address';
 import { inOptionWords } from './option-words';
 
 /** Prints the error and returns the exit code. */
@@ -57,8 +57,7 @@ function factText(name: string, value: unknown): string {
 
 /** On a host of a cluster, only root on a manager finds a gateway by itself. */
 function explainedOnHost(error: SkeinError): SkeinError {
-  if (!error.message.endsWith(` at ${defaultUrl}`) || !existsSync('/etc/skein/host.json'))
-    return error;
+  if (!error.message.endsWith(` at ${defaultUrl}`) || !isSetUp()) return error;
   const [message, hint] = existsSync(managerFile)
     ? ['On a manager, only root can run this command without a context', 'Run it again with sudo.']
     : [

@@ -44,3 +44,8 @@ function invalidMoment(text: string): SkeinError {
   const message = `Invalid time '${text}'; expected for example 14:32, '10m ago', 2026-11-22T18:30:00Z or a revision`;
   return new SkeinError('invalid_request', message, { field: 'at' });
 }
+
+/** For an option such as `--ttl`, which may be absent. */
+export function optionalDuration(text: string | undefined, field: string): number | undefined {
+  return text === undefined ? undefined : parseDuration(text, field);
+}

@@ -27,13 +27,10 @@ const route = '/v1/networks/{network}/policy';
 
 export async function list({ api, out }: Session, network: string) {
   const found = await api.get(route, { network });
-  out.show(found, () =>
-    out.table(
-      ['rule', 'from', 'to', 'ports'],
-      found.rules.map(({ name, from, to, ports }) => [name, from, to, ports?.join(', ') ?? 'any']),
-      `no rules; add one with \`skein policy allow ${found.network}\``,
-    ),
-  );
+  const rows = found.rules.map(({ name, from, to, ports }) => {
+    return { rule: name, from, to, ports: ports?.join(', ') ?? 'any' };
+  });
+  out.showTable(found, rows, `no rules; add one with \`skein policy allow ${found.network}\``);
   if (found.changed) out.note(`last changed ${causeText(found.changed)}`);
   for (const note of notesOf(found)) out.note(note);
 }
@@ -66,11 +63,8 @@ export async function apply(
 ) {
   const { readPolicyFile } = await import('./policy-file');
   const { rules, located } = readPolicyFile(only('file', file), network);
-  await show(
-    session,
-    query,
-    session.api.post(route, { rules }, { network, ...query }).catch(located),
-  );
+  const changing = session.api.post(route, { rules }, { network, ...query });
+  await show(session, query, changing.catch(located));
 }
 
 /** A second value would silently replace the first. */
@@ -88,14 +82,12 @@ async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promi
     ...added.map((each) => ({ name: each.name, text: colors.green(`+ ${ruleLine(each)}`) })),
   ].sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   const kept = rule && lines.length === 0 ? [`  ${ruleLine(rule)}`] : [];
-  out.show(changed, () =>
-    [
-      ...kept,
-      ...lines.map(({ text }) => text),
-      ...refusedLines(out, changed),
-      summary(changed, dryRun),
-    ].join('\n'),
-  );
+  out.show(changed, () => [
+    ...kept,
+    ...lines.map(({ text }) => text),
+    ...refusedLines(out, changed),
+    summary(changed, dryRun),
+  ]);
   for (const { host, message, code } of hostFaults) {
     warn(out, `${host} failed to program it: ${message} (${code})`);
   }
@@ -109,12 +101,7 @@ function refusedLines(out: Session['out'], { refused }: Changed): string[] {
     return ['no connection was seen lately, so these rules are untested'];
   if (refused.flows.length === 0)
     return ['these rules allow every connection that was seen lately'];
-  return [
-    '',
-    'seen lately, and not allowed by these rules:',
-    flowTable(out, refused.flows, ''),
-    '',
-  ];
+  return [`\nseen lately, and not allowed by these rules:\n${flowTable(out, refused.flows, '')}\n`];
 }
 
 function summary(

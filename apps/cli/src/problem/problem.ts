@@ -14,19 +14,19 @@ export async function list({ api, out }: Session) {
   ]);
   const present = new Set(problems.map(keyOf));
   const idle = mutes.filter((given) => !present.has(keyOf(given)));
-  out.show({ problems, mutes }, () =>
-    out.table(
-      ['code', 'subject', 'state', 'since', 'detail'],
-      [
-        ...problems.map((problem) => {
-          const { code, subject, since, detail } = problem;
-          return [code, subject, stateText(problem), time(since), printableLine(detail)];
-        }),
-        ...idle.map(({ code, subject }) => [code, subject, 'muted', undefined, 'not present now']),
-      ],
-      'no problems',
-    ),
-  );
+  const rows = problems.map((problem) => {
+    const { code, subject, since, detail } = problem;
+    return {
+      code,
+      subject,
+      state: stateText(problem),
+      since: time(since),
+      detail: printableLine(detail),
+    };
+  });
+  for (const { code, subject } of idle)
+    rows.push({ code, subject, state: 'muted', since: undefined, detail: 'not present now' });
+  out.showTable({ problems, mutes }, rows, 'no problems');
 }
 
 function stateText({ severity, isMuted, isNote }: Problem): string {

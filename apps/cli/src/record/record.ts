@@ -13,13 +13,9 @@ const route = '/v1/networks/{network}/records';
 
 export async function list({ api, out }: Session, network: string) {
   const records = await api.list(route, 'records', { network });
-  out.show({ records }, () =>
-    out.table(
-      ['name', 'leads to'],
-      records.map(({ name, targets }) => [name, targets.join(', ')]),
-      `no records; add one with \`skein record add ${network} NAME TARGET\``,
-    ),
-  );
+  const rows = records.map(({ name, targets }) => ({ name, 'leads to': targets.join(', ') }));
+  const none = `no records; add one with \`skein record add ${network} NAME TARGET\``;
+  out.showTable({ records }, rows, none);
 }
 
 export function add(
@@ -42,12 +38,10 @@ async function change({ api, out }: Session, network: string, body: object, { wa
   const { added, removed, recordCount, behind, warnings } = changed;
   const lineOf = ({ name, targets }: RecordView): string => `${name} → ${targets.join(', ')}`;
   const same = added.length + removed.length === 0 ? 'nothing to change: ' : '';
-  out.show(changed, () =>
-    [
-      ...removed.map((record) => colors.red(`- ${lineOf(record)}`)),
-      ...added.map((record) => colors.green(`+ ${lineOf(record)}`)),
-      `${same}${changed.network} has ${counted(recordCount, 'record')}, ${programmedText(behind)}`,
-    ].join('\n'),
-  );
+  out.show(changed, () => [
+    ...removed.map((record) => colors.red(`- ${lineOf(record)}`)),
+    ...added.map((record) => colors.green(`+ ${lineOf(record)}`)),
+    `${same}${changed.network} has ${counted(recordCount, 'record')}, ${programmedText(behind)}`,
+  ]);
   for (const warning of warnings) warn(out, warning);
 }

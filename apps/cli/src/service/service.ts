@@ -26,33 +26,29 @@ export interface ServiceFlags {
   readonly removeLabel?: string[];
 }
 
+const route = '/v1/networks/{network}/services/{service}';
+
 export async function list({ api, out }: Session, network: string) {
   const services = await api.list('/v1/networks/{network}/services', 'services', { network });
-  out.show({ services }, () =>
-    out.table(
-      ['service', 'live', 'suspended', 'backends', 'declared', 'addresses', 'ports', 'expires'],
-      services.map((each) => [
-        each.name,
-        each.live,
-        each.suspended,
-        each.backends
-          .map(({ name, sharedName, host }) =>
-            shownNameOf({ name, host, shared: { name: sharedName } }),
-          )
-          .join(', '),
-        time(each.declared?.at),
-        each.addresses?.join(', '),
-        portsText(each.publishing),
-        time(each.expiresAt),
-      ]),
-      'no services; create one with `skein attach … --service <name>`',
-    ),
-  );
+  const nameOf = ({ name, sharedName, host }: ServiceView['backends'][number]): string =>
+    shownNameOf({ name, host, shared: { name: sharedName } });
+  const rows = services.map((each) => ({
+    service: each.name,
+    live: each.live,
+    suspended: each.suspended,
+    backends: each.backends.map(nameOf).join(', '),
+    declared: time(each.declared?.at),
+    addresses: each.addresses?.join(', '),
+    ports: portsText(each.publishing),
+    expires: time(each.expiresAt),
+  }));
+  const none = 'no services; create one with `skein attach … --service <name>`';
+  out.showTable({ services }, rows, none);
 }
 
 export async function show(session: Session, network: string, service: string) {
   const { api, out } = session;
-  const found = await api.get('/v1/networks/{network}/services/{service}', { network, service });
+  const found = await api.get(route, { network, service });
   const subject = `${found.network}/${found.name}`;
   await showWithProblems(session, found, { subject }, () => describe(found, out));
 }
@@ -68,12 +64,10 @@ export async function declare(
   const body = { name, labels: flags.label, options };
   const made = await api.post('/v1/networks/{network}/services', body, { network });
   const addresses = made.addresses?.length ? ` with ${made.addresses.join(', ')}` : '';
-  out.show(made, () =>
-    [
-      `service ${name} created at revision ${made.revision}${addresses}`,
-      ...warningLines(made),
-    ].join('\n'),
-  );
+  out.show(made, () => [
+    `service ${name} created at revision ${made.revision}${addresses}`,
+    ...warningLines(made),
+  ]);
 }
 
 export async function update(
@@ -87,8 +81,7 @@ export async function update(
     throw new SkeinError('invalid_request', message);
   }
   const body = { options: optionsOf(flags), labels: labelChanges(flags) };
-  const place = '/v1/networks/{network}/services/{service}';
-  const changed = await api.patch(place, body, { network, service });
+  const changed = await api.patch(route, body, { network, service });
   out.show(changed, () => describe(changed, out));
 }
 
@@ -99,10 +92,7 @@ export async function withdraw(
   { yes = false }: { yes?: boolean },
 ) {
   if (!(await demandConsent(`Delete service ${service} of ${network}?`, yes))) return;
-  const gone = await api.delete('/v1/networks/{network}/services/{service}', {
-    network,
-    service,
-  });
+  const gone = await api.delete(route, { network, service });
   out.show(gone, () => `service ${service} deleted at revision ${gone.revision}`);
 }
 
@@ -151,16 +141,13 @@ function describe(service: ServiceView, out: Session['out']): string {
     ['expires', expiresAt && `${time(expiresAt)}, unless it gets a backend`],
     ['revision', service.revision],
   ]);
-  const backends = out.table(
-    ['backend', 'host', 'addresses', 'state', 'reason'],
-    service.backends.map((each) => [
-      each.sharedName ?? each.name,
-      each.host,
-      each.addresses.join(', '),
-      each.state,
-      reasonText(each),
-    ]),
-    'no backends',
-  );
+  const rows = service.backends.map((each) => ({
+    backend: each.sharedName ?? each.name,
+    host: each.host,
+    addresses: each.addresses.join(', '),
+    state: each.state,
+    reason: reasonText(each),
+  }));
+  const backends = out.tableOf(rows, 'no backends');
   return [facts, backends, warningLines(service).join('\n')].filter(Boolean).join('\n\n');
 }

@@ -106,11 +106,8 @@ export async function init(out: Output, given: InitOptions): Promise<void> {
   );
   await untilListed(steps, api, host, existing !== undefined && hasMoved(existing.host, host));
   const runtimes = await connectRuntimes(steps, docker);
-  const {
-    clusterToken: token,
-    id,
-    expiresAt,
-  } = await replaceFirstToken(firstTokenClient(managerGateway()));
+  const first = await replaceFirstToken(firstTokenClient(managerGateway()));
+  const { clusterToken: token, id, expiresAt } = first;
   const awaited = (await api.list('/v1/hosts', 'hosts'))
     .filter(
       (each) => each.id !== hostId && each.faults?.some(({ code }) => code === 'report_missing'),
@@ -119,20 +116,18 @@ export async function init(out: Output, given: InitOptions): Promise<void> {
   const isNew = existing === undefined;
   const result = { isNew, hostId, address, ports, runtimes, token, tokenId: id, expiresAt };
   const more = { recoveryKey: recoveryKey?.text, awaited, warnings: steps.warnings };
-  steps.out.show({ ...result, ...more }, () =>
-    [
-      '',
-      `${plan.outcome}, run there:`,
-      '',
-      `  ${colors.bold(`skein join ${token}`)}`,
-      '',
-      `The token is valid for 24 hours${isNew ? '' : ', and replaces the one that init printed before'}.`,
-      ...(awaited.length > 0 ? awaitedLines(awaited) : []),
-      ...(recoveryKey === undefined ? [] : ['', ...recoveryKeyLines(recoveryKey.text)]),
-      // An earlier run may have failed before it showed the key.
-      ...(host.store === undefined && !lacksKey ? [lostKeyLine] : []),
-    ].join('\n'),
-  );
+  steps.out.show({ ...result, ...more }, () => [
+    '',
+    `${plan.outcome}, run there:`,
+    '',
+    `  ${colors.bold(`skein join ${token}`)}`,
+    '',
+    `The token is valid for 24 hours${isNew ? '' : ', and replaces the one that init printed before'}.`,
+    ...(awaited.length > 0 ? awaitedLines(awaited) : []),
+    ...(recoveryKey === undefined ? [] : ['', ...recoveryKeyLines(recoveryKey.text)]),
+    // An earlier run may have failed before it showed the key.
+    host.store === undefined && !lacksKey && lostKeyLine,
+  ]);
 }
 
 const awaitedLines = (hosts: readonly string[]): string[] => [
@@ -142,13 +137,8 @@ const awaitedLines = (hosts: readonly string[]): string[] => [
 
 const lostKeyLine = 'If you do not have the recovery key: skein cluster recovery-key --new';
 
-function demandFittingOptions({
-  restore,
-  store,
-  layout,
-  recoveryKeyFile,
-  bump,
-}: InitOptions): void {
+function demandFittingOptions(options: InitOptions): void {
+  const { restore, store, layout, recoveryKeyFile, bump } = options;
   if (restore !== undefined && layout !== undefined)
     throw invalidField('layout', 'not with --restore, which keeps the layout of the backup');
   if (restore !== undefined && store !== undefined)

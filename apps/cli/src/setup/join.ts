@@ -1,12 +1,9 @@
 // skein join: adds this machine to the cluster of a token. Nothing changes before all checks have passed, and a failure undoes the rest.
 
-import { existsSync } from 'node:fs';
 import { Output } from '@skein/cli-output';
 import { parseClusterToken, SkeinError, type ClusterToken } from '@skein/contracts';
 import {
-  configFolder,
   demandUnused,
-  descriptionName,
   fingerprintOf,
   hasMoved,
   moveHost,
@@ -19,8 +16,8 @@ import {
   type HostSetup,
 } from '@skein/install';
 import { readText } from '@skein/machine';
-import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { isSetUp } from '../client/address';
+import { managerApi } from '../client/api';
 import { agentUnit, askAgent } from '../client/local-agent';
 import { isInCluster } from '../machine/agent-start';
 import { invalidField } from '../framework/invalid-field';
@@ -58,7 +55,7 @@ export async function join(out: Output, given: string | undefined, options: Join
   const mayMove = (to ?? dnsName ?? gossipPort ?? tunnelPort) !== undefined;
   // A host of a cluster needs no token to move.
   const isBare = given === undefined && options.tokenFile === undefined;
-  const needsToken = !(isBare && mayMove && existsSync(`${configFolder}/${descriptionName}`));
+  const needsToken = !(isBare && mayMove && isSetUp());
   const token = needsToken ? parseClusterToken(tokenText(given, options.tokenFile)) : undefined;
   const steps = new Steps(out);
   demandRootAndSystemd();
@@ -71,8 +68,7 @@ export async function join(out: Output, given: string | undefined, options: Join
   if (options.dryRun === true) {
     return steps.out.show({ ...result, warnings }, () => dryRunText(result));
   }
-  if (setup.manager !== undefined)
-    await untilListed(steps, new Api(managerGateway()), setup.host, isMove);
+  if (setup.manager !== undefined) await untilListed(steps, managerApi(), setup.host, isMove);
   const runtimes = await connectRuntimes(steps, await findDocker());
   if (options.manager === true) {
     const promotion = promoteOwnHost(hostId);

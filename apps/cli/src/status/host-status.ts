@@ -24,18 +24,16 @@ export async function hostStatus(json: boolean): Promise<void> {
   const fault = moved && adviceOf('address_gone', moved);
   const trouble = fault ?? (agent === null ? 'the agent does not answer' : agent.trouble);
   const isCutOff = host.role === 'worker' && trouble !== fault && agent?.awaitsRestore !== true;
-  const {
-    faults = [],
-    paths = [],
-    addresses = {},
-    withoutManagerSince,
-    isDrained = false,
-  } = agent ?? {};
+  const { faults = [], paths = [], addresses = {}, withoutManagerSince } = agent ?? {};
+  const isDrained = agent?.isDrained ?? false;
   const problems = agent?.problems?.filter(({ isTentative }) => !isTentative) ?? [];
   const savedState = agent === null ? undefined : savedStateText(agent);
   const { hostId, address, role, clusterId, managers } = host;
   const status = { hostId, address, role, clusterId, managers, isUp: trouble === undefined };
   const broken = paths.filter(({ state }) => state !== 'ok').map((path) => path.host);
+  const states = units.map(
+    ({ unit, state }) => `${unit.replace(/^skein.|\.service$/g, '')} ${state}`,
+  );
   const rows = [
     ['host', `${hostId} at ${address}, a ${role} of cluster ${clusterId}`],
     ['state', trouble === undefined ? colors.green('up') : colors.red(`not up: ${trouble}`)],
@@ -48,12 +46,7 @@ export async function hostStatus(json: boolean): Promise<void> {
       : []),
     ['managers', managers.map((each) => `${each.id} (${each.address})`).join(', ')],
     ...(isCutOff ? [['', movedManagersHint]] : []),
-    [
-      'units',
-      units
-        .map(({ unit, state }) => `${unit.replace(/^skein.|\.service$/g, '')} ${state}`)
-        .join(', '),
-    ],
+    ['units', states.join(', ')],
     ...Object.entries(addresses).map(([name, held]) => ['network', `${name}: ${heldText(held)}`]),
     ...faults
       .filter((fault) => !isDrained || !isDrainFault(fault))
@@ -61,18 +54,8 @@ export async function hostStatus(json: boolean): Promise<void> {
     ...problems.map(({ detail }) => ['problem', detail]),
     ...(broken.length === 0 ? [] : [['paths', `broken to ${broken.join(', ')}: see skein doctor`]]),
   ];
-  new Output(json).show(
-    {
-      ...status,
-      trouble,
-      withoutManagerSince,
-      isDrained,
-      units,
-      faults,
-      problems,
-      paths,
-      addresses,
-    },
-    () => rows.map(([name = '', text]) => `${colors.dim(name.padEnd(9))} ${text}`).join('\n'),
+  const more = { withoutManagerSince, isDrained, units, faults, problems, paths, addresses };
+  new Output(json).show({ ...status, trouble, ...more }, () =>
+    rows.map(([name = '', text]) => `${colors.dim(name.padEnd(9))} ${text}`),
   );
 }

@@ -1,8 +1,9 @@
 // skein token …: API tokens for the gateway.
 
 import { shellCommand } from '@skein/basics';
-import { parseBytes, parseDuration, time } from '@skein/cli-output';
+import { parseBytes, time } from '@skein/cli-output';
 import { demandConsent, type Session } from '../framework/session';
+import { optionalDuration } from '../output/moment';
 import { idOfToken } from './find-token';
 
 interface CreateOptions {
@@ -17,40 +18,29 @@ export async function create({ api, out }: Session, name: string, options: Creat
   const made = await api.post('/v1/tokens', {
     name,
     role,
-    ...(ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') }),
-    ...(rate === undefined ? {} : { requestsPerSecond: rate }),
-    ...(maxBody === undefined ? {} : { maxBodyBytes: parseBytes(maxBody, 'max-body') }),
+    ttlMs: optionalDuration(ttl, 'ttl'),
+    requestsPerSecond: rate,
+    maxBodyBytes: maxBody === undefined ? undefined : parseBytes(maxBody, 'max-body'),
   });
   const until =
     made.expiresAt === undefined ? 'valid until revoked' : `valid until ${time(made.expiresAt)}`;
-  out.show(made, () =>
-    [
-      made.token,
-      '',
-      `${role} ${made.name} (${made.id}), ${until}; it is not shown again`,
-      'use it as SKEIN_TOKEN on the command line, or as the HTTP header Authorization: Bearer <token>',
-    ].join('\n'),
-  );
+  out.show(made, () => [
+    made.token,
+    '',
+    `${role} ${made.name} (${made.id}), ${until}; it is not shown again`,
+    'use it as SKEIN_TOKEN on the command line, or as the HTTP header Authorization: Bearer <token>',
+  ]);
 }
 
 export async function list({ api, out }: Session) {
   const tokens = await api.list('/v1/tokens', 'tokens');
-  out.show({ tokens }, () =>
-    out.table(
-      ['id', 'name', 'role', 'state', 'created', 'by', 'expires', 'last used'],
-      tokens.map((each) => [
-        each.id,
-        each.name,
-        each.role,
-        each.state,
-        time(each.created.at),
-        each.by,
-        time(each.expiresAt),
-        time(each.lastUsedAt),
-      ]),
-      'no tokens except those in the configuration; create one with `skein token create <name> --role viewer`',
-    ),
-  );
+  const rows = tokens.map(({ id, name, role, state, created, by, expiresAt, lastUsedAt }) => {
+    const later = { expires: time(expiresAt), 'last used': time(lastUsedAt) };
+    return { id, name, role, state, created: time(created.at), by, ...later };
+  });
+  const none =
+    'no tokens except those in the configuration; create one with `skein token create <name> --role viewer`';
+  out.showTable({ tokens }, rows, none);
 }
 
 export async function revoke(

@@ -2,8 +2,7 @@
 
 import type { ManagerNeeds } from '@skein/install';
 import { homeFolder } from '@skein/machine';
-import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { managerApi } from '../client/api';
 import { ownAddresses } from '../machine/choices';
 import { demandManagerPorts } from '../machine/ports';
 import { demandManagerPrograms, findNatsServer, findRoutePings } from '../machine/manager-programs';
@@ -21,7 +20,7 @@ export const managerNeeds: ManagerNeeds = {
   fetchAccess,
   // The gateway is ready when it reaches the leader through NATS.
   async untilReady() {
-    const api = new Api(managerGateway(), 1);
+    const api = managerApi(1);
     await untilAnswered(() => api.get('/readyz'));
   },
 };

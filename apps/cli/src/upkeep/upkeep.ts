@@ -4,13 +4,12 @@ import { Output } from '@skein/cli-output';
 import { runUpkeep } from '@skein/install';
 import { stderr } from '@skein/machine';
 import { backup } from '../backup/backup';
-import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { Api, managerApi } from '../client/api';
 import { untilAnswered } from '../client/until-answered';
 import { managerNeeds } from './manager-needs';
 
 /** The token and the certificate may change during the upkeep. */
-const gateway = (): Api => new Api(managerGateway(), 1);
+const gateway = (): Api => managerApi(1);
 
 export async function upkeep(): Promise<void> {
   const faults = await runUpkeep({

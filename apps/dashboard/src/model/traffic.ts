@@ -2,6 +2,7 @@
 // reading. Pure.
 
 import type { Traffic } from '@skein/contracts';
+import { ratesBetween, wayKey } from '@skein/gateway-client';
 
 export interface Rate {
   readonly framesPerSecond: number;
@@ -11,31 +12,13 @@ export interface Rate {
 /** By `${networkId} ${from} ${to}`, from the first host to the second. */
 export type Rates = ReadonlyMap<string, Rate>;
 
-type Way = Traffic['ways'][number];
-
-export const wayKey = (networkId: string, from: string, to: string): string =>
-  `${networkId} ${from} ${to}`;
-
 export function ratesOf(former: Traffic | undefined, now: Traffic): Rates {
-  const before = new Map(
-    former?.ways.map((way) => [wayKey(way.networkId, way.from, way.to), way] as const),
-  );
   return new Map(
-    now.ways.flatMap((way): [string, Rate][] => {
-      const key = wayKey(way.networkId, way.from, way.to);
-      const rate = rateOf(before.get(key), way);
-      return rate === undefined ? [] : [[key, rate]];
-    }),
+    ratesBetween(former, now).map(({ networkId, from, to, framesPerSecond, bytesPerSecond }) => [
+      wayKey(networkId, from, to),
+      { framesPerSecond, bitsPerSecond: 8 * bytesPerSecond },
+    ]),
   );
-}
-
-function rateOf(former: Way | undefined, now: Way): Rate | undefined {
-  if (former === undefined || now.at <= former.at || now.frames < former.frames) return undefined;
-  const seconds = (now.at - former.at) / 1_000;
-  return {
-    framesPerSecond: (now.frames - former.frames) / seconds,
-    bitsPerSecond: (8 * (now.bytes - former.bytes)) / seconds,
-  };
 }
 
 /** Both directions of a tunnel together; undefined if neither is known. */

@@ -6,4 +6,5 @@ export { readEvents, type StreamedEvent } from './event-stream';
 export { outageStatuses, type HttpReply, type HttpRequest, type SendHttp } from './http';
 export type * from './replies';
 export { portsText, reasonText, serviceWarnings } from './service-text';
+export { ratesBetween, wayKey } from './traffic-rates';
 export { coverageWarnings, verdictText } from './flow-text';

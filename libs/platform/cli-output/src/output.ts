@@ -19,6 +19,19 @@ export interface Bar {
   end(): void;
 }
 
+/** A row of a table: its cells by the titles of their columns. */
+export type Row = Readonly<Record<string, Cell>>;
+
+/** A text, or its lines. `false` and `undefined` stand for a line that is left out. */
+export type Lines = string | readonly (string | false | undefined)[];
+
+export function joinLines(lines: Lines): string {
+  return [lines]
+    .flat()
+    .filter((line) => typeof line === 'string')
+    .join('\n');
+}
+
 export class Output {
   readonly json: boolean;
 
@@ -27,8 +40,13 @@ export class Output {
   }
 
   /** Prints the value as JSON with `--json`, otherwise the text from `render`. */
-  show<T>(value: T, render: (value: T) => string): void {
-    this.line(this.json ? JSON.stringify(value, null, 2) : render(value));
+  show<T>(value: T, render: (value: T) => Lines): void {
+    this.line(this.json ? JSON.stringify(value, null, 2) : joinLines(render(value)));
+  }
+
+  /** Like `show`, for a text that is one table. `none` is shown if there are no rows. */
+  showTable(value: unknown, rows: readonly Row[], none: string): void {
+    this.show(value, () => this.tableOf(rows, none));
   }
 
   /** Like `show`, for stored text that scripts read: only a terminal gets its control characters escaped. */
@@ -48,6 +66,11 @@ export class Output {
 
   table(head: readonly string[], rows: readonly (readonly Cell[])[], none: string): string {
     return rows.length === 0 ? colors.dim(none) : table(head, rows, stdout.columns);
+  }
+
+  /** Like `table`, for rows that name their columns. All rows must have the same, in one order. */
+  tableOf(rows: readonly Row[], none: string): string {
+    return this.table(Object.keys(rows[0] ?? {}), rows.map(Object.values), none);
   }
 
   /** Replaces the content of a terminal. Without one, prints the text below the last one. */

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import type { Traffic } from '@skein/contracts';
-import { ratesBetween } from './host-traffic';
+import { ratesBetween } from './traffic-rates';
 
 const read = (at: number, ways: [from: string, frames: number, bytes: number][]): Traffic => ({
   revision: 1,
