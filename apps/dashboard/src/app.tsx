@@ -1,6 +1,14 @@
 // The page: asks for a token if it has none, then shows the view that the URL names.
 
-import { lazy, Suspense, useCallback, useEffect, useState, type ComponentType } from 'react';
+import {
+  lazy,
+  Suspense,
+  useCallback,
+  useEffect,
+  useState,
+  useSyncExternalStore,
+  type ComponentType,
+} from 'react';
 import { GatewayClient } from '@skein/gateway-client';
 import { Frame, type ViewEntry } from './frame';
 import { Live } from './gateway/live';
@@ -119,7 +127,7 @@ export function App() {
 }
 
 function Shown({ onLeave }: { readonly onLeave: (why?: string) => void }) {
-  const view = useView();
+  const view = viewOf(useSyncExternalStore(followHash, () => window.location.hash));
   // The managers may answer while the services that list the hosts and networks do not.
   const hasData = useLive().isLoaded || view.path === 'raft';
   return (
@@ -131,12 +139,7 @@ function Shown({ onLeave }: { readonly onLeave: (why?: string) => void }) {
   );
 }
 
-function useView(): View {
-  const [view, setView] = useState(() => viewOf(window.location.hash));
-  useEffect(() => {
-    const follow = () => setView(viewOf(window.location.hash));
-    window.addEventListener('hashchange', follow);
-    return () => window.removeEventListener('hashchange', follow);
-  }, []);
-  return view;
+function followHash(onChange: () => void): () => void {
+  window.addEventListener('hashchange', onChange);
+  return () => window.removeEventListener('hashchange', onChange);
 }

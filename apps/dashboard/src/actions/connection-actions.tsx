@@ -4,7 +4,7 @@ import type { GatewayClient } from '@skein/gateway-client';
 import { shownNameOf } from '@skein/share';
 import type { Endpoint } from '../model/world';
 import type { Action } from '../parts/action-dialog';
-import { StateMark } from '../parts/state-mark';
+import { StateLine } from '../parts/state-mark';
 
 export function tryConnection(client: GatewayClient, source: Endpoint, target: Endpoint): Action {
   return {
@@ -26,9 +26,7 @@ export function tryConnection(client: GatewayClient, source: Endpoint, target: E
       const { ok, connection } = await client.post('/v1/explain:connect', body, {}, key);
       return (
         <>
-          <p>
-            <StateMark tone={ok ? 'good' : 'bad'}>{connection.outcome}</StateMark>
-          </p>
+          <StateLine tone={ok ? 'good' : 'bad'}>{connection.outcome}</StateLine>
           <p>{connection.detail}.</p>
         </>
       );

@@ -1,9 +1,9 @@
 // The dialogs to attach and detach endpoints. They use the same terms as `skein attach` and `skein detach`.
 
 import type { AttachedEndpoint, GatewayClient } from '@skein/gateway-client';
-import { byName, type Endpoint, type Host, type World } from '../model/world';
+import { byName, networkName, type Endpoint, type Host, type World } from '../model/world';
 import type { Action } from '../parts/action-dialog';
-import { StateMark } from '../parts/state-mark';
+import { StateLine, StateMark } from '../parts/state-mark';
 
 const address = 'addresses.0';
 const netns = 'sandbox.netns';
@@ -75,32 +75,25 @@ const isOpen = ({ state, isDraining }: Host): boolean => state === 'up' && isDra
 
 function Attached({ endpoint }: { readonly endpoint: AttachedEndpoint }) {
   const { name, network, host, addresses, behind, faults = [], hostFaults = [] } = endpoint;
+  const failures = [
+    ...faults.map(({ message }) => `${host} failed to create the interface: ${message}`),
+    ...hostFaults
+      .filter((fault) => fault.host !== host || faults.length === 0)
+      .map((fault) => `${fault.host} failed to program network ${network}: ${fault.message}`),
+  ];
   return (
     <>
       <p>
         <b>{name}</b> is attached to <b>{network}</b> on <b>{host}</b> with {addresses.join(', ')}.
       </p>
-      {behind.length === 0 ? null : (
-        <p>
-          <StateMark tone="warn">Not yet programmed on {behind.join(', ')}</StateMark>
-        </p>
+      {behind.length > 0 && (
+        <StateLine tone="warn">Not yet programmed on {behind.join(', ')}</StateLine>
       )}
-      {faults.map(({ message }) => (
-        <p key={message}>
-          <StateMark tone="bad">
-            {host} failed to create the interface: {message}
-          </StateMark>
-        </p>
+      {failures.map((text) => (
+        <StateLine key={text} tone="bad">
+          {text}
+        </StateLine>
       ))}
-      {hostFaults
-        .filter((fault) => fault.host !== host || faults.length === 0)
-        .map((fault) => (
-          <p key={fault.host}>
-            <StateMark tone="bad">
-              {fault.host} failed to program network {network}: {fault.message}
-            </StateMark>
-          </p>
-        ))}
     </>
   );
 }
@@ -108,7 +101,7 @@ function Attached({ endpoint }: { readonly endpoint: AttachedEndpoint }) {
 export function detachEndpoint(client: GatewayClient, world: World, endpoint: Endpoint): Action {
   const { id, name, networkId, addresses } = endpoint;
   return {
-    title: `Detach ${name} from ${world.networks.get(networkId)?.name ?? networkId}?`,
+    title: `Detach ${name} from ${networkName(world, networkId)}?`,
     verb: 'Detach',
     preview: () => (
       <p>

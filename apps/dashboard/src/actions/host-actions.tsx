@@ -2,14 +2,12 @@
 
 import type { GatewayClient } from '@skein/gateway-client';
 import { namesText } from '../model/names-text';
-import type { Host, World } from '../model/world';
-import type { Action } from '../parts/action-dialog';
+import { networkName, type Host, type World } from '../model/world';
+import { noResult, type Action } from '../parts/action-dialog';
 
 export function drainHost(client: GatewayClient, world: World, host: Host): Action {
   const held = [...world.endpoints.values()].filter((endpoint) => endpoint.host === host.id);
-  const names = held.map(
-    ({ name, networkId }) => `${name} on ${world.networks.get(networkId)?.name ?? networkId}`,
-  );
+  const names = held.map(({ name, networkId }) => `${name} on ${networkName(world, networkId)}`);
   return {
     title: `Drain host ${host.name}?`,
     verb: 'Drain',
@@ -20,10 +18,7 @@ export function drainHost(client: GatewayClient, world: World, host: Host): Acti
       </p>
     ),
     progress: () => `draining ${host.name}`,
-    run: async () => {
-      await client.post('/v1/hosts/{host}:drain', {}, { host: host.id });
-      return undefined;
-    },
+    run: () => client.post('/v1/hosts/{host}:drain', {}, { host: host.id }).then(noResult),
   };
 }
 
@@ -33,9 +28,6 @@ export function undrainHost(client: GatewayClient, host: Host): Action {
     verb: 'Undrain',
     preview: () => <p>{host.name} accepts new endpoints again.</p>,
     progress: () => `undraining ${host.name}`,
-    run: async () => {
-      await client.post('/v1/hosts/{host}:undrain', {}, { host: host.id });
-      return undefined;
-    },
+    run: () => client.post('/v1/hosts/{host}:undrain', {}, { host: host.id }).then(noResult),
   };
 }

@@ -3,7 +3,7 @@
 import type { GatewayClient } from '@skein/gateway-client';
 import { namesText } from '../model/names-text';
 import { isSuspended, type Network, type World } from '../model/world';
-import type { Action } from '../parts/action-dialog';
+import { noResult, type Action } from '../parts/action-dialog';
 
 const subnet = 'subnets.0.cidr';
 
@@ -68,10 +68,9 @@ export function deleteNetwork(client: GatewayClient, world: World, network: Netw
       </p>
     ),
     progress: () => `deleting ${network.name}`,
-    run: async ({ force }) => {
+    run: ({ force }) => {
       const query = { network: network.id, ...(force === 'yes' ? { force: true } : {}) };
-      await client.delete('/v1/networks/{network}', query);
-      return undefined;
+      return client.delete('/v1/networks/{network}', query).then(noResult);
     },
   };
 }

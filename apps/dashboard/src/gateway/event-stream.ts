@@ -17,19 +17,16 @@ export interface StreamListener {
 }
 
 export class EventStream {
-  readonly #client: Pick<GatewayClient, 'open'>;
-  readonly #listener: StreamListener;
   readonly #closed = new AbortController();
-  #after: number;
   #attempt = 0;
   #endPause: () => void = () => undefined;
 
   /** `after`: the stream starts after this revision. */
-  constructor(client: Pick<GatewayClient, 'open'>, after: number, listener: StreamListener) {
-    this.#client = client;
-    this.#after = after;
-    this.#listener = listener;
-  }
+  constructor(
+    private readonly client: Pick<GatewayClient, 'open'>,
+    private after: number,
+    private readonly listener: StreamListener,
+  ) {}
 
   async run(): Promise<void> {
     while (!this.#closed.signal.aborted) {
@@ -37,7 +34,7 @@ export class EventStream {
       if (this.#closed.signal.aborted) return;
       const waitMs = backoffMs(this.#attempt, Math.random());
       this.#attempt += 1;
-      this.#listener.lost(error);
+      this.listener.lost(error);
       await this.#pause(waitMs);
     }
   }
@@ -63,14 +60,14 @@ export class EventStream {
     resetTimer();
     try {
       const signal = AbortSignal.any([this.#closed.signal, silence.signal]);
-      const after = { 'last-event-id': String(this.#after) };
-      const reply = await this.#client.open('/v1/events', {}, signal, 'text/event-stream', after);
+      const after = { 'last-event-id': String(this.after) };
+      const reply = await this.client.open('/v1/events', {}, signal, 'text/event-stream', after);
       this.#attempt = 0;
-      this.#listener.opened();
+      this.listener.opened();
       for await (const received of readEvents(reply)) {
         resetTimer();
-        for (const { id = this.#after } of received) this.#after = id;
-        if (received.length > 0) this.#listener.heard(received.map(({ event }) => event));
+        for (const { id = this.after } of received) this.after = id;
+        if (received.length > 0) this.listener.heard(received.map(({ event }) => event));
       }
       return new SkeinError('unavailable', 'The gateway closed the event stream');
     } finally {

@@ -87,16 +87,11 @@ function blocksOf(
   const shown = cidrOf(part);
   const prefixLength = shown.prefixLength + blockBits;
   const size = cidrSize(subnetAt(shown, { prefixLength, index: 0n }));
-  const counts = new Map<bigint, { held: number; resting: number }>();
-  for (const { holding, at } of known) {
-    const index = offsetOf(shown, at) / size;
-    const count = counts.get(index) ?? { held: 0, resting: 0 };
-    if (holding.state === 'held') count.held += 1;
-    else count.resting += 1;
-    counts.set(index, count);
-  }
+  const byBlock = Map.groupBy(known, ({ at }) => offsetOf(shown, at) / size);
   const blocks = Array.from({ length: 2 ** blockBits }, (_, index): Block => {
-    const { held = 0, resting = 0 } = counts.get(BigInt(index)) ?? {};
+    const inBlock = byBlock.get(BigInt(index)) ?? [];
+    const held = inBlock.filter(({ holding }) => holding.state === 'held').length;
+    const resting = inBlock.length - held;
     return {
       cidr: cidrText(subnetAt(shown, { prefixLength, index: BigInt(index) })),
       held,

@@ -119,29 +119,21 @@ function assignSlots(
   former: ReadonlyMap<string, Slot>,
 ): Map<string, Slot> {
   const slots = new Map<string, Slot>();
-  const taken = new Map<string, Set<number>>();
+  const taken = new Map(items.map(({ owner }) => [owner, new Set<number>()]));
   for (const { id, owner } of items) {
     const slot = former.get(id);
     if (slot?.owner !== owner) continue;
     slots.set(id, slot);
-    takenOf(taken, owner).add(slot.index);
+    taken.get(owner)?.add(slot.index);
   }
   for (const { id, owner } of items.filter((item) => !slots.has(item.id))) {
-    const used = takenOf(taken, owner);
+    const used = taken.get(owner) ?? new Set();
     let index = 0;
     while (used.has(index)) index += 1;
     used.add(index);
     slots.set(id, { owner, index });
   }
   return slots;
-}
-
-function takenOf<Item>(taken: Map<string, Set<Item>>, key: string): Set<Item> {
-  const known = taken.get(key);
-  if (known !== undefined) return known;
-  const made = new Set<Item>();
-  taken.set(key, made);
-  return made;
 }
 
 /** Puts each cell below the shortest column. `heights` are in lines; a free slot keeps one. */
@@ -232,12 +224,9 @@ export interface Tunnel {
 
 /** For each network, a tunnel between each two of its hosts. */
 export function tunnelsOf({ endpoints, networks }: World): Tunnel[] {
-  const participants = new Map<string, Set<string>>();
-  for (const { networkId, host } of endpoints.values()) {
-    if (networks.has(networkId)) takenOf(participants, networkId).add(host);
-  }
-  return [...participants].flatMap(([networkId, hosts]) => {
-    const sorted = [...hosts].sort();
+  const known = [...endpoints.values()].filter(({ networkId }) => networks.has(networkId));
+  return [...Map.groupBy(known, ({ networkId }) => networkId)].flatMap(([networkId, members]) => {
+    const sorted = [...new Set(members.map(({ host }) => host))].sort();
     return sorted.flatMap((from, index) =>
       sorted
         .slice(index + 1)

@@ -5,18 +5,14 @@ import type { ClusterStatus, MemberStatus } from '@skein/contracts';
 
 export type RaftRole = MemberStatus['role'] | 'unknown';
 
-export interface Manager {
-  readonly id: string;
+type Reported = 'id' | 'matchIndex' | 'healthy' | 'diskLatencyMs' | 'snapshotIndex' | 'version';
+
+export interface Manager extends Pick<MemberStatus, Reported> {
   readonly role: RaftRole;
   /** The highest term that was reported for it. */
   readonly term: number;
-  readonly matchIndex: number;
-  readonly healthy: boolean;
   readonly isVoter: boolean;
   readonly isRecovering: boolean;
-  readonly diskLatencyMs: number | undefined;
-  readonly snapshotIndex: number | undefined;
-  readonly version: string | undefined;
   /** Its own latest status. Undefined: not requested yet. Null: no answer. */
   readonly own:
     | Pick<ClusterStatus, 'role' | 'term' | 'lastIndex' | 'commitIndex'>
@@ -83,22 +79,13 @@ export const emptyRaft: Raft = {
 const maxSamples = 180;
 const maxElections = 50;
 
-export type RaftObservation =
-  | { readonly kind: 'cluster'; readonly at: number; readonly status: ClusterStatus }
-  | { readonly kind: 'noLeader'; readonly at: number }
-  | {
-      readonly kind: 'replica';
-      readonly at: number;
-      readonly id: string;
-      /** Null: it does not answer. */
-      readonly status: ClusterStatus | null;
-    }
-  | {
-      readonly kind: 'leaderChanged';
-      readonly at: number;
-      readonly term: number;
-      readonly leaderId: string | null;
-    };
+export type RaftObservation = { readonly at: number } & (
+  | { readonly kind: 'cluster'; readonly status: ClusterStatus }
+  | { readonly kind: 'noLeader' }
+  // The status is null if the replica does not answer.
+  | { readonly kind: 'replica'; readonly id: string; readonly status: ClusterStatus | null }
+  | { readonly kind: 'leaderChanged'; readonly term: number; readonly leaderId: string | null }
+);
 
 export function afterObservation(raft: Raft, observation: RaftObservation): Raft {
   switch (observation.kind) {
@@ -182,10 +169,9 @@ function afterReplica(raft: Raft, id: string, status: ClusterStatus | null, at: 
 }
 
 function elected(raft: Raft, leaderId: string, term: number, at: number): Raft {
-  const managers = raft.managers.map((manager) => {
-    if (manager.id === leaderId) return { ...manager, role: 'leader' as const, term };
-    return manager.role === 'leader' ? { ...manager, role: 'unknown' as const } : manager;
-  });
+  const managers = raft.managers.map((manager): Manager =>
+    manager.id === leaderId ? { ...manager, role: 'leader', term } : deposed(manager),
+  );
   const next = { ...raft, managers, leaderId, term, leaderlessSince: null };
   if (raft.elections.some((each) => each.term === term)) return next;
   const { leaderlessSince } = raft;
@@ -195,10 +181,11 @@ function elected(raft: Raft, leaderId: string, term: number, at: number): Raft {
   return { ...next, elections: [election, ...raft.elections].slice(0, maxElections) };
 }
 
+const deposed = (manager: Manager): Manager =>
+  manager.role === 'leader' ? { ...manager, role: 'unknown' } : manager;
+
 function leaderless(raft: Raft, at: number): Raft {
-  const managers = raft.managers.map((manager) =>
-    manager.role === 'leader' ? { ...manager, role: 'unknown' as const } : manager,
-  );
+  const managers = raft.managers.map(deposed);
   return { ...raft, managers, leaderId: null, leaderlessSince: raft.leaderlessSince ?? at };
 }
 

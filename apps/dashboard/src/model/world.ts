@@ -3,12 +3,8 @@
 
 import type { EndpointView, HistoryEvent, HostView, NetworkView } from '@skein/contracts';
 
-export type Endpoint = Pick<EndpointView, 'id' | 'networkId' | 'host' | 'name' | 'addresses'> & {
-  readonly service?: string | undefined;
-  readonly shared?: EndpointView['shared'];
-  readonly mac?: string | undefined;
-  readonly container?: EndpointView['container'];
-};
+export type Endpoint = Pick<EndpointView, 'id' | 'networkId' | 'host' | 'name' | 'addresses'> &
+  Partial<Pick<EndpointView, 'service' | 'shared' | 'mac' | 'container'>>;
 
 export type Host = Pick<HostView, 'id' | 'name' | 'state'> & Partial<HostView>;
 export type Network = Pick<NetworkView, 'id' | 'name'> & Partial<NetworkView>;
@@ -21,12 +17,7 @@ export interface World {
   readonly endpoints: ReadonlyMap<string, Endpoint>;
 }
 
-export const emptyWorld: World = {
-  revision: 0,
-  hosts: new Map(),
-  networks: new Map(),
-  endpoints: new Map(),
-};
+export const emptyWorld: World = worldOf({ revision: 0, hosts: [], networks: [], endpoints: [] });
 
 export interface Snapshot {
   /** The lists are read at different revisions. This is the oldest, so some lists may include later events. */
@@ -37,12 +28,7 @@ export interface Snapshot {
 }
 
 export function worldOf({ revision, hosts, networks, endpoints }: Snapshot): World {
-  return {
-    revision,
-    hosts: byId(hosts),
-    networks: byId(networks),
-    endpoints: byId(endpoints),
-  };
+  return { revision, hosts: byId(hosts), networks: byId(networks), endpoints: byId(endpoints) };
 }
 
 /** Why the host failed to program the endpoint or its network. Undefined if no fault is known. */
@@ -140,8 +126,6 @@ function apply(draft: Draft, { type, subject, body, at, revision }: HistoryEvent
     case 'host.removed':
       draft.hosts.delete(subject);
       return;
-    default:
-      return;
   }
 }
 
@@ -149,6 +133,10 @@ function apply(draft: Draft, { type, subject, body, at, revision }: HistoryEvent
 export function needsLists(events: readonly Pick<HistoryEvent, 'type'>[]): boolean {
   return events.some(({ type }) => /^(network|host|endpoint|history)\./.test(type));
 }
+
+/** The id stands in for the name of a network that the world lacks. */
+export const networkName = ({ networks }: World, id: string): string =>
+  networks.get(id)?.name ?? id;
 
 export function isSuspended(world: World, endpoint: Endpoint): boolean {
   return world.hosts.get(endpoint.host)?.state !== 'up';

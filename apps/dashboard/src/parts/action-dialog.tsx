@@ -39,6 +39,9 @@ export interface Action {
   readonly run: (values: Values, key: string) => Promise<ReactNode>;
 }
 
+/** For an action whose dialog closes when it has succeeded. */
+export const noResult = (): undefined => undefined;
+
 type Phase =
   | { readonly kind: 'asking'; readonly errors: FieldErrors }
   | { readonly kind: 'running' }

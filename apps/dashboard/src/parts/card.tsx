@@ -1,6 +1,6 @@
 // A framed part of a view, and rows of figures.
 
-import { useId, type ReactNode } from 'react';
+import { useId, type PropsWithChildren, type ReactNode } from 'react';
 
 export function Card(props: {
   readonly title: string;
@@ -46,13 +46,7 @@ export function Figures({ figures }: { readonly figures: readonly Figure[] }) {
 
 export const Loading = () => <p className="nothing running">Loading</p>;
 
-export function Nothing({
-  title,
-  children,
-}: {
-  readonly title: string;
-  readonly children: ReactNode;
-}) {
+export function Nothing({ title, children }: PropsWithChildren<{ readonly title: string }>) {
   return (
     <div className="nothing">
       <strong>{title}</strong>

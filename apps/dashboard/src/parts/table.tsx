@@ -1,6 +1,7 @@
 // The frame of every table. It scrolls separately from the page, also by keyboard, so that wide tables work on phones.
 
-import type { ReactNode } from 'react';
+import type { ComponentProps, ReactNode } from 'react';
+import { FoundRows } from './found-rows';
 
 interface TableProps {
   readonly label: string;
@@ -23,33 +24,83 @@ export function Table({ label, isTall = false, className, children }: TableProps
   );
 }
 
-interface HeadingsProps {
-  /** A title, or a title with the CSS classes of its column. */
-  readonly columns: readonly (string | readonly [title: string, className: string])[];
-  /** Adds the heading of the column with buttons. */
-  readonly hasActions: boolean;
+export interface Column<Row> {
+  readonly title: string;
+  /** A dash stands for `undefined`. */
+  readonly cell: (row: Row) => ReactNode;
+  /** The CSS classes of its cells. */
+  readonly look?: string;
+  readonly tooltip?: string;
 }
 
-export function Headings({ columns, hasActions }: HeadingsProps) {
+interface ListProps<Row> extends Omit<TableProps, 'children'> {
+  readonly rows: readonly Row[];
+  readonly keyOf: (row: Row) => string;
+  /** The first one names the row. */
+  readonly columns: readonly Column<Row>[];
+  /** The buttons of a row. Without them, the table has no column for buttons. */
+  readonly buttons?: false | ((row: Row) => ReactNode);
+  /** The name of an attribute that gives each row its key. */
+  readonly keyAttribute?: `data-${string}`;
+}
+
+/** The classes that lay out a whole column, with its heading. */
+const layoutOf = (look?: string) => look?.match(/number|spare/g)?.join(' ');
+
+/** A table with a row for each item. */
+export function ListTable<Row>(props: ListProps<Row>) {
+  const { rows, keyOf, columns, buttons, keyAttribute, ...frame } = props;
+  const [first, ...others] = columns;
   return (
-    <thead>
-      <tr>
-        {columns.map((column) => {
-          const [title, className] = typeof column === 'string' ? [column] : column;
-          return (
-            <th key={title} scope="col" className={className}>
+    <Table {...frame}>
+      <thead>
+        <tr>
+          {columns.map(({ title, look }) => (
+            <th key={title} scope="col" className={layoutOf(look)}>
               {title}
             </th>
-          );
-        })}
-        {hasActions ? (
-          <th scope="col">
-            <span className="unseen">Actions</span>
-          </th>
-        ) : null}
-      </tr>
-    </thead>
+          ))}
+          {buttons && (
+            <th scope="col">
+              <span className="unseen">Actions</span>
+            </th>
+          )}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((row) => (
+          <tr key={keyOf(row)} {...(keyAttribute && { [keyAttribute]: keyOf(row) })}>
+            <th scope="row">{first?.cell(row)}</th>
+            {others.map(({ title, cell, look, tooltip }) => (
+              <td key={title} className={look} title={tooltip}>
+                {cell(row) ?? '–'}
+              </td>
+            ))}
+            {buttons && <td className="number">{buttons(row)}</td>}
+          </tr>
+        ))}
+      </tbody>
+    </Table>
   );
 }
 
-export const numeric = (...titles: string[]) => titles.map((title) => [title, 'number'] as const);
+/** A `ListTable` of the rows in whose texts the search finds its words. */
+export function FoundTable<Row>(props: ListProps<Row> & { textsOf: (row: Row) => string[] }) {
+  const { rows, textsOf, ...table } = props;
+  return (
+    <FoundRows items={rows} textsOf={textsOf}>
+      {(shown) => <ListTable {...table} rows={shown} />}
+    </FoundRows>
+  );
+}
+
+/** Only screen readers get `subject`, since others see the row. */
+export function RowButton(props: { verb: string; subject: string } & ComponentProps<'button'>) {
+  const { verb, subject, ...button } = props;
+  return (
+    <button className="plain" {...button}>
+      {verb}
+      <span className="unseen"> {subject}</span>
+    </button>
+  );
+}

@@ -7,7 +7,7 @@ import { readAddresses, type Addresses } from '../../gateway/lists';
 import { usePolled, type Poll } from '../../gateway/use-polled';
 import { Card, Loading } from '../../parts/card';
 import { useNetworkChoice } from '../../parts/network-legend';
-import { NoNetworks } from '../../parts/no-networks';
+import { ViewWithoutNetworks } from '../../parts/no-networks';
 import { useFound, useSelection } from '../../parts/selection';
 import { AddressGrid, AddressLegend } from './address-grid';
 import { AddressStory } from './address-story';
@@ -30,12 +30,7 @@ export default function AddressesView() {
     addresses?.holders ?? [],
     ({ address: held, endpointId = '' }) => `${held} ${nameOf(endpointId)}`,
   );
-  if (network === undefined)
-    return (
-      <Card title="Addresses">
-        <NoNetworks />
-      </Card>
-    );
+  if (network === undefined) return <ViewWithoutNetworks title="Addresses" />;
   return (
     <div className="grid">
       <Card className="most" title="Addresses" note={`of network ${network.name}`}>

@@ -9,11 +9,10 @@ import { usePolled, type Poll } from '../../gateway/use-polled';
 import { isRefused, maxDrawnFlows } from '../../model/flow-map';
 import { Permitted, useActions } from '../../parts/actions';
 import { Card, Loading, Nothing } from '../../parts/card';
-import { FoundRows } from '../../parts/found-rows';
 import { useNetworkChoice } from '../../parts/network-legend';
-import { NoNetworks } from '../../parts/no-networks';
-import { StateMark } from '../../parts/state-mark';
-import { Headings, numeric, Table } from '../../parts/table';
+import { ViewWithoutNetworks } from '../../parts/no-networks';
+import { StateLine, StateMark } from '../../parts/state-mark';
+import { FoundTable, RowButton } from '../../parts/table';
 import { agoText, dateText, useNow } from '../../parts/time';
 import { FlowPicture, flowTitle } from './flow-picture';
 import '../../style/topology.css';
@@ -29,12 +28,7 @@ export default function FlowsView() {
   const { mayChange, open, dialog } = useActions();
   const { network, choice } = useNetworkChoice(() => undefined);
   const list = usePolled(network?.id, poll);
-  if (network === undefined)
-    return (
-      <Card title="Flows">
-        <NoNetworks flags="--policy audit" />
-      </Card>
-    );
+  if (network === undefined) return <ViewWithoutNetworks title="Flows" flags="--policy audit" />;
   const allowing = (flow: Flow) => {
     const action = mayChange && isRefused(flow) ? allowFlow(client, network.name, flow) : undefined;
     return action && (() => open(action));
@@ -48,9 +42,9 @@ export default function FlowsView() {
         {list === undefined && <Loading />}
         {list &&
           coverageWarnings(list).map((warning) => (
-            <p key={warning}>
-              <StateMark tone="warn">{warning}</StateMark>
-            </p>
+            <StateLine key={warning} tone="warn">
+              {warning}
+            </StateLine>
           ))}
         {list && flows.length === 0 && <NoFlows list={list} network={network.name} />}
         {flows.length > 0 && (
@@ -86,35 +80,28 @@ function NoFlows({ list, network }: { readonly list: FlowList; readonly network:
 
 function FlowTable({ flows, allowing }: Parameters<typeof FlowPicture>[0]) {
   const now = useNow();
-  const columns = ['From', 'To', 'Port', 'Verdict', ...numeric('Count', 'Last seen')];
+  const verdict = (flow: Flow) => (
+    <StateMark tone={isRefused(flow) ? 'bad' : 'good'}>{verdictText(flow)}</StateMark>
+  );
   return (
-    <FoundRows items={flows} textsOf={(flow) => [flowTitle(flow), verdictText(flow)]}>
-      {(shown) => (
-        <Table label="Flows">
-          <Headings columns={columns} hasActions />
-          <tbody>
-            {shown.map((flow) => (
-              <tr key={flowKey(flow)}>
-                <th scope="row">{peerText(flow.from)}</th>
-                <td>{peerText(flow.to)}</td>
-                <td className="mono">{flowPortText(flow)}</td>
-                <td>
-                  <StateMark tone={isRefused(flow) ? 'bad' : 'good'}>{verdictText(flow)}</StateMark>
-                </td>
-                <td className="number">{flow.count}</td>
-                <td className="number">{agoText(flow.lastAt, now)}</td>
-                <td className="number">
-                  {allowing(flow) && (
-                    <button className="plain" onClick={allowing(flow)}>
-                      Allow<span className="unseen"> {flowTitle(flow)}</span>
-                    </button>
-                  )}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </Table>
-      )}
-    </FoundRows>
+    <FoundTable
+      label="Flows"
+      rows={flows}
+      keyOf={flowKey}
+      textsOf={(flow) => [flowTitle(flow), verdictText(flow)]}
+      columns={[
+        { title: 'From', cell: ({ from }) => peerText(from) },
+        { title: 'To', cell: ({ to }) => peerText(to) },
+        { title: 'Port', look: 'mono', cell: flowPortText },
+        { title: 'Verdict', cell: verdict },
+        { title: 'Count', look: 'number', cell: ({ count }) => count },
+        { title: 'Last seen', look: 'number', cell: ({ lastAt }) => agoText(lastAt, now) },
+      ]}
+      buttons={(flow) =>
+        allowing(flow) && (
+          <RowButton verb="Allow" subject={flowTitle(flow)} onClick={allowing(flow)} />
+        )
+      }
+    />
   );
 }

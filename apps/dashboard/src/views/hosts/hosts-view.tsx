@@ -8,10 +8,10 @@ import { StateMark } from '../../parts/state-mark';
 import { agoText, dateText, useNow } from '../../parts/time';
 import { useInterest, useLive, useSource } from '../../gateway/live-context';
 import type { Heard, Reachability } from '../../gateway/live';
-import { byName, type Host, type World } from '../../model/world';
+import { byName, isSuspended, type Host, type World } from '../../model/world';
 import { isLargeMatrix, ReachabilityMatrix } from './reachability-matrix';
 import '../../style/hosts.css';
-import { Headings, numeric, Table } from '../../parts/table';
+import { ListTable, RowButton } from '../../parts/table';
 
 export default function HostsView() {
   useInterest('hosts');
@@ -37,7 +37,7 @@ export default function HostsView() {
       />
       <Card title="Hosts" note="committed state and latest heartbeat" end={<Permitted />}>
         {actions.dialog}
-        <HostTable hosts={hosts} world={world} actions={actions} />
+        <HostTable hosts={hosts} actions={actions} />
       </Card>
       <HostFaults hosts={hosts} />
       <div className="grid">
@@ -78,12 +78,8 @@ function HostFaults({ hosts }: { readonly hosts: readonly Host[] }) {
   );
 }
 
-function HostTable(props: {
-  readonly hosts: readonly Host[];
-  readonly world: World;
-  readonly actions: Actions;
-}) {
-  const { hosts, world, actions } = props;
+function HostTable({ hosts, actions }: { readonly hosts: Host[]; readonly actions: Actions }) {
+  const { world } = useLive();
   const { client } = useSource();
   const now = useNow();
   const found = useFound(hosts, ({ name, state, vtep = '' }) => `${name} ${state} ${vtep}`);
@@ -94,73 +90,52 @@ function HostTable(props: {
       </Nothing>
     );
   const newest = Math.max(world.revision, ...hosts.map(({ programmed = 0 }) => programmed));
+  const look = 'number spare';
+  const tooltip = `latest revision: ${newest}`;
+  const drainButton = (host: Host) => {
+    const verb = host.isDraining ? 'Undrain' : 'Drain';
+    const action = () =>
+      host.isDraining ? undrainHost(client, host) : drainHost(client, world, host);
+    return <RowButton verb={verb} subject={host.name} onClick={() => actions.open(action())} />;
+  };
   return (
-    <Table label="Hosts" isTall className="hosts">
-      <Headings
-        columns={[
-          'Host',
-          'State',
-          ['Peers report', 'spare'],
-          ['Lease', 'spare'],
-          ['Address', 'spare'],
-          ['Features', 'spare'],
-          ...numeric('Networks', 'Endpoints', 'Programmed', 'Repairs').map(
-            ([title]) => [title, 'number spare'] as const,
-          ),
-        ]}
-        hasActions={actions.mayChange}
-      />
-      <tbody>
-        {found.map((host) => (
-          <tr key={host.id} data-host={host.id}>
-            <th scope="row">
-              {host.name} {host.isDraining ? <span className="tag">drained</span> : null}
-            </th>
-            <td>
-              <CommittedState host={host} now={now} />
-            </td>
-            <td className="spare">
-              <PeersSay host={host} />
-            </td>
-            <td className="spare">
-              <Lease lease={host.lease} />
-            </td>
-            <td className="mono spare">{host.vtep ?? '–'}</td>
-            <td className="soft spare">
-              <details>
-                <summary>{host.features?.length ?? 0}</summary>
-                {host.features?.join('\n')}
-              </details>
-            </td>
-            <td className="number spare">{host.networks ?? '–'}</td>
-            <td className="number spare">{host.endpoints ?? '–'}</td>
-            <td className="number spare" title={`latest revision: ${newest}`}>
-              {host.programmed ?? '–'}
-            </td>
-            <td className="number spare">{host.repairs ?? '–'}</td>
-            {actions.mayChange ? (
-              <td className="number">
-                <button
-                  className="plain"
-                  onClick={() =>
-                    actions.open(
-                      host.isDraining === true
-                        ? undrainHost(client, host)
-                        : drainHost(client, world, host),
-                    )
-                  }
-                >
-                  {host.isDraining === true ? 'Undrain' : 'Drain'}
-                  <span className="unseen"> {host.name}</span>
-                </button>
-              </td>
-            ) : null}
-          </tr>
-        ))}
-      </tbody>
-    </Table>
+    <ListTable
+      label="Hosts"
+      isTall
+      className="hosts"
+      rows={found}
+      keyOf={({ id }) => id}
+      keyAttribute="data-host"
+      columns={[
+        { title: 'Host', cell: nameWithDrain },
+        { title: 'State', cell: (host) => <CommittedState host={host} now={now} /> },
+        { title: 'Peers report', look: 'spare', cell: (host) => <PeersSay host={host} /> },
+        { title: 'Lease', look: 'spare', cell: ({ lease }) => <Lease lease={lease} /> },
+        { title: 'Address', look: 'mono spare', cell: ({ vtep }) => vtep },
+        { title: 'Features', look: 'soft spare', cell: featureList },
+        { title: 'Networks', look, cell: ({ networks }) => networks },
+        { title: 'Endpoints', look, cell: ({ endpoints }) => endpoints },
+        { title: 'Programmed', look, tooltip, cell: ({ programmed }) => programmed },
+        { title: 'Repairs', look, cell: ({ repairs }) => repairs },
+      ]}
+      buttons={actions.mayChange && drainButton}
+    />
   );
 }
+
+const nameWithDrain = ({ name, isDraining }: Host) => (
+  <>
+    {name}
+    {isDraining && <span className="tag">drained</span>}
+  </>
+);
+
+const featureList = ({ features = [] }: Host) => (
+  <details>
+    <summary>{features.length}</summary>
+    {features.join('\n')}
+  </details>
+);
 
 function CommittedState({ host, now }: { readonly host: Host; readonly now: number }) {
   const { state, since, reason, heldBackMs } = host;
@@ -258,9 +233,7 @@ function gossipNote(hosts: readonly Host[]): string {
   return blocked === 0 ? 'committed' : `${blocked} with blocked UDP`;
 }
 
-function suspendedNote({ endpoints, hosts }: World): string {
-  const suspended = [...endpoints.values()].filter(
-    ({ host }) => hosts.get(host)?.state !== 'up',
-  ).length;
+function suspendedNote(world: World): string {
+  const suspended = [...world.endpoints.values()].filter((one) => isSuspended(world, one)).length;
   return suspended === 0 ? 'all live' : `${suspended} suspended`;
 }

@@ -3,66 +3,52 @@
 import type { GatewayClient } from '@skein/gateway-client';
 import { useSource } from '../../gateway/live-context';
 import type { Manager, Raft } from '../../model/raft';
-import type { Action } from '../../parts/action-dialog';
+import { noResult, type Action } from '../../parts/action-dialog';
 import { useActions } from '../../parts/actions';
 import { useFound } from '../../parts/selection';
 import { StateMark, type Tone } from '../../parts/state-mark';
 import { roleWord } from './raft-ring';
-import { Headings, numeric, Table } from '../../parts/table';
+import { ListTable, RowButton } from '../../parts/table';
 
 export function ManagerTable({ raft }: { readonly raft: Raft }) {
   const { client } = useSource();
   const { mayChange, open, dialog } = useActions('admin');
   const managers = useFound(raft.managers, (manager) => `${manager.id} ${roleWord(manager)}`);
+  const { leaderId, lastIndex } = raft;
+  const look = 'number';
+  const leaderButton = ({ id, isVoter, healthy }: Manager) => (
+    <RowButton
+      verb="Make leader"
+      subject={`of ${id}`}
+      disabled={leaderId === null || id === leaderId || !isVoter || !healthy}
+      onClick={() => open(transferLeadership(client, leaderId, id))}
+    />
+  );
   return (
     <>
-      <Table label="Managers">
-        <Headings
-          columns={[
-            raft.store === 'etcd' ? 'Member' : 'Manager',
-            'Role',
-            ...numeric('Term', 'Log end', 'Behind', 'Snapshot', 'Disk'),
-            'Version',
-          ]}
-          hasActions={mayChange}
-        />
-        <tbody>
-          {managers.map((manager) => (
-            <tr key={manager.id}>
-              <th scope="row">{manager.id}</th>
-              <td>
-                <StateMark tone={toneOf(manager)}>{roleWord(manager)}</StateMark>
-              </td>
-              <td className="number">{manager.term}</td>
-              <td className="number">{manager.matchIndex}</td>
-              <td className="number">{Math.max(0, raft.lastIndex - manager.matchIndex)}</td>
-              <td className="number">{manager.snapshotIndex ?? '–'}</td>
-              <td className="number">
-                {manager.diskLatencyMs === undefined
-                  ? '–'
-                  : `${manager.diskLatencyMs.toFixed(1)} ms`}
-              </td>
-              <td className="soft">{manager.version ?? '–'}</td>
-              {mayChange ? (
-                <td className="number">
-                  <button
-                    className="plain"
-                    disabled={
-                      raft.leaderId === null ||
-                      manager.id === raft.leaderId ||
-                      !manager.isVoter ||
-                      !manager.healthy
-                    }
-                    onClick={() => open(transferLeadership(client, raft.leaderId, manager.id))}
-                  >
-                    Make leader<span className="unseen"> of {manager.id}</span>
-                  </button>
-                </td>
-              ) : null}
-            </tr>
-          ))}
-        </tbody>
-      </Table>
+      <ListTable
+        label="Managers"
+        rows={managers}
+        keyOf={({ id }) => id}
+        columns={[
+          { title: raft.store === 'etcd' ? 'Member' : 'Manager', cell: ({ id }) => id },
+          {
+            title: 'Role',
+            cell: (one) => <StateMark tone={toneOf(one)}>{roleWord(one)}</StateMark>,
+          },
+          { title: 'Term', look, cell: ({ term }) => term },
+          { title: 'Log end', look, cell: ({ matchIndex }) => matchIndex },
+          { title: 'Behind', look, cell: ({ matchIndex }) => Math.max(0, lastIndex - matchIndex) },
+          { title: 'Snapshot', look, cell: ({ snapshotIndex }) => snapshotIndex },
+          {
+            title: 'Disk',
+            look,
+            cell: ({ diskLatencyMs }) => diskLatencyMs?.toFixed(1).concat(' ms'),
+          },
+          { title: 'Version', look: 'soft', cell: ({ version }) => version },
+        ]}
+        buttons={mayChange && leaderButton}
+      />
       {dialog}
     </>
   );
@@ -85,9 +71,6 @@ function transferLeadership(client: GatewayClient, from: string | null, to: stri
       </p>
     ),
     progress: () => `transferring leadership to ${to}`,
-    run: async () => {
-      await client.post('/v1/cluster/leader', { to });
-      return undefined;
-    },
+    run: () => client.post('/v1/cluster/leader', { to }).then(noResult),
   };
 }

@@ -50,6 +50,8 @@ export function RaftRing({ raft }: { readonly raft: Raft }) {
   );
 }
 
+const moving = (dx: number, dy: number): object => ({ '--dx': `${dx}px`, '--dy': `${dy}px` });
+
 /** The line to a follower. Each time the follower has received more of the log, a dot moves along the line and another one back. */
 function Replication({ from, to }: { readonly from: Placed; readonly to: Placed }) {
   const { manager } = to;
@@ -60,20 +62,8 @@ function Replication({ from, to }: { readonly from: Placed; readonly to: Placed 
       <line className={`tie ${isCut ? 'cut' : ''}`} x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
       {isCut ? null : (
         <g key={manager.matchIndex}>
-          <circle
-            className="entry"
-            cx={from.x}
-            cy={from.y}
-            r="5"
-            style={{ ['--dx' as string]: `${dx}px`, ['--dy' as string]: `${dy}px` }}
-          />
-          <circle
-            className="entry reply"
-            cx={to.x}
-            cy={to.y}
-            r="3.5"
-            style={{ ['--dx' as string]: `${-dx}px`, ['--dy' as string]: `${-dy}px` }}
-          />
+          <circle className="entry" cx={from.x} cy={from.y} r="5" style={moving(dx, dy)} />
+          <circle className="entry reply" cx={to.x} cy={to.y} r="3.5" style={moving(-dx, -dy)} />
         </g>
       )}
     </g>
@@ -107,19 +97,8 @@ function Node({ manager, x, y }: Placed) {
 
 export function roleWord({ role, isRecovering }: Pick<Manager, 'role' | 'isRecovering'>): string {
   if (isRecovering) return 'recovering';
-  switch (role) {
-    case 'preCandidate':
-      return 'pre-candidate';
-    case 'unreachable':
-      return 'silent';
-    case 'leader':
-    case 'follower':
-    case 'candidate':
-    case 'learner':
-    case 'voter':
-    case 'unknown':
-      return role;
-  }
+  if (role === 'preCandidate') return 'pre-candidate';
+  return role === 'unreachable' ? 'silent' : role;
 }
 
 function wordsOf({ managers, leaderId, term }: Raft): string {

@@ -2,7 +2,7 @@
 
 import { Permitted } from '../../parts/actions';
 import { Card, Figures, Loading } from '../../parts/card';
-import { StateMark } from '../../parts/state-mark';
+import { StateLine } from '../../parts/state-mark';
 import { dateText, durationText, timeText } from '../../parts/time';
 import { useInterest, useLive } from '../../gateway/live-context';
 import { commitRates, quorumMargin, type Election, type Raft } from '../../model/raft';
@@ -16,6 +16,7 @@ export default function RaftView() {
   useInterest('raft');
   const { raft } = useLive();
   if (raft.seenAt === 0) return <Loading />;
+  const member = raft.store === 'etcd' ? 'member' : 'manager';
   return (
     <>
       <RaftFigures raft={raft} />
@@ -27,18 +28,10 @@ export default function RaftView() {
         >
           <RaftRing raft={raft} />
         </Card>
-        <Card
-          className="half"
-          title="Log"
-          note={`newest entries on each ${raft.store === 'etcd' ? 'member' : 'manager'}`}
-        >
+        <Card className="half" title="Log" note={`newest entries on each ${member}`}>
           <LogStrips raft={raft} />
         </Card>
-        <Card
-          className="wide found"
-          title={raft.store === 'etcd' ? 'Each member' : 'Each manager'}
-          end={<Permitted required="admin" />}
-        >
+        <Card className="wide found" title={`Each ${member}`} end={<Permitted required="admin" />}>
           <ManagerTable raft={raft} />
         </Card>
         <Card className="third" title="Elections" note="since this page was opened">
@@ -75,10 +68,10 @@ function RaftFigures({ raft }: { readonly raft: Raft }) {
           },
         ]}
       />
-      {raft.alarms.length === 0 ? null : (
-        <p role="alert">
-          <StateMark tone="bad">Alarm: {raft.alarms.join(', ')}</StateMark>
-        </p>
+      {raft.alarms.length > 0 && (
+        <StateLine role="alert" tone="bad">
+          Alarm: {raft.alarms.join(', ')}
+        </StateLine>
       )}
     </>
   );

@@ -3,9 +3,8 @@
 import type { DeviceView } from '@skein/contracts';
 import { usePolled, type Poll } from '../../gateway/use-polled';
 import { Card } from '../../parts/card';
-import { FoundRows } from '../../parts/found-rows';
 import { StateMark } from '../../parts/state-mark';
-import { Headings, Table } from '../../parts/table';
+import { FoundTable } from '../../parts/table';
 import { agoText, dateText, useNow } from '../../parts/time';
 
 /** A handshake causes no event. */
@@ -21,7 +20,6 @@ const tones = {
   unknown: 'warn',
   failed: 'bad',
 } as const;
-const columns = ['Device', 'Addresses', 'Enters at', 'State', 'Last handshake', 'Expires'];
 
 export function DeviceCard({ networkId }: { readonly networkId: string }) {
   const devices = usePolled(networkId, poll) ?? [];
@@ -29,32 +27,26 @@ export function DeviceCard({ networkId }: { readonly networkId: string }) {
   if (devices.length === 0) return null;
   return (
     <Card className="wide" title="Devices" note="laptops, phones and CI that enter by WireGuard">
-      <FoundRows
-        items={devices}
+      <FoundTable
+        label="Devices"
+        rows={devices}
+        keyOf={({ id }) => id}
         textsOf={({ name, addresses, host }) => [name, ...addresses, host]}
-      >
-        {(shown) => (
-          <Table label="Devices">
-            <Headings columns={columns} hasActions={false} />
-            <tbody>
-              {shown.map(
-                ({ id, name, addresses, host, port, state, lastHandshakeAt, expiresAt }) => (
-                  <tr key={id}>
-                    <th scope="row">{name}</th>
-                    <td className="mono">{addresses.join(', ')}</td>
-                    <td className="mono">{`${host}:${port}`}</td>
-                    <td>
-                      <StateMark tone={tones[state]}>{state}</StateMark>
-                    </td>
-                    <td>{lastHandshakeAt ? agoText(lastHandshakeAt, now) : '–'}</td>
-                    <td>{expiresAt ? dateText(expiresAt) : 'never'}</td>
-                  </tr>
-                ),
-              )}
-            </tbody>
-          </Table>
-        )}
-      </FoundRows>
+        columns={[
+          { title: 'Device', cell: ({ name }) => name },
+          { title: 'Addresses', look: 'mono', cell: ({ addresses }) => addresses.join(', ') },
+          { title: 'Enters at', look: 'mono', cell: ({ host, port }) => `${host}:${port}` },
+          {
+            title: 'State',
+            cell: ({ state }) => <StateMark tone={tones[state]}>{state}</StateMark>,
+          },
+          {
+            title: 'Last handshake',
+            cell: ({ lastHandshakeAt: at }) => (at ? agoText(at, now) : '–'),
+          },
+          { title: 'Expires', cell: ({ expiresAt: at }) => (at ? dateText(at) : 'never') },
+        ]}
+      />
     </Card>
   );
 }

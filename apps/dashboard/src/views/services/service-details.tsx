@@ -5,16 +5,13 @@ import { reasonText, serviceWarnings } from '@skein/gateway-client';
 import { formatServiceCheck } from '@skein/share';
 import type { World } from '../../model/world';
 import { Card, Nothing } from '../../parts/card';
-import { StateMark } from '../../parts/state-mark';
-import { Headings, Table } from '../../parts/table';
+import { StateLine, StateMark } from '../../parts/state-mark';
+import { ListTable } from '../../parts/table';
 
 export function ServiceDetails(props: { readonly service: ServiceView; readonly world: World }) {
   const { service, world } = props;
-  const {
-    name,
-    backends,
-    options: { affinity, prefersLocal, check, resetsOnFailure } = {},
-  } = service;
+  const { name, backends } = service;
+  const { affinity, prefersLocal, check, resetsOnFailure } = service.options ?? {};
   const options = [
     affinity && 'affinity by client address',
     prefersLocal && 'prefers backends on the same host',
@@ -24,31 +21,31 @@ export function ServiceDetails(props: { readonly service: ServiceView; readonly 
   return (
     <Card className="wide" title={`Backends of ${name}`} note={options.filter(Boolean).join(' · ')}>
       {serviceWarnings(service).map((warning) => (
-        <p key={warning}>
-          <StateMark tone="warn">{warning}</StateMark>
-        </p>
+        <StateLine key={warning} tone="warn">
+          {warning}
+        </StateLine>
       ))}
       {backends.length === 0 ? (
         <Nothing title="No backends">connections to this service are refused</Nothing>
       ) : (
-        <Table label="Backends" isTall>
-          <Headings columns={['Backend', 'Host', 'Addresses', 'State']} hasActions={false} />
-          <tbody>
-            {backends.map((backend) => (
-              <tr key={backend.endpointId}>
-                <th scope="row">{backend.name}</th>
-                <td>{world.hosts.get(backend.host)?.name ?? backend.host}</td>
-                <td className="mono">{backend.addresses.join(', ')}</td>
-                <td>
-                  <StateMark tone={backend.state === 'live' ? 'good' : 'bad'}>
-                    {reasonText(backend) ?? 'live'}
-                  </StateMark>
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </Table>
+        <ListTable
+          label="Backends"
+          isTall
+          rows={backends}
+          keyOf={({ endpointId }) => endpointId}
+          columns={[
+            { title: 'Backend', cell: (backend) => backend.name },
+            { title: 'Host', cell: ({ host }) => world.hosts.get(host)?.name ?? host },
+            { title: 'Addresses', look: 'mono', cell: ({ addresses }) => addresses.join(', ') },
+            { title: 'State', cell: stateOf },
+          ]}
+        />
       )}
     </Card>
   );
+}
+
+function stateOf(backend: ServiceView['backends'][number]) {
+  const tone = backend.state === 'live' ? 'good' : 'bad';
+  return <StateMark tone={tone}>{reasonText(backend) ?? 'live'}</StateMark>;
 }

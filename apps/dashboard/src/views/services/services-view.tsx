@@ -6,11 +6,10 @@ import { portsText, serviceWarnings } from '@skein/gateway-client';
 import { useLive } from '../../gateway/live-context';
 import { usePolled, type Poll } from '../../gateway/use-polled';
 import { Card, Loading, Nothing } from '../../parts/card';
-import { FoundRows } from '../../parts/found-rows';
 import { useNetworkChoice } from '../../parts/network-legend';
-import { NoNetworks } from '../../parts/no-networks';
+import { ViewWithoutNetworks } from '../../parts/no-networks';
 import { StateMark } from '../../parts/state-mark';
-import { Headings, Table } from '../../parts/table';
+import { FoundTable, RowButton } from '../../parts/table';
 import { DeviceCard } from './device-card';
 import { ServiceDetails } from './service-details';
 import '../../style/topology.css';
@@ -27,12 +26,7 @@ export default function ServicesView() {
   const [selected, setSelected] = useState<string>();
   const { network, choice } = useNetworkChoice(() => setSelected(undefined));
   const services = usePolled(network?.id, poll);
-  if (network === undefined)
-    return (
-      <Card title="Services">
-        <NoNetworks flags="--services vip" />
-      </Card>
-    );
+  if (network === undefined) return <ViewWithoutNetworks title="Services" flags="--services vip" />;
   const shown = services?.find(({ name }) => name === selected) ?? services?.[0];
   return (
     <div className="grid">
@@ -58,37 +52,21 @@ function ServiceTable(props: {
       </Nothing>
     );
   return (
-    <FoundRows
-      items={services}
-      textsOf={({ name, addresses = [], publishing }) => [
-        name,
-        ...addresses,
-        portsText(publishing) ?? '',
+    <FoundTable
+      label="Services"
+      rows={services}
+      keyOf={({ name }) => name}
+      textsOf={(one) => [one.name, ...(one.addresses ?? []), portsText(one.publishing) ?? '']}
+      columns={[
+        { title: 'Service', cell: ({ name }) => name },
+        { title: 'Addresses', look: 'mono', cell: ({ addresses }) => addresses?.join(', ') || '–' },
+        { title: 'Published ports', look: 'mono', cell: ({ publishing }) => portsText(publishing) },
+        { title: 'Backends', cell: (service) => <Health service={service} /> },
       ]}
-    >
-      {(shown) => (
-        <Table label="Services">
-          <Headings columns={['Service', 'Addresses', 'Published ports', 'Backends']} hasActions />
-          <tbody>
-            {shown.map((service) => (
-              <tr key={service.name}>
-                <th scope="row">{service.name}</th>
-                <td className="mono">{service.addresses?.join(', ') || '–'}</td>
-                <td className="mono">{portsText(service.publishing) ?? '–'}</td>
-                <td>
-                  <Health service={service} />
-                </td>
-                <td className="number">
-                  <button className="plain" onClick={() => onSelect(service.name)}>
-                    Show<span className="unseen"> the backends of {service.name}</span>
-                  </button>
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </Table>
+      buttons={({ name }) => (
+        <RowButton verb="Show" subject={`the backends of ${name}`} onClick={() => onSelect(name)} />
       )}
-    </FoundRows>
+    />
   );
 }
 

@@ -2,12 +2,19 @@
 
 import { attachEndpoint, detachEndpoint } from '../../actions/endpoint-actions';
 import { useSource } from '../../gateway/live-context';
-import { byName, containerName, faultOf, isSuspended, type World } from '../../model/world';
-import { Permitted, useActions, type Actions } from '../../parts/actions';
+import {
+  byName,
+  containerName,
+  faultOf,
+  isSuspended,
+  networkName,
+  type Endpoint,
+  type World,
+} from '../../model/world';
+import { Permitted, useActions } from '../../parts/actions';
 import { Card, Nothing } from '../../parts/card';
-import { FoundRows } from '../../parts/found-rows';
 import { StateMark } from '../../parts/state-mark';
-import { Headings, Table } from '../../parts/table';
+import { FoundTable, RowButton } from '../../parts/table';
 
 export function EndpointCard(props: {
   readonly world: World;
@@ -18,6 +25,30 @@ export function EndpointCard(props: {
   const { world, focus, onChoose } = props;
   const { client } = useSource();
   const actions = useActions();
+  const endpoints = byName(world.endpoints.values());
+  const networkOf = ({ networkId }: Endpoint) => networkName(world, networkId);
+  const hostOf = ({ host }: Endpoint) => world.hosts.get(host)?.name ?? host;
+  const textsOf = (endpoint: Endpoint) => {
+    const { name, service = '', addresses } = endpoint;
+    return [
+      name,
+      containerName(endpoint),
+      service,
+      networkOf(endpoint),
+      hostOf(endpoint),
+      ...addresses,
+    ];
+  };
+  const buttons = (endpoint: Endpoint) => {
+    const { id, name } = endpoint;
+    const detach = () => actions.open(detachEndpoint(client, world, endpoint));
+    return (
+      <>
+        <RowButton verb="Select" subject={`${name} to trace a path`} onClick={() => onChoose(id)} />{' '}
+        {actions.mayChange && <RowButton verb="Detach" subject={name} onClick={detach} />}
+      </>
+    );
+  };
   return (
     <Card
       className="wide found"
@@ -35,80 +66,37 @@ export function EndpointCard(props: {
       }
     >
       {actions.dialog}
-      <EndpointTable world={world} actions={actions} onChoose={onChoose} />
+      {endpoints.length === 0 ? (
+        <Nothing title="No endpoints">
+          <code>skein attach</code> creates one
+        </Nothing>
+      ) : (
+        <FoundTable
+          label="Endpoints"
+          rows={endpoints}
+          keyOf={({ id }) => id}
+          textsOf={textsOf}
+          columns={[
+            { title: 'Endpoint', cell: containerName },
+            { title: 'Network', cell: networkOf },
+            { title: 'Host', cell: hostOf },
+            { title: 'Addresses', look: 'mono', cell: ({ addresses }) => addresses.join(', ') },
+            { title: 'State', cell: (endpoint) => stateOf(world, endpoint) },
+          ]}
+          buttons={buttons}
+        />
+      )}
     </Card>
   );
 }
 
-function EndpointTable(props: {
-  readonly world: World;
-  readonly actions: Actions;
-  readonly onChoose: (endpointId: string) => void;
-}) {
-  const { world, actions, onChoose } = props;
-  const { client } = useSource();
-  const all = byName(world.endpoints.values()).map((endpoint) => ({
-    endpoint,
-    network: world.networks.get(endpoint.networkId)?.name ?? endpoint.networkId,
-    host: world.hosts.get(endpoint.host)?.name ?? endpoint.host,
-  }));
-  if (all.length === 0)
-    return (
-      <Nothing title="No endpoints">
-        <code>skein attach</code> creates one
-      </Nothing>
-    );
+function stateOf(world: World, endpoint: Endpoint) {
+  if (isSuspended(world, endpoint)) return <StateMark tone="bad">suspended</StateMark>;
+  const fault = faultOf(world, endpoint);
+  if (fault === undefined) return <StateMark tone="good">live</StateMark>;
   return (
-    <FoundRows
-      items={all}
-      textsOf={({ endpoint, network, host }) => [
-        endpoint.name,
-        containerName(endpoint),
-        endpoint.service ?? '',
-        network,
-        host,
-        ...endpoint.addresses,
-      ]}
-    >
-      {(shown) => (
-        <Table label="Endpoints">
-          <Headings columns={['Endpoint', 'Network', 'Host', 'Addresses', 'State']} hasActions />
-          <tbody>
-            {shown.map(({ endpoint, network, host }) => (
-              <tr key={endpoint.id}>
-                <th scope="row">{containerName(endpoint)}</th>
-                <td>{network}</td>
-                <td>{host}</td>
-                <td className="mono">{endpoint.addresses.join(', ')}</td>
-                <td>
-                  {isSuspended(world, endpoint) ? (
-                    <StateMark tone="bad">suspended</StateMark>
-                  ) : faultOf(world, endpoint) !== undefined ? (
-                    <span title={faultOf(world, endpoint)}>
-                      <StateMark tone="bad">not programmed</StateMark>
-                    </span>
-                  ) : (
-                    <StateMark tone="good">live</StateMark>
-                  )}
-                </td>
-                <td className="number">
-                  <button className="plain" onClick={() => onChoose(endpoint.id)}>
-                    Select<span className="unseen"> {endpoint.name} to trace a path</span>
-                  </button>{' '}
-                  {actions.mayChange ? (
-                    <button
-                      className="plain"
-                      onClick={() => actions.open(detachEndpoint(client, world, endpoint))}
-                    >
-                      Detach<span className="unseen"> {endpoint.name}</span>
-                    </button>
-                  ) : null}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </Table>
-      )}
-    </FoundRows>
+    <span title={fault}>
+      <StateMark tone="bad">not programmed</StateMark>
+    </span>
   );
 }

@@ -4,7 +4,7 @@ import type { ElementDefinition } from 'cytoscape';
 import type { Reachability } from '../../gateway/live';
 import { tunnelsOf, type Placement } from '../../model/placement';
 import { rateText, tunnelRate, type Rate, type Rates } from '../../model/traffic';
-import { containerName, isSuspended, type World } from '../../model/world';
+import { containerName, isSuspended, networkName, type World } from '../../model/world';
 
 export interface Look {
   readonly colorOf: (networkId: string) => string;
@@ -40,14 +40,8 @@ function hostElements({ hosts }: World, { hosts: points, box }: Placement): Elem
     if (position === undefined) return [];
     const label = state === 'up' ? name : `✕ ${name}`;
     const classes = state === 'up' ? 'host' : 'host down';
-    return [
-      {
-        group: 'nodes',
-        data: { id: `host ${id}`, label, ...box, room: `${box.width + 20}px` },
-        position: { ...position },
-        classes,
-      },
-    ];
+    const data = { id: `host ${id}`, label, ...box, room: `${box.width + 20}px` };
+    return [{ group: 'nodes', data, position: { ...position }, classes }];
   });
 }
 
@@ -71,7 +65,7 @@ function endpointElements(world: World, { endpoints: points }: Placement, look: 
       ...(look.chosen.includes(id) ? ['chosen'] : []),
       ...(look.focus === undefined || look.focus === networkId ? [] : ['faded']),
     ].join(' ');
-    const label = `${containerName(endpoint)} · ${world.networks.get(networkId)?.name ?? networkId}`;
+    const label = `${containerName(endpoint)} · ${networkName(world, networkId)}`;
     const data = { id, label, color: look.colorOf(networkId) };
     return [{ group: 'nodes', data, position: { ...position }, classes }];
   });
@@ -100,8 +94,7 @@ function tunnelElements(world: World, { isRing }: Placement, look: Look): Elemen
       ...(isCut ? ['cut'] : worst === undefined ? [] : [worst]),
       ...(isWay ? ['way'] : []),
     ].join(' ');
-    const rate =
-      look.rates === undefined ? undefined : tunnelRate(look.rates, { networkId, from, to });
+    const rate = look.rates && tunnelRate(look.rates, { networkId, from, to });
     const data = {
       id,
       label:

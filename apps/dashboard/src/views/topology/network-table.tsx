@@ -3,19 +3,21 @@
 import { egressSentence } from '@skein/share';
 import { useSource } from '../../gateway/live-context';
 import { createNetwork, deleteNetwork } from '../../actions/network-actions';
-import { byName, type World } from '../../model/world';
+import { byName, type Network, type World } from '../../model/world';
 import { Permitted, useActions } from '../../parts/actions';
 import { Card } from '../../parts/card';
 import { NoNetworks } from '../../parts/no-networks';
-import { Headings, Table } from '../../parts/table';
+import { ListTable, RowButton } from '../../parts/table';
 
 export function NetworkCard({ world }: { readonly world: World }) {
   const { client } = useSource();
   const { mayChange, open, dialog } = useActions();
   const networks = byName(world.networks.values());
-  const counts = new Map<string, number>();
-  for (const { networkId } of world.endpoints.values())
-    counts.set(networkId, (counts.get(networkId) ?? 0) + 1);
+  const members = Map.groupBy(world.endpoints.values(), ({ networkId }) => networkId);
+  const deleteButton = (network: Network) => {
+    const ask = () => open(deleteNetwork(client, world, network));
+    return <RowButton verb="Delete" subject={`network ${network.name}`} onClick={ask} />;
+  };
   return (
     <Card
       className="wide"
@@ -32,40 +34,31 @@ export function NetworkCard({ world }: { readonly world: World }) {
       {networks.length === 0 ? (
         <NoNetworks />
       ) : (
-        <Table label="Networks" isTall>
-          <Headings
-            columns={['Network', 'Subnets', ['VNI', 'number spare'], ['Endpoints', 'number']]}
-            hasActions={mayChange}
-          />
-          <tbody>
-            {networks.map((network) => (
-              <tr key={network.id}>
-                <th scope="row">{network.name}</th>
-                <td className="mono">
-                  {network.subnets?.map(({ cidr }) => cidr).join(', ') ?? '–'}
-                  {Object.entries(network.egressRoutes ?? {}).map(([prefix, route]) => (
-                    <div key={prefix}>
-                      {prefix} {egressSentence(route)}
-                    </div>
-                  ))}
-                </td>
-                <td className="number spare">{network.vni ?? '–'}</td>
-                <td className="number">{counts.get(network.id) ?? 0}</td>
-                {mayChange ? (
-                  <td className="number">
-                    <button
-                      className="plain"
-                      onClick={() => open(deleteNetwork(client, world, network))}
-                    >
-                      Delete<span className="unseen"> network {network.name}</span>
-                    </button>
-                  </td>
-                ) : null}
-              </tr>
-            ))}
-          </tbody>
-        </Table>
+        <ListTable
+          label="Networks"
+          isTall
+          rows={networks}
+          keyOf={({ id }) => id}
+          columns={[
+            { title: 'Network', cell: ({ name }) => name },
+            { title: 'Subnets', look: 'mono', cell: subnetsAndRoutes },
+            { title: 'VNI', look: 'number spare', cell: ({ vni }) => vni },
+            { title: 'Endpoints', look: 'number', cell: ({ id }) => members.get(id)?.length ?? 0 },
+          ]}
+          buttons={mayChange && deleteButton}
+        />
       )}
     </Card>
   );
 }
+
+const subnetsAndRoutes = ({ subnets, egressRoutes = {} }: Network) => (
+  <>
+    {subnets?.map(({ cidr }) => cidr).join(', ') ?? '–'}
+    {Object.entries(egressRoutes).map(([prefix, route]) => (
+      <div key={prefix}>
+        {prefix} {egressSentence(route)}
+      </div>
+    ))}
+  </>
+);

@@ -6,7 +6,7 @@ import { useSource } from '../../gateway/live-context';
 import { usePolled, type Poll } from '../../gateway/use-polled';
 import type { Endpoint } from '../../model/world';
 import { Permitted, useActions } from '../../parts/actions';
-import { StateMark } from '../../parts/state-mark';
+import { StateLine, StateMark } from '../../parts/state-mark';
 
 type Explained = ReplyOf<typeof explainContract>;
 
@@ -29,9 +29,9 @@ export function PathTrace({ from, to }: { readonly from: Endpoint; readonly to: 
   if (explained === undefined) return <p className="soft">Checking the hosts on the path…</p>;
   if (explained instanceof Error)
     return (
-      <p role="alert">
-        <StateMark tone="bad">{explained.message}</StateMark>
-      </p>
+      <StateLine role="alert" tone="bad">
+        {explained.message}
+      </StateLine>
     );
   const firstWrong = explained.firstWrong ?? -1;
   return (

@@ -2,7 +2,7 @@
 
 import { useState } from 'react';
 import { useInterest, useLive } from '../../gateway/live-context';
-import { byName, containerName, type Endpoint, type World } from '../../model/world';
+import { byName, containerName, networkName, type Endpoint, type World } from '../../model/world';
 import { Card, Nothing } from '../../parts/card';
 import { NetworkLegend } from '../../parts/network-legend';
 import { useSelection } from '../../parts/selection';
@@ -91,7 +91,7 @@ function Choice(props: {
     ({ id, networkId }) => id !== from?.id && networkId === from?.networkId,
   );
   const nameOf = (endpoint: Endpoint) =>
-    `${containerName(endpoint)} · ${world.networks.get(endpoint.networkId)?.name ?? endpoint.networkId}${endpoint.shared?.name === undefined ? '' : ` · ${endpoint.host}`}`;
+    `${containerName(endpoint)} · ${networkName(world, endpoint.networkId)}${endpoint.shared?.name === undefined ? '' : ` · ${endpoint.host}`}`;
   const options = (endpoints: readonly Endpoint[]) => (
     <>
       <option value="">–</option>
