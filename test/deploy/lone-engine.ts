@@ -6,15 +6,14 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { engineAnswers, Watchdog } from '@skein/local-cluster';
 import {
   cgroupJanitor,
-  engineAnswers,
+  DockerClient,
   engineCommand,
   enginePaths,
   prepareEngine,
-  Watchdog,
-} from '@skein/local-cluster';
-import { DockerClient } from '@skein/docker-engines';
+} from '@skein/docker-engines';
 import { lastingProblems } from '@skein/waiting';
 
 const host = 'lone';

@@ -1,9 +1,8 @@
 // Containers in a network with `deny` whose program connects at once, and only once.
 
 import { expect } from '@jest/globals';
-import { imageName, type Podman } from '@skein/docker-engines';
+import { enginePaths, imageName, type Podman } from '@skein/docker-engines';
 import type { DockerStack } from '@skein/harness';
-import { enginePaths } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { output } from './runtimes';
 import { networkForServices } from './swarm-stack';

@@ -2,7 +2,7 @@
 
 import { expect } from '@jest/globals';
 import type { DockerStack, HostId } from '@skein/harness';
-import { engineCommand, enginePaths } from '@skein/local-cluster';
+import { engineCommand, enginePaths } from '@skein/docker-engines';
 import { eventually } from '@skein/waiting';
 
 /** `pid`: of a running container. */

@@ -5,8 +5,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { enginePaths } from '@skein/local-cluster';
-import { imageName, importImage } from '@skein/docker-engines';
+import { enginePaths, imageName, importImage } from '@skein/docker-engines';
 import type { DockerStack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import {

@@ -1,9 +1,8 @@
 // Health checks that the labels of Docker's and Podman's containers ask for, and that their hosts run.
 
 import { expect } from '@jest/globals';
-import { imageName, type Podman } from '@skein/docker-engines';
+import { enginePaths, imageName, type Podman } from '@skein/docker-engines';
 import type { DockerStack } from '@skein/harness';
-import { enginePaths } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { output } from './runtimes';
 

@@ -3,8 +3,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { enginePaths } from '@skein/local-cluster';
-import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { enginePaths, imageName, lackingForEngines } from '@skein/docker-engines';
 import { DockerStack, type HostId } from '@skein/harness';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';

@@ -3,6 +3,9 @@
 export { type CniHost, lackingForCni, type ProgramAnswer } from './cni-host';
 export { Containerd } from './containerd';
 export { DockerClient, type DockerAnswer } from './docker-client';
+export { cgroupJanitor } from './cgroup-janitor';
+export { engineCommand, enginePaths, prepareEngine } from './docker-engine';
+export { hostEngines } from './host-engines';
 export { addProgram, imageName, importImage, makeRootFolder } from './image';
 export { Podman } from './podman';
 export { type EngineRelease, otherReleases, pathWithRelease } from './releases';

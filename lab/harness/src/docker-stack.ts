@@ -4,13 +4,15 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   DockerClient,
+  enginePaths,
+  hostEngines,
   imageName,
   importImage,
   lackingForEngines,
   type DockerAnswer,
 } from '@skein/docker-engines';
 import { SkeinError } from '@skein/errors';
-import { enginePaths, hierarchies, type StartOptions } from '@skein/local-cluster';
+import { hierarchies, type StartOptions } from '@skein/local-cluster';
 import { lastingProblems } from '@skein/waiting';
 import { Stack } from './stack';
 
@@ -41,7 +43,7 @@ export class DockerStack {
   ): Promise<DockerStack> {
     const lacking = lackingForEngines(path);
     if (lacking !== null) throw new SkeinError('unavailable', `no Docker engines here: ${lacking}`);
-    const stack = await Stack.start({ engines: true, path, ...options });
+    const stack = await Stack.start({ engines: hostEngines, path, ...options });
     try {
       const client = (host: HostId) =>
         new DockerClient(enginePaths(stack.dataDir, host).socket, path);

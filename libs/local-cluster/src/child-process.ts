@@ -6,13 +6,25 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
-import { engineAnswers } from './docker-engine';
 import { readOwnFile } from '@skein/machine';
 import { fileMode } from './private-files';
-import type { ProcessSpec } from './service-list';
 
 const stopTimeoutMs = 6_000;
 const engineTimeoutMs = 60_000;
+
+export interface ProcessSpec {
+  /** `nats`, `consensus-m1`, `ipam`, `registry`, `gateway`, `agent-h1`. */
+  readonly name: string;
+  readonly command: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** Network namespace of the process. Absent: the cluster's own. */
+  readonly netns?: string;
+  /** True for Skein's services, which report over IPC when they are ready. */
+  readonly saysReady: boolean;
+  /** For an engine: it is ready when it responds on this socket, and its pid is in this file. */
+  readonly engine?: { readonly socket: string; readonly pidFile: string };
+  readonly inheritsHttpSocket?: boolean;
+}
 
 export interface ServiceProcessOptions {
   readonly logDir: string;
@@ -152,6 +164,19 @@ export class ServiceProcess {
     await this.#exited;
     clearTimeout(timer);
   }
+}
+
+/** Resolves when all are ready. */
+export async function startAll(processes: readonly ServiceProcess[]): Promise<void> {
+  for (const process of processes) process.start();
+  await Promise.all(processes.map((process) => process.ready()));
+}
+
+export function engineAnswers(socketPath: string): Promise<boolean> {
+  return requestOverSocket({ socketPath, path: '/_ping', timeout: 2_000 }).then(
+    ({ status }) => status === 200,
+    () => false,
+  );
 }
 
 function killNow(pid: number): void {

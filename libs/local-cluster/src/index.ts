@@ -1,17 +1,18 @@
 // Runs a complete Skein cluster on one machine, for `skein up`, the demo and tests.
 
 export { Watchdog } from './watchdog';
-export { cgroupJanitor, hierarchies } from './cgroups';
-export { ServiceProcess } from './child-process';
+export { hierarchies } from './cgroups';
+export { engineAnswers, ServiceProcess, type ProcessSpec } from './child-process';
 export { currentRun, demoPrefix } from './client-file';
 export { ControlClient } from './control-client';
 export type { ProcessStatus, RunResult } from './control-protocol';
-export { engineAnswers, engineCommand, enginePaths, prepareEngine } from './docker-engine';
 export { commandInWorld } from './enter';
 export { type EtcdMember, etcdMemberFlags } from './etcd';
 export { unshareFlags } from './launch';
 export {
   createLayout,
+  type Engines,
+  enginesFolder,
   etcdAddressOf,
   type LocalLayout,
   managerProcess,
@@ -33,7 +34,6 @@ export {
   identityDir,
   netnsOfHost,
   processList,
-  type ProcessSpec,
   singleProcess,
 } from './service-list';
 export { isStoreClient } from './store-change';

@@ -6,7 +6,6 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import { cgroupJanitor } from './cgroups';
 import { readOwnFile, replaceFile } from '@skein/machine';
 import { outsideMembers } from './etcd';
 import { Watchdog } from './watchdog';
@@ -16,7 +15,6 @@ import { credentialsFile } from './nats-configuration';
 import { fileMode } from './private-files';
 import { findProgram, libraryPath, searchPath } from './programs';
 import * as records from './run-record';
-import { cgroupParentOf } from './service-list';
 import { collectorOf } from './tracing';
 import { proxyCommand, traceProxySocket } from './outside-proxy';
 
@@ -56,16 +54,8 @@ const startTimeoutMs = 300_000;
 /** Flags for `unshare`. Without root, the cluster runs in a user namespace in which the user is root. */
 export function unshareFlags(userNamespace: boolean): string[] {
   const own = userNamespace ? ['--user', '--map-root-user'] : [];
-  return [
-    ...own,
-    '--pid',
-    '--fork',
-    '--mount-proc',
-    '--mount',
-    '--net',
-    '--ipc',
-    '--kill-child=KILL',
-  ];
+  const namespaces = ['--pid', '--fork', '--mount-proc', '--mount', '--net', '--ipc'];
+  return [...own, ...namespaces, '--kill-child=KILL'];
 }
 
 export async function launch(
@@ -75,12 +65,8 @@ export async function launch(
   options: LaunchOptions,
 ): Promise<Launched> {
   const userNamespace = process.getuid?.() !== 0;
-  const child = spawnSupervisor(
-    dataDir,
-    layout,
-    [http, nats, etcd].flatMap((each) => each?.fd ?? []),
-    options,
-  );
+  const sockets = [http, nats, etcd].flatMap((each) => each?.fd ?? []);
+  const child = spawnSupervisor(dataDir, layout, sockets, options);
   const ready = supervisorReady(child, dataDir, userNamespace, options.progress);
   ready.catch(() => undefined);
   const outer = mark(child.pid ?? 0);
@@ -121,7 +107,7 @@ function spawnSupervisor(
   const { home, path, attached, ephemeral, restart, profileDir } = options;
   const { engines, tracing } = layout;
   const attendants = [
-    ...(engines === true ? [cgroupJanitor(cgroupParentOf(layout))] : []),
+    ...(engines === undefined ? [] : [engines.janitor]),
     ...(tracing === undefined
       ? []
       : [proxyCommand(home, traceProxySocket(dataDir), collectorOf(tracing))]),
@@ -186,14 +172,8 @@ async function onlyChildOf(pid: number): Promise<number> {
 function calledOff(signal: AbortSignal | undefined): Promise<never> {
   const limit = AbortSignal.timeout(startTimeoutMs);
   return new Promise((_, reject) => {
-    limit.addEventListener('abort', () =>
-      reject(
-        new SkeinError(
-          'unavailable',
-          `Timed out after ${startTimeoutMs} ms: the cluster did not start`,
-        ),
-      ),
-    );
+    const message = `Timed out after ${startTimeoutMs} ms: the cluster did not start`;
+    limit.addEventListener('abort', () => reject(new SkeinError('unavailable', message)));
     if (signal?.aborted === true) reject(signal.reason as Error);
     signal?.addEventListener('abort', () => reject(signal.reason as Error));
   });

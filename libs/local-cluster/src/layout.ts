@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAuthorityKeys, type AuthorityKeys } from '@skein/authority';
 import { readOwnFile } from '@skein/machine';
+import type { ProcessSpec } from './child-process';
 
 export interface LocalHost {
   readonly id: string;
@@ -19,8 +20,6 @@ interface LayoutChoices {
   readonly replicas?: number | undefined;
   /** Each manager and service has its own namespace and underlay address, so that it can be partitioned. */
   readonly apart?: boolean | undefined;
-  /** Each host has a Docker engine. Needs root and the engine's programs. */
-  readonly engines?: boolean | undefined;
   /** Everything but NATS runs in one process, with one manager and one host. */
   readonly single?: boolean | undefined;
   /** Lifetime of a host's credential in milliseconds, for tests that need a short one. Absent: the registry's default. */
@@ -33,7 +32,20 @@ interface LayoutChoices {
   readonly logLevel?: 'debug' | undefined;
 }
 
+/** The container engines that tests run on the hosts. */
+export interface Engines {
+  readonly specs: readonly ProcessSpec[];
+  /** Further settings of the agents, by the id of their host. */
+  readonly agentEnv: Readonly<Record<string, ProcessSpec['env']>>;
+  /** The command of a process outside of the cluster, which cleans up after it. */
+  readonly janitor: readonly [string, ...string[]];
+}
+
+/** Folder in a cluster's data folder. Files of containers in it have other owners and modes. */
+export const enginesFolder = 'engines';
+
 export interface LocalLayout extends LayoutChoices {
+  readonly engines?: Engines | undefined;
   readonly clusterId: string;
   /** Changes with every start: the hosts' namespaces are recreated, which is a reboot for their agents. */
   readonly bootId: string;
@@ -96,6 +108,7 @@ function bootOf(hosts: readonly LocalHost[]): Pick<LocalLayout, 'bootId' | 'join
 }
 
 export function createLayout(size: LayoutSize): LocalLayout {
+  const { replicas, apart, single, credentialTtlMs, gossipPreset, mayHaveNat, logLevel } = size;
   const hosts = Array.from({ length: size.hosts }, (_, index) => ({
     id: `h${index + 1}`,
     address: `${underlay}.${index + 1}`,
@@ -107,16 +120,9 @@ export function createLayout(size: LayoutSize): LocalLayout {
     hosts,
     natsUrl: `nats://${underlayAddress}:${natsPort}`,
     authority: createAuthorityKeys(),
-    ...(size.credentialTtlMs === undefined ? {} : { credentialTtlMs: size.credentialTtlMs }),
-    ...(size.replicas === undefined ? {} : { replicas: size.replicas }),
-    ...(size.apart === undefined ? {} : { apart: size.apart }),
-    ...(size.engines === undefined ? {} : { engines: size.engines }),
-    ...(size.single === undefined ? {} : { single: size.single }),
     adminToken: secret(),
     gossipKey: createGossipKey(),
-    ...(size.gossipPreset === undefined ? {} : { gossipPreset: size.gossipPreset }),
-    ...(size.mayHaveNat === undefined ? {} : { mayHaveNat: size.mayHaveNat }),
-    ...(size.logLevel === undefined ? {} : { logLevel: size.logLevel }),
+    ...{ replicas, apart, single, credentialTtlMs, gossipPreset, mayHaveNat, logLevel },
   };
 }
 

@@ -11,14 +11,15 @@ import { commandName, replaceFile, stateFolder } from '@skein/machine';
 import { thawContainers } from './cgroups';
 import { isDemoDir, updateClientFile } from './client-file';
 import { ControlClient } from './control-client';
-import { enginesFolder } from './docker-engine';
 import { hostsUp } from './hosts-up';
 import { launch, type Launched, type LaunchOptions } from './launch';
 import {
   createLayout,
+  enginesFolder,
   maxHosts,
   readLayout,
   rebootLayout,
+  type Engines,
   type LayoutSize,
   type LocalLayout,
 } from './layout';
@@ -29,6 +30,8 @@ import { cgroupParentOf } from './service-list';
 
 export interface StartOptions
   extends LayoutSize, LaunchOptions, Pick<LocalLayout, 'tracing' | 'store' | 'storeSettings'> {
+  /** Tests give the hosts container engines. */
+  readonly engines?: (layout: LocalLayout, dataDir: string, options: StartOptions) => Engines;
   /** The usual port if absent, or a free one if another program uses that. */
   readonly httpPort?: number | undefined;
   readonly natsPort?: number | undefined;
@@ -212,7 +215,8 @@ function prepareDataDir(
   const { tracing, store, storeSettings } = options;
   const kept = earlier === null ? createLayout(options) : rebootLayout(earlier);
   const chosen = kept.isStoreFixed === true ? {} : { store, storeSettings };
-  const layout: LocalLayout = { ...kept, tracing, etcdPort, ...chosen };
+  const engines = options.engines?.(kept, dataDir, options);
+  const layout: LocalLayout = { ...kept, engines, tracing, etcdPort, ...chosen };
   replaceFile(join(dataDir, 'layout.json'), JSON.stringify(layout));
   return layout;
 }
@@ -226,7 +230,7 @@ export function fixedStore(home: string, name: string): Pick<LocalLayout, 'store
 async function endRun(record: records.RunRecord, timeoutMs = stopTimeoutMs): Promise<void> {
   // A supervisor that was killed has not done this, and cannot exit before.
   const layout = readLayout(record.dataDir);
-  if (layout?.engines === true) thawContainers(cgroupParentOf(layout));
+  if (layout?.engines !== undefined) thawContainers(cgroupParentOf(layout));
   const deadline = Date.now() + timeoutMs;
   while (records.isAlive(record.supervisor) && Date.now() < deadline) await delay(20);
   if (records.isAlive(record.supervisor)) process.kill(record.supervisor.pid, 'SIGKILL');

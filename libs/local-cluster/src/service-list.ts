@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { hostSigningOf, inboxPrefixOf, type UserName } from '@skein/authority';
-import { engineCommand, enginePaths } from './docker-engine';
+import type { ProcessSpec } from './child-process';
 import {
   bootIdOf,
   etcdAddressOf,
@@ -19,20 +19,6 @@ import { etcdCommand, storeEnv } from './etcd';
 import { asSeenInside } from './tracing';
 import { credentialsFile, hostSigningKeyFile, natsConfigurationFile } from './nats-configuration';
 
-export interface ProcessSpec {
-  /** `nats`, `consensus-m1`, `ipam`, `registry`, `gateway`, `agent-h1`. */
-  readonly name: string;
-  readonly command: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-  /** Network namespace of the process. Absent: the cluster's own. */
-  readonly netns?: string;
-  /** True for Skein's services, which report over IPC when they are ready. */
-  readonly saysReady: boolean;
-  /** For an engine: it is ready when it responds on this socket, and its pid is in this file. */
-  readonly engine?: { readonly socket: string; readonly pidFile: string };
-  readonly inheritsHttpSocket?: boolean;
-}
-
 export interface ProcessListOptions {
   readonly layout: LocalLayout;
   readonly home: string;
@@ -40,8 +26,6 @@ export interface ProcessListOptions {
   readonly natsServer: string;
   /** Required if the cluster has its own etcd. */
   readonly etcd?: string | undefined;
-  /** Required if hosts have engines. */
-  readonly enginePrograms?: { readonly unshare: string; readonly mount: string };
   /** Each service writes CPU profiles into its own folder in this one. */
   readonly profileDir?: string | undefined;
 }
@@ -270,7 +254,7 @@ function specs(options: ProcessListOptions): readonly ProcessSpec[] {
       ...service(`agent-${host.id}`, 'host-agent', agentEnv(options, host), 'join'),
       netns: netnsOfHost(host.id),
     })),
-    ...(layout.engines === true ? layout.hosts.map(({ id }) => engineSpec(options, id)) : []),
+    ...(layout.engines?.specs ?? []),
   ];
 }
 
@@ -285,27 +269,9 @@ function etcdSpec({ layout, dataDir, etcd }: ProcessListOptions, id: string): Pr
   };
 }
 
-/** Name prefix of the engines' processes. */
-export const engineProcess = (hostId: string): string => `engine-${hostId}`;
 /** Name of the control group with all containers of a cluster, at the root of each hierarchy. */
 export const cgroupParentOf = ({ clusterId }: Pick<LocalLayout, 'clusterId'>): string =>
   `/skein-${clusterId}`;
-
-function engineSpec(options: ProcessListOptions, host: string): ProcessSpec {
-  const { layout, dataDir, enginePrograms: programs } = options;
-  if (programs === undefined) throw new Error('programs are needed to start engines');
-  const { socket, pidFile } = enginePaths(dataDir, host);
-  const cgroupParent = cgroupParentOf(layout);
-  return {
-    name: engineProcess(host),
-    command: engineCommand({ dataDir, host, programs, cgroupParent }),
-    // Images are imported. Without this setting, each task of a Swarm service would try to pull its image first.
-    env: { DOCKER_SERVICE_PREFER_OFFLINE_IMAGE: '1' },
-    netns: netnsOfHost(host),
-    saysReady: false,
-    engine: { socket, pidFile },
-  };
-}
 
 function agentEnv({ layout, dataDir }: ProcessListOptions, host: LocalHost) {
   return {
@@ -321,19 +287,6 @@ function agentEnv({ layout, dataDir }: ProcessListOptions, host: LocalHost) {
     SKEIN_BOOT_ID: bootIdOf(layout, host.id),
     SKEIN_CNI_DIR: join(identityDir(dataDir, host.id), 'cni'),
     SKEIN_DISCOVERY_DIR: join(identityDir(dataDir, host.id), 'discovery'),
-    ...(layout.engines === true ? pluginEnv(dataDir, host.id) : {}),
-  };
-}
-
-function pluginEnv(dataDir: string, hostId: string) {
-  const { socket, plugins, podmanSocket } = enginePaths(dataDir, hostId);
-  return {
-    SKEIN_DOCKER_SOCKET: socket,
-    SKEIN_PLUGIN_SOCKET: `${plugins}/skein.sock`,
-    SKEIN_PODMAN_SOCKET: podmanSocket,
-    SKEIN_STATE_DIR: identityDir(dataDir, hostId),
-    // Docker Swarm's own gossip needs the usual port, and the engines of a local cluster may join a swarm for
-    // comparison.
-    SKEIN_GOSSIP_PORT: '7956',
+    ...layout.engines?.agentEnv[host.id],
   };
 }

@@ -4,19 +4,17 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import type { ServiceProcess } from './child-process';
+import { startAll, type ProcessSpec, type ServiceProcess } from './child-process';
 import type { ControlResult } from './control-protocol';
 import { memberAddress } from './etcd';
 import { etcdProcess, ownEtcd, type LocalLayout } from './layout';
 import { proxyTo } from './proxy';
-import type { ProcessSpec } from './service-list';
 
 export interface StoreChangePorts {
   readonly dataDir: string;
-  readonly processes: ReadonlyMap<string, ServiceProcess>;
+  readonly processes: Map<string, ServiceProcess>;
   readonly specsOf: (layout: LocalLayout) => readonly ProcessSpec[];
   readonly supervise: (spec: ProcessSpec) => ServiceProcess;
-  readonly forget: (name: string) => void;
   readonly keepLayout: (layout: LocalLayout) => void;
 }
 
@@ -35,13 +33,8 @@ export class StoreChange {
     refuseOthers(layout);
     if (layout.store !== ownEtcd) {
       if (!mayStart) {
-        throw new SkeinError(
-          'invalid_request',
-          'The local cluster runs on its managers, not on etcd',
-          {
-            field: 'from',
-          },
-        );
+        const message = 'The local cluster runs on its managers, not on etcd';
+        throw new SkeinError('invalid_request', message, { field: 'from' });
       }
       this.#startMembers(layout);
     }
@@ -50,7 +43,7 @@ export class StoreChange {
 
   async change(before: LocalLayout, store: 'managers' | 'etcd'): Promise<void> {
     refuseOthers(before);
-    const { processes, specsOf, supervise, forget, keepLayout } = this.ports;
+    const { processes, specsOf, supervise, keepLayout } = this.ports;
     const toEtcd = store === 'etcd';
     // Managers whose data was restored are founders, also those that had joined.
     const change = toEtcd ? { store: ownEtcd } : { store: undefined, joined: [] };
@@ -60,12 +53,10 @@ export class StoreChange {
     await Promise.all(services.map((each) => each.stop()));
     keepLayout(layout);
     const started = specs.filter(({ name }) => isStoreClient(name) || !processes.has(name));
-    const running = started.map(supervise);
-    for (const each of running) each.start();
-    await Promise.all(running.map((each) => each.ready()));
+    await startAll(started.map(supervise));
     const names = new Set(specs.map(({ name }) => name));
     const old = [...processes.values()].filter(({ spec }) => !names.has(spec.name));
-    for (const { spec } of old) forget(spec.name);
+    for (const { spec } of old) processes.delete(spec.name);
     await Promise.all(old.map((each) => each.stop()));
   }
 
@@ -101,9 +92,6 @@ export class StoreChange {
 
 function refuseOthers({ single, store, managers }: LocalLayout): void {
   if (single !== true && managers.length > 0 && (store === undefined || store === ownEtcd)) return;
-  throw new SkeinError(
-    'invalid_request',
-    'Only a local cluster with managers or its own etcd can change its store',
-    { field: 'to' },
-  );
+  const message = 'Only a local cluster with managers or its own etcd can change its store';
+  throw new SkeinError('invalid_request', message, { field: 'to' });
 }

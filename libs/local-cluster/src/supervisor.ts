@@ -10,10 +10,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { pauseMs, SkeinError } from '@skein/errors';
 import { replaceFile } from '@skein/machine';
 import { thawContainers } from './cgroups';
-import { prepareEngine } from './docker-engine';
-import { ServiceProcess } from './child-process';
+import { ServiceProcess, startAll, type ProcessSpec } from './child-process';
 import type { ControlHandlers, ParsedControlParams, RunResult } from './control-protocol';
 import { serveControl } from './control-server';
+import { enterCommand, resolverDir, type EnterPrograms } from './enter';
 import {
   bootIdOf,
   etcdAddressOf,
@@ -33,7 +33,7 @@ import { writeNatsFiles } from './nats-configuration';
 import { netnsOfContainer, Network } from './network';
 import { ensurePrivateFolder } from './private-files';
 import { proxyTo } from './proxy';
-import { cgroupParentOf, processList, registryDir, type ProcessSpec } from './service-list';
+import { cgroupParentOf, processList, registryDir } from './service-list';
 import { StoreChange } from './store-change';
 import { traceProxyPort } from './tracing';
 import { traceProxySocket } from './outside-proxy';
@@ -42,14 +42,7 @@ export interface SupervisorConfig {
   readonly layout: LocalLayout;
   readonly home: string;
   readonly dataDir: string;
-  readonly programs: {
-    ip: string;
-    mount: string;
-    nsenter: string;
-    unshare: string;
-    natsServer: string;
-    etcd?: string;
-  };
+  readonly programs: EnterPrograms & { ip: string; natsServer: string; etcd?: string };
   /** Restart crashed processes. The demo does that itself. */
   readonly restart: boolean;
   readonly profileDir?: string | undefined;
@@ -59,7 +52,6 @@ export interface SupervisorConfig {
 const restartPauses = { from: 50, to: 5_000 };
 /** A process that ran this long has started successfully. */
 const startedWellMs = 10_000;
-const resolverDir = '/run/skein-resolv';
 const httpFd = 4;
 const natsFd = 5;
 const etcdFd = 6;
@@ -92,7 +84,6 @@ export class Supervisor {
       processes: this.#processes,
       specsOf: (layout) => this.#specs(layout),
       supervise: (spec) => this.#supervise(spec),
-      forget: (name) => this.#processes.delete(name),
       keepLayout: (layout) => this.#keepLayout(layout),
     });
     for (const spec of this.#specs()) this.#supervise(spec);
@@ -102,7 +93,7 @@ export class Supervisor {
     const { home, dataDir, programs, profileDir } = this.config;
     const { natsServer } = programs;
     const files = { home, dataDir, natsServer, etcd: this.#etcd, profileDir };
-    return processList({ layout, ...files, enginePrograms: programs });
+    return processList({ layout, ...files });
   }
 
   #supervise(spec: ProcessSpec): ServiceProcess {
@@ -141,17 +132,13 @@ export class Supervisor {
     }
     // The folders of services are next to those of managers, so a manager can't use an existing name.
     if (layout !== this.#layout && existsSync(join(dataDir, id))) {
-      throw new SkeinError('invalid_request', `Invalid manager name '${id}'`, {
-        field: 'id',
-      });
+      throw new SkeinError('invalid_request', `Invalid manager name '${id}'`, { field: 'id' });
     }
     ensurePrivateFolder(join(dataDir, id));
     this.#keepLayout(layout);
     const name = managerProcess(id);
     const spec = this.#specs().find((each) => each.name === name);
-    const process = this.#processes.get(name) ?? this.#supervise(spec as ProcessSpec);
-    process.start();
-    await process.ready();
+    await startAll([this.#processes.get(name) ?? this.#supervise(spec as ProcessSpec)]);
   }
 
   async #rebootHost(host: string): Promise<{ bootId: string }> {
@@ -180,7 +167,6 @@ export class Supervisor {
     for (let index = 0; index < (layout.replicas ?? 1); index += 1) {
       ensurePrivateFolder(registryDir(dataDir, index));
     }
-    for (const { id } of layout.engines === true ? layout.hosts : []) prepareEngine(dataDir, id);
     progress('underlay and hosts');
     await this.#network.prepare();
     const members = outsideMembers(layout, dataDir);
@@ -210,13 +196,11 @@ export class Supervisor {
     }
     progress(`${layout.store === undefined ? 'managers, ' : ''}services and agents`);
     await Promise.all(first.map((process) => process.ready()));
-    for (const process of others) process.start();
-    await Promise.all(others.map((process) => process.ready()));
+    await startAll(others);
     if (engines.length === 0) return;
     // Agents must run first: an engine looks for its plugins when it starts, and waits long for a missing one.
     progress('Docker engines');
-    for (const process of engines) process.start();
-    await Promise.all(engines.map((process) => process.ready()));
+    await startAll(engines);
   }
 
   /** Stops in reverse order of dependency: services, then managers, then NATS. */
@@ -282,10 +266,7 @@ export class Supervisor {
       }),
       kill: ({ process }) => this.#process(process).kill(),
       stop: ({ process }) => this.#process(process).stop(),
-      start: async ({ process }) => {
-        this.#process(process).start();
-        await this.#process(process).ready();
-      },
+      start: ({ process }) => startAll([this.#process(process)]),
       signal: async ({ process: name, signal }) => {
         const { programPid: pid } = this.#process(name);
         if (pid !== null) process.kill(pid, signal);
@@ -346,31 +327,6 @@ export class Supervisor {
       if (tag !== undefined) this.#runs.set(tag, child);
     });
   }
-}
-
-/** The command line that runs `argv` in a network namespace, and for a container with its resolver. */
-export function enterCommand(
-  programs: { nsenter: string; unshare: string; mount: string },
-  netns: string,
-  container: string | undefined,
-  argv: readonly string[],
-): string[] {
-  const enter = [programs.nsenter, `--net=/run/netns/${netns}`, '--'];
-  if (container === undefined) return [...enter, ...argv];
-  const script = '[ ! -f "$0" ] || "$1" --bind "$0" /etc/resolv.conf || exit 125; shift; exec "$@"';
-  const resolver = join(resolverDir, container);
-  return [
-    ...enter,
-    programs.unshare,
-    '--mount',
-    '--',
-    'sh',
-    '-c',
-    script,
-    resolver,
-    programs.mount,
-    ...argv,
-  ];
 }
 
 async function portOpen(port: number): Promise<void> {

@@ -3,9 +3,8 @@
 
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { enginePaths, imageName, lackingForEngines } from '@skein/docker-engines';
 import { DockerStack } from '@skein/harness';
-import { enginePaths } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../../support/where-possible';
 import { restartBeside } from '../live-restore';

@@ -3,9 +3,9 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { imageName, type DockerClient } from '@skein/docker-engines';
+import { enginePaths, imageName, type DockerClient } from '@skein/docker-engines';
 import type { DockerStack, Stack } from '@skein/harness';
-import { agentNetnsPrefix, enginePaths, netnsOfContainer } from '@skein/local-cluster';
+import { agentNetnsPrefix, netnsOfContainer } from '@skein/local-cluster';
 import { resolverSocket } from '@skein/names';
 import { eventually } from '@skein/waiting';
 import { home } from '../../support/skein-command';

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type DockerStack, hostIds } from '@skein/harness';
-import { enginePaths } from '@skein/local-cluster';
+import { enginePaths } from '@skein/docker-engines';
 import { home } from '../../support/skein-command';
 import { output } from '../runtimes';
 

@@ -3,7 +3,8 @@
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFile, requestOverSocket } from '@skein/machine';
+import { enginesFolder } from '@skein/local-cluster';
+import { replaceFile } from '@skein/machine';
 
 export interface EnginePaths {
   /** The engine's API. */
@@ -20,9 +21,6 @@ export interface EnginePaths {
   readonly execRoot: string;
   readonly pidFile: string;
 }
-
-/** Folder in a cluster's data folder. Files of containers in it have other owners and modes. */
-export const enginesFolder = 'engines';
 
 export function enginePaths(dataDir: string, host: string): EnginePaths {
   const folder = join(dataDir, enginesFolder, host);
@@ -84,12 +82,4 @@ export function prepareEngine(dataDir: string, host: string): void {
   mkdirSync(paths.plugins, { recursive: true });
   mkdirSync(paths.dataRoot, { recursive: true });
   replaceFile(paths.settings, '{}', { isVolatile: true });
-}
-
-/** Whether an engine answers on this socket. */
-export function engineAnswers(socketPath: string, timeoutMs = 2_000): Promise<boolean> {
-  return requestOverSocket({ socketPath, path: '/_ping', timeout: timeoutMs }).then(
-    ({ status }) => status === 200,
-    () => false,
-  );
 }
