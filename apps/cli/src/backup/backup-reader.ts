@@ -11,6 +11,7 @@ import {
   type BackupHeader,
   type BackupTrailer,
 } from '@skein/contracts';
+import type * as z from 'zod';
 import { SkeinError } from '@skein/errors';
 
 const lineFeed = 0x0a;
@@ -69,7 +70,9 @@ export class BackupReader {
     switch (this.#part) {
       case 'header':
         return this.#line((line) => {
-          this.#header = headerOf(line);
+          const refusal = 'Not a Skein backup, or a backup of a later release';
+          const { skeinBackup: _format, ...header } = parsed(backupFileHeaderSchema, line, refusal);
+          this.#header = header;
           this.#part = 'length';
         });
       case 'length': {
@@ -91,7 +94,8 @@ export class BackupReader {
       }
       case 'trailer':
         return this.#line((line) => {
-          this.#trailer = trailerOf(line);
+          const refusal = 'Backup file is damaged: its last line is invalid';
+          this.#trailer = parsed(backupTrailerSchema, line, refusal);
           this.#part = 'end';
         });
       case 'end':
@@ -116,21 +120,10 @@ export class BackupReader {
   }
 }
 
-function headerOf(line: string): BackupHeader {
-  const parsed = backupFileHeaderSchema.safeParse(json(line));
-  if (!parsed.success) throw damaged('Not a Skein backup, or a backup of a later release');
-  const { skeinBackup: _format, ...header } = parsed.data;
-  return header;
-}
-
-function trailerOf(line: string): BackupTrailer {
-  const parsed = backupTrailerSchema.safeParse(json(line));
-  if (!parsed.success) throw damaged('Backup file is damaged: its last line is invalid');
-  return parsed.data;
-}
-
-function json(line: string): unknown {
-  return tryOr(() => JSON.parse(line), undefined);
+function parsed<Value>(schema: z.ZodType<Value>, line: string, refusal: string): Value {
+  const { data } = schema.safeParse(tryOr(() => JSON.parse(line), undefined));
+  if (data === undefined) throw damaged(refusal);
+  return data;
 }
 
 function damaged(message: string): SkeinError {

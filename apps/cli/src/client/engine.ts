@@ -38,3 +38,6 @@ export function refusalOf({ status, body }: EngineAnswer): string {
   const message = (body as { message?: unknown } | null)?.message;
   return typeof message === 'string' ? message : `status ${status}`;
 }
+
+/** Docker from snap has another unit and another daemon.json than Skein expects. */
+export const isSnap = (rootDir = ''): boolean => rootDir.startsWith('/var/snap/');

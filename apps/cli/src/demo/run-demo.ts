@@ -13,9 +13,8 @@ import {
   ownEtcd,
   runsDir,
 } from '@skein/local-cluster';
-import { pageLink } from '../local/page-link';
 import { portNotes } from '../local/port-notes';
-import { targetLines } from '../local/target-note';
+import { pageLink, targetLines } from '../local/target-note';
 import { createProgress, type Progress } from '../local/progress';
 import {
   type DemoReport,

@@ -18,15 +18,11 @@ export interface Cause extends Finding {
 export function causesOf(findings: readonly Finding[]): Cause[] {
   const isBroken = ({ state }: Finding): boolean => state === 'broken';
   const problems = findings.filter(({ state }) => state !== 'ok');
-  const causes = groupByCause(problems, ({ problem: code, hosts }) => ({ code, hosts })).map(
-    ([cause, ...consequences]): Cause => {
-      return {
-        ...cause,
-        state: consequences.some(isBroken) ? 'broken' : cause.state,
-        consequences,
-      };
-    },
-  );
+  const groups = groupByCause(problems, ({ problem: code, hosts }) => ({ code, hosts }));
+  const causes = groups.map(([cause, ...consequences]): Cause => {
+    const state = consequences.some(isBroken) ? 'broken' : cause.state;
+    return { ...cause, state, consequences };
+  });
   return [...causes.filter(isBroken), ...causes.filter((cause) => !isBroken(cause))];
 }
 

@@ -8,8 +8,7 @@ import { tryOr } from '@skein/basics';
 import { podmanSetupName, swarmDriver } from '@skein/contracts';
 import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
-import { askEngine } from '../client/engine';
-import { snapWarning } from '../docker/docker-snap';
+import { askEngine, isSnap } from '../client/engine';
 import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
 import { checkComposeFiles } from './compose-checks';
 import { failed, passed, type Finding } from './finding';
@@ -92,8 +91,8 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
     answer === null || proxyAnswerSchema.safeParse(answer).success
       ? failed(check, 'plugin_unavailable.docker', { socket: plugin })
       : { check, state: 'ok', detail: `the plugin answers Docker ${version}` };
-  const isSnap = snapWarning(DockerRootDir) !== undefined;
-  const findings = isSnap ? [own, failed(check, 'runtime_not_connected.snap', {})] : [own];
+  const findings = [own];
+  if (isSnap(DockerRootDir)) findings.push(failed(check, 'runtime_not_connected.snap', {}));
   const networks = await answerOf(socket, 'GET', '/networks');
   findings.push(...checkComposeFiles(networks, await answerOf(socket, 'GET', '/containers/json')));
   if (Swarm?.LocalNodeState !== 'active') return findings;
@@ -162,7 +161,8 @@ function checkPlugin(check: string, program: string, configuration: string): Pro
   const findingOf = (error: ExecFileException | null, output: string): Finding => {
     if (error === null) return { check, state: 'ok', detail: `the agent answers ${program}` };
     if (error.killed === true) return failed(check, 'plugin_unavailable.silent', { program });
-    const { code = 0, msg = error.message } = refusalIn(output) ?? {};
+    const refusal = tryOr(() => refusalSchema.parse(JSON.parse(output)), undefined);
+    const { code = 0, msg = error.message } = refusal ?? {};
     const isAway = unavailableCodes.includes(code);
     return failed(check, isAway ? 'plugin_unavailable.refused' : 'runtime_not_connected.refused', {
       error: msg,
@@ -174,8 +174,4 @@ function checkPlugin(check: string, program: string, configuration: string): Pro
     );
     child.stdin?.on('error', () => undefined).end(configuration);
   });
-}
-
-function refusalIn(output: string): z.output<typeof refusalSchema> | undefined {
-  return tryOr(() => refusalSchema.parse(JSON.parse(output)), undefined);
 }

@@ -21,9 +21,8 @@ import { plainValue } from '@skein/basics';
 import { counted, table } from '@skein/cli-output';
 import { createProgress, type Progress } from './progress';
 import { nextCommands } from './next-commands';
-import { pageLink } from './page-link';
 import { portNotes } from './port-notes';
-import { noClusterNote, targetLines } from './target-note';
+import { noClusterNote, pageLink, targetLines } from './target-note';
 import { invalidOption } from '../framework/invalid-field';
 
 export const localName = 'local';

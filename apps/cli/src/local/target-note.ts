@@ -1,4 +1,4 @@
-// Messages of `up` and `status` if other commands use another cluster than a local one.
+// Messages of `up` and `status` that tell how to reach a local cluster.
 
 import type { LocalCluster } from '@skein/local-cluster';
 import { findGateway } from '../client/address';
@@ -18,4 +18,9 @@ export function noClusterNote(skein: string): string {
   if (source === 'default' || source.endsWith('client.json'))
     return `no local cluster is running; start one with ${skein} up`;
   return `commands use the cluster at ${url} (${source}); see its state with ${skein} top --once, or ${skein} doctor`;
+}
+
+/** The token is in the fragment, which browsers do not send, so it does not appear in logs. */
+export function pageLink({ url, token }: Pick<LocalCluster, 'url' | 'token'>): string {
+  return `${url}/#token=${encodeURIComponent(token)}`;
 }

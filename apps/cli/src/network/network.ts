@@ -4,7 +4,6 @@ import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { egressRouteText, heldText, type HostOptions } from '@skein/share';
-import { subnetUsage } from '../client/subnet-usage';
 import { downHostAdvice, hostsText } from '../output/network-hosts';
 import { causeText, labelsText, programmedText, warn } from '../output/texts';
 import { labelChanges } from '../framework/command-options';
@@ -173,7 +172,9 @@ export async function list({ api, out }: Session) {
 export async function show(session: Session, network: string) {
   const { api } = session;
   const found = await api.get('/v1/networks/{network}', { network });
-  const subnets = await subnetUsage(api, found.id);
+  // This command must also work while ipam does not answer.
+  const usage = api.get('/v1/networks/{network}/addresses', { network: found.id, limit: 1 });
+  const { subnets } = await usage.catch(() => ({ subnets: [] }));
   const pools = subnets.flatMap(({ cidr, pool }) =>
     pool ? `${pool.available} of ${pool.size} left in ${cidr}: ${heldText(pool.held)}` : [],
   );

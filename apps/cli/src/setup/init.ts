@@ -30,7 +30,7 @@ import {
 import { cidr, containsCidr } from '@skein/ip';
 import { crossesInternet } from '@skein/share';
 import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { managerApi } from '../client/api';
 import { recoveryKeyLines, replaceRecoveryKey, storedRecoveryKey } from '../backup/recovery-key';
 import { invalidField } from '../framework/invalid-field';
 import {
@@ -95,7 +95,7 @@ export async function init(out: Output, given: InitOptions): Promise<void> {
   }
 
   const host = readDescription()!;
-  const api = new Api(managerGateway());
+  const api = managerApi();
   if (plan.setsDefaults || options.encrypted !== undefined)
     await untilAnswered(() => setDefaults(api, steps, { ...options, ...plan.place }));
   // The recovery key is created before the list of managers, because that list starts the first backup.

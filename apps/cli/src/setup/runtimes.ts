@@ -6,9 +6,9 @@ import { podmanSetupName, type PodmanSetup } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { dockerSocket, putFile, stateDir, systemctl } from '@skein/install';
 import { homeFolder, readOwnFile } from '@skein/machine';
+import { textOf } from '@skein/problems';
 import * as z from 'zod';
-import { askEngine } from '../client/engine';
-import { snapWarning } from '../docker/docker-snap';
+import { askEngine, isSnap } from '../client/engine';
 import { ensureSwarmPlugin } from '../docker/docker-swarm';
 import { hasProgram, outputOf } from '../machine/programs';
 import type { Steps } from '../output/steps';
@@ -53,8 +53,7 @@ export async function connectRuntimes(steps: Steps, docker: Docker | undefined):
   const hasDocker = docker !== undefined || (await hasProgram('dockerd'));
   // Docker finds the agent's socket by itself.
   if (hasDocker) await connect('Docker', () => 'docker run --network NAME …');
-  const warning = snapWarning(docker?.rootDir);
-  if (warning !== undefined) steps.warn(warning);
+  if (isSnap(docker?.rootDir)) steps.warn(textOf('runtime_not_connected.snap', {}));
   if (docker?.swarmAddress !== undefined) {
     await connect('Docker Swarm', async () => {
       await ensureSwarmPlugin(dockerSocket);

@@ -15,8 +15,7 @@ import {
 } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import type { EventHandler, Subscription } from '@skein/messaging';
-import { cutOff, tooSlow } from './cut-off';
-import { beginEvents, untilDrained } from './streams';
+import { beginEvents, cutOff, tooSlow, untilDrained } from './streams';
 
 export const maxReaders = 256;
 const heartbeatMs = 15_000;

@@ -5,6 +5,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { SkeinError } from '@skein/contracts';
 import { routeOf, type RouteContext } from '../routes/route';
 import { TokenCache } from '../access/token-cache';
+import { toProblem } from '../errors/problem';
 
 export interface StreamContext extends Pick<RouteContext, 'ask' | 'requestId'> {
   readonly response: ServerResponse;
@@ -71,4 +72,19 @@ export function resumeRevision({ request }: RouteContext): number | undefined {
   throw new SkeinError('invalid_request', 'Invalid Last-Event-ID: expected a revision', {
     field: 'Last-Event-ID',
   });
+}
+
+export const tooSlow = new SkeinError(
+  'overloaded',
+  'The client reads too slowly: reconnect with Last-Event-ID',
+);
+
+/**
+ * Ends an event stream with the event `cutoff`, which has the reason. That event has no id, so a
+ * client resumes after the last one that it has received. It has `graceMs` to read the rest.
+ */
+export function cutOff(response: ServerResponse, reason: SkeinError, graceMs: number): void {
+  response.end(`event: cutoff\ndata: ${JSON.stringify(toProblem(reason))}\n\n`);
+  const timer = setTimeout(() => response.destroy(), graceMs);
+  response.once('close', () => clearTimeout(timer));
 }

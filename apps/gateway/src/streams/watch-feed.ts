@@ -5,8 +5,7 @@
 import type { ServerResponse } from 'node:http';
 import { SkeinError, withHiddenValues, type RevisionEvents } from '@skein/contracts';
 import type { Store, Watch, WatchRequest } from '@skein/store-client';
-import { cutOff, tooSlow } from './cut-off';
-import { beginEvents, type StreamContext } from './streams';
+import { beginEvents, cutOff, tooSlow, type StreamContext } from './streams';
 
 export const maxWatchReaders = 256;
 /** Unread data after which a slow client is disconnected. */
