@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
-import { readOwnFile } from '@skein/machine';
+import { readOwnFile, requestOverSocket } from '@skein/machine';
 import { fileMode } from './private-files';
 
 const stopTimeoutMs = 6_000;

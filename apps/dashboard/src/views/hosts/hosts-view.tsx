@@ -125,8 +125,7 @@ function HostTable({ hosts, actions }: { readonly hosts: Host[]; readonly action
 
 const nameWithDrain = ({ name, isDraining }: Host) => (
   <>
-    {name}
-    {isDraining && <span className="tag">drained</span>}
+    {name} {isDraining && <span className="tag">drained</span>}
   </>
 );
 
