@@ -21,8 +21,8 @@ const script = [
 ].join('\n');
 
 /**
- * Command that waits for the end of its standard input, then removes the groups. `parent`: their name at the root of each hierarchy, such
- * as `/skein-demo-1`.
+ * Command that waits for the end of its standard input, then removes the groups. `parent`: their
+ * name at the root of each hierarchy, such as `/skein-demo-1`.
  */
 export function cgroupJanitor(parent: string): [string, ...string[]] {
   return ['sh', '-c', script, 'sh', ...hierarchies().map((folder) => join(folder, parent))];

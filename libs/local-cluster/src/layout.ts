@@ -122,7 +122,13 @@ export function createLayout(size: LayoutSize): LocalLayout {
     authority: createAuthorityKeys(),
     adminToken: secret(),
     gossipKey: createGossipKey(),
-    ...{ replicas, apart, single, credentialTtlMs, gossipPreset, mayHaveNat, logLevel },
+    replicas,
+    apart,
+    single,
+    credentialTtlMs,
+    gossipPreset,
+    mayHaveNat,
+    logLevel,
   };
 }
 

@@ -55,12 +55,13 @@ export async function audit(
     return { finding: kind, subject, outcome, details };
   });
   const isRepairable = found.findings.some((each) => each.outcome === 'repairable');
+  const command = 'skein address audit --repair';
   const scope = network === undefined ? '' : ` --network ${network}`;
   out.show(found, () => [
     `checked ${examined.join(', ')} at revision ${found.revision}`,
     found.silent.length > 0 && colors.yellow(`no answer from ${found.silent.join(', ')}`),
     `\n${out.tableOf(rows, 'no differences found')}`,
-    isRepairable && `to repair them, run \`skein address audit --repair${scope}\``,
+    isRepairable && `to repair them, run \`${command}${scope}\``,
   ]);
   if (!found.ok) process.exitCode = 4;
 }

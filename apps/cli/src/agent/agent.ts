@@ -18,7 +18,7 @@ import { homeFolder, readCertificates, readOwnFile, readSettings } from '@skein/
 import { readCredentialsText } from '@skein/messaging';
 import { plainValue } from '@skein/basics';
 import { parseAddress } from '@skein/ip';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { agentUnit, loggedError } from '../client/local-agent';
 import { invalidField } from '../framework/invalid-field';
 import {

@@ -6,7 +6,7 @@ import { basename, join, resolve } from 'node:path';
 import { isSeed } from '@skein/authority';
 import { ensureFolder, fileError, readJson, replaceFile } from '@skein/machine';
 import { parseAddress } from '@skein/ip';
-import { counted, Output } from '@skein/cli-output';
+import { counted, type Output } from '@skein/cli-output';
 import { invalidField } from '../framework/invalid-field';
 import {
   authorityFiles,

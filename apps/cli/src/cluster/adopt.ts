@@ -2,7 +2,7 @@
 // made it. The managers restart one after the other. If it is repeated, it continues.
 
 import { join, resolve } from 'node:path';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import {
   becomeManager,
@@ -15,7 +15,7 @@ import {
   type Keys,
 } from '@skein/install';
 import { fileError } from '@skein/machine';
-import { Api, managerApi } from '../client/api';
+import { type Api, managerApi } from '../client/api';
 import { readKeys } from '../authority/authority';
 import { promoteAndWait } from '../host/host-role';
 import { managerNeeds } from '../upkeep/manager-needs';

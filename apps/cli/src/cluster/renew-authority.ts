@@ -1,7 +1,7 @@
 // skein cluster renew-authority: gives this manager a valid certificate authority after the cluster's has expired. Uses no network, since
 // no connection works then.
 
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { changeManager, ensureHost, withRenewedAuthority } from '@skein/install';
 import { pollWhile, within } from '../client/poll';
 import { managerAt } from '../machine/gateway-contact';

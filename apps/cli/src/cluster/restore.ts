@@ -7,7 +7,7 @@ import { SkeinError } from '@skein/errors';
 import { readSetup } from '@skein/install';
 import { commandName, homeFolder, readOwnFile, replaceFile } from '@skein/machine';
 import { liveRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
-import { fields, formatBytes, time, Output } from '@skein/cli-output';
+import { fields, formatBytes, time, type Output } from '@skein/cli-output';
 import { localName } from '../local/cluster';
 import { loadBackup, markRestored, type LoadedBackup } from '../backup/restore-directory';
 import { planProtections, protectionsText } from '../backup/restore-protections';

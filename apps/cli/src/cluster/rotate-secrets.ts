@@ -1,7 +1,7 @@
 // skein cluster rotate-secrets: replaces the admin token that root uses on managers. The other managers fetch it from this one.
 // With --all, replace-secrets.ts does the work.
 
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import type { ManagerView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import {

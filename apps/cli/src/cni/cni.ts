@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { ensureFolder, homeFolder, readOwnFile, replaceFile } from '@skein/machine';
 import { cniConfigurationOf, plainValue } from '@skein/basics';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { invalidField } from '../framework/invalid-field';
 
 export interface CniOptions {

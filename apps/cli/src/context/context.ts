@@ -2,7 +2,7 @@
 
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { Output, parseDuration } from '@skein/cli-output';
+import { type Output, parseDuration } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { hostAndPort, putFile, readDescription } from '@skein/install';
 import { makeOutputPrivate, readText, stdout } from '@skein/machine';

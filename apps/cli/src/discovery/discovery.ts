@@ -1,6 +1,6 @@
 // skein discovery list: asks the socket that proxies on this machine use.
 
-import { colors, Output } from '@skein/cli-output';
+import { colors, type Output } from '@skein/cli-output';
 import type { DiscoveryReport, LeftOutReason } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { requestOverSocket } from '@skein/machine';

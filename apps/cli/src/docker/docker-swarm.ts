@@ -9,7 +9,7 @@ import { swarmDriver, swarmNetwork, swarmPlugin } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { copyProgram, replaceFile } from '@skein/machine';
 import * as z from 'zod';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { askEngine, refusalOf } from '../client/engine';
 
 export interface SwarmOptions {

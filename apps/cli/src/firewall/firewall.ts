@@ -1,7 +1,7 @@
 // skein firewall open: the one step that opens a port, whichever firewalls the machine has.
 
 import { shellCommand } from '@skein/basics';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { invalidField } from '../framework/invalid-field';

@@ -1,7 +1,7 @@
 // Commander's `Command` with what most of Skein's commands share: output options, confirmation, examples, and the session with the
 // gateway. The code of a command is loaded when it runs, so that help is fast.
 
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { Command, Option } from 'commander';
 import type { Options } from './command-options';
 import type { Session } from './session';

@@ -5,7 +5,7 @@ import { accessSync, constants, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { succeeds } from '@skein/basics';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { recoveryKeyLines } from '../backup/recovery-key';
 import { reportText } from '../cluster/traffic-check';
 import { invalidField } from '../framework/invalid-field';

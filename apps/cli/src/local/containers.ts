@@ -12,7 +12,7 @@ import {
 } from '@skein/local-cluster';
 import { commandName, homeFolder, stdout } from '@skein/machine';
 import { resolverOf } from '@skein/names';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { Api } from '../client/api';
 import { invalidOption } from '../framework/invalid-field';
 

@@ -12,7 +12,7 @@ import {
   viewerPermissions,
 } from '@skein/authority';
 import { shellCommand } from '@skein/basics';
-import { Output, parseDuration, time } from '@skein/cli-output';
+import { type Output, parseDuration, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { authorityPath, natsUrlsOf, readSetup, type ManagerSecrets } from '@skein/install';
 import { fileError, readOwnFile, replaceFile } from '@skein/machine';

@@ -5,7 +5,7 @@ import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { plainValue, shellCommand } from '@skein/basics';
-import { Output, time } from '@skein/cli-output';
+import { type Output, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { putFile, stateDir, thisMachine } from '@skein/install';
 import { admissionsName, admissionsSocketName, readOwnFile } from '@skein/machine';

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEtcdAddress, plainValue } from '@skein/basics';
-import { colors, Output } from '@skein/cli-output';
+import { colors, type Output } from '@skein/cli-output';
 import { dnsNameSchema, type Layout } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import {

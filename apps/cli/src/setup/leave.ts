@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import {
   configFolder,

@@ -4,7 +4,7 @@ import { Output } from '@skein/cli-output';
 import { runUpkeep } from '@skein/install';
 import { stderr } from '@skein/machine';
 import { backup } from '../backup/backup';
-import { Api, managerApi } from '../client/api';
+import { type Api, managerApi } from '../client/api';
 import { untilAnswered } from '../client/until-answered';
 import { managerNeeds } from './manager-needs';
 

@@ -1,4 +1,5 @@
-// Schemas of queries, bodies and replies that many routes share. They convert text to the types of the contracts.
+// Schemas of queries, bodies and replies that many routes share. They convert text to the types of
+// the contracts.
 
 import { revisionSchema } from '@skein/contracts';
 import { cidrText, parseCidr } from '@skein/ip';
