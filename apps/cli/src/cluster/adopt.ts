@@ -2,7 +2,7 @@
 // made it. The managers restart one after the other. If it is repeated, it continues.
 
 import { join, resolve } from 'node:path';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import {
   becomeManager,
@@ -15,8 +15,7 @@ import {
   type Keys,
 } from '@skein/install';
 import { fileError } from '@skein/machine';
-import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { type Api, managerApi } from '../client/api';
 import { readKeys } from '../authority/authority';
 import { promoteAndWait } from '../host/host-role';
 import { managerNeeds } from '../upkeep/manager-needs';
@@ -24,8 +23,7 @@ import { demandRootAndSystemd } from '../machine/machine-checks';
 import { Steps } from '../output/steps';
 import { untilAnswered } from '../client/until-answered';
 
-export async function adopt(folder: string, options: { readonly json?: boolean }): Promise<void> {
-  const out = new Output(options.json === true);
+export async function adopt(out: Output, folder: string): Promise<void> {
   const steps = new Steps(out);
   demandRootAndSystemd();
   const known = readSetup();
@@ -46,19 +44,17 @@ export async function adopt(folder: string, options: { readonly json?: boolean }
       () => `Restarted the services of ${hostId}`,
     );
   }
-  const api = new Api(managerGateway());
+  const api = managerApi();
   const { managers } = await untilAnswered(() => api.post('/v1/managers', { managers: first }));
   for (const { id } of managers.filter(({ state }) => state === 'active')) {
     await untilAnswered(() => demandHealthy(api));
     await steps.run(`adopting ${id}`, promoteAndWait({ api, out }, id, {}), () => `Adopted ${id}`);
   }
   await untilAnswered(() => demandHealthy(api));
-  out.show({ clusterId, managers: managers.map(({ id }) => id) }, () =>
-    [
-      "\nThe cluster now looks after itself. Add hosts with 'skein host token create'.",
-      `Its gateways serve only HTTPS now. Keep ${resolve(folder)} offline.`,
-    ].join('\n'),
-  );
+  out.show({ clusterId, managers: managers.map(({ id }) => id) }, () => [
+    "\nThe cluster now looks after itself. Add hosts with 'skein host token create'.",
+    `Its gateways serve only HTTPS now. Keep ${resolve(folder)} offline.`,
+  ]);
 }
 
 function keysIn(folder: string, { access }: HostSetup): Keys {

@@ -1,7 +1,7 @@
 // skein cluster renew-authority: gives this manager a valid certificate authority after the cluster's has expired. Uses no network, since
 // no connection works then.
 
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { changeManager, ensureHost, withRenewedAuthority } from '@skein/install';
 import { pollWhile, within } from '../client/poll';
 import { managerAt } from '../machine/gateway-contact';
@@ -10,7 +10,7 @@ import { checkFailed, demandRootAndSystemd } from '../machine/machine-checks';
 const startLimitMs = 60_000;
 const lookEveryMs = 250;
 
-export async function renewAuthority(options: { readonly json?: boolean }): Promise<void> {
+export async function renewAuthority(out: Output): Promise<void> {
   demandRootAndSystemd();
   const renewed = await changeManager(async (before) => {
     const setup = await withRenewedAuthority(before, Date.now());
@@ -30,12 +30,10 @@ export async function renewAuthority(options: { readonly json?: boolean }): Prom
       "Run 'skein doctor' for the cause, and then this command on each other manager.",
     );
   }
-  new Output(options.json === true).show({ ca: renewed.access.ca }, () =>
-    [
-      'This manager has a valid certificate authority again. Next:',
-      '1. Run this command on each other manager.',
-      "2. Run 'skein host token create' on a manager, and the printed line on each worker.",
-      "3. Run 'skein cluster rotate-secrets --all'.",
-    ].join('\n'),
-  );
+  out.show({ ca: renewed.access.ca }, () => [
+    'This manager has a valid certificate authority again. Next:',
+    '1. Run this command on each other manager.',
+    "2. Run 'skein host token create' on a manager, and the printed line on each worker.",
+    "3. Run 'skein cluster rotate-secrets --all'.",
+  ]);
 }

@@ -9,12 +9,11 @@ import { swarmDriver, swarmNetwork, swarmPlugin } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { copyProgram, replaceFile } from '@skein/machine';
 import * as z from 'zod';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { askEngine, refusalOf } from '../client/engine';
 
 export interface SwarmOptions {
   readonly dockerSocket: string;
-  readonly json?: boolean;
 }
 
 /** The engine calls a managed plugin at a socket in this folder, which is a folder of its own in the engine's folder for plugins. */
@@ -48,23 +47,19 @@ export async function ensureSwarmPlugin(dockerSocket: string): Promise<boolean> 
   return wasEnabled;
 }
 
-export async function enableSwarm({ dockerSocket, json = false }: SwarmOptions): Promise<void> {
+export async function enableSwarm(out: Output, { dockerSocket }: SwarmOptions): Promise<void> {
   const { Swarm } = infoSchema.parse((await ask(dockerSocket, 'GET', '/info')).body);
   const wasEnabled = await ensureSwarmPlugin(dockerSocket);
   const inSwarm = Swarm.LocalNodeState === 'active';
   const result = { plugin: swarmPlugin, changed: !wasEnabled, swarm: Swarm.LocalNodeState };
-  new Output(json).show(result, () =>
-    [
-      `plugin ${swarmPlugin} ${wasEnabled ? 'is already enabled' : 'enabled'}`,
-      ...(inSwarm
-        ? []
-        : ['this engine is not in Swarm mode: docker swarm init, or docker swarm join']),
-      `on a manager, give services a network: docker service create --network ${swarmNetwork('NETWORK')} …`,
-    ].join('\n'),
-  );
+  out.show(result, () => [
+    `plugin ${swarmPlugin} ${wasEnabled ? 'is already enabled' : 'enabled'}`,
+    !inSwarm && 'this engine is not in Swarm mode: docker swarm init, or docker swarm join',
+    `on a manager, give services a network: docker service create --network ${swarmNetwork('NETWORK')} …`,
+  ]);
 }
 
-export async function disableSwarm({ dockerSocket, json = false }: SwarmOptions): Promise<void> {
+export async function disableSwarm(out: Output, { dockerSocket }: SwarmOptions): Promise<void> {
   const found = await ask(dockerSocket, 'GET', `/plugins/${swarmPlugin}/json`, 404);
   if (found.status !== 404) {
     if (pluginSchema.parse(found.body).Enabled) await disablePlugin(dockerSocket);
@@ -72,12 +67,10 @@ export async function disableSwarm({ dockerSocket, json = false }: SwarmOptions)
   }
   const kept = await removeNetworks(dockerSocket);
   const result = { plugin: swarmPlugin, changed: found.status !== 404, kept };
-  new Output(json).show(result, () =>
-    [
-      `plugin ${swarmPlugin} ${result.changed ? 'removed' : 'is not installed'}`,
-      ...kept.map(({ network, reason }) => `kept network ${network}: ${reason}`),
-    ].join('\n'),
-  );
+  out.show(result, () => [
+    `plugin ${swarmPlugin} ${result.changed ? 'removed' : 'is not installed'}`,
+    ...kept.map(({ network, reason }) => `kept network ${network}: ${reason}`),
+  ]);
 }
 
 /** Throws if the engine refuses the request, unless its HTTP status is `also`. */
@@ -124,15 +117,10 @@ async function disablePlugin(socket: string): Promise<void> {
   if (!reason.includes('in use')) {
     throw new SkeinError('unavailable', `Failed to disable the plugin: ${reason}`);
   }
-  throw new SkeinError(
-    'network_in_use',
-    "Services still have containers with Skein's networks on this node",
-    {
-      facts: {
-        hint: 'Remove these services, or move their containers away: docker node update --availability drain NODE. If you have just done so, try again in a few seconds.',
-      },
-    },
-  );
+  const message = "Services still have containers with Skein's networks on this node";
+  const hint =
+    'Remove these services, or move their containers away: docker node update --availability drain NODE. If you have just done so, try again in a few seconds.';
+  throw new SkeinError('network_in_use', message, { facts: { hint } });
 }
 
 /**

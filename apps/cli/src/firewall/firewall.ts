@@ -1,7 +1,7 @@
 // skein firewall open: the one step that opens a port, whichever firewalls the machine has.
 
 import { shellCommand } from '@skein/basics';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { invalidField } from '../framework/invalid-field';
@@ -14,7 +14,6 @@ import { clientsOf, obstaclesOf, openingsOf, type Opening } from './openings';
 export interface OpenOptions {
   readonly interface?: readonly string[];
   readonly dryRun?: boolean;
-  readonly json?: boolean;
 }
 
 const answerLimitMs = 3_000;
@@ -22,10 +21,9 @@ const answerLimitMs = 3_000;
 const wordsIn = (texts: readonly string[] = []): string[] =>
   texts.flatMap((text) => text.split(/[\s,]+/).filter(Boolean));
 
-export async function open(given: readonly string[], options: OpenOptions): Promise<void> {
+export async function open(out: Output, given: readonly string[], options: OpenOptions) {
   const named = [...new Set(wordsIn(given).map(portOf))];
   demandRootAndSystemd();
-  const out = new Output(options.json === true);
   const place = await withWorkers(readClusterPlace(), out);
   const ports = given.length > 0 ? named : (place?.ports ?? []);
   if (ports.length === 0)
@@ -51,12 +49,10 @@ export async function open(given: readonly string[], options: OpenOptions): Prom
   const interfaces = [...new Set(wanted.map(({ device }) => device))];
   const result = { changed: commands.length > 0, ports, interfaces, openings, unsure };
   const unchanged = `No firewall of this machine closes ${ports.join(' ')} on ${interfaces.join(', ')}, apart from rules for single clients. Look for one before it, such as that of a cloud, and at the rules for outgoing packets.`;
-  out.show(result, () =>
-    [
-      ...(changes.length > 0 ? changes : [unchanged]),
-      ...unsure.map((rule) => `Skein cannot tell whether this rule drops the packets, in ${rule}`),
-    ].join('\n'),
-  );
+  out.show(result, () => [
+    ...(changes.length > 0 ? changes : [unchanged]),
+    ...unsure.map((rule) => `Skein cannot tell whether this rule drops the packets, in ${rule}`),
+  ]);
 }
 
 /** A host's files name only the managers. A manager can ask the cluster for the other hosts. */

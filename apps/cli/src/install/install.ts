@@ -5,7 +5,7 @@ import { accessSync, constants, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { succeeds } from '@skein/basics';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { recoveryKeyLines } from '../backup/recovery-key';
 import { reportText } from '../cluster/traffic-check';
 import { invalidField } from '../framework/invalid-field';
@@ -25,12 +25,11 @@ export interface InstallOptions {
   readonly managers?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
-  readonly json?: boolean;
 }
 
 type Connections = ReadonlyMap<Machine, Ssh>;
 
-export async function install(typed: readonly string[], options: InstallOptions): Promise<void> {
+export async function install(out: Output, typed: readonly string[], options: InstallOptions) {
   const destinations = new Set(typed.flatMap((text) => text.match(/[^\s,]+/g) ?? text));
   for (const file of options.package ?? []) {
     if (!succeeds(() => accessSync(file, constants.R_OK)) || !statSync(file).isFile())
@@ -38,7 +37,7 @@ export async function install(typed: readonly string[], options: InstallOptions)
   }
   if (!(await hasProgram('ssh')))
     throw checkFailed('ssh is not on PATH', "Install OpenSSH's client.");
-  const steps = new Steps(new Output(options.json === true));
+  const steps = new Steps(out);
   const folder = mkdtempSync(join(tmpdir(), 'skein-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   process.once('SIGINT', () => {
@@ -99,12 +98,10 @@ async function installOn(connections: Connections, steps: Steps, options: Instal
       steps.warn(`${id} is not named, and keeps its release`);
   }
   const lines = planLines(plan, version);
-  const planText = ['', 'The plan:', ...lines.map((line, at) => `  ${at + 1}. ${line}`), ''].join(
-    '\n',
-  );
+  const planText = ['', 'The plan:', ...lines.map((line, at) => `  ${at + 1}. ${line}`), ''];
   if (options.dryRun === true)
     return out.show({ plan: lines, warnings: steps.warnings }, () => planText);
-  out.note(planText);
+  out.note(planText.join('\n'));
   if (!(await demandConsent('Carry out this plan?', options.yes))) return;
 
   const installation = new Installation(plan, { steps, version, sshOf, packageFor });
@@ -112,13 +109,11 @@ async function installOn(connections: Connections, steps: Steps, options: Instal
   const context = await ensureContext(sshOf(plan.lead), steps);
   const test = await installation.test();
   const recoveryKey = await installation.unshownRecoveryKey();
-  out.show({ version, context, test, recoveryKey, warnings: steps.warnings }, () =>
-    [
-      '',
-      reportText(test, out),
-      ...(recoveryKey ? ['', ...recoveryKeyLines(recoveryKey)] : []),
-    ].join('\n'),
-  );
+  out.show({ version, context, test, recoveryKey, warnings: steps.warnings }, () => [
+    '',
+    reportText(test, out),
+    ...(recoveryKey ? ['', ...recoveryKeyLines(recoveryKey)] : []),
+  ]);
   await installation.finish();
   if (!test.ok) process.exitCode = 5;
 }

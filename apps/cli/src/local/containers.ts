@@ -10,9 +10,9 @@ import {
   LocalCluster,
   netnsOfContainer,
 } from '@skein/local-cluster';
-import { commandName, stdout } from '@skein/machine';
+import { commandName, homeFolder, stdout } from '@skein/machine';
 import { resolverOf } from '@skein/names';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { Api } from '../client/api';
 import { invalidOption } from '../framework/invalid-field';
 
@@ -114,24 +114,16 @@ async function attachedBySandbox(cluster: LocalCluster): Promise<Map<string, Att
   return bySandbox;
 }
 
-export async function printContainers(options: { home: string; json: boolean }): Promise<void> {
-  const out = new Output(options.json);
-  const containers = await listContainers(options.home);
-  out.show({ containers }, () => {
-    const rows = containers.flatMap(({ name, netns, endpoints }) =>
-      endpoints === undefined || endpoints.length === 0
-        ? [[name, undefined, undefined, undefined, netns]]
-        : endpoints.map((each) => [
-            name,
-            each.network,
-            each.host,
-            each.addresses.join(', '),
-            netns,
-          ]),
-    );
-    const none = `no containers; create one with \`${commandName()} container add <name>\``;
-    return out.table(['name', 'network', 'host', 'addresses', 'netns'], rows, none);
-  });
+export async function printContainers(out: Output): Promise<void> {
+  const containers = await listContainers(homeFolder());
+  const rows = containers.flatMap(({ name, netns, endpoints }) =>
+    (endpoints?.length ? endpoints : [undefined]).map((endpoint) => {
+      const addresses = endpoint?.addresses.join(', ');
+      return { name, network: endpoint?.network, host: endpoint?.host, addresses, netns };
+    }),
+  );
+  const none = `no containers; create one with \`${commandName()} container add <name>\``;
+  out.showTable({ containers }, rows, none);
   if (containers.some(({ endpoints }) => endpoints === undefined))
     out.note('endpoints are not shown: the gateway did not answer');
 }

@@ -12,12 +12,11 @@ import {
   viewerPermissions,
 } from '@skein/authority';
 import { shellCommand } from '@skein/basics';
-import { Output, parseDuration, time } from '@skein/cli-output';
+import { type Output, parseDuration, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { authorityPath, natsUrlsOf, readSetup, type ManagerSecrets } from '@skein/install';
 import { fileError, readOwnFile, replaceFile } from '@skein/machine';
-import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { managerApi } from '../client/api';
 import { invalidField } from '../framework/invalid-field';
 import { warn } from '../output/texts';
 
@@ -25,7 +24,6 @@ export interface CredentialsOptions {
   readonly output: string;
   readonly ttl: string;
   readonly name?: string;
-  readonly json?: boolean;
 }
 
 /** There is a minimum because clocks differ by seconds, and a maximum because credentials cannot be revoked. */
@@ -33,10 +31,10 @@ const ttlLimitsMs = { min: 60_000, max: 365 * 86_400_000 };
 
 type Note = (credentials: { name: string; expiresAt: number }) => Promise<unknown>;
 
-const noteInCluster: Note = (noted) =>
-  new Api(managerGateway(), 1).post('/v1/access/nats-credentials', noted);
+const noteInCluster: Note = (noted) => managerApi(1).post('/v1/access/nats-credentials', noted);
 
 export async function credentials(
+  out: Output,
   options: CredentialsOptions,
   root = '/',
   note = noteInCluster,
@@ -54,7 +52,6 @@ export async function credentials(
   const ca = join(root, authorityPath);
   const inboxPrefix = inboxPrefixOf('viewer');
   const command = shellCommand`nats context add skein --server ${servers} --creds ${file} --tlsca ${ca} --inbox-prefix ${inboxPrefix} --select`;
-  const out = new Output(options.json === true);
   out.show(
     { file, expiresAt, servers: servers.split(','), ca, inboxPrefix, command },
     () => command,

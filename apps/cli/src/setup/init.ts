@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEtcdAddress, plainValue } from '@skein/basics';
-import { colors, Output } from '@skein/cli-output';
+import { colors, type Output } from '@skein/cli-output';
 import { dnsNameSchema, type Layout } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import {
@@ -30,7 +30,7 @@ import {
 import { cidr, containsCidr } from '@skein/ip';
 import { crossesInternet } from '@skein/share';
 import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { managerApi } from '../client/api';
 import { recoveryKeyLines, replaceRecoveryKey, storedRecoveryKey } from '../backup/recovery-key';
 import { invalidField } from '../framework/invalid-field';
 import {
@@ -76,7 +76,7 @@ export interface InitOptions extends HostOptions, RestoreHostOptions {
  */
 const firstPool = '10.84.0.0/14:24';
 
-export async function init(given: InitOptions): Promise<void> {
+export async function init(out: Output, given: InitOptions): Promise<void> {
   const options = {
     ...given,
     store: given.store === undefined ? undefined : storeOf(given.store),
@@ -84,7 +84,7 @@ export async function init(given: InitOptions): Promise<void> {
       given.publicAddress === undefined ? undefined : givenPublicAddress(given.publicAddress),
   };
   demandFittingOptions(options);
-  const steps = new Steps(new Output(options.json === true));
+  const steps = new Steps(out);
   demandRootAndSystemd();
   const docker = await findDocker();
   const { existing, plan } = await thisMachine.locked(() => setUpManager(steps, options, docker));
@@ -95,7 +95,7 @@ export async function init(given: InitOptions): Promise<void> {
   }
 
   const host = readDescription()!;
-  const api = new Api(managerGateway());
+  const api = managerApi();
   if (plan.setsDefaults || options.encrypted !== undefined)
     await untilAnswered(() => setDefaults(api, steps, { ...options, ...plan.place }));
   // The recovery key is created before the list of managers, because that list starts the first backup.
@@ -106,11 +106,8 @@ export async function init(given: InitOptions): Promise<void> {
   );
   await untilListed(steps, api, host, existing !== undefined && hasMoved(existing.host, host));
   const runtimes = await connectRuntimes(steps, docker);
-  const {
-    clusterToken: token,
-    id,
-    expiresAt,
-  } = await replaceFirstToken(firstTokenClient(managerGateway()));
+  const first = await replaceFirstToken(firstTokenClient(managerGateway()));
+  const { clusterToken: token, id, expiresAt } = first;
   const awaited = (await api.list('/v1/hosts', 'hosts'))
     .filter(
       (each) => each.id !== hostId && each.faults?.some(({ code }) => code === 'report_missing'),
@@ -119,20 +116,18 @@ export async function init(given: InitOptions): Promise<void> {
   const isNew = existing === undefined;
   const result = { isNew, hostId, address, ports, runtimes, token, tokenId: id, expiresAt };
   const more = { recoveryKey: recoveryKey?.text, awaited, warnings: steps.warnings };
-  steps.out.show({ ...result, ...more }, () =>
-    [
-      '',
-      `${plan.outcome}, run there:`,
-      '',
-      `  ${colors.bold(`skein join ${token}`)}`,
-      '',
-      `The token is valid for 24 hours${isNew ? '' : ', and replaces the one that init printed before'}.`,
-      ...(awaited.length > 0 ? awaitedLines(awaited) : []),
-      ...(recoveryKey === undefined ? [] : ['', ...recoveryKeyLines(recoveryKey.text)]),
-      // An earlier run may have failed before it showed the key.
-      ...(host.store === undefined && !lacksKey ? [lostKeyLine] : []),
-    ].join('\n'),
-  );
+  steps.out.show({ ...result, ...more }, () => [
+    '',
+    `${plan.outcome}, run there:`,
+    '',
+    `  ${colors.bold(`skein join ${token}`)}`,
+    '',
+    `The token is valid for 24 hours${isNew ? '' : ', and replaces the one that init printed before'}.`,
+    ...(awaited.length > 0 ? awaitedLines(awaited) : []),
+    ...(recoveryKey === undefined ? [] : ['', ...recoveryKeyLines(recoveryKey.text)]),
+    // An earlier run may have failed before it showed the key.
+    host.store === undefined && !lacksKey && lostKeyLine,
+  ]);
 }
 
 const awaitedLines = (hosts: readonly string[]): string[] => [
@@ -142,13 +137,8 @@ const awaitedLines = (hosts: readonly string[]): string[] => [
 
 const lostKeyLine = 'If you do not have the recovery key: skein cluster recovery-key --new';
 
-function demandFittingOptions({
-  restore,
-  store,
-  layout,
-  recoveryKeyFile,
-  bump,
-}: InitOptions): void {
+function demandFittingOptions(options: InitOptions): void {
+  const { restore, store, layout, recoveryKeyFile, bump } = options;
   if (restore !== undefined && layout !== undefined)
     throw invalidField('layout', 'not with --restore, which keeps the layout of the backup');
   if (restore !== undefined && store !== undefined)
@@ -264,7 +254,7 @@ async function check(
   const hostId = hostIdOf(options.hostId);
   const address =
     options.address === undefined
-      ? await chooseAddress(docker?.swarmAddress, options.json !== true)
+      ? await chooseAddress(docker?.swarmAddress, !steps.out.json)
       : givenAddress(options.address);
   await steps.out.progress('checking the kernel', checkKernel(steps));
   checkManagerPrograms(steps, true);

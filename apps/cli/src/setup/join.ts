@@ -1,12 +1,9 @@
 // skein join: adds this machine to the cluster of a token. Nothing changes before all checks have passed, and a failure undoes the rest.
 
-import { existsSync } from 'node:fs';
-import { Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
 import { parseClusterToken, SkeinError, type ClusterToken } from '@skein/contracts';
 import {
-  configFolder,
   demandUnused,
-  descriptionName,
   fingerprintOf,
   hasMoved,
   moveHost,
@@ -19,8 +16,8 @@ import {
   type HostSetup,
 } from '@skein/install';
 import { readText } from '@skein/machine';
-import { managerGateway } from '../client/address';
-import { Api } from '../client/api';
+import { isSetUp } from '../client/address';
+import { managerApi } from '../client/api';
 import { agentUnit, askAgent } from '../client/local-agent';
 import { isInCluster } from '../machine/agent-start';
 import { invalidField } from '../framework/invalid-field';
@@ -53,14 +50,14 @@ export interface JoinOptions extends HostOptions {
   readonly manager?: boolean;
 }
 
-export async function join(given: string | undefined, options: JoinOptions): Promise<void> {
+export async function join(out: Output, given: string | undefined, options: JoinOptions) {
   const { address: to, dnsName, gossipPort, tunnelPort } = options;
   const mayMove = (to ?? dnsName ?? gossipPort ?? tunnelPort) !== undefined;
   // A host of a cluster needs no token to move.
   const isBare = given === undefined && options.tokenFile === undefined;
-  const needsToken = !(isBare && mayMove && existsSync(`${configFolder}/${descriptionName}`));
+  const needsToken = !(isBare && mayMove && isSetUp());
   const token = needsToken ? parseClusterToken(tokenText(given, options.tokenFile)) : undefined;
-  const steps = new Steps(new Output(options.json === true));
+  const steps = new Steps(out);
   demandRootAndSystemd();
   const { setup, isNew, isUp, isMove } = await thisMachine.locked(() =>
     setUpMember(steps, token, options),
@@ -71,8 +68,7 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   if (options.dryRun === true) {
     return steps.out.show({ ...result, warnings }, () => dryRunText(result));
   }
-  if (setup.manager !== undefined)
-    await untilListed(steps, new Api(managerGateway()), setup.host, isMove);
+  if (setup.manager !== undefined) await untilListed(steps, managerApi(), setup.host, isMove);
   const runtimes = await connectRuntimes(steps, await findDocker());
   if (options.manager === true) {
     const promotion = promoteOwnHost(hostId);
