@@ -9,7 +9,7 @@ import {
   keys,
   macRecordSchema,
   networkOfSchema,
-  parseRecordKey,
+  parseStateKey,
   storedEndpointSchema,
   storedNetworkSchema,
   storedServiceSchema,
@@ -80,7 +80,7 @@ export function auditStateOf(kvs: readonly KeyValue[], revision: number): AuditS
     return made;
   };
   const keep = (kv: KeyValue): void => {
-    const place = parseRecordKey(kv.key);
+    const place = parseStateKey(kv.key);
     switch (place.kind) {
       case 'network':
         network(place.networkId).record = rowOf(kv, storedNetworkSchema);

@@ -1,6 +1,6 @@
 // Converts a repair to a command for the network's actor, because only the actor writes the network's records.
 
-import { parseRecordKey, type NetworkCommand } from '@skein/contracts';
+import { parseStateKey, type NetworkCommand } from '@skein/contracts';
 import type { Finding, Repair } from './finding';
 
 /**
@@ -19,7 +19,7 @@ export function commandOf(
   const [write] = success;
   if (kind === 'record_of_missing_network' || write === undefined) return undefined;
   const record = write.type === 'put' ? JSON.parse(write.value) : null;
-  const place = parseRecordKey(write.key);
+  const place = parseStateKey(write.key);
   switch (place.kind) {
     case 'address':
       return { kind: 'repair', repair: { of: 'address', id: place.sortable, record }, ...common };

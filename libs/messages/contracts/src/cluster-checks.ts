@@ -1,7 +1,7 @@
 // `skein cluster test`: the registry runs the test, and the agents send its traffic. A user chooses only the hosts and one outside server.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { agentContract, registryContract } from './contract';
 import { addressSchema, idSchema, nameSchema, referenceSchema } from './names';
 
 /** In the order of the report. */
@@ -86,9 +86,7 @@ export const testReportSchema = z.object({
 });
 export type TestReport = z.output<typeof testReportSchema>;
 
-export const startTestContract = defineContract({
-  service: 'registry',
-  verb: 'start-test',
+export const startTestContract = registryContract('start-test', {
   description: 'Starts a test of the cluster with temporary networks and real traffic.',
   request: z.strictObject({
     /** Default: all. */
@@ -102,9 +100,7 @@ export const startTestContract = defineContract({
   idempotent: true,
 });
 
-export const getTestContract = defineContract({
-  service: 'registry',
-  verb: 'get-test',
+export const getTestContract = registryContract('get-test', {
   description: 'Returns the progress or the results of a recent test of the cluster.',
   request: z.strictObject({ test: testIdSchema }),
   reply: testReportSchema,
@@ -113,15 +109,13 @@ export const getTestContract = defineContract({
 
 // Requests of the registry to an agent
 
-const ofAgent = { service: 'host-agent', idempotent: true, perInstance: true } as const;
 const sandboxName = z.string().regex(/^[a-z]{1,16}-\d{1,5}$/);
 
-export const openTestContract = defineContract({
-  ...ofAgent,
-  verb: 'open-test',
+export const openTestContract = agentContract('open-test', {
   description: 'Creates the sandboxes of a test, which answer on its ports.',
   request: z.strictObject({ test: testIdSchema, sandboxes: z.array(sandboxName).max(16) }),
   reply: z.object({ paths: z.record(sandboxName, z.string()), vxlanPort: portSchema }),
+  idempotent: true,
   timeoutMs: 15_000,
 });
 
@@ -152,19 +146,17 @@ const probeResultSchema = z.object({
 });
 export type ProbeResult = z.output<typeof probeResultSchema>;
 
-export const probeTestContract = defineContract({
-  ...ofAgent,
-  verb: 'probe-test',
+export const probeTestContract = agentContract('probe-test', {
   description: 'Sends the traffic of a test from its sandboxes.',
   request: z.strictObject({ test: testIdSchema, probes: z.array(testProbeSchema).max(64) }),
   reply: z.object({ results: z.array(probeResultSchema) }),
+  idempotent: true,
   timeoutMs: 30_000,
 });
 
-export const closeTestContract = defineContract({
-  ...ofAgent,
-  verb: 'close-test',
+export const closeTestContract = agentContract('close-test', {
   description: 'Deletes the sandboxes of a test.',
   request: z.strictObject({ test: testIdSchema }),
   reply: z.object({}),
+  idempotent: true,
 });

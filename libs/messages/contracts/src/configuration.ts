@@ -3,7 +3,7 @@
 
 import { publishedPortSchema, serviceOptionsSchema } from '@skein/share';
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { ipamContract, registryContract } from './contract';
 import { networkFaultSchema } from './faults';
 import { cidrSchema, endpointNameSchema, referenceSchema, revisionSchema } from './names';
 import { page, pageReply } from './page';
@@ -40,9 +40,7 @@ const networkSettingsSchema = z.object({
 });
 export type NetworkSettingsView = z.output<typeof networkSettingsSchema>;
 
-export const listNetworkSettingsContract = defineContract({
-  service: 'registry',
-  verb: 'list-network-settings',
+export const listNetworkSettingsContract = registryContract('list-network-settings', {
   description:
     'Lists what operators have set in each network, without the effects of containers and their labels.',
   request: z.strictObject({ network: referenceSchema.optional(), ...page }),
@@ -50,9 +48,7 @@ export const listNetworkSettingsContract = defineContract({
   idempotent: true,
 });
 
-export const poolSettingsContract = defineContract({
-  service: 'ipam',
-  verb: 'pool-settings',
+export const poolSettingsContract = ipamContract('pool-settings', {
   description: 'Returns the settings by which ipam chooses subnets and addresses.',
   request: z.strictObject({}),
   reply: z.object({

@@ -2,7 +2,7 @@
 // has all hosts on the path trace one TCP connection, has it opened, and collects the traces.
 
 import * as z from 'zod';
-import { defineContract, type ReplyOf } from './contract';
+import { agentContract, registryContract, type ReplyOf } from './contract';
 import { addressSchema, endpointNameSchema, idSchema, referenceSchema } from './names';
 import { explainContract } from './registry';
 
@@ -27,7 +27,6 @@ const traceSchema = z
   .int()
   .min(0)
   .max(attemptLimits.traces - 1);
-const ofAgent = { service: 'host-agent', perInstance: true } as const;
 /** `name` is that of the container's endpoint, of the network, or of the host. */
 const place = { namespace: z.enum(['container', 'network', 'host']), name: z.string() };
 
@@ -107,9 +106,7 @@ export type Attempt = z.output<typeof attemptSchema>;
 /** The name of the token, and the address of its client. */
 const caller = { by: z.string().max(128), client: z.string().max(64) };
 
-export const tryConnectionContract = defineContract({
-  service: 'registry',
-  verb: 'try-connection',
+export const tryConnectionContract = registryContract('try-connection', {
   description:
     'Opens one TCP connection from a container, tells what has happened to it, and records who has asked.',
   request: z.strictObject({
@@ -126,9 +123,7 @@ export const tryConnectionContract = defineContract({
 });
 export type TriedConnection = ReplyOf<typeof tryConnectionContract>;
 
-export const resolveNameContract = defineContract({
-  ...ofAgent,
-  verb: 'resolve-name',
+export const resolveNameContract = agentContract('resolve-name', {
   description: 'Resolves a name as a program in a container of this host would.',
   request: z.strictObject({ endpointId: idSchema, name: z.string().min(1).max(254) }),
   reply: z.object({
@@ -143,9 +138,7 @@ export const resolveNameContract = defineContract({
   timeoutMs: attemptLimits.resolveMs + 2_000,
 });
 
-export const beginTraceContract = defineContract({
-  ...ofAgent,
-  verb: 'begin-trace',
+export const beginTraceContract = agentContract('begin-trace', {
   description: 'Begins to trace one connection on this host, and in some networks and containers.',
   request: z.strictObject({
     trace: traceSchema,
@@ -157,9 +150,7 @@ export const beginTraceContract = defineContract({
   timeoutMs: traceChangeMs,
 });
 
-export const connectTracedContract = defineContract({
-  ...ofAgent,
-  verb: 'connect-traced',
+export const connectTracedContract = agentContract('connect-traced', {
   description: 'Opens a traced TCP connection from a container of this host, and closes it.',
   request: z.strictObject({
     trace: traceSchema,
@@ -179,9 +170,7 @@ export const connectTracedContract = defineContract({
 });
 export type Dialed = ReplyOf<typeof connectTracedContract>;
 
-export const endTraceContract = defineContract({
-  ...ofAgent,
-  verb: 'end-trace',
+export const endTraceContract = agentContract('end-trace', {
   description: 'Ends a trace, and returns what each namespace has seen.',
   request: z.strictObject({ trace: traceSchema }),
   reply: z.object({ places: z.array(tracedPlaceSchema) }),

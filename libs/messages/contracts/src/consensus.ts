@@ -2,7 +2,7 @@
 // answers are in replica.ts. Raft's own messages are binary and defined in libs/consensus/raft.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { leaderContract } from './contract';
 import { idSchema, revisionSchema, timeSchema } from './names';
 
 export const memberStatusSchema = z.object({
@@ -115,18 +115,14 @@ export const clusterStatusSchema = z.object({
 export type ClusterStatus = z.output<typeof clusterStatusSchema>;
 
 /** The leader's view of the whole cluster. */
-export const clusterStatusContract = defineContract({
-  service: 'consensus',
-  verb: 'cluster-status',
+export const clusterStatusContract = leaderContract('cluster-status', {
   description: 'Returns the status of the cluster, as reported by its leader.',
   request: z.strictObject({}),
   reply: clusterStatusSchema,
   idempotent: true,
 });
 
-export const transferLeadershipContract = defineContract({
-  service: 'consensus',
-  verb: 'transfer-leadership',
+export const transferLeadershipContract = leaderContract('transfer-leadership', {
   description: 'Transfers leadership to the given member, or to the most up-to-date one.',
   request: z.strictObject({ to: idSchema.optional() }),
   reply: z.object({ from: idSchema, to: idSchema, term: z.int() }),
@@ -138,9 +134,7 @@ export const transferLeadershipContract = defineContract({
  * it is nearly up to date (`learner_behind` until then). `demote` makes a voter a learner. `remove` removes a member
  * of either kind. If the requested state already exists, the answer is a success without a change.
  */
-export const changeMembersContract = defineContract({
-  service: 'consensus',
-  verb: 'change-members',
+export const changeMembersContract = leaderContract('change-members', {
   description: 'Adds, promotes, demotes or removes a member.',
   request: z.strictObject({
     id: idSchema,

@@ -83,6 +83,31 @@ export function defineContract<Request extends z.ZodType, Reply extends z.ZodTyp
   });
 }
 
+type ServiceShape<Request extends z.ZodType, Reply extends z.ZodType> = Omit<
+  ContractShape<Request, Reply>,
+  'service' | 'verb' | 'perInstance'
+>;
+
+/** Returns a function that defines the contracts of one service, each by its verb. */
+function contractsOf(target: { readonly service: string; readonly perInstance?: true }) {
+  return <Request extends z.ZodType, Reply extends z.ZodType>(
+    verb: string,
+    shape: ServiceShape<Request, Reply>,
+  ): Contract<Request, Reply> => defineContract({ ...target, verb, ...shape });
+}
+
+export const registryContract = contractsOf({ service: 'registry' });
+export const ipamContract = contractsOf({ service: 'ipam' });
+export const storeContract = contractsOf({ service: 'store' });
+/** For the leader of the consensus group. */
+export const leaderContract = contractsOf({ service: 'consensus' });
+/** For one replica of the consensus group, leader or not. */
+export const replicaContract = contractsOf({ service: 'consensus', perInstance: true });
+/** For the agent of one host. */
+export const agentContract = contractsOf({ service: 'host-agent', perInstance: true });
+/** The instance is the id of a network. Without an active actor, nobody answers. */
+export const actorContract = contractsOf({ service: 'ipam-actor', perInstance: true });
+
 function hasField(schema: z.ZodType, field: string): boolean {
   return 'shape' in schema && Object.hasOwn(schema.shape as object, field);
 }

@@ -4,8 +4,8 @@
 import { deviceLimits, publicKeySchema } from '@skein/share';
 import * as z from 'zod';
 import { authorSchema } from './author';
-import { defineContract } from './contract';
-import { networkFaultSchema } from './faults';
+import { agentContract, registryContract } from './contract';
+import { programmedShape } from './faults';
 import { withMaxEntries } from './maximums';
 import {
   addressSchema,
@@ -21,7 +21,6 @@ import {
 } from './names';
 import { page, pageReply } from './page';
 
-const service = 'registry';
 const waitMs = z.int().min(0).max(30_000).default(3_000);
 const { labelsOfDevice } = deviceLimits;
 /** The end of the year 2199. The kernel counts nanoseconds in 64 bits. */
@@ -103,14 +102,10 @@ export type DeviceSettings = z.output<typeof deviceSettingsSchema>;
 
 const programmed = {
   revision: revisionSchema,
-  /** Hosts that had not programmed the change in time. */
-  behind: z.array(idSchema),
-  hostFaults: z.array(networkFaultSchema).optional(),
+  ...programmedShape,
 };
 
-export const addDeviceContract = defineContract({
-  service,
-  verb: 'add-device',
+export const addDeviceContract = registryContract('add-device', {
   description:
     'Adds a device. For a device with this name and key, changes the labels and the expiry that are given.',
   request: deviceSpecSchema.extend({
@@ -132,9 +127,7 @@ export const addDeviceContract = defineContract({
   timeoutMs: 15_000,
 });
 
-export const removeDeviceContract = defineContract({
-  service,
-  verb: 'remove-device',
+export const removeDeviceContract = registryContract('remove-device', {
   description: 'Removes a device, and waits until its host no longer lets it in.',
   request: z.strictObject({
     network: referenceSchema,
@@ -153,33 +146,25 @@ export const removeDeviceContract = defineContract({
   timeoutMs: 15_000,
 });
 
-export const listDevicesContract = defineContract({
-  service,
-  verb: 'list-devices',
+export const listDevicesContract = registryContract('list-devices', {
   description: 'Lists the devices of one network or of all, with their last handshakes.',
   request: z.strictObject({ network: referenceSchema.optional(), ...page }),
   reply: z.object({ devices: z.array(deviceViewSchema), ...pageReply }),
   idempotent: true,
 });
 
-export const deviceKeyContract = defineContract({
-  service: 'host-agent',
-  verb: 'device-key',
+export const deviceKeyContract = agentContract('device-key', {
   description:
     "Returns the public half of this host's key for devices. Makes the key if it has none.",
   request: z.strictObject({}),
   reply: z.object({ publicKey: publicKeySchema }),
   idempotent: true,
-  perInstance: true,
 });
 
-export const devicePeersContract = defineContract({
-  service: 'host-agent',
-  verb: 'device-peers',
+export const devicePeersContract = agentContract('device-peers', {
   description: 'Lists the devices that the kernel of this host lets into a network.',
   request: z.strictObject({ vni: z.int().min(1).max(0xffffff) }),
   reply: z.object({ peers: z.array(peerStatusSchema.extend({ publicKey: z.string() })) }),
   idempotent: true,
-  perInstance: true,
 });
 export type DevicePeer = z.output<typeof devicePeersContract.reply>['peers'][number];

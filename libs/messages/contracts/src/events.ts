@@ -13,53 +13,45 @@ import { problemSchema } from './problems';
 
 const committed = { revision: revisionSchema, at: timeSchema, author: authorSchema.optional() };
 
-export const leaderChangedEvent = defineEvent({
-  noun: 'cluster',
-  verb: 'leader-changed',
-  body: z.object({
-    ...committed,
-    clusterId: idSchema,
-    leaderId: idSchema.nullable(),
-    term: z.int(),
-    /** The replica that reports it. */
-    replicaId: idSchema,
-  }),
-});
+/** `type` is the noun and the verb, as in the history. */
+function event<Body extends z.ZodType>(
+  type: `${string}.${string}`,
+  body: Body,
+): EventContract<Body> {
+  const [noun = '', verb = ''] = type.split('.');
+  return defineEvent({ noun, verb, body });
+}
 
-/** A replica whose log was damaged has all entries again. */
-export const replicaRepairedEvent = defineEvent({
-  noun: 'replica',
-  verb: 'repaired',
-  body: z.object({
-    ...committed,
-    clusterId: idSchema,
-    replicaId: idSchema,
-    appliedIndex: z.int(),
-    /** The damage that was found, and the first log entry that may be missing or damaged. Absent: no longer known. */
-    reason: z.string().optional(),
-    lostFrom: z.int().optional(),
-  }),
+const leaderChangedBody = z.object({
+  ...committed,
+  clusterId: idSchema,
+  leaderId: idSchema.nullable(),
+  term: z.int(),
+  /** The replica that reports it. */
+  replicaId: idSchema,
 });
+export const leaderChangedEvent = event('cluster.leader-changed', leaderChangedBody);
+
+const replicaRepairedBody = z.object({
+  ...committed,
+  clusterId: idSchema,
+  replicaId: idSchema,
+  appliedIndex: z.int(),
+  /** The damage that was found, and the first log entry that may be missing or damaged. Absent: no longer known. */
+  reason: z.string().optional(),
+  lostFrom: z.int().optional(),
+});
+/** A replica whose log was damaged has all entries again. */
+export const replicaRepairedEvent = event('replica.repaired', replicaRepairedBody);
 
 const networkBody = z.object({ ...committed, networkId: idSchema, name: z.string() });
-export const networkCreatedEvent = defineEvent({
-  noun: 'network',
-  verb: 'created',
-  body: networkBody,
+export const networkCreatedEvent = event('network.created', networkBody);
+const networkUpdatedBody = networkBody.extend({
+  /** The new value of each changed field. Null: removed or off. Of labels, only the names. */
+  changed: z.record(z.string(), z.unknown()),
 });
-export const networkUpdatedEvent = defineEvent({
-  noun: 'network',
-  verb: 'updated',
-  body: networkBody.extend({
-    /** The new value of each changed field. Null: removed or off. Of labels, only the names. */
-    changed: z.record(z.string(), z.unknown()),
-  }),
-});
-export const networkDeletedEvent = defineEvent({
-  noun: 'network',
-  verb: 'deleted',
-  body: networkBody,
-});
+export const networkUpdatedEvent = event('network.updated', networkUpdatedBody);
+export const networkDeletedEvent = event('network.deleted', networkBody);
 
 const endpointBody = z.object({
   ...committed,
@@ -73,47 +65,23 @@ const endpointBody = z.object({
   allowedAddresses: z.array(z.string()).optional(),
 });
 /** The name of its container or its allowed addresses have changed. */
-export const endpointUpdatedEvent = defineEvent({
-  noun: 'endpoint',
-  verb: 'updated',
-  body: endpointBody,
-});
-export const endpointAttachedEvent = defineEvent({
-  noun: 'endpoint',
-  verb: 'attached',
-  body: endpointBody,
-});
-export const endpointDetachedEvent = defineEvent({
-  noun: 'endpoint',
-  verb: 'detached',
-  body: endpointBody,
-});
+export const endpointUpdatedEvent = event('endpoint.updated', endpointBody);
+export const endpointAttachedEvent = event('endpoint.attached', endpointBody);
+export const endpointDetachedEvent = event('endpoint.detached', endpointBody);
 
 const deviceBody = endpointBody.omit({ sharedName: true, allowedAddresses: true }).extend({
   publicKey: z.string(),
   expiresAt: timeSchema.optional(),
 });
 /** These come with the events of the device's endpoint. */
-export const deviceAddedEvent = defineEvent({ noun: 'device', verb: 'added', body: deviceBody });
-export const deviceUpdatedEvent = defineEvent({
-  noun: 'device',
-  verb: 'updated',
-  body: deviceBody,
-});
-export const deviceRemovedEvent = defineEvent({
-  noun: 'device',
-  verb: 'removed',
-  body: deviceBody,
-});
+export const deviceAddedEvent = event('device.added', deviceBody);
+export const deviceUpdatedEvent = event('device.updated', deviceBody);
+export const deviceRemovedEvent = event('device.removed', deviceBody);
 
 const recordBody = networkBody.extend({ targets: z.array(z.string()) });
 /** A DNS record is new, or has other targets. */
-export const recordAddedEvent = defineEvent({ noun: 'record', verb: 'added', body: recordBody });
-export const recordRemovedEvent = defineEvent({
-  noun: 'record',
-  verb: 'removed',
-  body: recordBody,
-});
+export const recordAddedEvent = event('record.added', recordBody);
+export const recordRemovedEvent = event('record.removed', recordBody);
 
 /** Only for services that are declared or have addresses. */
 const serviceBody = z.object({
@@ -124,21 +92,9 @@ const serviceBody = z.object({
   isDeclared: z.boolean(),
   options: serviceOptionsSchema.optional(),
 });
-export const serviceCreatedEvent = defineEvent({
-  noun: 'service',
-  verb: 'created',
-  body: serviceBody,
-});
-export const serviceUpdatedEvent = defineEvent({
-  noun: 'service',
-  verb: 'updated',
-  body: serviceBody,
-});
-export const serviceDeletedEvent = defineEvent({
-  noun: 'service',
-  verb: 'deleted',
-  body: serviceBody,
-});
+export const serviceCreatedEvent = event('service.created', serviceBody);
+export const serviceUpdatedEvent = event('service.updated', serviceBody);
+export const serviceDeletedEvent = event('service.deleted', serviceBody);
 
 /** `ports`: those that were added or removed, such as `8080:80/tcp`. */
 const portsBody = z.object({
@@ -147,92 +103,61 @@ const portsBody = z.object({
   name: z.string(),
   ports: z.array(z.string()),
 });
-export const servicePublishedEvent = defineEvent({
-  noun: 'service',
-  verb: 'published',
-  body: portsBody,
-});
-export const serviceUnpublishedEvent = defineEvent({
-  noun: 'service',
-  verb: 'unpublished',
-  body: portsBody,
-});
+export const servicePublishedEvent = event('service.published', portsBody);
+export const serviceUnpublishedEvent = event('service.unpublished', portsBody);
 
-/** A rule that has changed is in both lists. Large changes are split into several events of one revision. */
-export const policyChangedEvent = defineEvent({
-  noun: 'policy',
-  verb: 'changed',
-  body: networkBody.omit({ name: true }).extend({
-    added: z.array(ruleTextSchema),
-    removed: z.array(ruleTextSchema),
-    request: z.string(),
-  }),
+const policyChangedBody = networkBody.omit({ name: true }).extend({
+  added: z.array(ruleTextSchema),
+  removed: z.array(ruleTextSchema),
+  request: z.string(),
 });
+/** A rule that has changed is in both lists. Large changes are split into several events of one revision. */
+export const policyChangedEvent = event('policy.changed', policyChangedBody);
 
 /** Somebody has connected to a container with `skein forward`. */
-export const forwardOpenedEvent = defineEvent({
-  noun: 'forward',
-  verb: 'opened',
-  body: forwardRecordSchema.extend(committed),
-});
+export const forwardOpenedEvent = event('forward.opened', forwardRecordSchema.extend(committed));
 
 /** Somebody has tried a connection from a container with `skein explain --connect`. */
-export const connectionTriedEvent = defineEvent({
-  noun: 'connection',
-  verb: 'tried',
-  body: attemptRecordSchema.extend(committed),
-});
+export const connectionTriedEvent = event(
+  'connection.tried',
+  attemptRecordSchema.extend(committed),
+);
 
 const tokenBody = z.object({ ...committed, id: idSchema, name: z.string(), role: z.enum(roles) });
-export const tokenCreatedEvent = defineEvent({ noun: 'token', verb: 'created', body: tokenBody });
-export const tokenRevokedEvent = defineEvent({ noun: 'token', verb: 'revoked', body: tokenBody });
+export const tokenCreatedEvent = event('token.created', tokenBody);
+export const tokenRevokedEvent = event('token.revoked', tokenBody);
 
 const joinTokenBody = z.object({ ...committed, id: idSchema, host: idSchema.optional() });
-export const joinTokenCreatedEvent = defineEvent({
-  noun: 'join-token',
-  verb: 'created',
-  body: joinTokenBody,
-});
-export const joinTokenRevokedEvent = defineEvent({
-  noun: 'join-token',
-  verb: 'revoked',
-  body: joinTokenBody,
-});
+export const joinTokenCreatedEvent = event('join-token.created', joinTokenBody);
+export const joinTokenRevokedEvent = event('join-token.revoked', joinTokenBody);
 
 /** The gateway has answered a request whose change has no event of its own. */
-export const requestAnsweredEvent = defineEvent({
-  noun: 'request',
-  verb: 'answered',
-  body: requestRecordSchema.extend(committed),
-});
+export const requestAnsweredEvent = event(
+  'request.answered',
+  requestRecordSchema.extend(committed),
+);
 
 const hostBody = z.object({ ...committed, hostId: idSchema, reason: z.string().optional() });
-export const hostUpEvent = defineEvent({ noun: 'host', verb: 'up', body: hostBody });
-export const hostDownEvent = defineEvent({ noun: 'host', verb: 'down', body: hostBody });
-export const hostRemovedEvent = defineEvent({ noun: 'host', verb: 'removed', body: hostBody });
+export const hostUpEvent = event('host.up', hostBody);
+export const hostDownEvent = event('host.down', hostBody);
+export const hostRemovedEvent = event('host.removed', hostBody);
 /** Its old key in the tunnel is no longer accepted. */
-export const hostKeyRotatedEvent = defineEvent({
-  noun: 'host',
-  verb: 'key-rotated',
-  body: hostBody.extend({ publicKey: z.string() }),
-});
+export const hostKeyRotatedEvent = event(
+  'host.key-rotated',
+  hostBody.extend({ publicKey: z.string() }),
+);
 /** Its agent has repeated a start that had got no network. */
-export const hostContainerStartedEvent = defineEvent({
-  noun: 'host',
-  verb: 'container-started',
-  body: hostBody.extend({ name: z.string() }),
-});
+export const hostContainerStartedEvent = event(
+  'host.container-started',
+  hostBody.extend({ name: z.string() }),
+);
 
 const problemBody = problemSchema
   .pick({ code: true, severity: true, subject: true, detail: true })
   .extend(committed);
 /** Only for a problem that follows from no other, and is not muted. */
-export const problemStartedEvent = defineEvent({
-  noun: 'problem',
-  verb: 'started',
-  body: problemBody,
-});
-export const problemEndedEvent = defineEvent({ noun: 'problem', verb: 'ended', body: problemBody });
+export const problemStartedEvent = event('problem.started', problemBody);
+export const problemEndedEvent = event('problem.ended', problemBody);
 
 /** Not committed: an agent reports that its kernel state had drifted and was repaired. */
 export const kernelRepairedEvent = defineEvent({

@@ -60,3 +60,11 @@ export const networkFaultSchema = z.object({
   message: z.string(),
 });
 export type NetworkFault = z.output<typeof networkFaultSchema>;
+
+/** Part of the answer to a change that waits for hosts. */
+export const programmedShape = {
+  /** Hosts that had not programmed the change in time. */
+  behind: z.array(idSchema),
+  /** The reasons, for hosts that could not. */
+  hostFaults: z.array(networkFaultSchema).optional(),
+};

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { fewerFlows, flowSchema, type Flow } from '@skein/share';
-import { defineContract } from './contract';
+import { agentContract, registryContract } from './contract';
 import { jsonBytes } from './message-size';
 import { idSchema, referenceSchema } from './names';
 
@@ -21,9 +21,7 @@ export function flowsInMessage(
   }
 }
 
-export const agentFlowsContract = defineContract({
-  service: 'host-agent',
-  verb: 'flows',
+export const agentFlowsContract = agentContract('flows', {
   description: 'Lists the flows that this host has counted in a network.',
   request: z.strictObject({ networkId: idSchema }),
   reply: z.object({
@@ -38,7 +36,6 @@ export const agentFlowsContract = defineContract({
     missed: z.int(),
   }),
   idempotent: true,
-  perInstance: true,
 });
 
 /** How complete a list of flows is. */
@@ -63,9 +60,7 @@ export const flowListSchema = flowCoverageSchema.extend({
 });
 export type FlowList = z.output<typeof flowListSchema>;
 
-export const flowsContract = defineContract({
-  service: 'registry',
-  verb: 'flows',
+export const flowsContract = registryContract('flows', {
   description: 'Lists who has talked to whom in a network, with counts and verdicts.',
   request: z.strictObject({
     network: referenceSchema,

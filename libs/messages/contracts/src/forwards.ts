@@ -2,7 +2,7 @@
 // in numbered chunks. Each request can be repeated, so a connection outlives the gateway and the NATS server that it goes through.
 
 import * as z from 'zod';
-import { defineContract, type ReplyOf } from './contract';
+import { agentContract, registryContract, type ReplyOf } from './contract';
 import { addressSchema, endpointNameSchema, idSchema, referenceSchema } from './names';
 
 export const forwardLimits = {
@@ -36,12 +36,9 @@ const connected = { address: addressSchema, takesBytes: z.literal(true).optional
 /** `token` is the id of the token that has opened it. No other one can use it. */
 const ofConnection = { forward: idSchema, token: z.string().max(128) };
 const chunkNumber = z.int().min(0);
-const ofAgent = { service: 'host-agent', idempotent: true, perInstance: true } as const;
 const timeoutMs = forwardLimits.waitMs + 5_000;
 
-export const openForwardContract = defineContract({
-  service: 'registry',
-  verb: 'open-forward',
+export const openForwardContract = registryContract('open-forward', {
   description:
     'Opens a TCP connection to a container or a backend of a service, and records who has done that.',
   request: z.strictObject({
@@ -62,28 +59,24 @@ export const openForwardContract = defineContract({
 });
 export type OpenedForward = ReplyOf<typeof openForwardContract>;
 
-export const connectForwardContract = defineContract({
-  ...ofAgent,
-  verb: 'connect-forward',
+export const connectForwardContract = agentContract('connect-forward', {
   description: 'Opens a TCP connection to an endpoint of this host.',
   request: z.strictObject({ ...ofConnection, endpointId: idSchema, port: portSchema }),
   reply: z.object(connected),
+  idempotent: true,
 });
 
-export const readForwardContract = defineContract({
-  ...ofAgent,
-  verb: 'read-forward',
+export const readForwardContract = agentContract('read-forward', {
   description: 'Waits for a chunk of what the container has sent on a forwarded connection.',
   request: z.strictObject({ ...ofConnection, chunk: chunkNumber }),
   /** Without `data` and `isEnd`, nothing has arrived in time. */
   reply: z.object({ data: z.string().optional(), isEnd: z.literal(true).optional() }),
+  idempotent: true,
   timeoutMs,
 });
 export type ForwardChunk = ReplyOf<typeof readForwardContract>;
 
-export const writeForwardContract = defineContract({
-  ...ofAgent,
-  verb: 'write-forward',
+export const writeForwardContract = agentContract('write-forward', {
   description: 'Sends the next chunk to the container of a forwarded connection.',
   request: z.strictObject({
     ...ofConnection,
@@ -93,26 +86,25 @@ export const writeForwardContract = defineContract({
   }),
   /** False: the container has not taken the chunk in time. The same request waits again. */
   reply: z.object({ isWritten: z.boolean() }),
+  idempotent: true,
   timeoutMs,
 });
 
-export const readForwardBytesContract = defineContract({
-  ...ofAgent,
-  verb: 'read-forward-bytes',
+export const readForwardBytesContract = agentContract('read-forward-bytes', {
   description:
     'Like read-forward, but the chunk may be larger, and follows the JSON and a zero byte.',
   request: readForwardContract.request,
   reply: z.object({ bytes: forwardBytesSchema.optional(), isEnd: z.literal(true).optional() }),
+  idempotent: true,
   hasBytes: true,
   timeoutMs,
 });
 
-export const writeForwardBytesContract = defineContract({
-  ...ofAgent,
-  verb: 'write-forward-bytes',
+export const writeForwardBytesContract = agentContract('write-forward-bytes', {
   description: 'Like write-forward, but for several chunks, which follow the JSON and a zero byte.',
   request: z.strictObject({ ...ofConnection, chunk: chunkNumber, bytes: forwardBytesSchema }),
   reply: writeForwardContract.reply,
+  idempotent: true,
   hasBytes: true,
   timeoutMs,
 });
@@ -127,12 +119,11 @@ export function forwardChunksOf(bytes: Uint8Array): Uint8Array[] {
   return Array.from({ length }, (_, at) => bytes.subarray(at * chunkBytes, (at + 1) * chunkBytes));
 }
 
-export const closeForwardContract = defineContract({
-  ...ofAgent,
-  verb: 'close-forward',
+export const closeForwardContract = agentContract('close-forward', {
   description: 'Closes a forwarded connection.',
   request: z.strictObject(ofConnection),
   reply: z.object({}),
+  idempotent: true,
 });
 
 /** The last connection that was opened. It is stored so that the history has an event for each. */

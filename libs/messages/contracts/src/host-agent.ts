@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { snapshotMarksShape } from '@skein/share';
-import { defineContract } from './contract';
+import { agentContract } from './contract';
 import { agentFaultSchema } from './faults';
 import { idSchema, revisionSchema } from './names';
 import { page } from './page';
@@ -15,8 +15,6 @@ import {
   shareSchema,
 } from './share';
 
-const service = 'host-agent';
-
 /** Fencing token of the active registry. An agent refuses a push with a lower token than it has seen. */
 const fencing = revisionSchema.optional();
 
@@ -28,9 +26,7 @@ export const maxPushParts = 256;
  * revision. A delta applies only if the agent has programmed revision `base`; otherwise it changes nothing and answers
  * `snapshotWanted`.
  */
-export const programContract = defineContract({
-  service,
-  verb: 'program',
+export const programContract = agentContract('program', {
   description: 'Programs the share of the committed state that concerns this host.',
   request: z.discriminatedUnion('kind', [
     z.strictObject({
@@ -82,37 +78,28 @@ export const programContract = defineContract({
     isEnding: z.boolean().optional(),
   }),
   idempotent: true,
-  perInstance: true,
   /** Larger pushes, or those above the NATS server's limit, are sent in parts. */
   maxBodyBytes: 4 * 1_048_576,
 });
 
-export const connectionsEndedContract = defineContract({
-  service,
-  verb: 'connections-ended',
+export const connectionsEndedContract = agentContract('connections-ended', {
   description:
     'Answers when this host has ended the connections that the policy of a network forbids.',
   request: z.strictObject({ networkId: idSchema }),
   reply: z.object({}),
   idempotent: true,
-  perInstance: true,
 });
 
 /** Only the host knows whether the container has started again while no manager answered, so only the host releases its addresses. */
-export const releaseKeptContract = defineContract({
-  service,
-  verb: 'release-kept',
+export const releaseKeptContract = agentContract('release-kept', {
   description:
     'Releases the addresses that this host keeps for a stopped container, unless it has started again.',
   request: z.strictObject({ endpointId: idSchema }),
   reply: z.object({ isReleased: z.boolean() }),
   idempotent: true,
-  perInstance: true,
 });
 
-export const reportEndpointsContract = defineContract({
-  service,
-  verb: 'report-endpoints',
+export const reportEndpointsContract = agentContract('report-endpoints', {
   description:
     'Lists the endpoints that this host has programmed, so that a restored store can keep them.',
   request: z.strictObject(page),
@@ -122,7 +109,6 @@ export const reportEndpointsContract = defineContract({
     cursor: z.string().optional(),
   }),
   idempotent: true,
-  perInstance: true,
 });
 
 export const reportedServiceSchema = shareServiceSchema.pick({
@@ -133,15 +119,12 @@ export const reportedServiceSchema = shareServiceSchema.pick({
 });
 export type ReportedService = z.output<typeof reportedServiceSchema>;
 
-export const reportServicesContract = defineContract({
-  service,
-  verb: 'report-services',
+export const reportServicesContract = agentContract('report-services', {
   description:
     'Lists the addresses of the services that this host has programmed, so that a restored store can keep them.',
   request: z.strictObject(page),
   reply: z.object({ services: z.array(reportedServiceSchema), cursor: z.string().optional() }),
   idempotent: true,
-  perInstance: true,
 });
 
 export const rowSchema = z.object({
@@ -155,9 +138,7 @@ export const rowSchema = z.object({
 /** The rows that fit into an agent's answer. If it has this many, more may exist. */
 export const maxStatusRows = 5_000;
 
-export const agentStatusContract = defineContract({
-  service,
-  verb: 'status',
+export const agentStatusContract = agentContract('status', {
   description:
     'Returns what this host has programmed: the revision, networks, kernel entries and the number of repairs.',
   request: z.strictObject({
@@ -202,5 +183,4 @@ export const agentStatusContract = defineContract({
     dropped: z.object({ networks: z.record(z.string(), z.int()), strangers: z.int() }).optional(),
   }),
   idempotent: true,
-  perInstance: true,
 });

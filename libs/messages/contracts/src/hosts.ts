@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { hostReasons } from '@skein/share';
-import { defineContract, type ReplyOf } from './contract';
+import { agentContract, registryContract, type ReplyOf } from './contract';
 import { agentFaultSchema, hostFaultSchema, maxListedFaults } from './faults';
 import { limits } from './limits';
 import { withMaxEntries } from './maximums';
@@ -25,8 +25,6 @@ import { maxReportedProblems, reportedProblemSchema } from './problems';
 import { reachabilitySchema } from './reachability';
 import { digestSchema } from './share';
 import { hostRecordSchema, publicPortsSchema } from './state';
-
-const service = 'registry';
 
 const droppedSchema = z.object({
   /** Frames of its own endpoints with a source address that is not theirs. */
@@ -100,9 +98,7 @@ const { features, version, protocolVersion } = hostRecordSchema.shape;
 /** What an agent tells about its release. */
 const releaseShape = { features, version, protocolVersion };
 
-export const registerHostContract = defineContract({
-  service,
-  verb: 'register-host',
+export const registerHostContract = registryContract('register-host', {
   description:
     'Registers the host of an agent as `up` with its boot id, and returns the peers to gossip with.',
   request: z.strictObject({
@@ -138,9 +134,7 @@ export const registerHostContract = defineContract({
   }),
   idempotent: true,
 });
-export const heartbeatContract = defineContract({
-  service,
-  verb: 'heartbeat',
+export const heartbeatContract = registryContract('heartbeat', {
   description:
     'Heartbeat of an agent: the revision it has programmed, and the state of other hosts as its gossip sees them.',
   request: z.strictObject({
@@ -190,14 +184,11 @@ export const heartbeatContract = defineContract({
   }),
   idempotent: true,
 });
-export const sendHeartbeatContract = defineContract({
-  service: 'host-agent',
-  verb: 'send-heartbeat',
+export const sendHeartbeatContract = agentContract('send-heartbeat', {
   description: 'Makes an agent that rests between heartbeats send one now.',
   request: z.strictObject({}),
   reply: z.object({}),
   idempotent: true,
-  perInstance: true,
 });
 /** A host that has joined with a token, but whose agent has never registered. */
 export const unregisteredHostSchema = z.object({
@@ -209,9 +200,7 @@ export type UnregisteredHost = z.output<typeof unregisteredHostSchema>;
 /** As many as one join token admits. They fit into an answer beside a page of hosts. */
 export const maxListedUnregistered = 1_000;
 
-export const listHostsContract = defineContract({
-  service,
-  verb: 'list-hosts',
+export const listHostsContract = registryContract('list-hosts', {
   description: 'Lists hosts.',
   request: z.strictObject(page),
   reply: z.object({
@@ -224,9 +213,7 @@ export const listHostsContract = defineContract({
   }),
   idempotent: true,
 });
-export const getHostContract = defineContract({
-  service,
-  verb: 'get-host',
+export const getHostContract = registryContract('get-host', {
   description: 'Returns a host.',
   request: z.strictObject({ host: referenceSchema }),
   reply: hostViewSchema,
@@ -268,9 +255,7 @@ export const hostHoldingsSchema = z.object({
 export type HostHoldings = z.output<typeof hostHoldingsSchema>;
 export const maxListedHoldings = 500;
 
-export const removeHostContract = defineContract({
-  service,
-  verb: 'remove-host',
+export const removeHostContract = registryContract('remove-host', {
   description: 'Removes a host that is down, with its endpoints. With `dryRun`, only lists them.',
   request: z.strictObject({
     host: referenceSchema,
@@ -289,17 +274,13 @@ export const removeHostContract = defineContract({
   idempotent: false,
   timeoutMs: 15_000,
 });
-export const readmitHostContract = defineContract({
-  service,
-  verb: 'readmit-host',
+export const readmitHostContract = registryContract('readmit-host', {
   description: 'Allows a removed host to register again without a reboot.',
   request: z.strictObject({ host: idSchema }),
   reply: z.object({ revision: revisionSchema }),
   idempotent: true,
 });
-export const drainHostContract = defineContract({
-  service,
-  verb: 'drain-host',
+export const drainHostContract = registryContract('drain-host', {
   description:
     'Drains a host, or ends the drain: a drained host accepts no new endpoints and keeps those it has. Lists them.',
   request: z.strictObject({
@@ -316,9 +297,7 @@ const backendOfHostSchema = z.object({
   service: endpointNameSchema,
   endpoint: endpointNameSchema,
 });
-export const hostBackendsContract = defineContract({
-  service,
-  verb: 'host-backends',
+export const hostBackendsContract = registryContract('host-backends', {
   description:
     'Lists the backends of a host that still serve, and the open connections of those that a drain has withdrawn.',
   request: z.strictObject({ host: referenceSchema }),
@@ -335,19 +314,14 @@ export const hostBackendsContract = defineContract({
   idempotent: true,
 });
 export type HostBackends = ReplyOf<typeof hostBackendsContract>;
-export const countConnectionsContract = defineContract({
-  service: 'host-agent',
-  verb: 'count-connections',
+export const countConnectionsContract = agentContract('count-connections', {
   description: 'Counts the open TCP connections that endpoints of this host have accepted.',
   request: z.strictObject({ endpointIds: z.array(idSchema).max(limits.endpointsOfHost) }),
   /** The counts are in the order of the endpoints in the request. */
   reply: z.object({ connections: z.array(z.int()) }),
   idempotent: true,
-  perInstance: true,
 });
-export const setRelayContract = defineContract({
-  service,
-  verb: 'set-relay',
+export const setRelayContract = registryContract('set-relay', {
   description: 'Lets a host relay between hosts that do not reach each other, or ends that.',
   request: z.strictObject({ host: referenceSchema, isRelay: z.boolean() }),
   reply: hostViewSchema,
@@ -360,9 +334,7 @@ export const hostChangeSchema = z.strictObject({
     2 * maxTrustedLabels,
   ),
 });
-export const updateHostContract = defineContract({
-  service,
-  verb: 'update-host',
+export const updateHostContract = registryContract('update-host', {
   description: 'Changes the trusted labels of a host. Its endpoints stay.',
   request: z.strictObject({
     host: referenceSchema,
@@ -372,9 +344,7 @@ export const updateHostContract = defineContract({
   reply: hostViewSchema,
   idempotent: true,
 });
-export const hostNetworksContract = defineContract({
-  service,
-  verb: 'host-networks',
+export const hostNetworksContract = registryContract('host-networks', {
   description: 'Lists the networks of a host, and the revision that it has programmed.',
   request: z.strictObject({ host: referenceSchema }),
   reply: z.object({

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { previousCreationShape, sharedOptionsShape, type Held } from '@skein/share';
-import { defineContract } from './contract';
+import { ipamContract } from './contract';
 import { withMaxEntries } from './maximums';
 import {
   addressSchema,
@@ -18,7 +18,6 @@ import {
 import { ifRevisionsSchema } from './precondition';
 import { addressRecordSchema, exclusionSchema, networkRecordSchema } from './state';
 
-const service = 'ipam';
 export const maxBatch = 256;
 
 /** Each host of a network gets all of them. */
@@ -53,17 +52,13 @@ export type NetworkSpec = z.output<typeof networkSpecSchema>;
 
 const networkReplySchema = z.object({ network: networkRecordSchema, revision: revisionSchema });
 
-export const createNetworkContract = defineContract({
-  service,
-  verb: 'create-network',
+export const createNetworkContract = ipamContract('create-network', {
   description: 'Creates a network: chooses id, VNI and, if none are given, a subnet.',
   request: networkSpecSchema.extend(previousCreationShape),
   reply: networkReplySchema,
   idempotent: false,
 });
-export const deleteNetworkContract = defineContract({
-  service,
-  verb: 'delete-network',
+export const deleteNetworkContract = ipamContract('delete-network', {
   description:
     'Deletes a network without endpoints; with force, also its endpoints on hosts that are down.',
   request: z.strictObject({
@@ -74,9 +69,7 @@ export const deleteNetworkContract = defineContract({
   reply: z.object({ revision: revisionSchema, releasedEndpoints: z.int() }),
   idempotent: false,
 });
-export const addSubnetContract = defineContract({
-  service,
-  verb: 'add-subnet',
+export const addSubnetContract = ipamContract('add-subnet', {
   description: 'Adds a subnet to a network that is in use.',
   request: z.strictObject({
     network: referenceSchema,
@@ -93,26 +86,20 @@ const exclusionViewSchema = exclusionSchema.partial({ created: true }).extend({
   /** Name of the host that has the route. */
   host: z.string().optional(),
 });
-export const listExclusionsContract = defineContract({
-  service,
-  verb: 'list-exclusions',
+export const listExclusionsContract = ipamContract('list-exclusions', {
   description:
     'Lists prefixes that no network may use: excluded in the configuration or the store, or routed by a host.',
   request: z.strictObject({}),
   reply: z.object({ exclusions: z.array(exclusionViewSchema), revision: revisionSchema }),
   idempotent: true,
 });
-export const excludeContract = defineContract({
-  service,
-  verb: 'exclude',
+export const excludeContract = ipamContract('exclude', {
   description: 'Excludes a prefix from new networks. Refused if a network uses part of it.',
   request: z.strictObject({ cidr: cidrSchema, reason: z.string().max(256).optional() }),
   reply: z.object({ exclusion: exclusionSchema, revision: revisionSchema }),
   idempotent: true,
 });
-export const includeContract = defineContract({
-  service,
-  verb: 'include',
+export const includeContract = ipamContract('include', {
   description: 'Ends the exclusion of a prefix.',
   request: z.strictObject({ cidr: cidrSchema }),
   reply: z.object({ exclusion: exclusionSchema, revision: revisionSchema }),
@@ -139,9 +126,7 @@ export const allocationSchema = z.object({
   mac: macSchema,
 });
 
-export const allocateContract = defineContract({
-  service,
-  verb: 'allocate',
+export const allocateContract = ipamContract('allocate', {
   description:
     'Allocates addresses and a MAC for each endpoint, all or nothing. Repeating it with the same endpoint ids returns the same addresses.',
   request: z.strictObject({
@@ -151,9 +136,7 @@ export const allocateContract = defineContract({
   reply: z.object({ allocations: z.array(allocationSchema), revision: revisionSchema }),
   idempotent: true,
 });
-export const releaseContract = defineContract({
-  service,
-  verb: 'release',
+export const releaseContract = ipamContract('release', {
   description: 'Releases all addresses of the endpoints. Ignores ids without addresses.',
   request: z.strictObject({
     network: referenceSchema,
@@ -163,9 +146,7 @@ export const releaseContract = defineContract({
   idempotent: true,
 });
 
-export const usageContract = defineContract({
-  service,
-  verb: 'usage',
+export const usageContract = ipamContract('usage', {
   description: 'Returns the usage of each subnet of a network, and who holds which address.',
   request: z.strictObject({
     network: referenceSchema,
@@ -225,9 +206,7 @@ export const auditFindingSchema = z.object({
   repair: z.string().optional(),
 });
 export type AuditFinding = z.output<typeof auditFindingSchema>;
-export const auditContract = defineContract({
-  service,
-  verb: 'audit',
+export const auditContract = ipamContract('audit', {
   description:
     'Checks that the store is consistent and matches the actors and the hosts’ kernels. Checks differences twice, since it takes no lock. Repairs what is safe to repair if requested.',
   request: z.strictObject({

@@ -2,7 +2,7 @@
 // credential that can be renewed until the host is removed. The key's seed never leaves the host.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { registryContract } from './contract';
 import { longListReply, longListRequest } from './long-list';
 import {
   addressSchema,
@@ -14,8 +14,6 @@ import {
   trustedLabelsSchema,
 } from './names';
 import { causeSchema } from './state';
-
-const service = 'registry';
 
 /** Identifies a host for NATS: the public key of an nkey of type `user`. */
 export const publicKeySchema = z.string().regex(/^U[A-Z2-7]{55}$/, 'expected a public user nkey');
@@ -66,9 +64,7 @@ export type JoinTokenView = z.output<typeof joinTokenViewSchema>;
 
 const minuteMs = 60_000;
 
-export const createJoinTokenContract = defineContract({
-  service,
-  verb: 'create-join-token',
+export const createJoinTokenContract = registryContract('create-join-token', {
   description: 'Creates a join token for new hosts. The token is only shown in this answer.',
   request: z.strictObject({
     host: idSchema.optional(),
@@ -89,9 +85,7 @@ export const createJoinTokenContract = defineContract({
   reply: joinTokenViewSchema.extend({ token: z.string(), revision: revisionSchema }),
   idempotent: false,
 });
-export const listJoinTokensContract = defineContract({
-  service,
-  verb: 'list-join-tokens',
+export const listJoinTokensContract = registryContract('list-join-tokens', {
   description:
     'Lists join tokens without their secrets. Expired and revoked tokens are listed for one more day.',
   request: z.strictObject(longListRequest),
@@ -102,18 +96,14 @@ export const listJoinTokensContract = defineContract({
   }),
   idempotent: true,
 });
-export const revokeJoinTokenContract = defineContract({
-  service,
-  verb: 'revoke-join-token',
+export const revokeJoinTokenContract = registryContract('revoke-join-token', {
   description: 'Revokes a join token. Hosts that have joined with it stay in the cluster.',
   request: z.strictObject({ id: idSchema }),
   reply: z.object({ revision: revisionSchema }),
   idempotent: true,
 });
 
-export const checkJoinContract = defineContract({
-  service,
-  verb: 'check-join',
+export const checkJoinContract = registryContract('check-join', {
   description: 'Checks that a host could join with a token. Does not count as a use.',
   request: z.strictObject({
     token: z.string().min(1).max(256),
@@ -139,9 +129,7 @@ export const checkJoinContract = defineContract({
   }),
   idempotent: true,
 });
-export const leaveHostContract = defineContract({
-  service,
-  verb: 'leave-host',
+export const leaveHostContract = registryContract('leave-host', {
   description:
     'Removes the host that asks, if it has no endpoints. It can join again with a token.',
   request: z.strictObject({
@@ -161,9 +149,7 @@ const credentialSchema = z.object({
   /** Validity of the JWT, counted from when it was signed. */
   ttlMs: z.int(),
 });
-export const joinContract = defineContract({
-  service,
-  verb: 'join',
+export const joinContract = registryContract('join', {
   description:
     'Exchanges a join token for the NATS credential of a host. Requested by the NATS user `join`.',
   request: z.strictObject({
@@ -177,9 +163,7 @@ export const joinContract = defineContract({
   maxBodyBytes: 1_024,
 });
 /** Needs no proof of identity: the answer can't be used without the seed of the host's key. */
-export const renewCredentialContract = defineContract({
-  service,
-  verb: 'renew-credential',
+export const renewCredentialContract = registryContract('renew-credential', {
   description: 'Renews the NATS credential of a host that has joined with this key.',
   request: z.strictObject({ host: idSchema, publicKey: publicKeySchema }),
   reply: credentialSchema,

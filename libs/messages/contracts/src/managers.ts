@@ -2,11 +2,9 @@
 // copy it to their hosts, and `skein upkeep` makes each host match.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { registryContract } from './contract';
 import { clusterAccessSchema, dnsNameSchema, managerAddressSchema } from './enrolment';
 import { idSchema, referenceSchema, revisionSchema, timeSchema } from './names';
-
-const service = 'registry';
 
 /** Each write waits for a majority, so more managers only make it slower. */
 export const maxManagers = 9;
@@ -117,17 +115,13 @@ const managersReply = z.object({
   removed: z.array(removedManagerSchema.omit({ publicKey: true })).optional(),
 });
 
-export const listManagersContract = defineContract({
-  service,
-  verb: 'list-managers',
+export const listManagersContract = registryContract('list-managers', {
   description: 'Lists the managers. Empty in a cluster that was set up by hand.',
   request: z.strictObject({}),
   reply: managersReply,
   idempotent: true,
 });
-export const recordManagersContract = defineContract({
-  service,
-  verb: 'record-managers',
+export const recordManagersContract = registryContract('record-managers', {
   description: 'Records the first managers of a cluster. Changes nothing if it has some.',
   request: z.strictObject({
     managers: z
@@ -139,33 +133,25 @@ export const recordManagersContract = defineContract({
   reply: managersReply,
   idempotent: true,
 });
-export const changeRoleContract = defineContract({
-  service,
-  verb: 'change-role',
+export const changeRoleContract = registryContract('change-role', {
   description: 'Starts to make a host a manager or a worker.',
   request: z.strictObject({ host: referenceSchema, role: z.enum(['manager', 'worker']) }),
   reply: managersReply.extend({ host: idSchema }),
   idempotent: true,
 });
-export const setLayoutContract = defineContract({
-  service,
-  verb: 'set-layout',
+export const setLayoutContract = registryContract('set-layout', {
   description: 'Tells a manager to run its services in one process, or in one each.',
   request: z.strictObject({ host: referenceSchema, layout: layoutSchema }),
   reply: managersReply,
   idempotent: true,
 });
-export const rollOutSecretsContract = defineContract({
-  service,
-  verb: 'roll-out-secrets',
+export const rollOutSecretsContract = registryContract('roll-out-secrets', {
   description: 'Tells the hosts which generation of the secrets they must load.',
   request: z.strictObject(rolloutSchema.shape),
   reply: z.object({}),
   idempotent: true,
 });
-export const followManagersContract = defineContract({
-  service,
-  verb: 'follow-managers',
+export const followManagersContract = registryContract('follow-managers', {
   description: 'Tells which list of managers a host has and matches, and returns the current one.',
   request: z.strictObject({
     host: idSchema,

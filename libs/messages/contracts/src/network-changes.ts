@@ -2,10 +2,10 @@
 
 import { egressRouteSchema, routingLimits, sharedOptionsShape } from '@skein/share';
 import * as z from 'zod';
-import { defineContract } from './contract';
-import { networkFaultSchema } from './faults';
+import { ipamContract, registryContract } from './contract';
+import { programmedShape } from './faults';
 import { withMaxEntries } from './maximums';
-import { idSchema, labelChangesSchema, referenceSchema, revisionSchema } from './names';
+import { labelChangesSchema, referenceSchema, revisionSchema } from './names';
 import { ifRevisionsSchema } from './precondition';
 import { allowedAddressesSchema, endpointViewSchema, networkViewSchema } from './registry';
 import { networkRecordSchema } from './state';
@@ -40,9 +40,7 @@ const change = {
   ifRevisions: ifRevisionsSchema,
 };
 
-export const changeNetworkContract = defineContract({
-  service: 'ipam',
-  verb: 'change-network',
+export const changeNetworkContract = ipamContract('change-network', {
   description: 'Changes the MTU, labels and options of a network, if its hosts can follow.',
   request: z.strictObject({
     ...change,
@@ -54,14 +52,8 @@ export const changeNetworkContract = defineContract({
 });
 
 const waitMs = z.int().min(0).max(30_000).default(3_000);
-const programmed = {
-  behind: z.array(idSchema),
-  hostFaults: z.array(networkFaultSchema).optional(),
-};
 
-export const updateNetworkContract = defineContract({
-  service: 'registry',
-  verb: 'update-network',
+export const updateNetworkContract = registryContract('update-network', {
   description:
     'Changes a network. Answers when every live host of it has programmed the change, or after `waitMs` with the hosts that have not.',
   request: z.strictObject({
@@ -70,16 +62,14 @@ export const updateNetworkContract = defineContract({
     /** A route may lead to a name or a floating address that no endpoint has yet. */
     allowAbsent: z.boolean().optional(),
   }),
-  reply: networkViewSchema.extend(programmed),
+  reply: networkViewSchema.extend(programmedShape),
   idempotent: false,
   timeoutMs: 15_000,
 });
 
 export const endpointChangeSchema = z.strictObject({ allowedAddresses: allowedAddressesSchema });
 
-export const updateEndpointContract = defineContract({
-  service: 'registry',
-  verb: 'update-endpoint',
+export const updateEndpointContract = registryContract('update-endpoint', {
   description:
     'Replaces the allowed addresses of an endpoint, and waits for the hosts like an attach.',
   request: endpointChangeSchema.extend({
@@ -88,16 +78,14 @@ export const updateEndpointContract = defineContract({
     ifRevisions: ifRevisionsSchema,
     waitMs,
   }),
-  reply: endpointViewSchema.extend(programmed),
+  reply: endpointViewSchema.extend(programmedShape),
   idempotent: false,
   timeoutMs: 15_000,
 });
 
 export const networkDefaultsSchema = z.strictObject(sharedOptionsShape);
 
-export const networkDefaultsContract = defineContract({
-  service: 'ipam',
-  verb: 'network-defaults',
+export const networkDefaultsContract = ipamContract('network-defaults', {
   description: 'Returns the options that new networks get, after setting those in `change`.',
   request: z.strictObject({
     change: networkDefaultsSchema.default({}),

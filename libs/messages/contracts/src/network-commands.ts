@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { forwardedByPreviousRelease, maxSpares } from '@skein/share';
-import { defineContract } from './contract';
+import { actorContract, defineContract, ipamContract } from './contract';
 import { eachOf } from './each-contract';
 import { requestKeySchema } from './idempotency';
 import {
@@ -26,8 +26,6 @@ import {
   serviceRecordSchema,
 } from './state';
 import { keySchema } from './store';
-
-const service = 'ipam';
 
 /** A key outside of the network that must still have this revision. 0: it must not exist. */
 const conditionSchema = z.strictObject({ key: keySchema, revision: revisionSchema });
@@ -159,9 +157,7 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
 ]);
 export type NetworkCommand = z.output<typeof networkCommandSchema>;
 
-export const commandContract = defineContract({
-  service,
-  verb: 'command',
+export const commandContract = ipamContract('command', {
   description:
     'Lets the actor of a network attach, detach or update endpoints, or declare services. Safe to repeat.',
   request: z.strictObject({ network: referenceSchema, command: networkCommandSchema }),
@@ -185,23 +181,16 @@ export const commandContract = defineContract({
 
 export const commandEachContract = eachOf(commandContract);
 
-/**
- * The same request, sent to the network's actor. The instance is the network's id. Without an
- * active actor nobody answers.
- */
-const actorService = 'ipam-actor';
 export const actorCommandContract = defineContract({
   ...commandContract,
-  service: actorService,
+  service: 'ipam-actor',
   description: 'Like `command` of `ipam`. Answered by the replica that runs the actor.',
   perInstance: true,
 });
 export const actorAllocateContract = defineContract(forwardedByPreviousRelease(allocateContract));
 export const actorReleaseContract = defineContract(forwardedByPreviousRelease(releaseContract));
 
-export const actorBeliefContract = defineContract({
-  service: actorService,
-  verb: 'belief',
+export const actorBeliefContract = actorContract('belief', {
   description:
     'Returns digests of the addresses in the actor’s memory, and with `bucket` the addresses behind one digest.',
   request: z.strictObject({ network: idSchema, bucket: z.int().min(0).max(63).optional() }),
@@ -214,14 +203,10 @@ export const actorBeliefContract = defineContract({
     entries: z.array(z.tuple([z.string(), z.int()])).optional(),
   }),
   idempotent: true,
-  perInstance: true,
 });
-export const actorReloadContract = defineContract({
-  service: actorService,
-  verb: 'reload',
+export const actorReloadContract = actorContract('reload', {
   description: 'Lets the actor read its network from the store again.',
   request: z.strictObject({ network: idSchema }),
   reply: z.object({ replica: idSchema }),
   idempotent: true,
-  perInstance: true,
 });

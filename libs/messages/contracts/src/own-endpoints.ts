@@ -9,8 +9,8 @@ import {
   sharedOptionsShape,
   stampSchema,
 } from '@skein/share';
-import { defineContract } from './contract';
-import { endpointFaultSchema, networkFaultSchema } from './faults';
+import { registryContract } from './contract';
+import { endpointFaultSchema, programmedShape } from './faults';
 import { createNetworkContract } from './ipam';
 import { longListReply, longListRequest } from './long-list';
 import { withMaxBytes, withMaxEntries } from './maximums';
@@ -44,7 +44,6 @@ import {
   unreadySchema,
 } from './state';
 
-const service = 'registry';
 const speaker = 'host';
 /** An endpoint has one check for each service that it backs, which is far fewer. */
 const maxChecks = 1_024;
@@ -64,9 +63,7 @@ export const enrolledNetworkSchema = z.object({
 });
 export type EnrolledNetwork = z.output<typeof enrolledNetworkSchema>;
 
-export const enrolmentContract = defineContract({
-  service,
-  verb: 'enrolment',
+export const enrolmentContract = registryContract('enrolment', {
   description: 'Lists the networks on which this host may have endpoints, by its labels.',
   request: z.strictObject({
     host: idSchema,
@@ -107,9 +104,7 @@ export const descriptionSchema = z.strictObject({
 });
 export type EndpointDescription = z.output<typeof descriptionSchema>;
 
-export const attachOwnContract = defineContract({
-  service,
-  verb: 'attach-own',
+export const attachOwnContract = registryContract('attach-own', {
   description:
     'Attaches an endpoint of the requesting host with an id that the host chooses. Repeating it with the same id returns the same endpoint.',
   request: z.strictObject({
@@ -139,10 +134,7 @@ export const attachOwnContract = defineContract({
   speaker,
   reply: z.object({
     endpoint: endpointViewSchema,
-    /** Hosts that had not programmed the endpoint in time. */
-    behind: z.array(idSchema),
-    /** The reasons, for hosts that could not. */
-    hostFaults: z.array(networkFaultSchema).optional(),
+    ...programmedShape,
     faults: z.array(endpointFaultSchema),
   }),
   idempotent: true,
@@ -152,9 +144,7 @@ export const attachOwnContract = defineContract({
 /** Names that other endpoints of the network already have. */
 const taken = z.array(z.object({ name: endpointNameSchema, endpointId: idSchema }));
 
-export const describeOwnContract = defineContract({
-  service,
-  verb: 'describe-own',
+export const describeOwnContract = registryContract('describe-own', {
   description:
     'Updates names, labels, container, sandbox, readiness, default routes and health checks of an endpoint of the requesting host. Absent fields stay unchanged, but a request with container and aliases also removes an absent service. Names that other endpoints hold are shared with them, and returned.',
   request: z.strictObject({
@@ -174,9 +164,7 @@ export const describeOwnContract = defineContract({
   idempotent: true,
 });
 
-export const detachOwnContract = defineContract({
-  service,
-  verb: 'detach-own',
+export const detachOwnContract = registryContract('detach-own', {
   description:
     'Detaches an endpoint of the requesting host, and releases its addresses. Succeeds if there is no such endpoint.',
   request: z.strictObject({
@@ -193,9 +181,7 @@ export const detachOwnContract = defineContract({
 
 export const maxEndedOfReport = 32;
 
-export const reportUseContract = defineContract({
-  service,
-  verb: 'report-use',
+export const reportUseContract = registryContract('report-use', {
   description:
     'Tells what the requesting host uses one of its addresses for. The report is ignored unless its version is higher than the stored one.',
   request: z.strictObject({
@@ -238,9 +224,7 @@ export const runSchema = z.object({
 });
 export type Run = z.output<typeof runSchema>;
 
-export const reportRunsContract = defineContract({
-  service,
-  verb: 'report-runs',
+export const reportRunsContract = registryContract('report-runs', {
   description:
     'Adds to the history the starts and stops of containers that the requesting host could not report in time. Returns the runs whose addresses do not belong to that host.',
   request: z.strictObject({ host: idSchema, runs: z.array(runSchema).max(maxRunsOfReport) }),
@@ -258,9 +242,7 @@ export type RunsRecord = z.output<typeof runsRecordSchema>;
 /** Absent: Docker. Each engine of a host has its own list of the networks that it uses. */
 const engine = z.literal('podman').optional();
 
-export const declareNetworkContract = defineContract({
-  service,
-  verb: 'declare-network',
+export const declareNetworkContract = registryContract('declare-network', {
   description:
     'Creates a network for the container engine of the requesting host. Returns an existing network with the same name and subnets.',
   request: z.strictObject({ host: idSchema, engine, network: createNetworkContract.request }),
@@ -275,9 +257,7 @@ export function goesWithLastUser({ labels }: Pick<EnrolledNetwork, 'labels'>): b
   return labels[dockerNetworkLabel] !== undefined;
 }
 
-export const useNetworksContract = defineContract({
-  service,
-  verb: 'use-networks',
+export const useNetworksContract = registryContract('use-networks', {
   description:
     'Lists the networks with the label skein.docker-network that the engine of the requesting host has. Those that no host has are deleted.',
   request: z.strictObject({ host: idSchema, engine, networks: z.array(idSchema).max(4_096) }),
@@ -286,9 +266,7 @@ export const useNetworksContract = defineContract({
   idempotent: true,
 });
 
-export const reportStartContract = defineContract({
-  service,
-  verb: 'report-start',
+export const reportStartContract = registryContract('report-start', {
   description: 'Records that the agent of the requesting host has started a container by itself.',
   request: z.strictObject({ host: idSchema, name: z.string().max(1_024) }),
   speaker,

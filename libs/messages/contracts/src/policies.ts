@@ -2,14 +2,12 @@
 
 import { flowSchema, hostOptionsSchema, policyLimits } from '@skein/share';
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { registryContract } from './contract';
 import { networkFaultSchema } from './faults';
 import { flowCoverageSchema, flowListSchema } from './flows';
 import { idSchema, nameSchema, referenceSchema, revisionSchema } from './names';
 import { ifRevisionsSchema } from './precondition';
 import { causeSchema } from './state';
-
-const service = 'registry';
 
 const selectorText = z.string().max(16_384).meta({
   description:
@@ -48,9 +46,7 @@ const head = {
   unmatched: z.array(z.string()),
 };
 
-export const policyContract = defineContract({
-  service,
-  verb: 'policy',
+export const policyContract = registryContract('policy', {
   description: 'Returns the rules of a network.',
   request: z.strictObject({ network: referenceSchema }),
   reply: z.object({
@@ -62,9 +58,7 @@ export const policyContract = defineContract({
   idempotent: true,
 });
 
-export const changePolicyContract = defineContract({
-  service,
-  verb: 'change-policy',
+export const changePolicyContract = registryContract('change-policy', {
   description:
     'Changes the rules of a network at one revision. Answers when its hosts enforce them, or after `waitMs` with those that do not yet.',
   request: z.strictObject({
@@ -107,9 +101,7 @@ const leftOutFlowSchema = flowSchema.extend({
 });
 export type LeftOutFlow = z.output<typeof leftOutFlowSchema>;
 
-export const suggestPolicyContract = defineContract({
-  service,
-  verb: 'suggest-policy',
+export const suggestPolicyContract = registryContract('suggest-policy', {
   description: 'Suggests the fewest rules that allow the flows of a network. Changes nothing.',
   request: z.strictObject({
     network: referenceSchema,

@@ -2,7 +2,7 @@
 // libs/messages/problems.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { registryContract } from './contract';
 import { idSchema, referenceSchema, revisionSchema, timeSchema } from './names';
 
 /** Any code is accepted, since a newer release may know more. */
@@ -67,9 +67,7 @@ export const problemQuerySchema = z.strictObject({
 });
 export type ProblemQuery = z.output<typeof problemQuerySchema>;
 
-export const listProblemsContract = defineContract({
-  service: 'registry',
-  verb: 'list-problems',
+export const listProblemsContract = registryContract('list-problems', {
   description: 'Lists the problems of the cluster, the most urgent first.',
   request: problemQuerySchema,
   reply: z.object({ problems: z.array(problemSchema), revision: revisionSchema }),

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { publishedPortSchema } from '@skein/share';
-import { defineContract } from './contract';
+import { registryContract } from './contract';
 import { networkFaultSchema } from './faults';
 import {
   anyCaseNameSchema,
@@ -12,8 +12,6 @@ import {
   referenceSchema,
   revisionSchema,
 } from './names';
-
-const service = 'registry';
 
 export const publishingSchema = z.object({
   ports: z.array(publishedPortSchema),
@@ -43,9 +41,7 @@ const reply = publishingSchema.extend({
   behind: z.array(idSchema),
 });
 
-export const publishPortsContract = defineContract({
-  service,
-  verb: 'publish-ports',
+export const publishPortsContract = registryContract('publish-ports', {
   description:
     'Publishes ports of a service on hosts, all or none. Answers when the hosts have programmed them, or after `waitMs`.',
   request: z.strictObject({
@@ -59,9 +55,7 @@ export const publishPortsContract = defineContract({
   onTimeout: 'unknown_outcome',
 });
 
-export const unpublishPortsContract = defineContract({
-  service,
-  verb: 'unpublish-ports',
+export const unpublishPortsContract = registryContract('unpublish-ports', {
   description:
     'Removes published ports of a service. Answers when the hosts have closed them, or after `waitMs`.',
   request: z.strictObject({ ...request, ports: z.union([portTexts, z.literal('all')]) }),

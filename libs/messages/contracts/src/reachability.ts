@@ -2,7 +2,7 @@
 // them.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { registryContract } from './contract';
 import { idSchema, nameSchema, revisionSchema } from './names';
 
 /**
@@ -53,9 +53,7 @@ export const triedWaySchema = z.object({
 });
 export type TriedWay = z.output<typeof triedWaySchema>;
 
-export const reachabilityContract = defineContract({
-  service: 'registry',
-  verb: 'reachability',
+export const reachabilityContract = registryContract('reachability', {
   description: 'Shows which hosts reach each other over the overlay, as measured by their agents.',
   request: z.strictObject({}),
   reply: z.object({

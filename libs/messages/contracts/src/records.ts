@@ -3,11 +3,10 @@
 
 import { recordLimits } from '@skein/share';
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { registryContract } from './contract';
 import { idSchema, nameSchema, referenceSchema, revisionSchema } from './names';
 import { page, pageReply } from './page';
 
-const service = 'registry';
 const { changesOfRequest } = recordLimits;
 const text = z.string().max(1_024);
 const fewEnough = `a request changes at most ${changesOfRequest.toLocaleString('en')} records`;
@@ -31,18 +30,14 @@ export const recordChangesSchema = z.strictObject({
   remove: z.array(text).max(changesOfRequest, fewEnough).default([]),
 });
 
-export const listRecordsContract = defineContract({
-  service,
-  verb: 'list-records',
+export const listRecordsContract = registryContract('list-records', {
   description: 'Lists the DNS records of a network.',
   request: z.strictObject({ network: referenceSchema, ...page }),
   reply: z.object({ records: z.array(recordViewSchema), ...pageReply }),
   idempotent: true,
 });
 
-export const changeRecordsContract = defineContract({
-  service,
-  verb: 'change-records',
+export const changeRecordsContract = registryContract('change-records', {
   description:
     'Adds and removes DNS records. Answers when the hosts of the network have them, or after `waitMs` with those that do not.',
   request: recordChangesSchema.extend({

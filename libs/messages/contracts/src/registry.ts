@@ -2,9 +2,9 @@
 
 import * as z from 'zod';
 import { hostReasons } from '@skein/share';
-import { defineContract } from './contract';
+import { registryContract } from './contract';
 import { eachOf } from './each-contract';
-import { endpointFaultSchema, networkFaultSchema } from './faults';
+import { endpointFaultSchema, programmedShape } from './faults';
 import {
   addressSchema,
   idSchema,
@@ -22,8 +22,6 @@ import { ifRevisionsSchema } from './precondition';
 import { endpointRecordSchema, networkRecordSchema, sandboxSchema } from './state';
 import { familySchema, maxBatch } from './ipam';
 
-const service = 'registry';
-
 // Networks
 
 export const networkViewSchema = networkRecordSchema.extend({
@@ -40,17 +38,13 @@ export const networkViewSchema = networkRecordSchema.extend({
 });
 export type NetworkView = z.output<typeof networkViewSchema>;
 
-export const listNetworksContract = defineContract({
-  service,
-  verb: 'list-networks',
+export const listNetworksContract = registryContract('list-networks', {
   description: 'Lists networks.',
   request: z.strictObject(page),
   reply: z.object({ networks: z.array(networkViewSchema), ...pageReply }),
   idempotent: true,
 });
-export const getNetworkContract = defineContract({
-  service,
-  verb: 'get-network',
+export const getNetworkContract = registryContract('get-network', {
   description:
     'Returns a network by name or id, from a state that is at least as new as `atLeast`.',
   request: z.strictObject({ network: referenceSchema, atLeast: revisionSchema.optional() }),
@@ -94,9 +88,7 @@ export const endpointViewSchema = endpointRecordSchema.omit({ listings: true, us
 });
 export type EndpointView = z.output<typeof endpointViewSchema>;
 
-export const createEndpointsContract = defineContract({
-  service,
-  verb: 'create-endpoints',
+export const createEndpointsContract = registryContract('create-endpoints', {
   description:
     'Attaches endpoints, all or nothing. Answers when every live host of the network has programmed them, or after `waitMs` with the hosts that have not.',
   request: z.strictObject({
@@ -111,10 +103,7 @@ export const createEndpointsContract = defineContract({
   reply: z.object({
     endpoints: z.array(endpointViewSchema),
     revision: revisionSchema,
-    /** Hosts that had not programmed the revision in time. */
-    behind: z.array(idSchema),
-    /** The reasons, for hosts that could not. */
-    hostFaults: z.array(networkFaultSchema).optional(),
+    ...programmedShape,
     /** Endpoints that their own host could not connect. */
     faults: z.array(endpointFaultSchema),
     /** The endpoint was attached by an earlier request with the same key. */
@@ -125,9 +114,7 @@ export const createEndpointsContract = defineContract({
   timeoutMs: 15_000,
 });
 export const createEndpointsEachContract = eachOf(createEndpointsContract, 'attach-each');
-export const deleteEndpointContract = defineContract({
-  service,
-  verb: 'delete-endpoint',
+export const deleteEndpointContract = registryContract('delete-endpoint', {
   description:
     'Detaches an endpoint. Its addresses become free when its host has removed the interface and a quarantine of 30 seconds has ended.',
   request: z.strictObject({
@@ -140,16 +127,13 @@ export const deleteEndpointContract = defineContract({
   }),
   reply: z.object({
     revision: revisionSchema,
-    behind: z.array(idSchema),
-    hostFaults: z.array(networkFaultSchema).optional(),
+    ...programmedShape,
   }),
   idempotent: true,
   onTimeout: 'unknown_outcome',
   timeoutMs: 15_000,
 });
-export const listEndpointsContract = defineContract({
-  service,
-  verb: 'list-endpoints',
+export const listEndpointsContract = registryContract('list-endpoints', {
   description: 'Lists the endpoints of a network.',
   request: z.strictObject({
     network: referenceSchema,
@@ -160,9 +144,7 @@ export const listEndpointsContract = defineContract({
   reply: z.object({ endpoints: z.array(endpointViewSchema), ...pageReply }),
   idempotent: true,
 });
-export const getEndpointContract = defineContract({
-  service,
-  verb: 'get-endpoint',
+export const getEndpointContract = registryContract('get-endpoint', {
   description: 'Returns an endpoint by name or id.',
   request: z.strictObject({ network: referenceSchema, endpoint: referenceSchema }),
   reply: endpointViewSchema,
@@ -198,9 +180,7 @@ export const historyGapSchema = z.object({
 });
 export type HistoryGap = z.output<typeof historyGapSchema>;
 
-export const addressHistoryContract = defineContract({
-  service,
-  verb: 'address-history',
+export const addressHistoryContract = registryContract('address-history', {
   description:
     'Returns who holds an address, now or at an earlier time or revision, and who held it before.',
   request: z.strictObject({
@@ -235,9 +215,7 @@ export const historyEventSchema = z.object({
 });
 export type HistoryEvent = z.output<typeof historyEventSchema>;
 
-export const eventsContract = defineContract({
-  service,
-  verb: 'events',
+export const eventsContract = registryContract('events', {
   description: 'Lists past events from a revision on.',
   request: z.strictObject({
     from: revisionSchema,
@@ -259,9 +237,7 @@ export const explainStepSchema = z.object({
   detail: z.string(),
   facts: z.record(z.string(), z.unknown()),
 });
-export const explainContract = defineContract({
-  service,
-  verb: 'explain',
+export const explainContract = registryContract('explain', {
   description:
     'Checks each step of the path from one endpoint to another: what is committed and what is programmed.',
   request: z.strictObject({
@@ -285,9 +261,7 @@ export const explainContract = defineContract({
 });
 
 /** Digests of a network's endpoints in the registry's memory, to compare them with the store. */
-export const registryViewContract = defineContract({
-  service,
-  verb: 'view',
+export const registryViewContract = registryContract('view', {
   description:
     'Returns digests of the registry’s view of a network and its endpoints, and with `bucket` the records behind one digest.',
   request: z.strictObject({
@@ -302,9 +276,7 @@ export const registryViewContract = defineContract({
   }),
   idempotent: true,
 });
-export const reloadViewContract = defineContract({
-  service,
-  verb: 'reload-view',
+export const reloadViewContract = registryContract('reload-view', {
   description: 'Lets the registry read the state from the store again.',
   request: z.strictObject({}),
   reply: z.object({ revision: revisionSchema }),

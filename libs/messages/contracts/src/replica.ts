@@ -4,41 +4,32 @@
 import * as z from 'zod';
 import { backupHeaderSchema } from './backup';
 import { clusterStatusSchema, configurationSchema } from './consensus';
-import { defineContract } from './contract';
+import { replicaContract } from './contract';
 import { idSchema, revisionSchema } from './names';
 import { rangeReplySchema, rangeRequestSchema } from './store';
 
-const service = 'consensus';
 /** Maximum size of a backup piece in one answer, before base64. */
 export const maxBackupPieceBytes = 512 * 1_024;
 
-export const replicaStatusContract = defineContract({
-  service,
-  verb: 'status',
+export const replicaStatusContract = replicaContract('status', {
   description: 'Returns the status of this replica, as reported by itself.',
   request: z.strictObject({}),
   reply: clusterStatusSchema,
   idempotent: true,
-  perInstance: true,
 });
 
-export const replicaRangeContract = defineContract({
-  service,
-  verb: 'range',
+export const replicaRangeContract = replicaContract('range', {
   description: 'Reads from this replica with the given `consistency`.',
   request: rangeRequestSchema,
   reply: rangeReplySchema,
   idempotent: true,
-  perInstance: true,
 });
 
 /**
  * Replicas that have applied the same number of entries have equal hashes. The points allow comparing replicas that
  * have not.
  */
-export const replicaHashContract = defineContract({
-  service,
-  verb: 'hash',
+export const replicaHashContract = replicaContract('hash', {
   description: "Returns the rolling hash of this replica's state, now and at recent log indexes.",
   request: z.strictObject({}),
   reply: z.object({
@@ -51,16 +42,13 @@ export const replicaHashContract = defineContract({
     ),
   }),
   idempotent: true,
-  perInstance: true,
 });
 
 /**
  * The whole state at one moment, in pieces. The first request has offset 0 and no backup. The answer names the backup,
  * which the replica keeps for a minute after the last request. Each piece can be requested again.
  */
-export const backupContract = defineContract({
-  service,
-  verb: 'backup',
+export const backupContract = replicaContract('backup', {
   description: "Returns one part of a backup of this replica's applied state.",
   request: z.strictObject({ backup: idSchema.optional(), offset: z.int().min(0) }),
   reply: z.object({
@@ -75,7 +63,6 @@ export const backupContract = defineContract({
     sha256: z.string().optional(),
   }),
   idempotent: true,
-  perInstance: true,
   timeoutMs: 30_000,
 });
 
@@ -85,9 +72,7 @@ export const backupContract = defineContract({
  * so preview every survivor and confirm on the one that has the most. Refused with `quorum_present` while a leader is
  * heard, unless `force` is set.
  */
-export const recoverContract = defineContract({
-  service,
-  verb: 'recover',
+export const recoverContract = replicaContract('recover', {
   description:
     'Recovers from a permanent loss of quorum: makes this replica the only voter of a new epoch.',
   request: z.strictObject({
@@ -117,7 +102,6 @@ export const recoverContract = defineContract({
     token: z.string().optional(),
   }),
   idempotent: false,
-  perInstance: true,
   timeoutMs: 10_000,
 });
 
@@ -126,14 +110,11 @@ const keySchema = z
   .regex(/^[A-Za-z0-9+/]{43}=$/, 'expected 32 bytes in base64')
   .describe('32 bytes in base64');
 
-export const unlockContract = defineContract({
-  service,
-  verb: 'unlock',
+export const unlockContract = replicaContract('unlock', {
   description: 'Unlocks the encrypted log of a replica. A wrong key is refused with `wrong_key`.',
   request: z.strictObject({ key: keySchema }),
   reply: z.object({ replicaId: idSchema, wasLocked: z.boolean() }),
   idempotent: true,
-  perInstance: true,
   timeoutMs: 30_000,
 });
 
@@ -141,9 +122,7 @@ export const unlockContract = defineContract({
  * `data` creates a new data key for everything written from now on. `unlock` wraps the data keys with a new key of the
  * operator.
  */
-export const rotateKeyContract = defineContract({
-  service,
-  verb: 'rotate-key',
+export const rotateKeyContract = replicaContract('rotate-key', {
   description: "Rotates the key of a replica's encrypted log.",
   request: z.discriminatedUnion('kind', [
     z.strictObject({ kind: z.literal('data') }),
@@ -151,6 +130,5 @@ export const rotateKeyContract = defineContract({
   ]),
   reply: z.object({ replicaId: idSchema, kind: z.enum(['data', 'unlock']) }),
   idempotent: false,
-  perInstance: true,
   timeoutMs: 30_000,
 });

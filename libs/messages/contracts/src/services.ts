@@ -4,7 +4,7 @@
 
 import { serviceOptionsSchema } from '@skein/share';
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { registryContract } from './contract';
 import {
   addressSchema,
   anyCaseNameSchema,
@@ -23,8 +23,6 @@ import { page, pageReply } from './page';
 import { publishingSchema } from './published-ports';
 import { ifRevisionsSchema } from './precondition';
 import { serviceRecordSchema, unreadySchema } from './state';
-
-const service = 'registry';
 
 export const backendSchema = z.object({
   endpointId: idSchema,
@@ -117,25 +115,19 @@ export const serviceChangeSchema = z.strictObject({
 
 const one = { network: referenceSchema, service: anyCaseNameSchema };
 
-export const listServicesContract = defineContract({
-  service,
-  verb: 'list-services',
+export const listServicesContract = registryContract('list-services', {
   description: 'Lists the services of a network and their backends.',
   request: z.strictObject({ network: referenceSchema, ...page }),
   reply: z.object({ services: z.array(serviceViewSchema), ...pageReply }),
   idempotent: true,
 });
-export const getServiceContract = defineContract({
-  service,
-  verb: 'get-service',
+export const getServiceContract = registryContract('get-service', {
   description: 'Returns a service and its backends.',
   request: z.strictObject(one),
   reply: serviceViewSchema,
   idempotent: true,
 });
-export const declareServiceContract = defineContract({
-  service,
-  verb: 'declare-service',
+export const declareServiceContract = registryContract('declare-service', {
   description: 'Creates a service that exists even without backends.',
   request: z.strictObject({
     network: referenceSchema,
@@ -149,18 +141,14 @@ export const declareServiceContract = defineContract({
   idempotent: true,
   onTimeout: 'unknown_outcome',
 });
-export const updateServiceContract = defineContract({
-  service,
-  verb: 'update-service',
+export const updateServiceContract = registryContract('update-service', {
   description: 'Changes the options and labels of a service. It then exists even without backends.',
   request: z.strictObject({ ...one, change: serviceChangeSchema, ifRevisions: ifRevisionsSchema }),
   reply: serviceViewSchema,
   idempotent: true,
   onTimeout: 'unknown_outcome',
 });
-export const withdrawServiceContract = defineContract({
-  service,
-  verb: 'withdraw-service',
+export const withdrawServiceContract = registryContract('withdraw-service', {
   description: 'Deletes a service and releases its addresses. Refused while it has backends.',
   request: z.strictObject({
     ...one,

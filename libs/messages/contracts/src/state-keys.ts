@@ -181,48 +181,34 @@ export function isOwnLeaseName(lease: string): boolean {
   return /^(skein-[0-9a-f-]{36}-\d+|join-token-[a-z0-9]+|idempotency-\d+)$/.test(lease);
 }
 
-/** What a key contains. `other`: indices and locks, whose contents are also in the records. */
+/** What a key contains. `other`: locks, and keys of later releases. */
 export type StateKey =
   | { readonly kind: 'network'; readonly networkId: string }
   | { readonly kind: 'host'; readonly hostId: string }
-  | { readonly kind: 'endpoint'; readonly networkId: string; readonly endpointId: string }
-  | { readonly kind: 'address'; readonly networkId: string; readonly sortable: string }
-  | { readonly kind: 'other' };
-
-/** Parses a key of the state. */
-export function parseStateKey(key: string): StateKey {
-  const parts = key.startsWith(stateRoot) ? key.slice(stateRoot.length).split('/') : [];
-  const [noun, first, second] = parts;
-  if (first === undefined) return { kind: 'other' };
-  if (parts.length === 2 && noun === 'network') return { kind: 'network', networkId: first };
-  if (parts.length === 2 && noun === 'host') return { kind: 'host', hostId: first };
-  if (parts.length !== 3 || second === undefined) return { kind: 'other' };
-  if (noun === 'endpoint') return { kind: 'endpoint', networkId: first, endpointId: second };
-  if (noun === 'address') return { kind: 'address', networkId: first, sortable: second };
-  return { kind: 'other' };
-}
-
-/** Like `StateKey`, but with indices. `other`: locks, and keys of later releases. */
-export type RecordKey =
-  | Exclude<StateKey, { kind: 'other' }>
   | { readonly kind: 'networkName'; readonly name: string }
   | { readonly kind: 'vni'; readonly vni: number }
   | { readonly kind: 'subnetTable' }
+  | { readonly kind: 'endpoint'; readonly networkId: string; readonly endpointId: string }
+  | { readonly kind: 'address'; readonly networkId: string; readonly sortable: string }
   | { readonly kind: 'endpointName' | 'service'; readonly networkId: string; readonly name: string }
   | { readonly kind: 'mac'; readonly networkId: string; readonly mac: string }
   | { readonly kind: 'other' };
 
-/** Like `parseStateKey`, but distinguishes indices. */
-export function parseRecordKey(key: string): RecordKey {
-  const state = parseStateKey(key);
-  if (state.kind !== 'other') return state;
+/** Parses a key of the state. */
+export function parseStateKey(key: string): StateKey {
   if (key === keys.subnetTable) return { kind: 'subnetTable' };
   const parts = key.startsWith(stateRoot) ? key.slice(stateRoot.length).split('/') : [];
   const [noun, first, second] = parts;
-  if (first === undefined) return { kind: 'other' };
-  if (parts.length === 2 && noun === 'network-name') return { kind: 'networkName', name: first };
-  if (parts.length === 2 && noun === 'vni') return { kind: 'vni', vni: Number(first) };
-  if (parts.length !== 3 || second === undefined) return { kind: 'other' };
+  if (first === undefined || parts.length > 3) return { kind: 'other' };
+  if (second === undefined) {
+    if (noun === 'network') return { kind: 'network', networkId: first };
+    if (noun === 'host') return { kind: 'host', hostId: first };
+    if (noun === 'network-name') return { kind: 'networkName', name: first };
+    if (noun === 'vni') return { kind: 'vni', vni: Number(first) };
+    return { kind: 'other' };
+  }
+  if (noun === 'endpoint') return { kind: 'endpoint', networkId: first, endpointId: second };
+  if (noun === 'address') return { kind: 'address', networkId: first, sortable: second };
   if (noun === 'endpoint-name') return { kind: 'endpointName', networkId: first, name: second };
   if (noun === 'service') return { kind: 'service', networkId: first, name: second };
   if (noun === 'mac') return { kind: 'mac', networkId: first, mac: second };

@@ -3,7 +3,7 @@
 
 import { errorBodySchema } from './each-contract';
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { storeContract } from './contract';
 import { deleteContract, putContract, rangeContract, transactionContract } from './store';
 
 /** The contracts whose requests can be batched, by their `type`. */
@@ -39,9 +39,7 @@ export const batchedReplySchema = z.discriminatedUnion('ok', [
 ]);
 export type BatchedReply = z.output<typeof batchedReplySchema>;
 
-export const batchContract = defineContract({
-  service: 'store',
-  verb: 'batch',
+export const batchContract = storeContract('batch', {
   description: 'Runs several puts, deletes, transactions and ranges. Each one has its own result.',
   request: z.strictObject({ requests: z.array(batchedRequestSchema).min(1).max(maxBatchRequests) }),
   reply: z.object({ replies: z.array(batchedReplySchema) }),

@@ -3,17 +3,13 @@
 
 import * as z from 'zod';
 import { alarmSchema } from './consensus';
-import { defineContract } from './contract';
+import { storeContract } from './contract';
 import { revisionSchema } from './names';
 import { leaseIdSchema, leaseRecordSchema, revisionEventsSchema, spanShape } from './store';
 
-const service = 'store';
-
 export const maxHistoryRevisions = 1_000;
 
-export const historyContract = defineContract({
-  service,
-  verb: 'history',
+export const historyContract = storeContract('history', {
   description:
     'Lists the revisions of a key or a range of keys that have not been compacted, oldest first.',
   request: z.strictObject({
@@ -42,18 +38,14 @@ export const historyContract = defineContract({
   idempotent: true,
 });
 
-export const compactContract = defineContract({
-  service,
-  verb: 'compact',
+export const compactContract = storeContract('compact', {
   description: 'Discards the history up to a revision. Current values are kept.',
   request: z.strictObject({ revision: revisionSchema.min(1) }),
   reply: z.object({ revision: revisionSchema, compactRevision: revisionSchema }),
   idempotent: true,
 });
 
-export const alarmsContract = defineContract({
-  service,
-  verb: 'alarms',
+export const alarmsContract = storeContract('alarms', {
   description: 'Lists active alarms and the size of the store.',
   request: z.strictObject({}),
   reply: z.object({
@@ -66,9 +58,7 @@ export const alarmsContract = defineContract({
   idempotent: true,
 });
 
-export const clearAlarmContract = defineContract({
-  service,
-  verb: 'clear-alarm',
+export const clearAlarmContract = storeContract('clear-alarm', {
   description: 'Clears an alarm. It is raised again if its cause persists.',
   request: alarmSchema.omit({ at: true }).strict(),
   /** `changed`: the alarm was raised before. */
@@ -87,36 +77,28 @@ export const storeSettingsSchema = z.object({
   historyMs: z.int().min(0),
 });
 
-export const settingsContract = defineContract({
-  service,
-  verb: 'settings',
+export const settingsContract = storeContract('settings', {
   description: 'Returns the settings of the store, which are the same on all replicas.',
   request: z.strictObject({}),
   reply: storeSettingsSchema.extend({ revision: revisionSchema }),
   idempotent: true,
 });
 
-export const setSettingsContract = defineContract({
-  service,
-  verb: 'set-settings',
+export const setSettingsContract = storeContract('set-settings', {
   description: 'Changes the given settings and leaves the others unchanged.',
   request: storeSettingsSchema.partial().strict(),
   reply: storeSettingsSchema.extend({ revision: revisionSchema }),
   idempotent: true,
 });
 
-export const leaseTimeToLiveContract = defineContract({
-  service,
-  verb: 'lease-time-to-live',
+export const leaseTimeToLiveContract = storeContract('lease-time-to-live', {
   description: 'Returns the remaining time of a lease and, with `keys`, the keys attached to it.',
   request: z.strictObject({ lease: leaseIdSchema, keys: z.boolean().optional() }),
   reply: leaseRecordSchema.extend({ attached: z.array(z.string()).optional() }),
   idempotent: true,
 });
 
-export const watchProgressContract = defineContract({
-  service,
-  verb: 'watch-progress',
+export const watchProgressContract = storeContract('watch-progress', {
   description:
     'Sends a progress message to a watch. It confirms that all events up to its revision have been delivered.',
   request: z.strictObject({ watch: z.string().min(1).max(64) }),

@@ -2,14 +2,13 @@
 // transaction). Keys and values are text, so that they are readable in the NATS CLI.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { storeContract } from './contract';
 import { revisionSchema, timeSchema } from './names';
 
 export const maxKeyBytes = 1_024;
 export const maxValueBytes = 512 * 1_024;
 export const maxOperations = 2_048;
 
-const service = 'store';
 export const keySchema = z.string().max(maxKeyBytes);
 const valueSchema = z.string().max(maxValueBytes);
 export const leaseIdSchema = z.string().min(1).max(64);
@@ -225,25 +224,19 @@ export const watchMessageSchema = z.discriminatedUnion('kind', [
 ]);
 export type WatchMessage = z.output<typeof watchMessageSchema>;
 
-export const rangeContract = defineContract({
-  service,
-  verb: 'range',
+export const rangeContract = storeContract('range', {
   description: 'Gets a key or a range of keys.',
   request: rangeRequestSchema,
   reply: rangeReplySchema,
   idempotent: true,
 });
-export const putContract = defineContract({
-  service,
-  verb: 'put',
+export const putContract = storeContract('put', {
   description: 'Puts a value into a key.',
   request: z.strictObject({ ...putShape, once }),
   reply: z.object({ revision: revisionSchema, previous: keyValueSchema.optional() }),
   idempotent: false,
 });
-export const deleteContract = defineContract({
-  service,
-  verb: 'delete',
+export const deleteContract = storeContract('delete', {
   description: 'Deletes a key or a range of keys.',
   request: z.strictObject({ ...deleteShape, once }),
   reply: z.object({
@@ -253,18 +246,14 @@ export const deleteContract = defineContract({
   }),
   idempotent: false,
 });
-export const transactionContract = defineContract({
-  service,
-  verb: 'txn',
+export const transactionContract = storeContract('txn', {
   description:
     'Runs a transaction: compares, then applies one of two lists of operations atomically, at one revision.',
   request: transactionRequestSchema,
   reply: transactionReplySchema,
   idempotent: false,
 });
-export const watchContract = defineContract({
-  service,
-  verb: 'watch',
+export const watchContract = storeContract('watch', {
   description:
     'Creates or renews a watch. Events are published to `deliver`, starting at the given revision, until the watch is canceled or expires.',
   request: z.strictObject({
@@ -283,17 +272,13 @@ export const watchContract = defineContract({
   reply: z.object({ revision: revisionSchema, renewWithinMs: z.int() }),
   idempotent: true,
 });
-export const closeWatchContract = defineContract({
-  service,
-  verb: 'close-watch',
+export const closeWatchContract = storeContract('close-watch', {
   description: 'Cancels a watch.',
   request: z.strictObject({ watch: z.string().min(1).max(64) }),
   reply: z.object({}),
   idempotent: true,
 });
-export const grantLeaseContract = defineContract({
-  service,
-  verb: 'grant-lease',
+export const grantLeaseContract = storeContract('grant-lease', {
   description: 'Grants a lease. Keys attached to it are deleted when it expires.',
   request: z.strictObject({
     ttlMs: z
@@ -306,17 +291,13 @@ export const grantLeaseContract = defineContract({
   reply: z.object({ lease: leaseIdSchema, ttlMs: z.int(), revision: revisionSchema }),
   idempotent: false,
 });
-export const keepAliveContract = defineContract({
-  service,
-  verb: 'keep-alive',
+export const keepAliveContract = storeContract('keep-alive', {
   description: 'Renews a lease for its full time-to-live.',
   request: z.strictObject({ lease: leaseIdSchema }),
   reply: z.object({ lease: leaseIdSchema, ttlMs: z.int() }),
   idempotent: true,
 });
-export const revokeLeaseContract = defineContract({
-  service,
-  verb: 'revoke-lease',
+export const revokeLeaseContract = storeContract('revoke-lease', {
   description: 'Revokes a lease and deletes the keys attached to it.',
   request: z.strictObject({ lease: leaseIdSchema, once }),
   reply: z.object({ revision: revisionSchema, deleted: z.int() }),
@@ -332,9 +313,7 @@ export const leaseRecordSchema = z.object({
   /** Set for Skein's own leases. Users can't renew or revoke them, or attach keys to them. */
   owner: z.literal('skein').optional(),
 });
-export const leasesContract = defineContract({
-  service,
-  verb: 'leases',
+export const leasesContract = storeContract('leases', {
   description: 'Lists leases and their remaining time.',
   request: z.strictObject({}),
   reply: z.object({

@@ -1,7 +1,7 @@
 // Overlay traffic between hosts, counted by the receiving host for each network and sender.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { agentContract, registryContract } from './contract';
 import { idSchema, revisionSchema } from './names';
 
 const countersSchema = z.object({
@@ -11,9 +11,7 @@ const countersSchema = z.object({
   bytes: z.int(),
 });
 
-export const agentTrafficContract = defineContract({
-  service: 'host-agent',
-  verb: 'traffic',
+export const agentTrafficContract = agentContract('traffic', {
   description:
     'Counts the overlay traffic received from each other host. Read from the kernel on request.',
   request: z.strictObject({}),
@@ -22,12 +20,9 @@ export const agentTrafficContract = defineContract({
     from: z.array(countersSchema.extend({ host: idSchema, networkId: idSchema })),
   }),
   idempotent: true,
-  perInstance: true,
 });
 
-export const trafficContract = defineContract({
-  service: 'registry',
-  verb: 'traffic',
+export const trafficContract = registryContract('traffic', {
   description: 'Counts the overlay traffic between hosts, as measured by the receiving host.',
   request: z.strictObject({}),
   reply: z.object({

@@ -1,7 +1,7 @@
 // Requests about the tunnel between hosts: their public keys, the rotation of keys, and handshakes.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { agentContract, registryContract } from './contract';
 import { idSchema, nameSchema, referenceSchema, revisionSchema, timeSchema } from './names';
 import { page, pageReply } from './page';
 import { hostTunnelSchema, tunnelKeySchema } from './state';
@@ -13,9 +13,7 @@ const ownKeys = {
   keys: z.array(tunnelKeySchema.omit({ since: true })).max(2),
 };
 
-export const publishKeysContract = defineContract({
-  service: 'registry',
-  verb: 'publish-keys',
+export const publishKeysContract = registryContract('publish-keys', {
   description:
     'Commits the public keys of a host. Fails with `host_conflict` if the newest has the address of another key.',
   request: z
@@ -34,9 +32,7 @@ export const publishKeysContract = defineContract({
   idempotent: true,
 });
 
-export const tunnelStatusContract = defineContract({
-  service: 'host-agent',
-  verb: 'tunnel-status',
+export const tunnelStatusContract = agentContract('tunnel-status', {
   description: "Returns the state of this host's tunnel, after waiting for first handshakes.",
   request: z.strictObject({
     /** The peers to wait for. There is no wait for one that has been without a handshake for long. */
@@ -53,7 +49,6 @@ export const tunnelStatusContract = defineContract({
     encrypted: z.array(z.object({ id: idSchema, timesDecrypted: z.int().optional() })),
   }),
   idempotent: true,
-  perInstance: true,
 });
 export type TunnelStatus = z.output<typeof tunnelStatusContract.reply>;
 
@@ -71,18 +66,14 @@ export const hostKeySchema = z.object({
 export type HostKey = z.output<typeof hostKeySchema>;
 export const maxAwaitedHosts = 10;
 
-export const listHostKeysContract = defineContract({
-  service: 'registry',
-  verb: 'list-host-keys',
+export const listHostKeysContract = registryContract('list-host-keys', {
   description: 'Lists the public keys of the hosts that have used the tunnel.',
   request: z.strictObject(page),
   reply: z.object({ keys: z.array(hostKeySchema), ...pageReply }),
   idempotent: true,
 });
 
-export const rotateHostKeysContract = defineContract({
-  service: 'registry',
-  verb: 'rotate-host-keys',
+export const rotateHostKeysContract = registryContract('rotate-host-keys', {
   description: 'Tells hosts to replace their keys. Answers when that is committed.',
   request: z.strictObject({
     hosts: z

@@ -2,7 +2,7 @@
 // when somebody asks.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { agentContract, registryContract } from './contract';
 import { idSchema, nameSchema, referenceSchema } from './names';
 
 /** A container is asked about by itself, or with this many others of its host. */
@@ -40,9 +40,7 @@ const inspectedSchema = z.object({
 });
 export type InspectedContainer = z.output<typeof inspectedSchema>;
 
-export const inspectLinksContract = defineContract({
-  service: 'host-agent',
-  verb: 'links',
+export const inspectLinksContract = agentContract('links', {
   description:
     'Lists the links of some containers of this host, and the one that leads to a target.',
   request: z.strictObject({
@@ -53,7 +51,6 @@ export const inspectLinksContract = defineContract({
   /** It leaves out the endpoints whose sandbox the host cannot enter. */
   reply: z.object({ containers: z.array(inspectedSchema) }),
   idempotent: true,
-  perInstance: true,
 });
 
 const wayOutSchema = z.object({
@@ -72,9 +69,7 @@ const wayOutSchema = z.object({
 });
 export type WayOut = z.output<typeof wayOutSchema>;
 
-export const waysOutContract = defineContract({
-  service: 'registry',
-  verb: 'ways-out',
+export const waysOutContract = registryContract('ways-out', {
   description: 'Lists the ways by which containers of a network can get past its policy.',
   request: z.strictObject({ network: referenceSchema }),
   reply: z.object({
