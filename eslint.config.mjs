@@ -19,6 +19,7 @@ const cores = [
   'dataplane',
   'names',
   'share',
+  'contracts',
   'actor',
 ];
 

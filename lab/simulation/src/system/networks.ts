@@ -82,7 +82,6 @@ async function makeNetwork(
 ): Promise<number> {
   const cause = { request: 'create', at: 0 };
   const plan = planNetwork({ id, name, subnets }, await directoryOf(store, vnis), {
-    keys,
     pools,
     cause,
     complete: (part) => ({

@@ -13,14 +13,9 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import { ActorSystem, AskFailure, type ActorRef, type Reply as ActorReply } from '@skein/actor';
-import {
-  beliefDigests,
-  entriesOfBucket,
-  networkActorKind,
-  type BeliefEntry,
-  type Outcome,
-} from '@skein/ipam';
+import { beliefDigests, entriesOfBucket, networkActorKind, type BeliefEntry } from '@skein/ipam';
 import { causeOf, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
+import { replyOrThrow } from '@skein/store';
 import type { Store } from '@skein/store-client';
 import { elapsed, type Time } from '@skein/basics';
 import { NetworkActor, type NetworkAnswer, type NetworkMessage } from './network-actor';
@@ -323,10 +318,4 @@ function timedOut(networkId: string, command?: NetworkCommand, holder?: string):
 function wireReply(answer: Extract<NetworkAnswer, { outcome: unknown }>): Reply {
   const { kind: _, ...reply } = replyOrThrow(answer.outcome);
   return { ...reply, revision: answer.revision };
-}
-
-export function replyOrThrow<Reply>(outcome: Outcome<Reply>): Reply {
-  if (outcome.ok) return outcome.reply;
-  const { code, message, field, facts } = outcome.refusal;
-  throw new SkeinError(code, message, { field, facts });
 }

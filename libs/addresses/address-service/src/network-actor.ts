@@ -1,7 +1,14 @@
 // The actor of one network: drives the allocator of libs/addresses/ipam and executes its effects one at a time (activation, reads, commits). The
 // allocator makes all decisions, and only the committed state in the store is authoritative.
 
-import { asksForRetry, fromStoredNetwork, keys, leavesOpen, SkeinError } from '@skein/contracts';
+import {
+  asksForRetry,
+  fromStoredNetwork,
+  keys,
+  leavesOpen,
+  SkeinError,
+  type NetworkCommand,
+} from '@skein/contracts';
 import type { ActorContext, Behavior, Reply } from '@skein/actor';
 import {
   NetworkAllocator,
@@ -10,7 +17,6 @@ import {
   type AllocatorInput,
   type BeliefEntry,
   type CommandReply,
-  type NetworkCommand,
   type NetworkContent,
   type Outcome,
   type SubmittedCommand,
@@ -77,7 +83,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
   constructor(private readonly options: NetworkActorOptions) {
     const { networkId, restMs, store } = options;
     const { maxOperations } = store;
-    this.allocator = new NetworkAllocator({ keys, networkId, restMs, maxOperations });
+    this.allocator = new NetworkAllocator({ networkId, restMs, maxOperations });
   }
 
   async receiveBatch(

@@ -42,6 +42,7 @@ import {
 } from '@skein/ipam';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { demandOutsideReserved, needsReservedRange, withOptions } from '@skein/share';
+import { replyOrThrow } from '@skein/store';
 import {
   commitAuthored,
   parseValue,
@@ -50,7 +51,6 @@ import {
   type KeyValue,
   type Store,
 } from '@skein/store-client';
-import { replyOrThrow } from './address-router';
 import { demandOfHosts } from './host-demands';
 import {
   demandSmall,
@@ -127,7 +127,6 @@ export class NetworkCatalog {
       demandWithin('networks', count + 1, { field: 'name', message });
       const plan = await this.decide(options, (directory) =>
         planNetwork({ id, name, subnets, vni, families, mtu, ...overlap }, directory, {
-          keys,
           pools: this.pools,
           cause,
           complete: (part) => ({
@@ -188,7 +187,7 @@ export class NetworkCatalog {
         table,
         reading,
       );
-      const common = { keys, pools: this.pools, cause, sharedContainers };
+      const common = { pools: this.pools, cause, sharedContainers };
       const plan = await this.decide(options, (directory) =>
         planSubnetAddition(subnet, network, { ...common, directory }),
       );
@@ -221,7 +220,7 @@ export class NetworkCatalog {
         remainingMs: context.deadline.remainingMs(),
       });
       const table = await this.readTable(options);
-      const plan = planNetworkDeletion(network, { keys, table, revision });
+      const plan = planNetworkDeletion(network, { table, revision });
       const reply = await this.commit(plan, options);
       if (reply.succeeded) return { revision: reply.revision, releasedEndpoints };
     }
@@ -258,7 +257,7 @@ export class NetworkCatalog {
   ): Promise<ReplyOf<typeof excludeContract>> {
     const cause = causeOf(context, this.time);
     const { reply: exclusion, revision } = await this.change(context, (options) =>
-      this.decide(options, (directory) => planExclusion(request, directory, { keys, cause })),
+      this.decide(options, (directory) => planExclusion(request, directory, cause)),
     );
     return { exclusion, revision };
   }
@@ -268,7 +267,7 @@ export class NetworkCatalog {
     context: RequestContext,
   ): Promise<ReplyOf<typeof includeContract>> {
     const { reply: exclusion, revision } = await this.change(context, async (options) => {
-      const plan = planInclusion(cidr, { table: await this.readTable(options) }, { keys });
+      const plan = planInclusion(cidr, await this.readTable(options));
       if (plan !== null) return plan;
       const message = `${cidr} is not excluded by the store`;
       throw new SkeinError('exclusion_not_found', message, { field: 'cidr', facts: { cidr } });

@@ -24,8 +24,8 @@ import {
   withOptions,
 } from '@skein/share';
 import type { HostOptions } from '@skein/share';
+import { replyOrThrow } from '@skein/store';
 import { parseValue } from '@skein/store-client';
-import { replyOrThrow } from './address-router';
 import type { Reading } from './host-demands';
 import { changedRoutes, demandFitForEgress, merged } from './network-routes';
 

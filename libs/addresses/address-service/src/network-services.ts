@@ -29,9 +29,7 @@ export async function demandRoomForServices(
   const { revision } = await store.range({ key: keys.network(network.id) }, options);
   const records = await readNetworkContent(store, { networkId: network.id, revision }, options);
   const room = checkRoomForServices({ ...records, network, networkRevision: revision }, now);
-  if (room.ok) return;
-  const { code, message, facts = {} } = room.refusal;
-  throw new SkeinError(code, message, { field: 'services', facts });
+  if (!room.ok) throw SkeinError.fromBody({ ...room.refusal, field: 'services' });
 }
 
 /** Sends the command until all of its services are done. */

@@ -35,7 +35,6 @@ export async function createNetwork(id: string, vni: number, subnets: SubnetSpec
   };
   const flags = { attachable: true, internal: false, multicast: false, encrypted: false };
   const plan = planNetwork({ id, name: id, vni, subnets }, directory, {
-    keys,
     pools: { pools: [], excluded: [] },
     cause,
     complete: (part) => ({ ...flags, onHostLoss: 'keep', labels: {}, created: cause, ...part }),

@@ -1,6 +1,7 @@
 // Allocates addresses and MACs to endpoints, in a view. An endpoint that already has addresses keeps them. A request succeeds for all its
 // endpoints or for none. Changes go to the view's journal, from which the turn makes a transaction.
 
+import type { AddressRecord, AllocationRequest as GivenRequest, Cause } from '@skein/contracts';
 import {
   address,
   addressFromSortable,
@@ -20,21 +21,11 @@ import {
 } from '@skein/ip';
 import { findAddress, holdAddress, type Chosen } from './free-address';
 import { type NetworkView } from './network-view';
-import { accept, refuse, type AddressRecord, type Cause, type Outcome } from './records';
+import { accept, refuse, type Outcome } from './records';
 import { networkRole } from './subnet-plan';
 import { exhaustion } from './usage';
 
-export interface AllocationRequest {
-  readonly endpointId: string;
-  readonly host: string;
-  readonly bootId?: string | undefined;
-  /** Static addresses. For each family without one, an address is chosen. */
-  readonly addresses?: readonly string[] | undefined;
-  /** Choose addresses of these families only. */
-  readonly families?: readonly FamilyName[] | undefined;
-  /** Choose the address of a family from its range in this list, instead of the subnet's range. */
-  readonly ranges?: readonly string[] | undefined;
-  readonly mac?: string | undefined;
+export interface AllocationRequest extends GivenRequest {
   readonly isSpare?: true | undefined;
 }
 

@@ -1,8 +1,8 @@
 // Endpoints, names and addresses of a network change together. A repeated command changes nothing.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { cause, keys } from '../test/fixture';
-import { type NetworkCommand } from './turn';
+import { keys, type EndpointRecord, type NetworkCommand } from '@skein/contracts';
+import { cause } from '../test/fixture';
 import { create, refusalOf, reset, run, store, turnOn, view } from '../test/turn-fixture';
 
 interface Fields {
@@ -247,7 +247,10 @@ describe('a detach', () => {
 describe('an update', () => {
   const update = (name: string, ifRevision: number, aliases: string[] = []): NetworkCommand => ({
     kind: 'update',
-    record: { ...endpoint('a'), ...record('a', name, { aliases }) },
+    record: {
+      ...(endpoint('a') as Partial<EndpointRecord> as EndpointRecord),
+      ...record('a', name, { aliases }),
+    },
     ifRevision,
     cause,
   });
@@ -267,7 +270,7 @@ describe('an update', () => {
 describe('a service', () => {
   const declare = (command?: string): NetworkCommand => ({
     kind: 'declareService',
-    record: { networkId: 'web', name: 'api', created: { ...cause, command } },
+    record: { networkId: 'web', name: 'api', labels: {}, created: { ...cause, command } },
     cause: { ...cause, command },
   });
   const withdraw: NetworkCommand = { kind: 'withdrawService', name: 'api', cause };

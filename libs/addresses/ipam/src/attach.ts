@@ -1,45 +1,18 @@
 // Attaches endpoints: one transaction commits their addresses, names and records.
 
-import {
-  allocateAll,
-  type Allocation,
-  type AllocationContext,
-  type AllocationRequest,
-} from './allocate';
+import { allocateAll, type Allocation, type AllocationContext } from './allocate';
 import { namesOf } from './endpoint-index';
 import { joinFloating, leaveFloating } from './floating';
 import { type NetworkView } from './network-view';
-import { accept, refuse, type Command, type EndpointDraft, type Outcome } from './records';
+import { accept, refuse, type CommandOf, type EndpointDraft, type Outcome } from './records';
 import { gainedNames, joinServices, type ServiceContext } from './service-addresses';
 
-export interface EndpointRequest extends AllocationRequest {
-  /** The endpoint's record without addresses and MAC. */
-  readonly record: EndpointDraft;
-}
+type EndpointRequest = CommandOf<'attach'>['endpoints'][number];
 
 /** Attaches all endpoints or none. For an endpoint that is already attached, returns its current addresses. */
-export interface AttachCommand extends Command {
-  readonly kind: 'attach';
-  readonly endpoints: readonly EndpointRequest[];
-  /** The request's idempotency key, stored in the same transaction. */
-  readonly once?:
-    | { readonly key: string; readonly request: string; readonly lease: string }
-    | undefined;
-}
-
-/** Replaces an endpoint's record. The names may change too. */
-export interface UpdateCommand extends Command {
-  readonly kind: 'update';
-  readonly record: EndpointDraft;
-  /** Revision of the replaced record. */
-  readonly ifRevision: number;
-  /** The record is the stored one, and its host has programmed it. Only releases the floating addresses that it lacks. */
-  readonly isProgrammed?: true | undefined;
-}
-
 export function attach(
   view: NetworkView,
-  { endpoints }: AttachCommand,
+  { endpoints }: CommandOf<'attach'>,
   context: ServiceContext,
 ): Outcome<{ kind: 'attach'; allocations: Allocation[] }> {
   for (const [index, wish] of endpoints.entries()) {
@@ -69,9 +42,10 @@ export function attach(
   return joined.ok ? accept({ kind: 'attach', allocations }) : joined;
 }
 
+/** Replaces an endpoint's record. The names may change too. */
 export function update(
   view: NetworkView,
-  { record, ifRevision, isProgrammed }: UpdateCommand,
+  { record, ifRevision, isProgrammed }: CommandOf<'update'>,
   context: ServiceContext,
 ): Outcome<{ kind: 'update' }> {
   const { id } = record;
@@ -125,7 +99,7 @@ function checkEndpoint(
 export function takeNames(
   view: NetworkView,
   change: {
-    readonly record: EndpointRequest['record'];
+    readonly record: EndpointDraft;
     readonly before: readonly string[];
     readonly field: string;
   },

@@ -1,8 +1,7 @@
 // Addresses are held for one boot of a host. If the next boot repeats the request, it takes them over.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { keys } from '../test/fixture';
-import { type AddressRecord } from './records';
+import { keys, type AddressRecord } from '@skein/contracts';
 import {
   addressesOf,
   allocate,

@@ -2,34 +2,12 @@
 // on a network with `fence`, has been down for longer than its lease. Then it is released, and rests. The addresses of a kept endpoint stay
 // held, since its host may use them again without asking (P12).
 
+import type { AddressRecord } from '@skein/contracts';
 import { type AllocationContext } from './allocate';
 import { leaveFloating } from './floating';
 import { type NetworkView } from './network-view';
-import {
-  accept,
-  refuse,
-  type AddressRecord,
-  type Command,
-  type EndpointDraft,
-  type Outcome,
-} from './records';
+import { accept, refuse, type CommandOf, type EndpointDraft, type Outcome } from './records';
 import { releaseAll } from './release';
-
-/** Deletes endpoints and their names. Ignores unknown ids. */
-export interface DetachCommand extends Command {
-  readonly kind: 'detach';
-  readonly endpointIds: readonly string[];
-  /** A name of the endpoint, if the caller does not know its id. */
-  readonly name?: string | undefined;
-  /** True if the endpoints certainly can't send any more. Their addresses are then released immediately. */
-  readonly isSilent: boolean;
-  /** Also records ids that never had an endpoint, so that an attach that is still in progress is refused. */
-  readonly isFinal?: boolean | undefined;
-  /** Changes nothing and fails if one of the ids has an endpoint. */
-  readonly ifAbsent?: boolean | undefined;
-  /** These of the endpoints keep their addresses. */
-  readonly keep?: readonly EndpointDraft[] | undefined;
-}
 
 export interface DetachReply {
   readonly kind: 'detach';
@@ -44,9 +22,10 @@ export interface DetachContext extends AllocationContext {
   readonly restedAt: number;
 }
 
+/** Deletes endpoints and their names. Ignores unknown ids. */
 export function detach(
   view: NetworkView,
-  command: DetachCommand,
+  command: CommandOf<'detach'>,
   context: DetachContext,
 ): Outcome<DetachReply> {
   const { isSilent, isFinal = false, cause, name } = command;
@@ -90,7 +69,7 @@ export function detach(
   return accept({ kind: 'detach', detached });
 }
 
-function keepAddresses(view: NetworkView, kept: EndpointDraft, command: DetachCommand): void {
+function keepAddresses(view: NetworkView, kept: EndpointDraft, command: CommandOf<'detach'>): void {
   view.endpoints.writeDetachment(kept.id, { ...detachmentOf(view, kept.id, command), kept });
   for (const sortable of view.heldByEndpoint(kept.id)) {
     view.write(sortable, { ...(view.entry(sortable)?.record as AddressRecord), isKept: true });
@@ -98,7 +77,7 @@ function keepAddresses(view: NetworkView, kept: EndpointDraft, command: DetachCo
 }
 
 /** With the host and boot for which the addresses are held. */
-function detachmentOf(view: NetworkView, endpointId: string, { cause }: DetachCommand) {
+function detachmentOf(view: NetworkView, endpointId: string, { cause }: CommandOf<'detach'>) {
   const [sortable] = view.heldByEndpoint(endpointId);
   const { host, bootId } = (sortable && view.entry(sortable)?.record) || {};
   const networkId = view.network.id;

@@ -1,7 +1,8 @@
 // The cluster-wide data on which changes of networks are based, read at one revision.
 
+import type { SubnetTable } from '@skein/contracts';
 import { type Cidr } from '@skein/ip';
-import { type SubnetTable, type Versioned } from './records';
+import { type Versioned } from './records';
 
 /** A route that a host's agent reported. */
 export interface HostRoute {

@@ -2,18 +2,17 @@
 // the table of all subnets, so that no network gets the prefix at the same time.
 
 import { unchanged } from '@skein/basics';
+import { keys, type Cause, type SubnetTable } from '@skein/contracts';
 import { cidr, cidrText, overlaps, parseCidr } from '@skein/ip';
 import { type HostRoute, type NetworkDirectory } from './directory';
 import {
   accept,
   put,
   refuse,
-  type Cause,
   type Exclusion,
-  type Keyspace,
   type Outcome,
   type Plan,
-  type SubnetTable,
+  type Versioned,
 } from './records';
 import { type BlockedPrefix, type SubnetPools } from './subnet-plan';
 
@@ -50,7 +49,7 @@ export function findBlockedPrefixes(
 export function planExclusion(
   request: { readonly cidr: string; readonly reason?: string | undefined },
   { table, nameOf }: NetworkDirectory,
-  { keys, cause }: { keys: Keyspace; cause: Cause },
+  cause: Cause,
 ): Outcome<Plan<Exclusion>> {
   const parsed = parseCidr(request.cidr);
   if (!parsed.ok) {
@@ -72,31 +71,24 @@ export function planExclusion(
   }
   const { reason } = request;
   const exclusion = { cidr: text, ...(reason === undefined ? {} : { reason }), created: cause };
-  return accept(rewrite([...others, exclusion], exclusion, { table, keys }));
+  return accept(rewrite([...others, exclusion], exclusion, table));
 }
 
 /** Returns null if the store does not exclude the prefix. */
-export function planInclusion(
-  text: string,
-  { table }: Pick<NetworkDirectory, 'table'>,
-  { keys }: { keys: Keyspace },
-): Plan<Exclusion> | null {
+export function planInclusion(text: string, table: Versioned<SubnetTable>): Plan<Exclusion> | null {
   const parsed = parseCidr(text);
   const name = parsed.ok ? cidrText(parsed.value) : text;
   const { excluded = [] } = table.record;
   const exclusion = excluded.find((one) => one.cidr === name);
   if (exclusion === undefined) return null;
-  return rewrite(
-    excluded.filter((one) => one !== exclusion),
-    exclusion,
-    { table, keys },
-  );
+  const others = excluded.filter((one) => one !== exclusion);
+  return rewrite(others, exclusion, table);
 }
 
 function rewrite(
   excluded: readonly Exclusion[],
   reply: Exclusion,
-  { table, keys }: Pick<NetworkDirectory, 'table'> & { keys: Keyspace },
+  table: Versioned<SubnetTable>,
 ): Plan<Exclusion> {
   const { excluded: _, ...rest } = table.record;
   const record = excluded.length === 0 ? rest : { ...rest, excluded };

@@ -1,12 +1,13 @@
 // Floating addresses, each of which belongs to a group of endpoints. Invariant (P1): the address is held until no endpoint of the group can
 // send from it, which is when its own addresses are released, or when its host has closed the filter.
 
+import type { AddressRecord } from '@skein/contracts';
 import { address, addressFromSortable, formatAddress, sortableAddress } from '@skein/ip';
 import { floatingAddressesOf, routingLimits } from '@skein/share';
 import { staticAddress, type AllocationContext } from './allocate';
 import { holdAddress } from './free-address';
 import { type NetworkView } from './network-view';
-import { accept, refuse, type AddressRecord, type EndpointDraft, type Outcome } from './records';
+import { accept, refuse, type EndpointDraft, type Outcome } from './records';
 
 /**
  * Adds the endpoints to the groups of their floating addresses, in place of the endpoint

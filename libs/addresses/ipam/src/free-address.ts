@@ -1,5 +1,6 @@
 // Chooses a free address, and holds it in a view.
 
+import type { AddressRecord } from '@skein/contracts';
 import {
   addressFromSortable,
   sortableAddress,
@@ -8,7 +9,6 @@ import {
   type Family,
 } from '@skein/ip';
 import { type NetworkView } from './network-view';
-import { type AddressRecord } from './records';
 import { type SubnetPool } from './subnet-pool';
 
 export interface Chosen {

@@ -1,7 +1,8 @@
 // Restrictions for new subnets: the MTU of the network, and other networks of the same containers.
 
 import { describe, expect, it } from '@jest/globals';
-import { cause, FixtureStore, keys } from '../test/fixture';
+import { keys } from '@skein/contracts';
+import { cause, FixtureStore } from '../test/fixture';
 import { planSubnetAddition } from './network-plan';
 import { defaultPools } from './subnet-plan';
 
@@ -24,7 +25,7 @@ describe('the MTU of a network', () => {
     const plan = planSubnetAddition(
       { cidr: 'fd00::/64' },
       { record: network.network, modRevision: network.networkRevision },
-      { keys, pools: defaultPools, cause, directory: store.directory() },
+      { pools: defaultPools, cause, directory: store.directory() },
     );
     expect(plan).toMatchObject({
       refusal: { code: 'invalid_request', field: 'subnet.cidr', facts: { mtu: 1_000 } },
@@ -44,7 +45,6 @@ describe('adding a subnet', () => {
         { cidr: '10.1.2.0/24' },
         { record: lab.network, modRevision: lab.networkRevision },
         {
-          keys,
           pools: defaultPools,
           cause,
           directory: store.directory(),

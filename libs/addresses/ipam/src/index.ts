@@ -3,10 +3,8 @@
 
 export {
   networkActorKind,
-  type Cause,
   type Outcome,
   type Plan,
-  type Refusal,
   type Transaction,
   type Versioned,
 } from './records';
@@ -20,7 +18,7 @@ export {
   type SharedContainers,
 } from './network-plan';
 export { type NetworkContent } from './network-view';
-export { type CommandReply, type NetworkCommand } from './turn';
+export { type CommandReply } from './turn';
 export {
   NetworkAllocator,
   type AllocatorEffect,

@@ -1,7 +1,7 @@
 // Requested MACs, and MACs derived from addresses.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { keys } from '../test/fixture';
+import { keys } from '@skein/contracts';
 import { allocate, create, refusalOf, release, reset, run, store } from '../test/turn-fixture';
 
 beforeEach(reset);

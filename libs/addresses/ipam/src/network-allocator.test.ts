@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
-import { cause, FixtureStore, keys } from '../test/fixture';
+import type { NetworkCommand } from '@skein/contracts';
+import { cause, FixtureStore } from '../test/fixture';
 import { NetworkAllocator, type AllocatorEffect, type AllocatorInput } from './network-allocator';
 
 const now = { wallMs: 10_000, monotonicMs: 0 };
@@ -9,7 +10,6 @@ function setUp(maxWaiting?: number) {
   const store = new FixtureStore();
   store.create({ name: 'web', subnets: [{ cidr: '10.0.0.0/29', range: '10.0.0.2/32' }] });
   const allocator = new NetworkAllocator({
-    keys,
     networkId: 'web',
     restMs: 1_000,
     ...(maxWaiting === undefined ? {} : { maxWaiting }),
@@ -82,7 +82,7 @@ describe('a network’s allocator', () => {
     ready(1);
     const first = step({ type: 'rejected' });
     expect(first).toEqual([
-      { type: 'reread', keys: ['/actor', '/network/web', '/address/web/4-0a000002'] },
+      { type: 'reread', keys: ['/actor', '/skein/network/web', '/skein/address/web/4-0a000002'] },
     ]);
     expect(kinds(reread(first))).toEqual(['commit']);
     expect(kinds(reread(step({ type: 'rejected' })))).toEqual(['load']);
@@ -120,7 +120,7 @@ describe('a network’s allocator', () => {
     const { store, ready, submit, commit, reread } = setUp();
     commit(ready(1));
     // Like the registry after a reboot of a host, releases e1's address without the actor.
-    const key = '/address/web/4-0a000002';
+    const key = '/skein/address/web/4-0a000002';
     const record = JSON.parse(store.get(key)?.value ?? '') as object;
     store.put(key, { ...record, state: 'resting' });
     const refused = commit(submit(1));
@@ -137,8 +137,8 @@ describe('a network’s allocator', () => {
     const { network } = store.content('web') ?? {};
     const gateway = { address: 'fd00::1', networkId: 'web', state: 'held', kind: 'gateway', cause };
     const more = { cidr: 'fd00::/64', gateway: 'fd00::1', reserved: {} };
-    store.put('/network/web', { ...network, subnets: [more] });
-    store.put('/address/web/6-fd000000000000000000000000000001', {
+    store.put('/skein/network/web', { ...network, subnets: [more] });
+    store.put('/skein/address/web/6-fd000000000000000000000000000001', {
       ...gateway,
       reservedAs: 'gateway',
     });
@@ -153,11 +153,11 @@ describe('a network’s allocator', () => {
   it('lets addresses rest for the full time after its activation, whatever their records say', () => {
     const { store, allocator, submit, step, commit } = setUp();
     const record = { networkId: 'web', state: 'resting', kind: 'endpoint', endpointId: 'x', cause };
-    store.put('/address/web/4-0a000003', { ...record, address: '10.0.0.3', until: 1 });
+    store.put('/skein/address/web/4-0a000003', { ...record, address: '10.0.0.3', until: 1 });
     const at = (monotonicMs: number) => ({ wallMs: 10_000_000, monotonicMs });
     const known = () => [...(allocator.beliefs ?? [])].map(([sortable]) => sortable.slice(-1));
     const turn = (id: number, monotonicMs: number): void => {
-      const command = { kind: 'release', endpointIds: ['nobody'], cause } as const;
+      const command: NetworkCommand = { kind: 'release', endpointIds: ['nobody'], cause };
       const commands = [{ id, command, deadlineMs: 100_000 }];
       const [effect] = allocator.step({ type: 'submit', commands }, at(monotonicMs));
       if (effect?.type !== 'commit') throw new Error('expected a commit');
@@ -198,7 +198,7 @@ describe('a network’s allocator', () => {
     const { ready, commit, step } = setUp();
     commit(ready(1));
     const request = { endpointId: 'e2', host: 'h1', addresses: ['10.0.0.2'] };
-    const command = { kind: 'allocate', requests: [request], cause } as const;
+    const command: NetworkCommand = { kind: 'allocate', requests: [request], cause };
     const effects = step({ type: 'submit', commands: [{ id: 2, command, deadlineMs: 100 }] });
     expect(commit(effects)).toMatchObject([
       { type: 'answer', id: 2, outcome: { refusal: { code: 'address_taken' } } },
@@ -255,9 +255,10 @@ describe('a network’s allocator', () => {
     const effects = ready(1);
     expect(allocator.beliefs).toBeNull();
     commit(effects);
-    const stored = () => store.all('/address/web/').map((kv) => [kv.key.slice(13), kv.modRevision]);
+    const stored = () =>
+      store.all('/skein/address/web/').map((kv) => [kv.key.split('/').at(-1), kv.modRevision]);
     expect([...(allocator.beliefs ?? [])]).toEqual(stored());
-    store.apply({ type: 'delete', key: '/address/web/4-0a000002' });
+    store.apply({ type: 'delete', key: '/skein/address/web/4-0a000002' });
     expect(kinds(step({ type: 'reload' }))).toEqual(['load']);
     load();
     expect([...(allocator.beliefs ?? [])]).toEqual(stored());

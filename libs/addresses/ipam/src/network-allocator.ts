@@ -1,19 +1,12 @@
 // The actor of one network as a pure state machine that takes inputs and returns effects. Collects the commands of a turn in one
 // transaction and answers them when it is committed with the actor's fence. The driver executes the effects one at a time.
 
+import { keys, type NetworkCommand } from '@skein/contracts';
 import { type BeliefEntry } from './belief';
 import { NetworkView, type NetworkContent } from './network-view';
-import {
-  refuse,
-  type Compare,
-  type Condition,
-  type KeyValue,
-  type Keyspace,
-  type Outcome,
-  type Transaction,
-} from './records';
+import { refuse, type Compare, type KeyValue, type Outcome, type Transaction } from './records';
 import { UnattachedEndpoints } from './unattached-endpoints';
-import { Turn, type CommandReply, type Compared, type NetworkCommand } from './turn';
+import { Turn, type CommandReply, type Compared } from './turn';
 
 export interface Now {
   /** Wall clock, milliseconds since the epoch. Only written to records, never used for decisions. */
@@ -97,7 +90,6 @@ type Phase =
   | 'committing';
 
 export interface AllocatorOptions {
-  readonly keys: Keyspace;
   readonly networkId: string;
   /** How long a released address rests. */
   readonly restMs: number;
@@ -288,8 +280,7 @@ export class NetworkAllocator {
     const { fence, options } = this;
     if (fence === null) throw new Error('a turn needs a fence');
     this.phase = 'rereading';
-    const { keys, networkId } = options;
-    const own = [fence.key, keys.network(networkId)];
+    const own = [fence.key, keys.network(options.networkId)];
     this.effects.push({ type: 'reread', keys: [...own, ...this.compared.map(({ key }) => key)] });
   }
 
@@ -304,7 +295,7 @@ export class NetworkAllocator {
       this.waiting = this.waiting.map((one) => ({ ...one, attempts: 0 }));
     this.refuseOftenRejected();
     if (this.waiting.some(({ attempts }) => attempts >= attemptsBeforeLoad)) return this.reload();
-    const network = byKey.get(options.keys.network(options.networkId));
+    const network = byKey.get(keys.network(options.networkId));
     if (network?.modRevision !== view.networkRevision) return this.reload();
     for (const { kind, id, key } of this.compared) {
       const kv = byKey.get(key);
@@ -326,7 +317,7 @@ export class NetworkAllocator {
    */
   private refuseOutdated(found: ReadonlyMap<string, KeyValue>): boolean {
     const countBefore = this.waiting.length;
-    const isMet = ({ key, revision }: Condition): boolean =>
+    const isMet = ({ key, revision }: { key: string; revision: number }): boolean =>
       (found.get(key)?.modRevision ?? 0) === revision;
     const read = new Set(this.compared.map(({ key }) => key));
     this.waiting = this.waiting.filter(({ id, command }) => {
@@ -361,10 +352,10 @@ export class NetworkAllocator {
   private beginTurn(now: Now): void {
     const { view, fence, fencing } = this;
     if (view === null || fence === null) throw new Error('a turn needs a view and a fence');
-    const { keys, restMs, maxOperations } = this.options;
+    const { restMs, maxOperations } = this.options;
     const { wallMs, monotonicMs } = now;
     const clock = { now: wallMs, monotonicMs, restMs };
-    const turn = new Turn(view, { keys, fence, fencing, maxOperations, ...clock });
+    const turn = new Turn(view, { fence, fencing, maxOperations, ...clock });
     let next = this.waiting[0];
     for (; next !== undefined; next = this.waiting[0]) {
       if (next.deadlineMs <= now.monotonicMs) {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
+import { keys } from '@skein/contracts';
 import { cidr, parseCidr } from '@skein/ip';
-import { cause, FixtureStore, keys } from '../test/fixture';
+import { cause, FixtureStore } from '../test/fixture';
 import { type FamilyName } from './allocate';
 import { maxExclusions, planExclusion, planInclusion } from './exclusions';
 import { planNetwork, planNetworkDeletion, planSubnetAddition } from './network-plan';
@@ -218,7 +219,6 @@ describe('adding a subnet', () => {
     const network = { record, modRevision: store.get(keys.network('web'))?.modRevision ?? 0 };
     const directory = store.directory();
     const plan = planSubnetAddition({ cidr: 'fd00::/64' }, network, {
-      keys,
       cause,
       pools: defaultPools,
       directory,
@@ -231,7 +231,6 @@ describe('adding a subnet', () => {
     ]);
     expect(store.directory().table.record.subnets).toHaveLength(2);
     const again = planSubnetAddition({ cidr: '10.0.0.0/25' }, network, {
-      keys,
       cause,
       pools: defaultPools,
       directory: store.directory(),
@@ -246,7 +245,7 @@ describe('adding a subnet', () => {
 describe('an excluded prefix', () => {
   const route = (text: string, host: string) => ({ cidr: cidr(text), host });
   const exclude = (store: FixtureStore, text: string, reason?: string) => {
-    const plan = planExclusion({ cidr: text, reason }, store.directory(), { keys, cause });
+    const plan = planExclusion({ cidr: text, reason }, store.directory(), cause);
     if (!plan.ok) return plan.refusal;
     expect(store.commit(plan.reply.transaction).succeeded).toBe(true);
     return plan.reply.reply;
@@ -283,7 +282,7 @@ describe('an excluded prefix', () => {
       ...store.directory(),
       routes: [route('10.0.0.0/23', 'h1'), route('192.168.7.0/24', 'h2')],
     };
-    const context = { keys, pools: defaultPools, cause, complete: (part: NetworkRecord) => part };
+    const context = { pools: defaultPools, cause, complete: (part: NetworkRecord) => part };
     const ask = (wish: object) => planNetwork({ id: 'n', name: 'n', ...wish }, directory, context);
     expect(ask({ subnets: [{ cidr: '192.168.0.0/16' }] })).toMatchObject({
       refusal: {
@@ -312,7 +311,7 @@ describe('an excluded prefix', () => {
       planSubnetAddition(
         { cidr: text },
         { record, modRevision: 1 },
-        { keys, cause, pools: defaultPools, directory: store.directory() },
+        { cause, pools: defaultPools, directory: store.directory() },
       );
     expect(add('10.9.0.128/25')).toMatchObject({ refusal: { code: 'subnet_overlap' } });
     expect(add('10.1.128.0/24')).toMatchObject({ ok: true });
@@ -322,13 +321,13 @@ describe('an excluded prefix', () => {
 
   it('is committed only if the table of subnets has not changed, and the other way round', () => {
     const store = new FixtureStore();
-    const plan = planExclusion({ cidr: '10.0.0.0/16' }, store.directory(), { keys, cause });
+    const plan = planExclusion({ cidr: '10.0.0.0/16' }, store.directory(), cause);
     const network = store.plan({ id: 'n', name: 'n' });
     if (!plan.ok || !network.ok) throw new Error('refused');
     expect(store.commit(plan.reply.transaction).succeeded).toBe(true);
     expect(store.commit(network.reply.transaction).succeeded).toBe(false);
 
-    const late = planExclusion({ cidr: '10.7.0.0/16' }, store.directory(), { keys, cause });
+    const late = planExclusion({ cidr: '10.7.0.0/16' }, store.directory(), cause);
     store.create({ name: 'first', subnets: [{ cidr: '10.7.1.0/24' }] });
     expect(late.ok && store.commit(late.reply.transaction).succeeded).toBe(false);
   });
@@ -352,11 +351,11 @@ describe('an excluded prefix', () => {
     const record = store.create({ name: 'web' });
     const network = { record, modRevision: store.get(keys.network('web'))?.modRevision ?? 0 };
     const { table } = store.directory();
-    store.commit(planNetworkDeletion(network, { keys, table, revision: store.revision }));
+    store.commit(planNetworkDeletion(network, { table, revision: store.revision }));
     expect(excluded(store)).toEqual(['10.9.0.0/16', 'fd99::/16']);
-    expect(planInclusion('10.9.0.0/17', store.directory(), { keys })).toBeNull();
+    expect(planInclusion('10.9.0.0/17', store.directory().table)).toBeNull();
     for (const text of ['10.9.0.0/16', 'FD99::/16']) {
-      const plan = planInclusion(text, store.directory(), { keys });
+      const plan = planInclusion(text, store.directory().table);
       expect(plan && store.commit(plan.transaction).succeeded).toBe(true);
     }
     expect(excluded(store)).toBeUndefined();
@@ -379,7 +378,7 @@ describe('deleting a network', () => {
     const network = { record, modRevision: store.get(keys.network('web'))?.modRevision ?? 0 };
     return {
       store,
-      deletion: planNetworkDeletion(network, { keys, table, revision: store.revision }),
+      deletion: planNetworkDeletion(network, { table, revision: store.revision }),
     };
   };
 
@@ -387,11 +386,11 @@ describe('deleting a network', () => {
     const { store, deletion } = setUp();
     store.put(keys.mac('web', '02:00:00:00:00:01'), { endpointId: 'e' });
     expect(store.commit(deletion).succeeded).toBe(true);
-    expect(store.all('/').map(({ key }) => key)).toEqual(['/subnet-table']);
+    expect(store.all('/').map(({ key }) => key)).toEqual(['/skein/subnet-table']);
     expect(store.directory().table.record.subnets).toEqual([]);
   });
 
-  it.each(['/address/web/4-0a000005', '/endpoint/web/e1'])(
+  it.each(['/skein/address/web/4-0a000005', '/skein/endpoint/web/e1'])(
     'fails if %s was created meanwhile',
     (key) => {
       const { store, deletion } = setUp();

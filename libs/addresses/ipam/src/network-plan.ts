@@ -2,6 +2,14 @@
 // all subnets, the name and the VNI, so only one of two concurrent conflicting changes succeeds.
 
 import { unchanged, unwrittenSince } from '@skein/basics';
+import {
+  keys,
+  maxOperations,
+  type AddressRecord,
+  type Cause,
+  type SubnetRecord,
+  type SubnetTable,
+} from '@skein/contracts';
 import { address, cidr, cidrText, sortableAddress, type Family } from '@skein/ip';
 import { familyNames, type FamilyName } from './allocate';
 import { type NetworkDirectory } from './directory';
@@ -11,16 +19,10 @@ import {
   networkActorKind,
   put,
   refuse,
-  transactionLimit,
-  type AddressRecord,
-  type Cause,
-  type Keyspace,
   type NetworkRecord,
   type Operation,
   type Outcome,
   type Plan,
-  type SubnetRecord,
-  type SubnetTable,
   type Transaction,
   type Versioned,
 } from './records';
@@ -54,13 +56,12 @@ export function planNetwork<Whole extends NetworkRecord>(
   wish: NetworkRequest,
   directory: NetworkDirectory,
   context: {
-    readonly keys: Keyspace;
     readonly pools: SubnetPools;
     readonly cause: Cause;
     readonly complete: (part: NetworkRecord) => Whole;
   },
 ): Outcome<Plan<Whole>> {
-  const { keys, cause } = context;
+  const { cause } = context;
   const subnets = wantedSubnets(wish, directory, context.pools);
   if (!subnets.ok) return subnets;
   const mtuCheck = checkMtu(wish.mtu, subnets.reply, 'mtu');
@@ -91,7 +92,7 @@ export function planNetwork<Whole extends NetworkRecord>(
         put(keys.networkName(name), { networkId: id }),
         put(keys.vni(record.vni), { networkId: id }),
         put(keys.subnetTable, tableWith(directory.table.record, record.subnets, id)),
-        ...ownAddresses(record.subnets, { keys, networkId: id, cause }),
+        ...ownAddresses(record.subnets, id, cause),
       ],
     },
     reply: record,
@@ -110,14 +111,13 @@ export function planSubnetAddition<Whole extends NetworkRecord>(
   spec: SubnetSpec,
   network: Versioned<Whole>,
   context: {
-    readonly keys: Keyspace;
     readonly pools: SubnetPools;
     readonly cause: Cause;
     readonly directory: NetworkDirectory;
     readonly sharedContainers?: SharedContainers | undefined;
   },
 ): Outcome<Plan<Whole>> {
-  const { keys, cause, directory, pools, sharedContainers } = context;
+  const { cause, directory, pools, sharedContainers } = context;
   const { id, name, subnets, allowOverlap, mtu } = network.record;
   if (subnets.length >= maxSubnets) {
     const facts = { subnets: subnets.length, limit: maxSubnets };
@@ -145,7 +145,7 @@ export function planSubnetAddition<Whole extends NetworkRecord>(
       success: [
         put(keys.network(id), record),
         put(keys.subnetTable, tableWith(directory.table.record, planned.reply, id)),
-        ...ownAddresses(planned.reply, { keys, networkId: id, cause }),
+        ...ownAddresses(planned.reply, id, cause),
       ],
     },
     reply: record,
@@ -158,7 +158,7 @@ export function planSubnetAddition<Whole extends NetworkRecord>(
  */
 export function planNetworkDeletion(
   network: Versioned<NetworkRecord>,
-  { keys, table, revision }: { keys: Keyspace; table: Versioned<SubnetTable>; revision: number },
+  { table, revision }: { table: Versioned<SubnetTable>; revision: number },
 ): Transaction {
   const { id, name, vni } = network.record;
   const spans = [keys.addresses(id), keys.macs(id), keys.endpointNames(id)];
@@ -272,7 +272,8 @@ function tableWith(
 /** Gateways and reserved addresses are stored like other held addresses, so that one place shows the holder of each. */
 function ownAddresses(
   subnets: readonly SubnetRecord[],
-  { keys, networkId, cause }: { keys: Keyspace; networkId: string; cause: Cause },
+  networkId: string,
+  cause: Cause,
 ): Operation[] {
   const hold = (text: string, rest: Pick<AddressRecord, 'kind' | 'reservedAs'>): Operation => {
     const record: AddressRecord = { address: text, networkId, state: 'held', ...rest, cause };
@@ -288,8 +289,8 @@ function ownAddresses(
 
 function checkSize<Reply>(plan: Plan<Reply>): Outcome<Plan<Reply>> {
   const operations = plan.transaction.success.length;
-  if (operations <= transactionLimit) return accept(plan);
-  const facts = { operations, limit: transactionLimit };
+  if (operations <= maxOperations) return accept(plan);
+  const facts = { operations, limit: maxOperations };
   return refuse('invalid_request', 'too many reserved addresses at once', {
     field: 'subnets',
     facts,

@@ -2,17 +2,11 @@
 // may be outdated, so commits compare it with the store. A journal records changes: a refused command is rolled back, and a turn knows
 // which keys to compare and write.
 
+import type { AddressRecord, Cause, MacRecord } from '@skein/contracts';
 import { addressFromSortable, sortableAddress, type Address, type Family } from '@skein/ip';
 import { type BeliefEntry } from './belief';
 import { EndpointIndex, type WrittenChange } from './endpoint-index';
-import {
-  type AddressRecord,
-  type Cause,
-  type KeyValue,
-  type MacRecord,
-  type NetworkRecord,
-  type Versioned,
-} from './records';
+import { type KeyValue, type NetworkRecord, type Versioned } from './records';
 import { SubnetPool } from './subnet-pool';
 
 /** All data of a network, read at one revision. */

@@ -1,23 +1,11 @@
 // Releases addresses and MACs in a view. Released addresses rest before another endpoint gets them. Their records are deleted after the
 // rest.
 
+import type { AddressRecord, Cause } from '@skein/contracts';
 import { textOf, type Dependencies } from './allocate';
 import { leaveFloating } from './floating';
 import { type Entry, type NetworkView } from './network-view';
-import {
-  accept,
-  refuse,
-  type AddressRecord,
-  type Cause,
-  type Command,
-  type Outcome,
-} from './records';
-
-/** Releases the addresses of detached endpoints. They rest before another endpoint gets them. */
-export interface ReleaseCommand extends Command {
-  readonly kind: 'release';
-  readonly endpointIds: readonly string[];
-}
+import { accept, refuse, type Outcome } from './records';
 
 export interface ReleaseContext {
   readonly cause: Cause;

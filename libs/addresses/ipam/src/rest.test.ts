@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { keys } from '../test/fixture';
+import { keys, type NetworkCommand } from '@skein/contracts';
 import { NetworkView } from './network-view';
 import { type SubnetSpec } from './subnet-plan';
-import { Turn, type NetworkCommand } from './turn';
+import { Turn } from './turn';
 import {
   addressesOf,
   allocate,
@@ -33,7 +33,7 @@ describe('the rest of a released address', () => {
         const key = keys.actor('network', 'web');
         const fence = { key, target: 'createRevision', operator: '=', value: fencing } as const;
         const clock = { now: wallMs, monotonicMs };
-        const turn = new Turn(kept, { keys, fence, fencing, restMs, ...clock });
+        const turn = new Turn(kept, { fence, fencing, restMs, ...clock });
         const outcome = turn.run(command);
         turn.sweep();
         const { succeeded, revision } = store.commit(turn.transaction());

@@ -1,12 +1,13 @@
 // Addresses of services, through turns that are committed to the store in memory.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { cause, keys } from '../test/fixture';
+import { keys, type NetworkCommand } from '@skein/contracts';
+import { cause } from '../test/fixture';
 import { create, refusalOf, reset, store, turnOn, view } from '../test/turn-fixture';
 import { type NetworkView } from './network-view';
 import { namedRecordOf, type ServiceRecord } from './records';
 import { checkRoomForServices } from './service-upkeep';
-import { type NetworkCommand, type TurnContext } from './turn';
+import { type TurnContext } from './turn';
 import { countUsage } from './usage';
 
 let kept: NetworkView | undefined;
@@ -34,9 +35,12 @@ function createVip(...cidrs: string[]): void {
 
 const draft = (id: string, fields: object = {}) => ({
   id,
+  networkId: 'web',
   host: 'h1',
   name: id,
   aliases: [],
+  labels: {},
+  created: cause,
   ...fields,
 });
 const attachAll = (ids: string[], fields: (id: string) => object, wish = {}): NetworkCommand => ({
@@ -52,12 +56,17 @@ const attachAll = (ids: string[], fields: (id: string) => object, wish = {}): Ne
 const attach = (id: string, fields = {}, wish = {}) => run(attachAll([id], () => fields, wish));
 const update = (id: string, fields: object) => {
   const ifRevision = store.get(keys.endpoint('web', id))?.modRevision ?? 0;
-  return run({ kind: 'update', record: draft(id, fields), ifRevision, cause });
+  const record = { ...draft(id, fields), addresses: ['10.0.0.2/24'], mac: '02:42:0a:00:00:02' };
+  return run({ kind: 'update', record, ifRevision, cause });
 };
 const detach = (...endpointIds: string[]) =>
   run({ kind: 'detach', endpointIds, isSilent: true, cause });
 const declare = (name: string) =>
-  run({ kind: 'declareService', record: { networkId: 'web', name, created: cause }, cause });
+  run({
+    kind: 'declareService',
+    record: { networkId: 'web', name, labels: {}, created: cause },
+    cause,
+  });
 const withdraw = (name: string) => run({ kind: 'withdrawService', name, cause });
 const settle = (now = 0, idleBefore?: number) =>
   run({ kind: 'settleServices', idleBefore, cause: { ...cause, at: now } }, now);
@@ -175,6 +184,7 @@ describe('a service in a network with service addresses', () => {
     expect(service('api')).toEqual({
       networkId: 'web',
       name: 'api',
+      labels: {},
       created: cause,
       addresses: ['10.0.0.191', 'fd00::ffff'],
     });
@@ -229,7 +239,7 @@ describe('a change of the network', () => {
     expect(held()).toEqual(['10.0.0.190 resting db', '10.0.0.191 resting api']);
     expect([service('api'), service('db')]).toEqual([
       undefined,
-      { networkId: 'web', name: 'db', created: cause },
+      { networkId: 'web', name: 'db', labels: {}, created: cause },
     ]);
   });
 

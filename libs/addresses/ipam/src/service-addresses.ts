@@ -1,6 +1,7 @@
 // The records and addresses of services. A service that needs addresses has one of each family.
 // Invariant (P1): a service's record names only addresses that are held for it, and one transaction writes both.
 
+import type { AddressRecord } from '@skein/contracts';
 import {
   address,
   addressFromSortable,
@@ -15,7 +16,7 @@ import { type DetachContext } from './detach';
 import { type KnownEndpoint } from './endpoint-index';
 import { findAddress, holdAddress } from './free-address';
 import { type NetworkView } from './network-view';
-import { accept, refuse, type AddressRecord, type Outcome, type ServiceRecord } from './records';
+import { accept, refuse, type Outcome, type ServiceRecord } from './records';
 import { networkRole } from './subnet-plan';
 import { exhaustion } from './usage';
 

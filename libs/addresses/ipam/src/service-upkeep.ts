@@ -2,7 +2,7 @@
 
 import { hasServiceAddresses, serviceLimits } from '@skein/share';
 import { NetworkView, type NetworkContent } from './network-view';
-import { accept, type Command, type Outcome, type ServiceRecord } from './records';
+import { accept, type CommandOf, type Outcome, type ServiceRecord } from './records';
 import {
   checkBackends,
   impliedService,
@@ -11,26 +11,6 @@ import {
   settleService,
   type ServiceContext,
 } from './service-addresses';
-
-interface InParts extends Command {
-  /** Skips the services whose names sort before this one. */
-  readonly from?: string | undefined;
-}
-
-/** Gives services the records and addresses that they lack, and releases those that they no longer need. */
-export interface SettleServicesCommand extends InParts {
-  readonly kind: 'settleServices';
-  /** Default: all. */
-  readonly names?: readonly string[] | undefined;
-  /** Deletes implied services that have had no backend since this time or longer. */
-  readonly idleBefore?: number | undefined;
-}
-
-/** Gives services exactly these addresses, except those that others hold. */
-export interface RestoreServicesCommand extends InParts {
-  readonly kind: 'restoreServices';
-  readonly services: readonly { readonly name: string; readonly addresses: readonly string[] }[];
-}
 
 export interface UpkeepReply {
   readonly kind: 'settleServices' | 'restoreServices';
@@ -43,9 +23,10 @@ export interface UpkeepContext extends ServiceContext {
   readonly room: number;
 }
 
+/** Gives services the records and addresses that they lack, and releases those that they no longer need. */
 export function settleServices(
   view: NetworkView,
-  { kind, names, from, idleBefore = -Infinity }: SettleServicesCommand,
+  { kind, names, from, idleBefore = -Infinity }: CommandOf<'settleServices'>,
   context: UpkeepContext,
 ): Outcome<UpkeepReply> {
   const rest = whileRoom(view, names ?? view.serviceNames(), { ...context, from }, (name) => {
@@ -56,9 +37,10 @@ export function settleServices(
   return accept({ kind, ...rest });
 }
 
+/** Gives services exactly these addresses, except those that others hold. */
 export function restoreServices(
   view: NetworkView,
-  { kind, services, from }: RestoreServicesCommand,
+  { kind, services, from }: CommandOf<'restoreServices'>,
   context: UpkeepContext,
 ): Outcome<UpkeepReply> {
   const addressesOf = new Map(services.map(({ name, addresses }) => [name, addresses]));

@@ -1,26 +1,13 @@
 // Declares and changes services, and withdraws them when they have no backends.
 
 import { type NetworkView } from './network-view';
-import { accept, refuse, type Command, type Outcome, type ServiceRecord } from './records';
+import { accept, refuse, type CommandOf, type Outcome } from './records';
 import { refuseShortage, settleService, type ServiceContext } from './service-addresses';
 
 /** An implied service becomes a declared one, and keeps its addresses. */
-export interface DeclareServiceCommand extends Command {
-  readonly kind: 'declareService';
-  readonly record: ServiceRecord;
-  /** Replaces the record that has this revision, even if it is declared. 0: there is none. */
-  readonly ifRevision?: number | undefined;
-}
-
-export interface WithdrawServiceCommand extends Command {
-  readonly kind: 'withdrawService';
-  readonly name: string;
-  readonly ifRevision?: number | undefined;
-}
-
 export function declareService(
   view: NetworkView,
-  { record, ifRevision, cause }: DeclareServiceCommand,
+  { record, ifRevision, cause }: CommandOf<'declareService'>,
   context: ServiceContext,
 ): Outcome<{ kind: 'declareService' }> {
   const { name } = record;
@@ -42,7 +29,7 @@ export function declareService(
 
 export function withdrawService(
   view: NetworkView,
-  { name, ifRevision }: WithdrawServiceCommand,
+  { name, ifRevision }: CommandOf<'withdrawService'>,
   context: ServiceContext,
 ): Outcome<{ kind: 'withdrawService' }> {
   context.dependencies.key('service', name);

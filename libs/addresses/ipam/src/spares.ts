@@ -4,24 +4,12 @@
 import { address, type Family } from '@skein/ip';
 import { allocateAll, type Allocation, type AllocationContext } from './allocate';
 import type { NetworkView } from './network-view';
-import {
-  accept,
-  type Command,
-  type EndpointDraft,
-  type NetworkRecord,
-  type Outcome,
-} from './records';
+import { accept, type CommandOf, type NetworkRecord, type Outcome } from './records';
 import { SubnetPool } from './subnet-pool';
-
-export interface GrantSparesCommand extends Command {
-  readonly kind: 'grantSpares';
-  readonly records: readonly EndpointDraft[];
-  readonly bootId: string;
-}
 
 export function grantSpares(
   view: NetworkView,
-  { records, bootId, cause }: GrantSparesCommand,
+  { records, bootId, cause }: CommandOf<'grantSpares'>,
   context: AllocationContext,
 ): Outcome<{ kind: 'grantSpares' }> {
   const { endpoints, network } = view;

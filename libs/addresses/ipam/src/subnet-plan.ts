@@ -1,6 +1,7 @@
 // Selects the subnets of networks: checks requested ones against each other and all that are in use, and chooses others from the default
 // pools. Pure calculation with prefixes.
 
+import type { NetworkSpec, SubnetRecord } from '@skein/contracts';
 import {
   addressAt,
   broadcastAddress,
@@ -25,14 +26,9 @@ import {
   type Cidr,
   type Family,
 } from '@skein/ip';
-import { accept, refuse, type Outcome, type SubnetRecord } from './records';
+import { accept, refuse, type Outcome } from './records';
 
-export interface SubnetSpec {
-  readonly cidr: string;
-  readonly range?: string | undefined;
-  readonly gateway?: string | undefined;
-  readonly reserved?: Readonly<Record<string, string>> | undefined;
-}
+export type SubnetSpec = NonNullable<NetworkSpec['subnets']>[number];
 
 /** A subnet in use, with the name of its network. */
 export interface TakenSubnet {

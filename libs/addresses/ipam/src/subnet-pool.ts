@@ -1,6 +1,7 @@
 // The free addresses of a subnet: which may be allocated dynamically, how many of them are in use, and where the search for the next one
 // starts. Contains only numbers. The view knows the holders.
 
+import type { SubnetRecord } from '@skein/contracts';
 import {
   addressAt,
   cidr,
@@ -13,7 +14,6 @@ import {
   type Address,
   type Cidr,
 } from '@skein/ip';
-import { type SubnetRecord } from './records';
 
 /** A range of offsets in the subnet from which addresses are chosen. */
 interface Span {

@@ -1,9 +1,8 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
+import { keys, type NetworkCommand } from '@skein/contracts';
 import { address, sortableAddress } from '@skein/ip';
 import * as fc from 'fast-check';
-import { keys } from '../test/fixture';
 import { type Transaction } from './records';
-import { type NetworkCommand } from './turn';
 import { countUsage } from './usage';
 import {
   addressesOf,
@@ -110,7 +109,7 @@ describe('a dynamic address', () => {
     run(release('c'));
     const turn = turnOn(view());
     turn.run(allocate('d'));
-    expect(turn.transaction().success[0]).toMatchObject({ key: '/address/web/4-0a000005' });
+    expect(turn.transaction().success[0]).toMatchObject({ key: '/skein/address/web/4-0a000005' });
   });
 });
 

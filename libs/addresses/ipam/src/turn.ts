@@ -2,69 +2,29 @@
 // Each key is written at most once in a turn. A command that conflicts with this waits for the next turn.
 
 import { unchanged } from '@skein/basics';
+import { keys, maxOperations, type Author, type NetworkCommand } from '@skein/contracts';
 import { isProtected } from '@skein/share';
 import { allAbsent } from './absence';
-import {
-  allocateAll,
-  type Allocation,
-  type AllocationRequest,
-  type Dependencies,
-} from './allocate';
-import { attach, update, type AttachCommand, type UpdateCommand } from './attach';
-import { detach, type DetachCommand, type DetachReply } from './detach';
+import { allocateAll, type Allocation, type Dependencies } from './allocate';
+import { attach, update } from './attach';
+import { detach, type DetachReply } from './detach';
 import { type WrittenKind } from './endpoint-index';
 import { type Change, type NetworkView } from './network-view';
 import {
   accept,
   put,
   refuse,
-  transactionLimit,
-  type Author,
-  type Command,
   type Compare,
-  type Keyspace,
   type Operation,
   type Outcome,
   type Transaction,
 } from './records';
-import { releaseAll, sweepRested, type ReleaseCommand } from './release';
-import { repair, type RepairCommand } from './repair';
-import {
-  restoreServices,
-  settleServices,
-  type RestoreServicesCommand,
-  type SettleServicesCommand,
-  type UpkeepReply,
-} from './service-upkeep';
-import {
-  declareService,
-  withdrawService,
-  type DeclareServiceCommand,
-  type WithdrawServiceCommand,
-} from './services';
-import { use, type UseCommand } from './use';
-import { grantSpares, type GrantSparesCommand } from './spares';
-
-/** Allocates addresses for endpoints that will be attached later. */
-interface AllocateCommand extends Command {
-  readonly kind: 'allocate';
-  readonly requests: readonly AllocationRequest[];
-}
-
-/** Commands to a network's actor. All can be repeated safely. */
-export type NetworkCommand =
-  | AttachCommand
-  | DetachCommand
-  | UpdateCommand
-  | UseCommand
-  | GrantSparesCommand
-  | DeclareServiceCommand
-  | WithdrawServiceCommand
-  | SettleServicesCommand
-  | RestoreServicesCommand
-  | AllocateCommand
-  | ReleaseCommand
-  | RepairCommand;
+import { releaseAll, sweepRested } from './release';
+import { repair } from './repair';
+import { restoreServices, settleServices, type UpkeepReply } from './service-upkeep';
+import { declareService, withdrawService } from './services';
+import { use } from './use';
+import { grantSpares } from './spares';
 
 export type CommandReply =
   | { readonly kind: 'attach' | 'allocate'; readonly allocations: Allocation[] }
@@ -75,7 +35,6 @@ export type CommandReply =
   | { readonly kind: 'repair'; readonly hasShortage?: true };
 
 export interface TurnContext {
-  readonly keys: Keyspace;
   /** Comparison that succeeds only while this activation is current. */
   readonly fence: Compare;
   readonly fencing: number;
@@ -205,7 +164,7 @@ export class Turn {
   }
 
   transaction(): Transaction {
-    const { keys, fence } = this.context;
+    const { fence } = this.context;
     const { view } = this;
     const { id } = view.network;
     const compare: Compare[] = [fence, unchanged(keys.network(id), view.networkRevision)];
@@ -301,7 +260,7 @@ export class Turn {
    */
   private refuseUnaware({ conditions }: TurnDependencies): Outcome<never> | null {
     const { network } = this.view;
-    if (!isProtected(network) || conditions.has(this.context.keys.network(network.id))) return null;
+    if (!isProtected(network) || conditions.has(keys.network(network.id))) return null;
     const message = `Network ${network.name} is encrypted or denies connections, and the registry does not know that yet`;
     return refuse('precondition_failed', message, { field: 'network' });
   }
@@ -334,12 +293,11 @@ export class Turn {
       .find(({ kind, id }) => kind === 'endpoint' && id === wish?.record.id);
     if (endpoint?.kind !== 'endpoint') return;
     const record = { state: 'attached', request, endpoint: endpoint.record };
-    const written = put(this.context.keys.idempotency(key), record);
+    const written = put(keys.idempotency(key), record);
     this.remembered.push({ ...written, lease } as Operation);
   }
 
   private keyOf(kind: Exclude<Compared['kind'], 'condition'>, id: string): string {
-    const { keys } = this.context;
     const networkId = this.view.network.id;
     switch (kind) {
       case 'address':
@@ -375,7 +333,7 @@ export class Turn {
   }
 
   private get limit(): number {
-    return this.context.maxOperations ?? transactionLimit;
+    return this.context.maxOperations ?? maxOperations;
   }
 
   /**

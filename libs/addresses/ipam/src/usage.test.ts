@@ -1,5 +1,6 @@
 import { expect, it } from '@jest/globals';
-import type { AddressRecord, NetworkRecord } from './records';
+import type { AddressRecord } from '@skein/contracts';
+import type { NetworkRecord } from './records';
 import { countUsage } from './usage';
 
 it('counts idle addresses by their kind, and only spares of live hosts as available', () => {

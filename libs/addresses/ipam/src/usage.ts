@@ -1,8 +1,9 @@
 // Counts the used and free addresses of a network and lists their holders, for the `usage` request and for error messages.
 
+import type { AddressRecord, SubnetRecord } from '@skein/contracts';
 import { address, type Family } from '@skein/ip';
 import { heldText, idleHolder, nothingHeld, type Held } from '@skein/share';
-import { type AddressRecord, type NetworkRecord, type SubnetRecord } from './records';
+import { type NetworkRecord } from './records';
 import { SubnetPool } from './subnet-pool';
 
 export interface SubnetUsage {

@@ -16,22 +16,12 @@ import { namesOf } from './endpoint-index';
 import { joinFloating, leaveFloating } from './floating';
 import { holdAddress } from './free-address';
 import type { NetworkView } from './network-view';
-import { accept, refuse, type Command, type EndpointDraft, type Outcome } from './records';
+import { accept, refuse, type CommandOf, type Outcome } from './records';
 import { gainedNames, joinServices, type ServiceContext } from './service-addresses';
-
-export interface UseCommand extends Command {
-  readonly kind: 'use';
-  readonly record: EndpointDraft & { readonly addresses: readonly string[]; readonly mac: string };
-  readonly bootId: string;
-  /** The container has stopped. */
-  readonly isKept: boolean;
-  /** The revision of the attached or kept endpoint with these addresses. 0: there is none. */
-  readonly ifRevision: number;
-}
 
 export function use(
   view: NetworkView,
-  command: UseCommand,
+  command: CommandOf<'use'>,
   context: ServiceContext,
 ): Outcome<{ kind: 'use' }> {
   const { record } = command;
@@ -64,7 +54,7 @@ type Refusal = Outcome<never> | null;
 
 function checkIds(
   view: NetworkView,
-  { record: { id }, ifRevision }: UseCommand,
+  { record: { id }, ifRevision }: CommandOf<'use'>,
   former: string,
   { dependencies }: ServiceContext,
 ): Refusal {
@@ -82,7 +72,7 @@ function checkIds(
 /** A running container takes its MAC from a stopped one. A stopped one goes without a taken MAC. */
 function moveMac(
   view: NetworkView,
-  { record: { id, mac }, isKept }: UseCommand,
+  { record: { id, mac }, isKept }: CommandOf<'use'>,
   { former, primary }: { readonly former: string; readonly primary: Address },
   { dependencies }: ServiceContext,
 ): Refusal {
@@ -111,7 +101,7 @@ function holderOfDerived(view: NetworkView, mac: string): string | undefined {
 
 function moveAddresses(
   view: NetworkView,
-  { record: { id, host, keptAs }, bootId, isKept }: UseCommand,
+  { record: { id, host, keptAs }, bootId, isKept }: CommandOf<'use'>,
   { former, addresses }: { readonly former: string; readonly addresses: readonly Address[] },
   context: ServiceContext,
 ): Refusal {
@@ -136,7 +126,7 @@ function moveAddresses(
 
 function moveFloating(
   view: NetworkView,
-  { record, isKept }: UseCommand,
+  { record, isKept }: CommandOf<'use'>,
   former: string,
   context: ServiceContext,
 ): Refusal {
@@ -150,7 +140,7 @@ function moveFloating(
 /** Writes each key at most once, as a command must. */
 function writeEndpoint(
   view: NetworkView,
-  { record, bootId, isKept, cause }: UseCommand,
+  { record, bootId, isKept, cause }: CommandOf<'use'>,
   former: string,
   context: ServiceContext,
 ): Refusal {

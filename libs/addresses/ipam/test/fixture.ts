@@ -1,5 +1,6 @@
-// For the tests of this library: the store's state machine in memory, with its own keys.
+// For the tests of this library: the store's state machine in memory.
 
+import { keys, type AddressRecord, type SubnetTable } from '@skein/contracts';
 import {
   createStore,
   newestProtocol,
@@ -8,41 +9,8 @@ import {
 } from '@skein/store';
 import { planNetwork, type NetworkRequest } from '../src/network-plan';
 import { type NetworkContent } from '../src/network-view';
-import {
-  type AddressRecord,
-  type Keyspace,
-  type KeyValue,
-  type NetworkRecord,
-  type SubnetTable,
-  type Transaction,
-} from '../src/records';
+import type { KeyValue, NetworkRecord, Transaction } from '../src/records';
 import { defaultPools, type SubnetPools } from '../src/subnet-plan';
-
-export const keys: Keyspace = {
-  network: (id) => `/network/${id}`,
-  networkName: (name) => `/network-name/${name}`,
-  vni: (vni) => `/vni/${vni}`,
-  subnetTable: '/subnet-table',
-  address: (id, sortable) => `/address/${id}/${sortable}`,
-  addresses: (id) => `/address/${id}/`,
-  mac: (id, mac) => `/mac/${id}/${mac}`,
-  macs: (id) => `/mac/${id}/`,
-  endpoint: (id, endpointId) => `/endpoint/${id}/${endpointId}`,
-  endpoints: (id) => `/endpoint/${id}/`,
-  endpointName: (id, name) => `/endpoint-name/${id}/${name}`,
-  endpointNames: (id) => `/endpoint-name/${id}/`,
-  service: (id, name) => `/service/${id}/${name}`,
-  services: (id) => `/service/${id}/`,
-  detachment: (id, endpointId) => `/detachment/${id}/${endpointId}`,
-  detachments: (id) => `/detachment/${id}/`,
-  contentOf: (id) =>
-    [keys.endpoints(id), keys.services(id), keys.detachments(id)].map((key) => ({
-      key,
-      prefix: true,
-    })),
-  idempotency: (key) => `/idempotency/${key}`,
-  actor: (kind, id) => `/actor/${kind}/${id}`,
-};
 
 export const cause = { request: 'r1', at: 1_000 };
 
@@ -85,7 +53,7 @@ export class FixtureStore {
 
   directory() {
     const table = this.get(keys.subnetTable);
-    const networks = this.all('/network/').map((kv) => JSON.parse(kv.value) as NetworkRecord);
+    const networks = this.all('/skein/network/').map((kv) => JSON.parse(kv.value) as NetworkRecord);
     return {
       table: {
         record: table === undefined ? { subnets: [] } : (JSON.parse(table.value) as SubnetTable),
@@ -98,7 +66,6 @@ export class FixtureStore {
 
   plan(request: NetworkRequest, pools: SubnetPools = defaultPools) {
     return planNetwork(request, this.directory(), {
-      keys,
       pools,
       cause,
       complete: (part) => part,

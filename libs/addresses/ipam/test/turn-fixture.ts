@@ -1,10 +1,11 @@
 // Runs the turns of tests on a network named `web`. Each command runs alone on a newly read view, and is committed to the real store in
 // memory.
 
-import { cause, FixtureStore, keys } from './fixture';
+import { keys, type NetworkCommand } from '@skein/contracts';
+import { cause, FixtureStore } from './fixture';
 import { NetworkView } from '../src/network-view';
 import { type SubnetSpec } from '../src/subnet-plan';
-import { Turn, type NetworkCommand, type TurnContext } from '../src/turn';
+import { Turn, type TurnContext } from '../src/turn';
 
 export const restMs = 1_000;
 /** Replaced by `reset`. */
@@ -26,7 +27,7 @@ export const turnOn = (one: NetworkView, now = 10_000, more: Partial<TurnContext
   const fencing = store.get(keys.actor('network', 'web'))?.createRevision ?? 0;
   const key = keys.actor('network', 'web');
   const fence = { key, target: 'createRevision', operator: '=', value: fencing } as const;
-  return new Turn(one, { keys, fence, fencing, now, monotonicMs: now, restMs, ...more });
+  return new Turn(one, { fence, fencing, now, monotonicMs: now, restMs, ...more });
 };
 export const allocate = (...requests: (string | [string, object])[]): NetworkCommand => ({
   kind: 'allocate',

@@ -364,3 +364,4 @@ export type DetachmentRecord = z.output<typeof detachmentRecordSchema>;
 export const networkOfSchema = z.object({ networkId: idSchema });
 /** MAC addresses that are not derived from the holder's IPv4 address. */
 export const macRecordSchema = z.object({ endpointId: idSchema });
+export type MacRecord = z.output<typeof macRecordSchema>;
