@@ -2,7 +2,7 @@
 // with frame version, epoch, protocol and sender, then each message after its length. Independent of NATS.
 
 import { tryOr } from '@skein/basics';
-import { decodeRaftMessage, encodeRaftMessage, type RaftMessage } from '@skein/raft';
+import { decodeRaftMessage, type RaftMessage } from '@skein/raft';
 import type { ReplicaNotice } from '@skein/replica';
 
 /** Below NATS' payload limit of 1 MiB. The core limits a single message to about 768 KiB, so it always fits. */
@@ -30,10 +30,6 @@ export interface Frame {
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
-
-export function encodeMessage(message: RaftMessage): Uint8Array {
-  return encodeRaftMessage(message);
-}
 
 export function encodeNotice(notice: ReplicaNotice): Uint8Array {
   const json = encoder.encode(JSON.stringify(notice));

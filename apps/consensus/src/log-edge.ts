@@ -1,6 +1,7 @@
 // Connects the core to the durable log: starts the operations that the core requests, and passes the results to it. If the log fails,
 // the log itself reports it and the replica stops.
 
+import { SkeinError } from '@skein/contracts';
 import { RaftLogError, type RaftLog } from '@skein/raft-sqlite';
 import type { HardState, LogWrite, SnapshotHeader, SnapshotTask } from '@skein/raft';
 import type { LogPort, ReplicaCore } from '@skein/replica';
@@ -63,7 +64,7 @@ export class LogEdge implements LogPort {
       .finally(() => source.close())
       .then(
         ({ size }) => this.core().snapshotSaved(header, size),
-        (thrown: unknown) => this.core().snapshotFailed(header, reasonOf(thrown)),
+        (thrown: unknown) => this.core().snapshotFailed(header, SkeinError.from(thrown).message),
       )
       .catch(this.onFailure);
   }
@@ -114,8 +115,4 @@ export class LogEdge implements LogPort {
     if (thrown instanceof RaftLogError || thrown instanceof StoreSnapshotError) return;
     this.onFailure(thrown instanceof Error ? thrown : new Error(String(thrown)));
   }
-}
-
-function reasonOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
 }

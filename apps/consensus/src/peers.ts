@@ -4,10 +4,10 @@
 import { append } from '@skein/basics';
 import { replicaStatusContract, SkeinError, subjectPrefix } from '@skein/contracts';
 import type { Messenger, Subscription } from '@skein/messaging';
-import type { Envelope, NodeId, RaftMessage } from '@skein/raft';
+import { encodeRaftMessage, type Envelope, type NodeId, type RaftMessage } from '@skein/raft';
 import type { ReplicaNotice } from '@skein/replica';
 import { CommitNotices } from './commit-notices';
-import { decodeFrame, decodeHead, encodeMessage, encodeNotice, framesOf } from './frames';
+import { decodeFrame, decodeHead, encodeNotice, framesOf, type FrameHead } from './frames';
 
 export interface PeersOptions {
   readonly messenger: Messenger;
@@ -81,7 +81,7 @@ export class Peers {
     for (const [to, waiting] of this.outgoing) {
       const parts = waiting.map((part) => {
         if (part instanceof Uint8Array) return part;
-        const bytes = encoded.get(part) ?? encodeMessage(part);
+        const bytes = encoded.get(part) ?? encodeRaftMessage(part);
         encoded.set(part, bytes);
         return bytes;
       });
@@ -99,8 +99,8 @@ export class Peers {
 
   private received(bytes: Uint8Array): void {
     const { receive, heard, onMalformed } = this.options;
-    const epoch = decodeHead(bytes)?.head.epoch;
-    if (epoch !== undefined && epoch !== this.epoch && !this.acceptsOtherEpoch(bytes)) return;
+    const head = decodeHead(bytes)?.head;
+    if (head !== undefined && head.epoch !== this.epoch && !this.acceptsOtherEpoch(head)) return;
     const frame = decodeFrame(bytes, onMalformed);
     if (frame === null) return;
     for (const message of frame.messages) receive(message);
@@ -108,10 +108,7 @@ export class Peers {
   }
 
   /** Invariant: the core gets no messages from another epoch, because their votes and acknowledgements refer to another log. */
-  private acceptsOtherEpoch(bytes: Uint8Array): boolean {
-    const found = decodeHead(bytes);
-    if (found === null) return false;
-    const { epoch, from } = found.head;
+  private acceptsOtherEpoch({ epoch, from }: FrameHead): boolean {
     if (epoch > this.epoch) return this.options.onNewerEpoch(from, epoch);
     const now = performance.now();
     if (now - (this.remindedAt.get(from) ?? -Infinity) >= reminderMs) {

@@ -5,12 +5,13 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Messenger } from '@skein/messaging';
+import { encodeRaftMessage } from '@skein/raft';
 import { parseConfiguration, type ServiceLogger } from '@skein/service-boot';
 import type { ReplicaListener } from '@skein/replica';
 import { answerOf } from '@skein/store-server';
 import { eventually } from '@skein/waiting';
 import { consensusSchema } from './consensus.config';
-import { encodeMessage, encodeNotice, framesOf } from './frames';
+import { encodeNotice, framesOf } from './frames';
 import { Recovery } from './recovery';
 import { RaftReplica } from './raft-replica';
 
@@ -191,7 +192,7 @@ describe('replica', () => {
       for (const frame of framesOf({ epoch: 0, protocolMax: 2, from }, [part])) hear(frame);
     };
     const at = { term: 5, lastIndex: 0, lastTerm: 0, transfer: false };
-    say('r2', encodeMessage({ kind: 'vote', from: 'r2', ...at }));
+    say('r2', encodeRaftMessage({ kind: 'vote', from: 'r2', ...at }));
     say('r2', encodeNotice({ kind: 'origin', from: 'r2', origin: 'fresh', asks: true }));
     await expect(replica.raiseEpoch(1)).rejects.toMatchObject({ code: 'unavailable' });
     expect(replica.core.status()).toMatchObject({ term: 0, isRecovering: false });

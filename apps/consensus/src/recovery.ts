@@ -8,6 +8,7 @@ import {
   recoveryMark,
   SkeinError,
   withRetry,
+  type ParsedRequestOf,
   type recoverContract,
   type ReplyOf,
 } from '@skein/contracts';
@@ -21,12 +22,7 @@ import { RaftReplica } from './raft-replica';
 import { configurationOf } from './replica-status';
 
 type RecoverReply = ReplyOf<typeof recoverContract>;
-
-interface RecoverOrder {
-  readonly action: 'preview' | 'confirm';
-  readonly token?: string | undefined;
-  readonly force?: boolean | undefined;
-}
+type RecoverOrder = ParsedRequestOf<typeof recoverContract>;
 
 const leaderWithinMs = 3_000;
 

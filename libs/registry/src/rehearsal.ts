@@ -9,7 +9,7 @@ import { keys, SkeinError, stateRoot } from '@skein/contracts';
 import type { Contract, KeyValue, ParsedRequestOf, ReplyOf, RequestOf } from '@skein/contracts';
 import { cidr } from '@skein/ip';
 import { parseBody, silentLogger as logger, type RequestContext } from '@skein/messaging';
-import { createMemoryStore, readAll, type Store } from '@skein/store-client';
+import { InMemoryStore, readAll, type Store } from '@skein/store-client';
 import { domainOf, type Domain } from './domain';
 import { Feeds, type Programmed } from './feeds/feeds';
 import { FreshView } from './state/fresh-view';
@@ -35,7 +35,7 @@ class ConfirmingFeeds extends Feeds {
 }
 
 export class Rehearsal {
-  readonly store: Store = createMemoryStore();
+  readonly store: Store = new InMemoryStore();
   readonly #handlers = new Map<Contract, (request: never) => Promise<unknown>>();
   readonly #follower: StoreFollower;
   readonly #router: AddressRouter;

@@ -2,8 +2,7 @@
 // is answered or times out.
 import { asksForRetry, leavesOpen } from '@skein/contracts';
 import type { NodeId } from '@skein/raft';
-import type { Answered } from '@skein/replica';
-import type { RangeReply } from '@skein/store';
+import type { Outcome, RangeReply } from '@skein/store';
 import type { EventQueue } from '../event-queue';
 import type { Random } from '../random';
 import type { Answers, Call, ClientRequest } from './answers';
@@ -96,7 +95,7 @@ class Client {
     const { queue, random } = this.world;
     const replica = this.choose();
     let isOver = false;
-    const settle = (answered: Answered<unknown> | null): void => {
+    const settle = (answered: Outcome<unknown> | null): void => {
       if (isOver) return;
       isOver = true;
       if (answered !== null && this.settled(call, answered)) return state.then(call);
@@ -137,7 +136,7 @@ class Client {
   private serve(
     replica: ClusterReplica,
     asked: ClientRequest,
-    answer: (answered: Answered<unknown>) => void,
+    answer: (answered: Outcome<unknown>) => void,
   ): void {
     const { planted, conditions, openCalls } = this.world;
     const promised = openCalls.expect(replica, asked.kind, answer);
@@ -165,7 +164,7 @@ class Client {
   }
 
   /** True if this answer completes the call. */
-  private settled(call: Call, answered: Answered<unknown>): boolean {
+  private settled(call: Call, answered: Outcome<unknown>): boolean {
     const { answers } = this.world;
     if (!answered.ok && asksForRetry(answered.refusal)) return false;
     switch (call.asked.kind) {

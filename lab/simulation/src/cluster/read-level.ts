@@ -1,6 +1,6 @@
 // The consistency levels of reads, and how a simulated replica serves them.
-import type { Answer, Answered, ReplicaCore } from '@skein/replica';
-import type { RangeReply, RangeRequest, Store } from '@skein/store';
+import type { Answer, ReplicaCore } from '@skein/replica';
+import type { Outcome, RangeReply, RangeRequest, Store } from '@skein/store';
 
 export type ReadLevel = 'linearizable' | 'lease' | 'bounded' | 'stale';
 
@@ -16,12 +16,12 @@ export function readAt(
   answer: Answer<RangeReply>,
 ): void {
   const { level, range, maxStalenessMs } = question;
-  const look = (allowed: Answered<unknown>): void =>
+  const look = (allowed: Outcome<unknown>): void =>
     answer(allowed.ok ? rangeOf(core.store, range) : allowed);
   if (level === 'bounded') core.read(level, { maxStalenessMs }, look);
   else core.read(level, {}, look);
 }
 
-export function rangeOf(store: Store, range: RangeRequest): Answered<RangeReply> {
+export function rangeOf(store: Store, range: RangeRequest): Outcome<RangeReply> {
   return store.range(range);
 }

@@ -3,6 +3,7 @@
 
 import {
   LeaseDeadlines,
+  refuse,
   type LeaseRecord,
   type LeaseTimeToLive,
   type Outcome,
@@ -13,7 +14,7 @@ import {
   type StoreRequest,
 } from '@skein/store';
 import type { Confirmation } from './read-rounds';
-import { refused, type Answer, type Answered, type ReplicaFact } from './types';
+import { type Answer, type ReplicaFact } from './types';
 
 export interface LeaderTasksPorts {
   store(): Store;
@@ -110,7 +111,7 @@ export class LeaderTasks {
     });
   }
 
-  private renew(lease: string, askedAt: number): Answered<{ lease: string; ttlMs: number }> {
+  private renew(lease: string, askedAt: number): Outcome<{ lease: string; ttlMs: number }> {
     const ttlMs = this.deadlines.renew(lease, askedAt);
     if (ttlMs !== undefined) return { ok: true, reply: { lease, ttlMs } };
     return noSuchLease(lease);
@@ -242,8 +243,8 @@ export class LeaderTasks {
   }
 }
 
-const noLongerLeads = refused('not_leader', 'Replica is no longer the leader');
+const noLongerLeads = refuse('not_leader', 'Replica is no longer the leader');
 
-function noSuchLease(lease: string): ReturnType<typeof refused> {
-  return refused('lease_not_found', 'Lease not found', { facts: { lease } });
+function noSuchLease(lease: string): ReturnType<typeof refuse> {
+  return refuse('lease_not_found', 'Lease not found', { facts: { lease } });
 }

@@ -1,6 +1,7 @@
 // Membership changes on the leader: determines the target configuration, proposes it and answers when it is
 // committed. New voters first catch up as learners. Raft decides which changes are safe.
 
+import type { changeMembersContract, ParsedRequestOf } from '@skein/contracts';
 import type {
   Configuration,
   ConfigurationChange,
@@ -9,17 +10,11 @@ import type {
   ProposalOutcome,
   RaftStatus,
 } from '@skein/raft';
+import { refuse, type Outcome } from '@skein/store';
 import { orphanTimeoutMs } from './proposals';
-import { refused, type Answer } from './types';
+import { type Answer } from './types';
 
-export interface MemberChange {
-  readonly id: NodeId;
-  /** `add` adds a learner, or with `learner: false` a voter once it has caught up. */
-  readonly action: 'add' | 'promote' | 'demote' | 'remove';
-  readonly learner?: boolean;
-  /** The change is refused if RaftStatus.configurationIndex differs. */
-  readonly expectedIndex?: number;
-}
+export type MemberChange = ParsedRequestOf<typeof changeMembersContract>;
 
 export interface MembersReply {
   readonly configuration: Configuration;
@@ -41,7 +36,6 @@ interface Pending {
   until: number;
   /** Raft's response to the last proposal. Absent if none is pending. */
   proposed?: { index: number; term: number } | undefined;
-  outcome?: ProposalOutcome | undefined;
 }
 
 export class Members {
@@ -58,20 +52,20 @@ export class Members {
 
   change(change: MemberChange, answer: Answer<MembersReply>): void {
     if (this.pending !== undefined) {
-      return answer(refused('change_in_progress', 'Another membership change is in progress'));
+      return answer(refuse('change_in_progress', 'Another membership change is in progress'));
     }
     const status = this.ports.status();
     if (status.role !== 'leader') {
-      return answer(refused('not_leader', 'Replica is not the leader'));
+      return answer(refuse('not_leader', 'Replica is not the leader'));
     }
     const { expectedIndex } = change;
     if (expectedIndex !== undefined && expectedIndex !== status.configurationIndex) {
       const facts = { configurationIndex: status.configurationIndex };
-      return answer(refused('configuration_changed', 'Cluster members have changed', { facts }));
+      return answer(refuse('configuration_changed', 'Cluster members have changed', { facts }));
     }
     if (!canFind(status.configuration, change)) {
       const facts = { id: change.id };
-      return answer(refused('member_not_found', 'Member not found', { field: 'id', facts }));
+      return answer(refuse('member_not_found', 'Member not found', { field: 'id', facts }));
     }
     if (change.action === 'add' && change.learner === false) this.promotions.add(change.id);
     else this.promotions.delete(change.id);
@@ -90,7 +84,7 @@ export class Members {
     if (entry.index === pending.proposed.index && entry.term !== pending.proposed.term) {
       return this.finish(
         pending,
-        refused('not_leader', 'Membership change was discarded by a new leader'),
+        refuse('not_leader', 'Membership change was discarded by a new leader'),
       );
     }
     // The configuration is joint: the entry that leaves it follows.
@@ -168,20 +162,20 @@ export class Members {
       const matchIndex = peers.find((peer) => peer.id === id)?.matchIndex ?? 0;
       const facts = { matchIndex, lastIndex };
       const message = 'The learner is still catching up; it becomes a voter when it has';
-      return this.finish(pending, refused('learner_behind', message, { facts }));
+      return this.finish(pending, refuse('learner_behind', message, { facts }));
     }
-    this.finish(pending, refused('deadline_exceeded', 'Membership change is not committed yet'));
+    this.finish(pending, refuse('deadline_exceeded', 'Membership change is not committed yet'));
   }
 
-  private finish(pending: Pending, answered: Parameters<Answer<MembersReply>>[0]): void {
+  private finish(pending: Pending, answered: Outcome<MembersReply>): void {
     this.pending = undefined;
     pending.answer(answered);
   }
 }
 
-function leadershipGone(outcome: 'not done' | 'unknown'): ReturnType<typeof refused> {
+function leadershipGone(outcome: 'not done' | 'unknown'): ReturnType<typeof refuse> {
   const message = 'Leadership was lost during the membership change';
-  return refused('unavailable', message, { facts: { outcome } });
+  return refuse('unavailable', message, { facts: { outcome } });
 }
 
 function canFind(configuration: Configuration, { action, id }: MemberChange): boolean {
@@ -221,16 +215,16 @@ function wantedBy(
 
 function refusalOf(
   code: Extract<ProposalOutcome, { accepted: false }>['code'] | 'unavailable',
-): ReturnType<typeof refused> {
+): ReturnType<typeof refuse> {
   switch (code) {
     case 'transferring':
     case 'overloaded':
     case 'unavailable':
-      return refused('unavailable', 'Members cannot be changed right now');
+      return refuse('unavailable', 'Members cannot be changed right now');
     case 'too_large':
-      return refused('invalid_configuration', 'Cluster configuration is too large');
+      return refuse('invalid_configuration', 'Cluster configuration is too large');
     default:
-      return refused(code, memberMessages[code]);
+      return refuse(code, memberMessages[code]);
   }
 }
 

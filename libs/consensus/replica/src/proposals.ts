@@ -5,12 +5,14 @@ import type { LogEntry, Proposal, ProposalOutcome } from '@skein/raft';
 import {
   decodeCommand,
   encodeCommandOf,
+  refuse,
   type Outcome,
+  type Refusal,
   type StoreCommand,
   type StoreReply,
   type StoreRequest,
 } from '@skein/store';
-import { refused, type Answer, type ReplicaRefusal } from './types';
+import { type Answer } from './types';
 
 /** Log entries in progress at once. Further requests are collected and share the next entry. */
 const maxEntriesInFlight = 2;
@@ -75,7 +77,7 @@ export class Proposals {
     const isFull = this.waitingCharacters + text.length > maxWaitingCharacters;
     if (isFull || this.waiting.length >= maxWaitingRequests) {
       const facts = { waiting: this.waiting.length };
-      answer(refused('overloaded', 'Too many pending writes', { facts }));
+      answer(refuse('overloaded', 'Too many pending writes', { facts }));
       return;
     }
     this.waitingCharacters += text.length;
@@ -117,7 +119,7 @@ export class Proposals {
    */
   leadershipLost(nowMs: number): void {
     for (const { answer } of this.takeWaiting(this.waiting.length)) {
-      answer(refused('not_leader', 'Replica is no longer the leader'));
+      answer(refuse('not_leader', 'Replica is no longer the leader'));
     }
     const left = this.byIndex;
     this.byIndex = new Map();
@@ -195,7 +197,7 @@ export class Proposals {
   }
 }
 
-const replaced = refused('not_leader', 'Write was discarded by a new leader');
+const replaced = refuse('not_leader', 'Write was discarded by a new leader');
 
 function answerUnknown({ waiting }: InFlight): void {
   for (const { request, answer } of waiting) {
@@ -207,7 +209,7 @@ function answerUnknown({ waiting }: InFlight): void {
  * Clients that number their requests can safely repeat them. For others, a repetition might execute the request
  * twice.
  */
-function unknownOutcome(request: StoreRequest): ReplicaRefusal {
+function unknownOutcome(request: StoreRequest): Refusal {
   const isRepeatable = 'once' in request && request.once !== undefined;
   return {
     code: isRepeatable ? 'unavailable' : 'unknown_outcome',
@@ -216,7 +218,7 @@ function unknownOutcome(request: StoreRequest): ReplicaRefusal {
   };
 }
 
-function refusalFor(code: Extract<ProposalOutcome, { accepted: false }>['code']): ReplicaRefusal {
+function refusalFor(code: Extract<ProposalOutcome, { accepted: false }>['code']): Refusal {
   switch (code) {
     case 'not_leader':
       return { code, message: 'Replica is not the leader' };

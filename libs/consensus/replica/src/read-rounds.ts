@@ -3,7 +3,8 @@
 // share the next one.
 
 import type { ReadOutcome } from '@skein/raft';
-import { refused, type Answer, type Answered } from './types';
+import { refuse, type Outcome } from '@skein/store';
+import { type Answer } from './types';
 
 /** The state includes everything that was committed at `asOfMs` (monotonic). */
 export interface Confirmation {
@@ -83,7 +84,7 @@ export class ReadRounds {
         maxStalenessMs,
         stalenessMs: Number.isFinite(stalenessMs) ? stalenessMs : null,
       };
-      answer(refused('too_stale', 'Replica data is older than allowed', { facts }));
+      answer(refuse('too_stale', 'Replica data is older than allowed', { facts }));
     });
   }
 
@@ -98,7 +99,7 @@ export class ReadRounds {
       this.applied();
     } else {
       const code = outcome.code === 'no_leader' ? 'no_leader' : 'not_leader';
-      answerAll(round.readers, refused(code, 'Leadership is being transferred'));
+      answerAll(round.readers, refuse(code, 'Leadership is being transferred'));
     }
     if (this.waiting.length > 0) this.ports.defer();
   }
@@ -125,7 +126,7 @@ export class ReadRounds {
     const left = [...readers, ...this.waitingForLease];
     this.waiting = [];
     this.waitingForLease = [];
-    answerAll(left, refused('unavailable', 'Replica has stopped'));
+    answerAll(left, refuse('unavailable', 'Replica has stopped'));
   }
 
   flush(): void {
@@ -150,11 +151,11 @@ export class ReadRounds {
   }
 }
 
-const stillReplaying = refused('unavailable', 'Replica is still replaying its log');
+const stillReplaying = refuse('unavailable', 'Replica is still replaying its log');
 
 function answerAll(
   readers: readonly Answer<Confirmation>[],
-  answered: Answered<Confirmation>,
+  answered: Outcome<Confirmation>,
 ): void {
   for (const answer of readers) answer(answered);
 }

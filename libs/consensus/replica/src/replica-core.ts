@@ -19,6 +19,7 @@ import {
 } from '@skein/raft';
 import {
   pausedQuotaBytes,
+  refuse,
   requestFault,
   type LeaseTimeToLive,
   type Store,
@@ -40,7 +41,6 @@ import {
 import { startTask } from './snapshots';
 import { StepLoop } from './step-loop';
 import {
-  refused,
   type Answer,
   type MemberStanding,
   type ReplicaListener,
@@ -444,10 +444,10 @@ export class ReplicaCore {
 /** Proposals that the core makes itself have negative ids. */
 const forcedId = -1;
 /** The next leader may have received the same request. */
-const takesNoPart = refused('unavailable', 'Replica has stopped', {
+const takesNoPart = refuse('unavailable', 'Replica has stopped', {
   facts: { outcome: 'unknown' },
 });
-const paused = refused('overloaded', 'Changes are paused while the store is copied');
+const paused = refuse('overloaded', 'Changes are paused while the store is copied');
 const userChanges: ReadonlySet<StoreRequest['type']> = new Set([
   ...(['put', 'delete', 'txn', 'grantLease', 'revokeLease'] as const),
 ]);

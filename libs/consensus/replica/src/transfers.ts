@@ -1,7 +1,8 @@
 // Pending leadership transfers. They are answered when another replica leads, or after a timeout.
 
 import type { NodeId, RaftStatus, TransferOutcome } from '@skein/raft';
-import { refused, type Answer, type ReplicaRefusalCode, type TransferReply } from './types';
+import { refuse, type Refusal } from '@skein/store';
+import { type Answer, type TransferReply } from './types';
 
 /** How long the successor may take to become leader. */
 export const transferTimeoutMs = 2_000;
@@ -33,10 +34,10 @@ export class Transfers {
     }
     const reason = outcome?.code ?? 'not_leader';
     const [code, message] = this.refusal(reason, to);
-    answer(refused(code, message, { facts: { reason, to } }));
+    answer(refuse(code, message, { facts: { reason, to } }));
   }
 
-  private refusal(reason: Reason, to: NodeId | null): [ReplicaRefusalCode, string] {
+  private refusal(reason: Reason, to: NodeId | null): [Refusal['code'], string] {
     switch (reason) {
       case 'already_leader':
         return ['already_leader', `'${this.id}' is already the leader`];
@@ -63,7 +64,7 @@ export class Transfers {
         return false;
       }
       if (nowMs <= until) return true;
-      answer(refused('deadline_exceeded', 'Leadership transfer timed out'));
+      answer(refuse('deadline_exceeded', 'Leadership transfer timed out'));
       return false;
     });
   }

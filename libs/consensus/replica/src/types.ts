@@ -1,5 +1,6 @@
 // The interfaces of a replica: its ports to log, peers and clock, its events and its errors.
 
+import type { ReplyOf, transferLeadershipContract } from '@skein/contracts';
 import type {
   Configuration,
   Envelope,
@@ -10,49 +11,11 @@ import type {
   SnapshotHeader,
   SnapshotTask,
 } from '@skein/raft';
-import type { Refusal, SnapshotSource, Store } from '@skein/store';
+import type { Outcome, SnapshotSource, Store } from '@skein/store';
 import type { Origin } from './origin';
 
-/** Why a replica refused a request. The codes are in the list of error codes. */
-export type ReplicaRefusalCode =
-  | 'not_leader'
-  | 'no_leader'
-  | 'overloaded'
-  | 'payload_too_large'
-  | 'unavailable'
-  | 'unknown_outcome'
-  | 'deadline_exceeded'
-  | 'invalid_request'
-  | 'lease_not_found'
-  | 'too_stale'
-  | 'member_not_found'
-  | 'change_in_progress'
-  | 'configuration_changed'
-  | 'term_not_opened'
-  | 'invalid_configuration'
-  | 'learner_behind'
-  | 'already_leader'
-  | 'no_successor'
-  | 'recovering'
-  | 'internal';
-
-export type ReplicaRefusal = Refusal<ReplicaRefusalCode>;
-
-/** The result of a request: a reply, an error of the store, or a refusal by the replica. */
-export type Answered<Reply> =
-  | { readonly ok: true; readonly reply: Reply }
-  | { readonly ok: false; readonly refusal: Refusal | ReplicaRefusal };
-
 /** Called once, possibly before the call returns. Must not throw. */
-export type Answer<Reply> = (answered: Answered<Reply>) => void;
-
-export function refused(
-  code: ReplicaRefusalCode,
-  message: string,
-  rest: { field?: string; facts?: Readonly<Record<string, unknown>> } = {},
-): { readonly ok: false; readonly refusal: ReplicaRefusal } {
-  return { ok: false, refusal: { code, message, ...rest } };
-}
+export type Answer<Reply> = (answered: Outcome<Reply>) => void;
 
 export interface ReplicaClock {
   /** Monotonic milliseconds; only differences are meaningful. */
@@ -187,8 +150,4 @@ export type ReplicaFact =
       readonly hashes: Readonly<Record<NodeId, string>>;
     };
 
-export interface TransferReply {
-  readonly from: NodeId;
-  readonly to: NodeId;
-  readonly term: number;
-}
+export type TransferReply = ReplyOf<typeof transferLeadershipContract>;

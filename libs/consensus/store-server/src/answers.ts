@@ -1,19 +1,14 @@
 // Turns the replica's callbacks into promises, and its refusals into SkeinErrors.
 
-import {
-  SkeinError,
-  type ErrorCode,
-  type rangeContract,
-  type ParsedRequestOf,
-} from '@skein/contracts';
-import type { Answer, Answered, ReplicaCore } from '@skein/replica';
+import { SkeinError, type rangeContract, type ParsedRequestOf } from '@skein/contracts';
+import type { Answer, ReplicaCore } from '@skein/replica';
 import type { RangeReply, ReplyByType, StoreRequest } from '@skein/store';
 
 export function answerOf<Reply>(ask: (answer: Answer<Reply>) => void): Promise<Reply> {
   return new Promise((resolve, reject) => {
     ask((answered) => {
       if (answered.ok) resolve(answered.reply);
-      else reject(errorOf(answered.refusal));
+      else reject(SkeinError.fromBody(answered.refusal));
     });
   });
 }
@@ -40,16 +35,4 @@ export function write<R extends StoreRequest>(
   request: R,
 ): Promise<ReplyByType[R['type']]> {
   return answerOf((answer) => core.submit(request, answer as Parameters<typeof core.submit>[1]));
-}
-
-export function replyOf<Reply>(answered: Answered<Reply>): Reply {
-  if (answered.ok) return answered.reply;
-  throw errorOf(answered.refusal);
-}
-
-type AnyRefusal = Extract<Answered<never>, { ok: false }>['refusal'];
-
-function errorOf({ code, message, ...rest }: AnyRefusal): SkeinError {
-  const known: ErrorCode = code;
-  return new SkeinError(known, message, rest);
 }

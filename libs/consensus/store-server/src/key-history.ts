@@ -9,8 +9,7 @@ import {
   type ReplyOf,
   type RevisionEvents,
 } from '@skein/contracts';
-import { maxReplyBytes, spanOf, type Store } from '@skein/store';
-import { replyOf } from './answers';
+import { maxReplyBytes, replyOrThrow, spanOf, type Store } from '@skein/store';
 
 type HistoryRequest = ParsedRequestOf<typeof historyContract>;
 type HistoryReply = ReplyOf<typeof historyContract>;
@@ -28,7 +27,7 @@ export function historyOf(store: Store, request: HistoryRequest): HistoryReply {
   let bytes = 0;
   while (from <= revision && revisions.length < limit) {
     const query = { from, span: spanOf(span), limit: stride, maxCharacters: maxReplyBytes };
-    const slice = replyOf(store.eventsSince({ ...query, previous: previous === true }));
+    const slice = replyOrThrow(store.eventsSince({ ...query, previous: previous === true }));
     for (const whole of slice.revisions) {
       const skipped = whole.revision === start ? fromEvent : 0;
       const entry = { ...whole, events: whole.events.slice(skipped) };

@@ -1,7 +1,13 @@
 // The leader's watches: which client watches which keys, and up to which revision it has received events. A watch
 // that its client stops renewing is closed.
 
-import { SkeinError, subjectPrefix, type WatchMessage } from '@skein/contracts';
+import {
+  SkeinError,
+  subjectPrefix,
+  type ParsedRequestOf,
+  type watchContract,
+  type WatchMessage,
+} from '@skein/contracts';
 import {
   charactersOf,
   spanOf,
@@ -9,7 +15,6 @@ import {
   type KeyValue,
   type RevisionEvents,
   type Span,
-  type SpanRequest,
   type Store,
   type StoreEvent,
 } from '@skein/store';
@@ -52,14 +57,7 @@ const maxPartBytes = 960 * 1024;
  */
 const deliverPattern = new RegExp(`^${subjectPrefix.replaceAll('.', '\\.')}\\.watch(\\.[-\\w]+)+$`);
 
-export interface WatchOpening extends SpanRequest {
-  readonly watch: string;
-  readonly fromRevision?: number | undefined;
-  readonly deliver: string;
-  readonly previous?: boolean | undefined;
-  /** Kinds of events to leave out. */
-  readonly filters?: readonly EventFilter[] | undefined;
-}
+export type WatchOpening = ParsedRequestOf<typeof watchContract>;
 
 interface Watch {
   readonly id: string;
@@ -215,7 +213,7 @@ export class Watches {
       previous,
       limit: this.limits.revisionsPerMessage,
       maxCharacters: maxCharactersPerLook,
-      ...(filters === undefined ? {} : { filters }),
+      filters,
     });
     if (!outcome.ok) return undefined;
     watch.next = outcome.reply.through + 1;

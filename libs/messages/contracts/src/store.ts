@@ -13,6 +13,7 @@ export const keySchema = z.string().max(maxKeyBytes);
 const valueSchema = z.string().max(maxValueBytes);
 export const leaseIdSchema = z.string().min(1).max(64);
 
+/** One key as of one revision. `version` 0 and an empty value mark a deletion. */
 export const keyValueSchema = z.object({
   key: z.string(),
   value: z.string(),
@@ -56,6 +57,7 @@ export const rangeShape = {
       order: z.enum(['ascending', 'descending']),
     })
     .optional(),
+  /** Inclusive bounds; 0 or absent: none. They select keys but don't change `count`. */
   minModRevision: revisionSchema.optional(),
   maxModRevision: revisionSchema.optional(),
   minCreateRevision: revisionSchema.optional(),

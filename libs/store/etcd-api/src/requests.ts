@@ -26,13 +26,17 @@ import {
   valueBytes,
   valueText,
 } from '@skein/etcd-protocol';
+import {
+  comparing,
+  type DeleteOperation,
+  type PutOperation,
+  type RangeOperation,
+  type TransactionOperation,
+  type TransactionReply,
+} from '@skein/store';
 import { etcdErrors } from './errors';
 import { keyText, leaseName, leaseNumber, spanText } from './text';
 
-type RangeOperation = Extract<Operation, { type: 'range' }>;
-type PutOperation = Extract<Operation, { type: 'put' }>;
-type DeleteOperation = Extract<Operation, { type: 'delete' }>;
-type TransactionOperation = Extract<Operation, { type: 'txn' }>;
 export type RangeResult = Extract<OperationResult, { type: 'range' }>;
 
 /** The store takes at most this limit. Higher ones are applied here. */
@@ -59,9 +63,6 @@ export function keyValueOf(stored: KeyValue): EtcdKeyValue {
     lease: leaseNumber(kv.lease),
   };
 }
-
-const previousOf = (kv: KeyValue | undefined): EtcdKeyValue | undefined =>
-  kv === undefined ? undefined : keyValueOf(kv);
 
 /** Throws for a revision that the store cannot have reached. */
 export function revisionNumber(revision: bigint): number {
@@ -98,6 +99,7 @@ export function rangeOperation(request: RangeRequest): RangeOperation {
   const { key, rangeEnd, limit, sortOrder, sortTarget, keysOnly, countOnly } = request;
   const sortsLater = isSortedAfterLimit(request);
   const isSorted = !sortsLater && (sortOrder !== SortOrder.NONE || sortTarget !== SortTarget.KEY);
+  const order = sortOrder === SortOrder.DESCEND ? 'descending' : 'ascending';
   const storeLimit = Number(limit) + (sortsLater ? 1 : 0);
   const [minMod, maxMod, minCreate, maxCreate] = [
     request.minModRevision,
@@ -114,15 +116,7 @@ export function rangeOperation(request: RangeRequest): RangeOperation {
     ...(limit > 0n && storeLimit <= maxStoreLimit ? { limit: storeLimit } : {}),
     ...(keysOnly && !sortsLater ? { keysOnly } : {}),
     ...(countOnly || isEmpty ? { countOnly: true } : {}),
-    ...(isSorted
-      ? {
-          sort: {
-            by: sortFields[sortTarget],
-            order:
-              sortOrder === SortOrder.DESCEND ? ('descending' as const) : ('ascending' as const),
-          },
-        }
-      : {}),
+    ...(isSorted ? { sort: { by: sortFields[sortTarget], order } } : {}),
     ...(minMod > 0 ? { minModRevision: minMod } : {}),
     ...(maxMod > 0 ? { maxModRevision: maxMod } : {}),
     ...(minCreate > 0 ? { minCreateRevision: minCreate } : {}),
@@ -139,7 +133,7 @@ export function rangeAnswer(
   let found = kvs;
   if (isSortedAfterLimit(request)) {
     const by = sortFields[request.sortTarget];
-    found = [...kvs].sort((one, other) => (one[by] < other[by] ? -1 : one[by] > other[by] ? 1 : 0));
+    found = kvs.toSorted(comparing({ by, order: 'ascending' }));
     if (request.keysOnly) found = found.map((kv) => ({ ...kv, value: '' }));
   }
   return {
@@ -242,11 +236,7 @@ export const changes = (result: OperationResult): boolean =>
 /** The responses of a transaction that ended at `revision`. */
 export function transactionResponses(
   request: TxnRequest,
-  {
-    succeeded,
-    results,
-    revision,
-  }: { succeeded: boolean; results: readonly OperationResult[]; revision: number },
+  { succeeded, results, revision }: TransactionReply,
 ): ResponseOp[] {
   const before = results.some(changes) ? revision - 1 : revision;
   let hasWritten = false;
@@ -267,7 +257,9 @@ export function transactionResponses(
       const header = headerAt(hasWritten ? before + 1 : before);
       switch (result.type) {
         case 'put':
-          return { responsePut: { header, prevKv: previousOf(result.previous) } };
+          return {
+            responsePut: { header, prevKv: result.previous && keyValueOf(result.previous) },
+          };
         case 'delete': {
           const { deleted, previous = [] } = result;
           const prevKvs = previous.map(keyValueOf);

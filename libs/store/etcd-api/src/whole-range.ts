@@ -2,6 +2,7 @@
 
 import type { KeyValue, ReplyOf, RequestOf, rangeContract } from '@skein/contracts';
 import { RangeRequest_SortOrder as SortOrder, type RangeRequest } from '@skein/etcd-protocol';
+import { comparing, passes } from '@skein/store';
 import { hasFilters, rangeOperation, type RangeResult } from './requests';
 
 export type Read = (
@@ -41,36 +42,12 @@ export async function wholeRange(
     more = page.more && !(isPlain && found.length > limit);
     key = `${found.at(-1)?.key}\0`;
   }
-  const selected = isPlain
-    ? found
-    : sorted(
-        found.filter((kv) => passes(kv, asked)),
-        sort,
-      );
+  const selected = found.filter((kv) => passes(kv, asked));
+  if (!isPlain && sort !== undefined) selected.sort(comparing(sort));
   return {
     type: 'range',
     kvs: selected.slice(0, limit).map((kv) => (keysOnly === true ? { ...kv, value: '' } : kv)),
     count: count ?? 0,
     more: selected.length > limit,
   };
-}
-
-type Asked = Omit<ReturnType<typeof rangeOperation>, 'type' | 'key'>;
-
-function passes({ modRevision, createRevision }: KeyValue, asked: Asked): boolean {
-  const { minModRevision = 0, maxModRevision = Infinity } = asked;
-  const { minCreateRevision = 0, maxCreateRevision = Infinity } = asked;
-  return (
-    modRevision >= minModRevision &&
-    modRevision <= maxModRevision &&
-    createRevision >= minCreateRevision &&
-    createRevision <= maxCreateRevision
-  );
-}
-
-function sorted(kvs: KeyValue[], sort: Asked['sort']): KeyValue[] {
-  if (sort === undefined) return kvs;
-  const { by, order } = sort;
-  const sign = order === 'ascending' ? 1 : -1;
-  return kvs.sort((one, other) => (one[by] < other[by] ? -sign : one[by] > other[by] ? sign : 0));
 }

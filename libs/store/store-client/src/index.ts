@@ -4,7 +4,7 @@ export * from './store';
 export { Activation, replicaOf } from './activation';
 export { commitAuthored } from './authored';
 export { StoreClient, type StoreMessenger } from './store-client';
-export { createMemoryStore } from './memory-store';
+export { InMemoryStore } from './memory-store';
 export { UserRequests } from './user-requests';
 export { WatchReader, type WatchUpdate } from './watch-reader';
 export { parseValue, readAll } from './read-all';

@@ -2,7 +2,7 @@
 
 import { expect, it } from '@jest/globals';
 import type { Operation } from '@skein/contracts';
-import { createMemoryStore } from './memory-store';
+import { createMemoryStore } from '../test/memory-store';
 import { readResults } from './lost-results';
 
 const put = (key: string): Operation => ({ type: 'put', key, value: 'new', previous: true });

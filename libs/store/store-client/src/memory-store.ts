@@ -1,10 +1,11 @@
-// The store in memory, for rehearsals of plans and for unit tests: the same state machine, with
-// immediate commits. It has no clock: a lease expires only by `expireLease`.
+// The store in memory, for rehearsals of plans: the same state machine, with immediate commits. It
+// has no clock, so no lease expires.
 
 import { maxOperations, SkeinError } from '@skein/contracts';
 import {
   createStore,
   newestProtocol,
+  replyOrThrow,
   spanOf,
   type Outcome,
   type ReplyByType,
@@ -13,45 +14,19 @@ import {
 } from '@skein/store';
 import type { Store, Watch, WatchRequest } from './store';
 
-export interface MemoryStore extends Store {
-  /** Expires a lease. */
-  expireLease(lease: string): void;
-  compact(revision: number): void;
-  /** Every call throws `unavailable` while this is set. */
-  isUnavailable: boolean;
-  readonly revision: number;
-}
-
-/** `now` returns the time of each commit in milliseconds since the epoch. Default: the number of commits. */
-export function createMemoryStore(options: { now?: () => number } = {}): MemoryStore {
-  return new InMemory(options.now);
-}
-
-/** Returns the reply, or throws the state machine's refusal as the error that callers get. */
-export function replyOrThrow<Reply>(outcome: Outcome<Reply>): Reply {
-  if (outcome.ok) return outcome.reply;
-  const { code, message, ...rest } = outcome.refusal;
-  throw new SkeinError(code, message, rest);
-}
-
-class InMemory implements MemoryStore {
-  isUnavailable = false;
+export class InMemoryStore implements Store {
   readonly maxOperations = maxOperations;
-  private readonly core: StoreCore = createStore({ protocolVersion: newestProtocol });
+  protected readonly core: StoreCore = createStore({ protocolVersion: newestProtocol });
   private readonly watches = new Set<MemoryWatch>();
 
+  /** `now` returns the time of each commit. Default: the number of commits. */
   constructor(private readonly now: () => number = () => this.core.status.appliedIndex) {}
-
-  get revision(): number {
-    return this.core.status.revision;
-  }
 
   async get(key: string) {
     return (await this.range({ key })).kvs[0];
   }
 
   async range({ consistency: _, ...request }: Parameters<Store['range']>[0]) {
-    this.assertAvailable();
     return replyOrThrow(this.core.range(request));
   }
 
@@ -72,7 +47,6 @@ class InMemory implements MemoryStore {
   }
 
   async keepAlive(lease: string) {
-    this.assertAvailable();
     const found = this.core.lease(lease);
     if (found === undefined) throw new SkeinError('lease_not_found', 'Lease not found');
     return { lease, ttlMs: found.ttlMs };
@@ -83,7 +57,6 @@ class InMemory implements MemoryStore {
   }
 
   async leases() {
-    this.assertAvailable();
     const leases = this.core.leases().map((each) => ({ ...each, remainingMs: each.ttlMs }));
     return { leases };
   }
@@ -95,24 +68,11 @@ class InMemory implements MemoryStore {
     return watch;
   }
 
-  expireLease(lease: string): void {
-    this.commit({ type: 'expireLease', lease });
-  }
-
-  compact(revision: number): void {
-    this.commit({ type: 'compact', revision });
-  }
-
-  private commit<R extends StoreRequest>(request: R): ReplyByType[R['type']] {
-    this.assertAvailable();
+  protected commit<R extends StoreRequest>(request: R): ReplyByType[R['type']] {
     const { appliedIndex } = this.core.status;
     const [outcome] = this.core.apply(appliedIndex + 1, { at: this.now(), requests: [request] });
     for (const watch of this.watches) watch.schedule();
     return replyOrThrow(outcome as Outcome<ReplyByType[R['type']]>);
-  }
-
-  private assertAvailable(): void {
-    if (this.isUnavailable) throw new SkeinError('unavailable', 'The store does not answer');
   }
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
-import { createMemoryStore } from './memory-store';
+import { createMemoryStore } from '../test/memory-store';
 import { readAll } from './read-all';
 import type { RangeRequest } from './store';
 

@@ -4,7 +4,8 @@ import { describe, expect, it } from '@jest/globals';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
-import { callWithRetry, LeaderSignal, maxWritesInFlight, type Once, OnceNumbers } from './retry';
+import type { Once } from '@skein/store';
+import { callWithRetry, LeaderSignal, maxWritesInFlight, OnceNumbers } from './retry';
 
 const error = (code: ErrorCode, facts = {}) => new SkeinError(code, code, { facts });
 

@@ -1,16 +1,10 @@
 // Repeats a call until it is answered or times out. Each write has a number by which the store recognizes repetitions, so it is executed at
 // most once.
 
-import {
-  asksForRetry,
-  leavesOpen,
-  SkeinError,
-  withRetry,
-  type putContract,
-  type RequestOf,
-} from '@skein/contracts';
+import { asksForRetry, leavesOpen, SkeinError, withRetry } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
 import type { Time } from '@skein/basics';
+import type { Once } from '@skein/store';
 
 /** Time limit of an attempt. Its server may have failed, so the call is then repeated. */
 export const attemptTimeoutMs = 1_500;
@@ -111,9 +105,6 @@ function timedOut(last: SkeinError, isOutcomeUnknown: boolean): SkeinError {
   const message = `${reason}: the outcome of the write is unknown`;
   return new SkeinError('unknown_outcome', message, { cause: last });
 }
-
-/** The number of a write. All writes below `settledBelow` are answered, so the store can drop their answers. */
-export type Once = NonNullable<RequestOf<typeof putContract>['once']>;
 
 /** Below the number of answers that the store keeps for each client. */
 export const maxWritesInFlight = 512;

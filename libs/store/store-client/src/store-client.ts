@@ -30,8 +30,9 @@ import {
 } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
+import type { Once } from '@skein/store';
 import { Batcher, type BatcherPorts } from './batcher';
-import { callWithRetry, LeaderSignal, OnceNumbers, type Once } from './retry';
+import { callWithRetry, LeaderSignal, OnceNumbers, type RetriedCall } from './retry';
 import type {
   CallOptions,
   DeleteRequest,
@@ -117,19 +118,19 @@ export class StoreClient implements Store {
   }
 
   range(request: RangeRequest, options: CallOptions = {}) {
-    return this.batchable('range', request, this.deadlineOf(options), options, false);
+    return this.batchable('range', request, this.deadlineOf(options), options);
   }
 
   put(request: PutRequest, options?: CallOptions) {
-    return this.batchableWrite('put', (once) => ({ ...request, once }), options);
+    return this.batchableWrite('put', request, options);
   }
 
   delete(request: DeleteRequest, options?: CallOptions) {
-    return this.batchableWrite('delete', (once) => ({ ...request, once }), options);
+    return this.batchableWrite('delete', request, options);
   }
 
   txn(request: TransactionRequest, options?: CallOptions) {
-    return this.batchableWrite('txn', (once) => ({ ...request, once }), options);
+    return this.batchableWrite('txn', request, options);
   }
 
   grantLease(request: GrantLeaseRequest, options?: CallOptions) {
@@ -141,7 +142,7 @@ export class StoreClient implements Store {
   }
 
   keepAlive(lease: string, options?: CallOptions) {
-    return this.read(keepAliveContract, { lease }, options);
+    return this.ask(keepAliveContract, { lease }, options);
   }
 
   revokeLease(lease: string, options?: CallOptions) {
@@ -149,7 +150,7 @@ export class StoreClient implements Store {
   }
 
   leases(options?: CallOptions) {
-    return this.read(leasesContract, {}, options);
+    return this.ask(leasesContract, {}, options);
   }
 
   /** A user's write, which the store treats differently from Skein's own. */
@@ -158,30 +159,21 @@ export class StoreClient implements Store {
     request: RequestOf<C>,
     options: RequestOptions,
   ): Promise<ReplyOf<C>> {
-    return this.once.run((once) =>
-      callWithRetry({
-        send: (deadline) =>
-          this.messenger.request(
-            contract,
-            { ...request, once },
-            { ...options, timeoutMs: undefined, deadline, forUser: true },
-          ),
-        deadline: this.deadlineOf(options),
-        signal: this.signal,
-        isWrite: true,
-        time: this.time,
-        random: this.random,
-      }),
-    );
+    const sent = { ...options, timeoutMs: undefined, forUser: true };
+    return this.once.run((once) => {
+      const send = (deadline: Deadline) =>
+        this.messenger.request(contract, { ...request, once }, { ...sent, deadline });
+      return this.retry(send, this.deadlineOf(options), true);
+    });
   }
 
   /** Any other request to the leader that may be repeated. */
   ask<C extends Contract>(
     contract: C,
     request: RequestOf<C>,
-    options?: CallOptions,
+    options: CallOptions = {},
   ): Promise<ReplyOf<C>> {
-    return this.read(contract, request, options);
+    return this.retry(this.sender(contract, request, options), this.deadlineOf(options), false);
   }
 
   watch(request: WatchRequest): Watch {
@@ -193,7 +185,7 @@ export class StoreClient implements Store {
       signal: this.signal,
       id,
       deliver: `${subjectPrefix}.watch.${this.clientId}.${this.watchCount}`,
-      open: (opening) => this.read(watchContract, opening, { timeoutMs: openTimeoutMs }),
+      open: (opening) => this.ask(watchContract, opening, { timeoutMs: openTimeoutMs }),
       askProgress: (open) => this.tell(watchProgressContract, open),
       close: (open) => this.tell(closeWatchContract, open),
       onClosed: () => this.watches.delete(watch),
@@ -216,30 +208,24 @@ export class StoreClient implements Store {
     this.messenger.request(contract, { watch }, { timeoutMs: 500 }).catch(() => undefined);
   }
 
-  private read<C extends Contract>(
-    contract: C,
-    request: RequestOf<C>,
-    options: CallOptions = {},
-  ): Promise<ReplyOf<C>> {
-    return this.call(contract, request, this.deadlineOf(options), options, false);
-  }
-
   private write<C extends Contract>(
     contract: C,
     requestFor: (once: Once) => RequestOf<C>,
     options: CallOptions = {},
   ): Promise<ReplyOf<C>> {
     const deadline = this.deadlineOf(options);
-    return this.once.run((once) => this.call(contract, requestFor(once), deadline, options, true));
+    return this.once.run((once) =>
+      this.retry(this.sender(contract, requestFor(once), options), deadline, true),
+    );
   }
 
   private batchableWrite<T extends BatchedType>(
     type: T,
-    requestFor: (once: Once) => Batched<T>,
+    request: Batched<T>,
     options: CallOptions = {},
-  ): Promise<ReplyOf<(typeof batchedContracts)[T]>> {
+  ) {
     const deadline = this.deadlineOf(options);
-    return this.once.run((once) => this.batchable(type, requestFor(once), deadline, options, true));
+    return this.once.run((once) => this.batchable(type, { ...request, once }, deadline, options));
   }
 
   private batchable<T extends BatchedType>(
@@ -247,40 +233,25 @@ export class StoreClient implements Store {
     request: Batched<T>,
     deadline: Deadline,
     options: CallOptions,
-    isWrite: boolean,
   ): Promise<ReplyOf<(typeof batchedContracts)[T]>> {
+    const isWrite = type !== 'range';
     const batcher = isWrite ? this.batchers?.writes : this.batchers?.reads;
-    if (batcher === undefined) {
-      return this.call(batchedContracts[type], request, deadline, options, isWrite);
-    }
+    if (batcher === undefined)
+      return this.retry(this.sender(batchedContracts[type], request, options), deadline, isWrite);
     const onBehalf = behalfOf(options);
-    return callWithRetry({
-      send: (attemptDeadline) => batcher.send(type, request, attemptDeadline, onBehalf),
-      deadline,
-      signal: this.signal,
-      isWrite,
-      time: this.time,
-      random: this.random,
-    });
+    return this.retry((limit) => batcher.send(type, request, limit, onBehalf), deadline, isWrite);
   }
 
-  private call<C extends Contract>(
-    contract: C,
-    request: RequestOf<C>,
-    deadline: Deadline,
-    options: CallOptions,
-    isWrite: boolean,
-  ): Promise<ReplyOf<C>> {
+  /** Returns a function that sends the request as a message of its own. */
+  private sender<C extends Contract>(contract: C, request: RequestOf<C>, options: CallOptions) {
     const onBehalf = behalfOf(options);
-    return callWithRetry({
-      send: (attemptDeadline) =>
-        this.messenger.request(contract, request, { deadline: attemptDeadline, ...onBehalf }),
-      deadline,
-      signal: this.signal,
-      isWrite,
-      time: this.time,
-      random: this.random,
-    });
+    return (deadline: Deadline) =>
+      this.messenger.request(contract, request, { deadline, ...onBehalf });
+  }
+
+  private retry<Reply>(send: RetriedCall<Reply>['send'], deadline: Deadline, isWrite: boolean) {
+    const { signal, time, random } = this;
+    return callWithRetry({ send, deadline, isWrite, signal, time, random });
   }
 
   private deadlineOf({ timeoutMs, context }: CallOptions): Deadline {

@@ -3,8 +3,8 @@
 import { describe, expect, it, jest } from '@jest/globals';
 import { Activation, type ActivationLoss } from '../src/activation';
 import { systemTime } from '@skein/machine';
-import { createMemoryStore, type MemoryStore } from '../src/memory-store';
 import type { RevisionEvents } from '../src/store';
+import { createMemoryStore, type MemoryStore } from './memory-store';
 
 /** Runs all queued microtasks. */
 const runMicrotasks = () => new Promise<void>((resolve) => setImmediate(resolve));

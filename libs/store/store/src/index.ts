@@ -4,6 +4,7 @@ export * from './types';
 export { Store, createStore } from './store';
 export { type SnapshotSource } from './snapshot-source';
 export { StoreSnapshotError } from './snapshot-format';
+export { comparing, passes } from './range';
 export { newestProtocol } from './protocol';
 export { charactersOf, maxReplyBytes } from './reply-size';
 export { encodeCommandOf, decodeCommand } from './command';

@@ -48,7 +48,8 @@ class Taking {
   }
 }
 
-function passes(kv: KeyValue, request: RangeRequest): boolean {
+/** Whether the key is within the request's bounds of revisions. */
+export function passes(kv: KeyValue, request: Omit<RangeRequest, 'key'>): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   return (
     isWithin(kv.modRevision, minModRevision, maxModRevision) &&
@@ -83,11 +84,12 @@ function walk(
 }
 
 function sorted(request: RangeRequest, index: KeyIndex, span: Span, sort: Sort): KeyValue[] {
-  const { by, order } = sort as { by: Exclude<Sort['by'], 'key'>; order: Sort['order'] };
   const found = index.collect(span, request.revision || undefined);
-  const sign = order === 'ascending' ? 1 : -1;
   // The sort is stable: equal entries stay in key order.
-  return found
-    .filter((kv) => passes(kv, request))
-    .sort((left, right) => (left[by] < right[by] ? -sign : left[by] > right[by] ? sign : 0));
+  return found.filter((kv) => passes(kv, request)).sort(comparing(sort));
+}
+
+export function comparing({ by, order }: Sort): (left: KeyValue, right: KeyValue) => number {
+  const sign = order === 'ascending' ? 1 : -1;
+  return (left, right) => (left[by] < right[by] ? -sign : left[by] > right[by] ? sign : 0);
 }
