@@ -1,18 +1,16 @@
 // Removes an expired device when something needs its address, its name, its key or its place. Until
 // then it stays, so that its owner can extend it without a new file.
 
-import { Mutex, type Time } from '@skein/basics';
+import { Mutex } from '@skein/basics';
 import { keys, SkeinError } from '@skein/contracts';
 import { Deadline, type RequestContext } from '@skein/messaging';
 import { hasExpired } from '@skein/share';
 import type { Detachments } from '../endpoints/detachments';
-import type { FreshView } from '../state/fresh-view';
+import type { Needs } from '../needs';
 import { devicesIn, type DeviceEntry } from './device-plan';
 
-export interface ExpiredDevicesOptions {
-  readonly view: FreshView;
+export interface ExpiredDevicesOptions extends Needs<'time' | 'view'> {
   readonly detach: Detachments['delete'];
-  readonly time: Pick<Time, 'wallMs' | 'monotonicMs'>;
 }
 
 const removalTimeoutMs = 4_000;

@@ -35,9 +35,10 @@ import {
   type Planned,
 } from './attachment-plan';
 
-export interface AttachmentsOptions extends Needs<'store' | 'view' | 'send' | 'time' | 'ids'> {
+export interface AttachmentsOptions extends Needs<
+  'store' | 'view' | 'send' | 'time' | 'ids' | 'restore'
+> {
   readonly handshakes: Handshakes;
-  readonly restore: { demandMerged(context: RequestContext): Promise<void> };
 }
 
 export interface Attached extends Programmed {

@@ -4,14 +4,13 @@
 
 import type { RequestContext } from '@skein/messaging';
 import { isOfRuntime } from '@skein/share';
+import type { Needs } from '../needs';
 import { isResumable } from './kept-endpoints';
 import type { EndpointEntry } from '../state/entries';
-import type { FreshView } from '../state/fresh-view';
 import type { Registration } from './host-record';
 import type { HostRelease } from './host-release';
 
-export interface HostRebootOptions {
-  readonly view: FreshView;
+export interface HostRebootOptions extends Needs<'view'> {
   readonly release: HostRelease;
   readonly takeDown: (host: string, reason: string) => Promise<boolean>;
 }

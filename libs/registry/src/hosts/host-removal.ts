@@ -14,7 +14,6 @@ import {
 } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { commitAuthored, readAll } from '@skein/store-client';
-import type { Time } from '@skein/basics';
 import type { Managers } from '../managers/managers';
 import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
@@ -25,13 +24,12 @@ import { tombstoneOf, type HostRegistry } from './host-registry';
 import type { HostRelease } from './host-release';
 import type { UnregisteredHosts } from './unregistered-hosts';
 
-export interface HostRemovalOptions extends Needs<'store' | 'view' | 'roster' | 'fence'> {
+export interface HostRemovalOptions extends Needs<'store' | 'view' | 'roster' | 'fence' | 'time'> {
   readonly registry: Pick<HostRegistry, 'takeDown'>;
   readonly managers?: Pick<Managers, 'forget' | 'demandWorker'> | undefined;
   readonly unregistered: UnregisteredHosts;
   readonly release: HostRelease;
   readonly fencing: FenceReclaim;
-  readonly time: Pick<Time, 'wallMs'>;
 }
 
 type Removed = ReplyOf<typeof removeHostContract>;

@@ -4,21 +4,17 @@
 import { keys, type Operation, type PortsRecord } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { commitAuthored } from '@skein/store-client';
-import { Mutex, unwrittenSince, type Time } from '@skein/basics';
+import { Mutex, unwrittenSince } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import type { Needs } from '../needs';
 import { areSamePorts, type PortsChange } from './port-rules';
-
-export interface PortRecordsOptions extends Needs<'store' | 'view' | 'fence'> {
-  readonly time: Pick<Time, 'wallMs'>;
-}
 
 const maxAttempts = 3;
 
 export class PortRecords {
   readonly #mutex = new Mutex();
 
-  constructor(private readonly options: PortRecordsOptions) {}
+  constructor(private readonly options: Needs<'store' | 'view' | 'fence' | 'time'>) {}
 
   /** Returns the revision of the change, or the view's if there was nothing to change. `plan` may be called more than once. */
   change(plan: () => readonly PortsChange[], context: RequestContext): Promise<number> {
