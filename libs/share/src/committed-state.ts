@@ -4,7 +4,7 @@
 import { serviceNamesOf } from './services/backends';
 import { keptFirstAndLast } from './change-order';
 import { addHash, canonicalJson, subtractHash } from './digest';
-import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
+import type { EndpointFact, Facts } from './facts';
 import type { PolicyFact, StateChange } from './facts';
 import type { SharedNetwork } from './item-schemas';
 import type { Share, ShareDelta } from './share';
@@ -26,17 +26,11 @@ import { egressGroupsOf } from './uplink/egress-input';
 
 type Place = Pick<EndpointFact, 'networkId' | 'host'>;
 
-export class CommittedState<
-  Network extends NetworkFact = NetworkFact,
-  Host extends HostFact = HostFact,
-  Endpoint extends EndpointFact = EndpointFact,
-  Service extends ServiceFact = ServiceFact,
-  Ports extends PortsFact = PortsFact,
-> {
-  readonly #networks = new Map<string, NetworkState<Network, Endpoint, Service, Ports>>();
-  readonly #hosts = new Map<string, HostState<Host>>();
-  readonly #endpoints = new Map<string, Endpoint>();
-  readonly #kept = new Map<string, Endpoint>();
+export class CommittedState<Of extends Facts = Facts> {
+  readonly #networks = new Map<string, NetworkState<Of>>();
+  readonly #hosts = new Map<string, HostState<Of['host']>>();
+  readonly #endpoints = new Map<string, Of['endpoint']>();
+  readonly #kept = new Map<string, Of['endpoint']>();
   readonly #detached = new Map<string, Place>();
   readonly peers = new PeerShares((id) => this.host(id));
   readonly #sites = new SitePeers(this.peers);
@@ -66,7 +60,7 @@ export class CommittedState<
   /** States that may be empty at the end of this step, or have other peers. */
   readonly #left = { hosts: new Set<string>(), networks: new Set<string>() };
 
-  network(id: string): Network | undefined {
+  network(id: string): Of['network'] | undefined {
     return this.#networks.get(id)?.record;
   }
 
@@ -75,44 +69,44 @@ export class CommittedState<
     return this.#networks.get(id)?.shared;
   }
 
-  host(id: string): Host | undefined {
+  host(id: string): Of['host'] | undefined {
     return this.#hosts.get(id)?.record;
   }
 
-  endpoint(id: string): Endpoint | undefined {
+  endpoint(id: string): Of['endpoint'] | undefined {
     return this.#endpoints.get(id);
   }
 
-  networks(): Network[] {
+  networks(): Of['network'][] {
     return recordsOf(this.#networks.values());
   }
 
-  hosts(): Host[] {
+  hosts(): Of['host'][] {
     return recordsOf(this.#hosts.values());
   }
 
-  endpoints(): IterableIterator<Endpoint> {
+  endpoints(): IterableIterator<Of['endpoint']> {
     return this.#endpoints.values();
   }
 
-  endpointsOf(networkId: string): ReadonlyMap<string, Endpoint> {
+  endpointsOf(networkId: string): ReadonlyMap<string, Of['endpoint']> {
     return this.#networks.get(networkId)?.endpoints ?? new Map();
   }
 
   /** The endpoint of a stopped container, whose addresses its host keeps. */
-  kept(id: string): Endpoint | undefined {
+  kept(id: string): Of['endpoint'] | undefined {
     return this.#kept.get(id);
   }
 
-  allKept(): IterableIterator<Endpoint> {
+  allKept(): IterableIterator<Of['endpoint']> {
     return this.#kept.values();
   }
 
-  keptOf(networkId: string): ReadonlyMap<string, Endpoint> {
+  keptOf(networkId: string): ReadonlyMap<string, Of['endpoint']> {
     return this.#networks.get(networkId)?.kept ?? new Map();
   }
 
-  devicesOf(networkId: string): ReadonlyMap<string, Endpoint> {
+  devicesOf(networkId: string): ReadonlyMap<string, Of['endpoint']> {
     return this.#networks.get(networkId)?.devices ?? new Map();
   }
 
@@ -160,24 +154,24 @@ export class CommittedState<
   }
 
   /** The endpoint with this name or alias. */
-  holderOf(networkId: string, name: string): Endpoint | undefined {
+  holderOf(networkId: string, name: string): Of['endpoint'] | undefined {
     const id = this.#networks.get(networkId)?.holders.get(name);
     return id === undefined ? undefined : this.#endpoints.get(id);
   }
 
   /** By name: those with a record or ports, and those that endpoints imply. */
-  servicesOf(networkId: string): ReadonlyMap<string, ServiceState<Endpoint, Service, Ports>> {
+  servicesOf(networkId: string): ReadonlyMap<string, ServiceState<Of>> {
     return this.#networks.get(networkId)?.services ?? new Map();
   }
 
   /** Of all networks. */
-  services(): ServiceState<Endpoint, Service, Ports>[] {
+  services(): ServiceState<Of>[] {
     return [...this.#networks.values()].flatMap(({ services }) => [...services.values()]);
   }
 
   /** Those with a record of ports. */
-  publishedServices(): ReadonlySet<ServiceState<Endpoint, Service, Ports>> {
-    return this.#services.published as Set<ServiceState<Endpoint, Service, Ports>>;
+  publishedServices(): ReadonlySet<ServiceState<Of>> {
+    return this.#services.published as Set<ServiceState<Of>>;
   }
 
   /** The rules, whether or not hosts check them. */
@@ -190,7 +184,7 @@ export class CommittedState<
     return [...this.#networks].flatMap(([id, { policy }]) => (policy.record ? id : []));
   }
 
-  selectorsOf({ id, networkId }: Endpoint): string[] | undefined {
+  selectorsOf({ id, networkId }: Of['endpoint']): string[] | undefined {
     return this.#networks.get(networkId)?.policy.selectorsOf(id);
   }
 
@@ -212,23 +206,18 @@ export class CommittedState<
   }
 
   /** Applies the changes in order and returns the affected items by host. Other hosts need no update. */
-  apply(
-    changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>,
-  ): ReadonlyMap<string, Touched> {
+  apply(changes: Iterable<StateChange<Of>>): ReadonlyMap<string, Touched> {
     const touched = new TouchedByHost();
     this.#apply(changes, touched);
     return touched.byHost;
   }
 
   /** Like `apply` without its result, which for a whole state is as large as the shares of all hosts together. */
-  load(changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>): void {
+  load(changes: Iterable<StateChange<Of>>): void {
     this.#apply(changes);
   }
 
-  #apply(
-    changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>,
-    touched?: TouchedByHost,
-  ): void {
+  #apply(changes: Iterable<StateChange<Of>>, touched?: TouchedByHost): void {
     for (const change of keptFirstAndLast(changes)) {
       switch (change.kind) {
         case 'network':
@@ -279,7 +268,7 @@ export class CommittedState<
     hosts.clear();
   }
 
-  #putNetwork(id: string, record: Network | undefined, touched?: TouchedByHost): void {
+  #putNetwork(id: string, record: Of['network'] | undefined, touched?: TouchedByHost): void {
     const network = this.#networkState(id);
     if (network.record?.services !== record?.services)
       for (const service of network.services.values()) this.#services.changed(service);
@@ -289,7 +278,7 @@ export class CommittedState<
     this.#refreshPolicy(id, touched);
   }
 
-  #noteDeclared({ networkId, name, record }: ServiceState<Endpoint, Service, Ports>): void {
+  #noteDeclared({ networkId, name, record }: ServiceState<Of>): void {
     const { declared } = this.#networkState(networkId);
     const isDeclared = record !== undefined && record.isImplied !== true;
     if (isDeclared === declared.has(name)) return;
@@ -318,7 +307,7 @@ export class CommittedState<
     this.#left.networks.add(networkId);
   }
 
-  #putHost(id: string, record: Host | undefined, touched?: TouchedByHost): void {
+  #putHost(id: string, record: Of['host'] | undefined, touched?: TouchedByHost): void {
     const host = this.#hostState(id);
     const before = host.record && sharedHost(host.record);
     const { hash } = host;
@@ -341,7 +330,7 @@ export class CommittedState<
     this.#left.hosts.add(id);
   }
 
-  #putEndpoint(id: string, record: Endpoint | undefined, touched?: TouchedByHost): void {
+  #putEndpoint(id: string, record: Of['endpoint'] | undefined, touched?: TouchedByHost): void {
     const before = this.#endpoints.get(id);
     if (before !== undefined) this.#unindex(before);
     if (record !== undefined) this.#index(record);
@@ -358,7 +347,7 @@ export class CommittedState<
     }
   }
 
-  #putKept(id: string, record: Endpoint | undefined, touched?: TouchedByHost): void {
+  #putKept(id: string, record: Of['endpoint'] | undefined, touched?: TouchedByHost): void {
     const before = this.#kept.get(id);
     if (before !== undefined) {
       const { networkId, host } = before;
@@ -395,7 +384,7 @@ export class CommittedState<
   }
 
   /** Enters it under its names, in its services and in its host's hashes. */
-  #index(endpoint: Endpoint): void {
+  #index(endpoint: Of['endpoint']): void {
     const { holders, policy } = this.#networkState(endpoint.networkId);
     for (const name of [endpoint.name, ...endpoint.aliases]) holders.set(name, endpoint.id);
     for (const name of serviceNamesOf(endpoint)) {
@@ -406,7 +395,7 @@ export class CommittedState<
     this.#countOwn(addHash, endpoint);
   }
 
-  #unindex(endpoint: Endpoint): void {
+  #unindex(endpoint: Of['endpoint']): void {
     const { holders, services, policy } = this.#networkState(endpoint.networkId);
     for (const name of [endpoint.name, ...endpoint.aliases]) {
       // An earlier change of this step may have given the name to another endpoint.
@@ -418,12 +407,12 @@ export class CommittedState<
     this.#countOwn(subtractHash, endpoint);
   }
 
-  #countOwn(operation: typeof addHash, endpoint: Endpoint): void {
+  #countOwn(operation: typeof addHash, endpoint: Of['endpoint']): void {
     const host = this.#hostState(endpoint.host);
     host.ownHash = operation(host.ownHash, hashForOwnHost(endpoint));
   }
 
-  #replaceEndpoint(before: Endpoint, after: Endpoint, touched?: TouchedByHost): void {
+  #replaceEndpoint(before: Of['endpoint'], after: Of['endpoint'], touched?: TouchedByHost): void {
     const network = this.#networkState(after.networkId);
     network.add(after);
     network.remove(before);
@@ -432,7 +421,7 @@ export class CommittedState<
     touched?.touchOnAll(network.hosts.withAddresses, 'endpoints', after.id);
   }
 
-  #addEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
+  #addEndpoint(endpoint: Of['endpoint'], touched?: TouchedByHost): void {
     const { id, networkId, host: hostId } = endpoint;
     const network = this.#networkState(networkId);
     this.#endpoints.set(id, endpoint);
@@ -440,7 +429,7 @@ export class CommittedState<
     touched?.touchOnAll(network.hosts.withAddresses, 'endpoints', id);
   }
 
-  #removeEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
+  #removeEndpoint(endpoint: Of['endpoint'], touched?: TouchedByHost): void {
     const { id, networkId, host: hostId } = endpoint;
     const network = this.#networkState(networkId);
     touched?.touchOnAll(network.hosts.withAddresses, 'endpoints', id);
@@ -473,17 +462,17 @@ export class CommittedState<
     touched?.touchOnAll(network.hosts.withEgress, 'networks', networkId);
   }
 
-  #serviceState(networkId: string, name: string): ServiceState<Endpoint, Service, Ports> {
+  #serviceState(networkId: string, name: string): ServiceState<Of> {
     return this.#networkState(networkId).service(networkId, name, this);
   }
 
-  #networkState(id: string): NetworkState<Network, Endpoint, Service, Ports> {
+  #networkState(id: string): NetworkState<Of> {
     let network = this.#networks.get(id);
     if (network === undefined) this.#networks.set(id, (network = new NetworkState()));
     return network;
   }
 
-  #hostState(id: string): HostState<Host> {
+  #hostState(id: string): HostState<Of['host']> {
     let host = this.#hosts.get(id);
     if (host === undefined) this.#hosts.set(id, (host = new HostState(id)));
     return host;

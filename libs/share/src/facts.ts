@@ -142,17 +142,20 @@ export function splitServiceId(id: string): [string, string] {
   return [id.slice(0, at), id.slice(at + 1)];
 }
 
+/** The types of the records. A holder of the state may know more of their fields. */
+export interface Facts {
+  network: NetworkFact;
+  host: HostFact;
+  endpoint: EndpointFact;
+  service: ServiceFact;
+  ports: PortsFact;
+}
+
 /** The new state of a record. Null: it was deleted. A service and its ports have the id that `serviceId` gives, a policy that of its network. */
-export type StateChange<
-  Network extends NetworkFact = NetworkFact,
-  Host extends HostFact = HostFact,
-  Endpoint extends EndpointFact = EndpointFact,
-  Service extends ServiceFact = ServiceFact,
-  Ports extends PortsFact = PortsFact,
-> =
-  | { readonly kind: 'network'; readonly id: string; readonly record: Network | null }
-  | { readonly kind: 'host'; readonly id: string; readonly record: Host | null }
-  | { readonly kind: 'endpoint'; readonly id: string; readonly record: Endpoint | null }
+export type StateChange<Of extends Facts = Facts> =
+  | { readonly kind: 'network'; readonly id: string; readonly record: Of['network'] | null }
+  | { readonly kind: 'host'; readonly id: string; readonly record: Of['host'] | null }
+  | { readonly kind: 'endpoint'; readonly id: string; readonly record: Of['endpoint'] | null }
   /**
    * The endpoint of a stopped container, whose addresses its host keeps. `detached`: the host does
    * not keep them, but has yet to confirm that it has unplugged the endpoint.
@@ -160,10 +163,10 @@ export type StateChange<
   | {
       readonly kind: 'kept';
       readonly id: string;
-      readonly record: Endpoint | null;
+      readonly record: Of['endpoint'] | null;
       readonly detached?: Pick<EndpointFact, 'networkId' | 'host'> | undefined;
     }
-  | { readonly kind: 'service'; readonly id: string; readonly record: Service | null }
-  | { readonly kind: 'ports'; readonly id: string; readonly record: Ports | null }
+  | { readonly kind: 'service'; readonly id: string; readonly record: Of['service'] | null }
+  | { readonly kind: 'ports'; readonly id: string; readonly record: Of['ports'] | null }
   | { readonly kind: 'record'; readonly id: string; readonly record: RecordFact | null }
   | { readonly kind: 'policy'; readonly id: string; readonly record: PolicyFact | null };

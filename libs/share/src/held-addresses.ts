@@ -1,18 +1,20 @@
 // Counts of addresses by their kind of holder, and the words for them in commands, errors and page.
 
+import { z } from 'zod';
 import type { KeptAs } from './facts';
 
-export interface Held {
-  containers: number;
-  services: number;
-  spares: number;
+export const heldSchema = z.object({
+  containers: z.int(),
+  services: z.int(),
+  spares: z.int(),
   /** Exited containers without a restart policy. */
-  jobs: number;
+  jobs: z.int(),
   /** The other stopped containers. */
-  stopped: number;
+  stopped: z.int(),
   /** How many of `spares`, `jobs` and `stopped` cannot give way, because their hosts are down. */
-  onDownHosts?: number | undefined;
-}
+  onDownHosts: z.int().optional(),
+});
+export type Held = z.output<typeof heldSchema>;
 type Holder = Exclude<keyof Held, 'onDownHosts'>;
 
 export const nothingHeld: Readonly<Held> = {

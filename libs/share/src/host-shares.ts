@@ -1,7 +1,7 @@
 // Reads one host's part of the committed state (P5): its whole share, the items that have changed, and its digest.
 
 import { addHash, hashNetwork, hashToHex } from './digest';
-import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
+import type { EndpointFact } from './facts';
 import { splitServiceId } from './facts';
 import { HostState } from './host-state';
 import type { SharedEndpoint, SharedHost, SharedNetwork } from './item-schemas';
@@ -15,25 +15,22 @@ import type { ItemOf, Share, ShareDelta, ShareKind } from './share';
 import { TouchedByHost, type Touched } from './touched';
 import { egressFields } from './uplink/egress-shares';
 
-type AnyHost = HostState<HostFact>;
-type AnyNetwork = NetworkState<NetworkFact, EndpointFact, ServiceFact, PortsFact>;
-
 interface States {
-  readonly hosts: ReadonlyMap<string, AnyHost>;
-  readonly networks: ReadonlyMap<string, AnyNetwork>;
+  readonly hosts: ReadonlyMap<string, HostState>;
+  readonly networks: ReadonlyMap<string, NetworkState>;
   readonly endpoints: ReadonlyMap<string, EndpointFact>;
   readonly kept: ReadonlyMap<string, EndpointFact>;
   readonly peers: PeerShares;
   readonly published: ServiceShares['published'];
   /** Adds the network's state if it is new. */
-  readonly network: (id: string) => AnyNetwork;
+  readonly network: (id: string) => NetworkState;
 }
 
 export class HostShares {
   readonly #states: States;
   /** Returns the item as the host gets it, or undefined if its share lacks it. */
   readonly #itemFor: {
-    [Kind in ShareKind]: (host: AnyHost, id: string) => ItemOf<Kind> | undefined;
+    [Kind in ShareKind]: (host: HostState, id: string) => ItemOf<Kind> | undefined;
   } = {
     hosts: (host, id) => this.#hostFor(host, id),
     peers: (host, id) => this.#states.peers.itemFor(host.id, id),
@@ -94,12 +91,12 @@ export class HostShares {
     return hashToHex(hashes.reduce(addHash));
   }
 
-  #hostFor(host: AnyHost, id: string): SharedHost | undefined {
+  #hostFor(host: HostState, id: string): SharedHost | undefined {
     const record = this.#states.hosts.get(id)?.record;
     return record && (id === host.id || host.met.has(id)) ? sharedHost(record) : undefined;
   }
 
-  #endpointFor(host: AnyHost, id: string): SharedEndpoint | undefined {
+  #endpointFor(host: HostState, id: string): SharedEndpoint | undefined {
     const kept = this.#states.kept.get(id);
     if (kept && host.networks.has(kept.networkId)) return keptEndpoint(kept);
     const record = this.#states.endpoints.get(id);
@@ -109,20 +106,20 @@ export class HostShares {
     return selectors ? { ...item, selectors } : item;
   }
 
-  #ruleFor(host: AnyHost, id: string): SharedRule | undefined {
+  #ruleFor(host: HostState, id: string): SharedRule | undefined {
     const [networkId] = splitServiceId(id);
     const isEntry = !host.networks.has(networkId);
     if (isEntry && !host.entries.has(networkId)) return undefined;
     return this.#states.networks.get(networkId)?.policy.rule(id, isEntry);
   }
 
-  #recordFor(host: AnyHost, id: string): SharedRecord | undefined {
+  #recordFor(host: HostState, id: string): SharedRecord | undefined {
     const [networkId] = splitServiceId(id);
     if (!host.networks.has(networkId)) return undefined;
     return this.#states.network(networkId).records.item(id);
   }
 
-  #networkFor(host: AnyHost, id: string): SharedNetwork | undefined {
+  #networkFor(host: HostState, id: string): SharedNetwork | undefined {
     const item = this.#states.networks.get(id)?.shared;
     if (item === undefined) return undefined;
     if (host.networks.has(id)) return item;
@@ -132,7 +129,7 @@ export class HostShares {
     return { ...(entry ?? bareNetwork(item)), ...egressFields(item, host.id, clients) };
   }
 
-  #serviceFor(host: AnyHost, id: string): SharedService | undefined {
+  #serviceFor(host: HostState, id: string): SharedService | undefined {
     const [networkId, name] = splitServiceId(id);
     const service = this.#states.networks.get(networkId)?.services.get(name);
     const isNeeded = host.networks.has(networkId) || service?.accepted.has(host.id) === true;

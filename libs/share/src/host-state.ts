@@ -5,7 +5,7 @@ import type { HostFact } from './facts';
 import { sharedHost } from './items';
 import type { TouchedByHost } from './touched';
 
-export class HostState<Host extends HostFact> {
+export class HostState<Host extends HostFact = HostFact> {
   #record: Host | undefined;
   /** Networks with at least one attached or kept endpoint on this host. */
   readonly networks = new Set<string>();

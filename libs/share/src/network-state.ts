@@ -14,7 +14,7 @@ import {
   zeroHash,
   type Hash,
 } from './digest';
-import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
+import type { EndpointFact, Facts, HostFact } from './facts';
 import type { SharedNetwork, SharedRoute } from './item-schemas';
 import { keptEndpoint, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
 import { NetworkHosts, reasonOfAttached, reasonOfKept, withTraffic } from './network-hosts';
@@ -27,22 +27,17 @@ import { withEgressHosts } from './uplink/egress-routes';
 /** No host has this id, so endpoints are converted without their sandbox. */
 const elsewhere = '';
 
-export class NetworkState<
-  Network extends NetworkFact,
-  Endpoint extends EndpointFact,
-  Service extends ServiceFact,
-  Ports extends PortsFact,
-> {
-  record: Network | undefined;
-  readonly endpoints = new Map<string, Endpoint>();
+export class NetworkState<Of extends Facts = Facts> {
+  record: Of['network'] | undefined;
+  readonly endpoints = new Map<string, Of['endpoint']>();
   /** The endpoints of stopped containers. They hold no names. */
-  readonly kept = new Map<string, Endpoint>();
+  readonly kept = new Map<string, Of['endpoint']>();
   /** Those of `endpoints` that are devices. */
-  readonly devices = new Map<string, Endpoint>();
+  readonly devices = new Map<string, Of['endpoint']>();
   /** The id of the endpoint that holds each name and alias. */
   readonly holders = new Map<string, string>();
   /** By name. */
-  readonly services = new Map<string, ServiceState<Endpoint, Service, Ports>>();
+  readonly services = new Map<string, ServiceState<Of>>();
   /** The names of those that an operator has declared. */
   readonly declared = new Set<string>();
   readonly policy = new PolicyState();
@@ -58,7 +53,7 @@ export class NetworkState<
   hash: Hash = zeroHash;
 
   /** Returns true if this is the host's first endpoint on the network. */
-  add(endpoint: Endpoint): boolean {
+  add(endpoint: Of['endpoint']): boolean {
     this.endpoints.set(endpoint.id, endpoint);
     if (endpoint.device !== undefined) this.devices.set(endpoint.id, endpoint);
     this.#count(addHash, endpoint);
@@ -68,7 +63,7 @@ export class NetworkState<
   }
 
   /** Returns true if it was the host's last endpoint on the network. */
-  remove(endpoint: Endpoint): boolean {
+  remove(endpoint: Of['endpoint']): boolean {
     this.endpoints.delete(endpoint.id);
     // The successor of a changed endpoint has been added already.
     if (this.devices.get(endpoint.id) === endpoint) this.devices.delete(endpoint.id);
@@ -79,7 +74,7 @@ export class NetworkState<
   }
 
   /** Like `add`, for a kept endpoint. */
-  addKept(endpoint: Endpoint): boolean {
+  addKept(endpoint: Of['endpoint']): boolean {
     this.kept.set(endpoint.id, endpoint);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, 1);
     this.hash = addHash(this.hash, hashEndpoint(keptEndpoint(endpoint)));
@@ -87,7 +82,7 @@ export class NetworkState<
   }
 
   /** Like `remove`, for a kept endpoint. */
-  removeKept(endpoint: Endpoint): boolean {
+  removeKept(endpoint: Of['endpoint']): boolean {
     this.kept.delete(endpoint.id);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, -1);
     this.hash = subtractHash(this.hash, hashEndpoint(keptEndpoint(endpoint)));
@@ -95,9 +90,8 @@ export class NetworkState<
   }
 
   /** Adds the service if it is new. */
-  service(id: string, name: string, around: Surroundings<Endpoint>) {
-    const service =
-      this.services.get(name) ?? new ServiceState<Endpoint, Service, Ports>(id, name, around);
+  service(id: string, name: string, around: Surroundings<Of['endpoint']>) {
+    const service = this.services.get(name) ?? new ServiceState<Of>(id, name, around);
     this.services.set(name, service);
     return service;
   }
@@ -145,7 +139,7 @@ export class NetworkState<
   }
 
   /** Whether the shared item may change with this endpoint. */
-  dependsOn(endpoint: Endpoint): boolean {
+  dependsOn(endpoint: Of['endpoint']): boolean {
     if ((endpoint.allowedAddresses ?? endpoint.device) !== undefined) return true;
     const routes = this.record?.routes;
     if (routes === undefined) return false;
@@ -171,7 +165,7 @@ export class NetworkState<
     );
   }
 
-  #count(operation: typeof addHash, endpoint: Endpoint): void {
+  #count(operation: typeof addHash, endpoint: Of['endpoint']): void {
     this.hash = operation(this.hash, hashEndpoint(sharedEndpoint(endpoint, elsewhere)));
   }
 }

@@ -24,13 +24,7 @@ export interface ShareAt {
 }
 
 export class CommittedHistory {
-  readonly state = new CommittedState<
-    Entry<'network'>,
-    Entry<'host'>,
-    EndpointEntry,
-    Entry<'service'>,
-    Entry<'ports'>
-  >();
+  readonly state = new CommittedState<{ [Kind in Change['kind']]: Entry<Kind> }>();
   revision = 0;
   private readonly lives = new Map<string, EndpointLife>();
   private readonly shares = new Map<string, ShareAt[]>();

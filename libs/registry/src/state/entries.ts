@@ -32,22 +32,18 @@ export type HostEntry = HostRecord & Written;
 export type EndpointEntry = EndpointRecord & Written;
 export type ServiceEntry = ServiceRecord & Written;
 export type PortsEntry = PortsRecord & Written;
-export type EntryChange = StateChange<
-  NetworkEntry,
-  HostEntry,
-  EndpointEntry,
-  ServiceEntry,
-  PortsEntry
->;
-export type EntryState = CommittedState<
-  NetworkEntry,
-  HostEntry,
-  EndpointEntry,
-  ServiceEntry,
-  PortsEntry
->;
+interface Entries {
+  network: NetworkEntry;
+  host: HostEntry;
+  endpoint: EndpointEntry;
+  service: ServiceEntry;
+  ports: PortsEntry;
+}
+
+export type EntryChange = StateChange<Entries>;
+export type EntryState = CommittedState<Entries>;
 /** A service with its records and its backends. */
-export type KnownService = ServiceState<EndpointEntry, ServiceEntry, PortsEntry>;
+export type KnownService = ServiceState<Entries>;
 
 interface Reader<Kind extends StoredKind> {
   read(value: unknown, revision: number): Omit<Extract<EntryChange, { kind: Kind }>, 'kind' | 'id'>;

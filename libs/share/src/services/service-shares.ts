@@ -6,7 +6,7 @@ import { allNamesOf } from './backends';
 import { projectOf, projectServiceName } from './compose-labels';
 import { addHash, canonicalJson, hashPorts, subtractHash, zeroHash } from '../digest';
 import { acceptedPorts } from './entry-hosts';
-import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from '../facts';
+import type { EndpointFact } from '../facts';
 import type { HostState } from '../host-state';
 import type { NetworkState } from '../network-state';
 import type { PeerShares } from '../tunnel/peer-shares';
@@ -14,37 +14,32 @@ import type { ServiceState } from './service-state';
 import type { TouchedByHost } from '../touched';
 import { usesTunnel } from '../tunnel/tunnel';
 
-type AnyService = ServiceState<EndpointFact, ServiceFact, PortsFact>;
-
 interface States {
   readonly peers: PeerShares;
   readonly hostIds: () => Iterable<string>;
-  readonly host: (id: string) => HostState<HostFact>;
-  readonly network: (id: string) => NetworkState<NetworkFact, EndpointFact, ServiceFact, PortsFact>;
+  readonly host: (id: string) => HostState;
+  readonly network: (id: string) => NetworkState;
 }
 
 export class ServiceShares {
   /** The services with a record of ports. */
-  readonly published = new Set<AnyService>();
-  readonly #states: States;
+  readonly published = new Set<ServiceState>();
   /** By host: the services whose items depend on its record. */
-  readonly #dependents = new Map<string, Set<AnyService>>();
-  readonly #stale = new Set<AnyService>();
+  readonly #dependents = new Map<string, Set<ServiceState>>();
+  readonly #stale = new Set<ServiceState>();
   /** Services for which any host, and hosts for which any service, may accept other ports now. */
-  readonly #stalePorts = new Set<AnyService>();
+  readonly #stalePorts = new Set<ServiceState>();
   readonly #staleHosts = new Set<string>();
 
-  constructor(states: States) {
-    this.#states = states;
-  }
+  constructor(private readonly states: States) {}
 
-  changed(service: AnyService | undefined): void {
+  changed(service: ServiceState | undefined): void {
     if (service !== undefined) this.#stale.add(service);
   }
 
   /** Notes every service of which it may be a backend. */
   endpointChanged(endpoint: EndpointFact): void {
-    const { services } = this.#states.network(endpoint.networkId);
+    const { services } = this.states.network(endpoint.networkId);
     for (const service of endpoint.keptAs === 'spare' ? this.published : [])
       if (service.networkId === endpoint.networkId) this.changed(service);
     for (const name of allNamesOf(endpoint)) {
@@ -54,7 +49,7 @@ export class ServiceShares {
     }
   }
 
-  portsChanged(service: AnyService): void {
+  portsChanged(service: ServiceState): void {
     if (service.published === undefined) this.published.delete(service);
     else this.published.add(service);
     this.#stale.add(service);
@@ -74,19 +69,19 @@ export class ServiceShares {
   settle(touched?: TouchedByHost): Set<string> {
     const networks = new Set<string>();
     for (const service of this.#stale) this.#refresh(service, touched);
-    const accept = (service: AnyService, hostId: string): void => {
+    const accept = (service: ServiceState, hostId: string): void => {
       const { size } = service.accepted;
       if (this.#accept(service, hostId, touched)) networks.add(service.networkId);
       if (service.accepted.size !== size) this.#stalePorts.add(service);
     };
     for (const service of this.#stalePorts) {
-      for (const hostId of this.#states.hostIds()) accept(service, hostId);
+      for (const hostId of this.states.hostIds()) accept(service, hostId);
     }
     for (const hostId of this.#staleHosts) for (const each of this.published) accept(each, hostId);
     for (const each of [...this.#stale, ...this.#stalePorts]) this.#pair(each, touched);
     for (const { isEmpty, networkId, name } of this.#stale) {
       if (!isEmpty) continue;
-      this.#states.network(networkId).services.delete(name);
+      this.states.network(networkId).services.delete(name);
       networks.add(networkId);
     }
     for (const stale of [this.#stale, this.#stalePorts, this.#staleHosts]) stale.clear();
@@ -94,14 +89,14 @@ export class ServiceShares {
   }
 
   /** In an encrypted network, its entry hosts and the hosts of its backends are peers. */
-  #pair(service: AnyService, touched?: TouchedByHost): void {
+  #pair(service: ServiceState, touched?: TouchedByHost): void {
     const { id, networkId, accepted, backendHosts } = service;
-    const isNeeded = accepted.size > 0 && usesTunnel(this.#states.network(networkId).record ?? {});
+    const isNeeded = accepted.size > 0 && usesTunnel(this.states.network(networkId).record ?? {});
     const [entries, backends] = isNeeded ? [accepted.keys(), backendHosts] : [[], []];
-    this.#states.peers.setGroup(`service ${id}`, entries, backends, touched);
+    this.states.peers.setGroup(`service ${id}`, entries, backends, touched);
   }
 
-  #refresh(service: AnyService, touched?: TouchedByHost): void {
+  #refresh(service: ServiceState, touched?: TouchedByHost): void {
     if (service.shared === undefined && !service.isBalanced) return;
     const { hash, sources, backendHosts, networkId } = service;
     service.refresh();
@@ -115,13 +110,13 @@ export class ServiceShares {
     }
     const difference = subtractHash(service.hash, hash);
     if (difference.high === 0 && difference.low === 0) return;
-    const network = this.#states.network(networkId);
+    const network = this.states.network(networkId);
     network.hash = addHash(network.hash, difference);
     touched?.touchOnAll(network.hosts.withAddresses, 'services', service.id);
     const joined = without(service.backendHosts, backendHosts);
     const left = without(backendHosts, service.backendHosts);
     for (const hostId of service.accepted.keys()) {
-      const entry = this.#states.host(hostId).entries.get(networkId);
+      const entry = this.states.host(hostId).entries.get(networkId);
       if (entry !== undefined) entry.hash = addHash(entry.hash, difference);
       touched?.touch(hostId, 'services', service.id);
       this.#see('meet', [hostId], joined, touched);
@@ -130,10 +125,10 @@ export class ServiceShares {
   }
 
   /** Updates the ports that a host accepts for a service. Returns true if it has become an entry host, or is none any more. */
-  #accept(service: AnyService, hostId: string, touched?: TouchedByHost): boolean {
+  #accept(service: ServiceState, hostId: string, touched?: TouchedByHost): boolean {
     const { id, networkId, accepted } = service;
-    const host = this.#states.host(hostId);
-    const network = this.#states.network(networkId);
+    const host = this.states.host(hostId);
+    const network = this.states.network(networkId);
     const before = accepted.get(hostId) ?? [];
     const after = acceptedPorts(service.published?.ports ?? [], host.record, network.record);
     if (canonicalJson(before) === canonicalJson(after)) return false;
@@ -171,8 +166,8 @@ export class ServiceShares {
     touched?: TouchedByHost,
   ): void {
     for (const hostId of hostIds) {
-      const host = this.#states.host(hostId);
-      for (const other of others) host[verb](this.#states.host(other), touched);
+      const host = this.states.host(hostId);
+      for (const other of others) host[verb](this.states.host(other), touched);
     }
   }
 }

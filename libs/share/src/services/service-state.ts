@@ -11,7 +11,7 @@ import {
 import { projectOf } from './compose-labels';
 import { secondCopies } from './copies';
 import { hashService, zeroHash, type Hash } from '../digest';
-import type { EndpointFact, HostFact, PortsFact, ServiceFact } from '../facts';
+import type { EndpointFact, Facts, HostFact } from '../facts';
 import type { SharedService } from '../item-schemas';
 import { serviceId } from '../facts';
 import type { HostOptions } from '../host-options';
@@ -37,16 +37,12 @@ export interface Surroundings<Endpoint> {
   selectorsOf(endpoint: Endpoint): string[] | undefined;
 }
 
-export class ServiceState<
-  Endpoint extends EndpointFact,
-  Service extends ServiceFact,
-  Ports extends PortsFact,
-> {
+export class ServiceState<Of extends Facts = Facts> {
   readonly id: string;
-  record: Service | undefined;
-  published: Ports | undefined;
+  record: Of['service'] | undefined;
+  published: Of['ports'] | undefined;
   /** The endpoints that imply it, by id. */
-  readonly members = new Map<string, Endpoint>();
+  readonly members = new Map<string, Of['endpoint']>();
   /** The item without ports. Absent unless it is balanced. */
   shared: SharedService | undefined;
   hash: Hash = zeroHash;
@@ -63,7 +59,7 @@ export class ServiceState<
   constructor(
     readonly networkId: string,
     readonly name: string,
-    private readonly around: Surroundings<Endpoint>,
+    private readonly around: Surroundings<Of['endpoint']>,
   ) {
     this.id = serviceId(networkId, name);
   }
@@ -95,7 +91,7 @@ export class ServiceState<
     options: ServiceOptions | undefined;
     isRole: boolean;
     isAutomatic: boolean;
-    backends: ServiceBackend<Endpoint>[];
+    backends: ServiceBackend<Of['endpoint']>[];
   } {
     const { name, isBalanced } = this;
     const { project, service: asked } = this.#onlyOf() ?? {};
@@ -122,7 +118,7 @@ export class ServiceState<
   }
 
   /** Whether `--services auto` has given it addresses that no label or command has asked for. */
-  #isAutomatic(endpoints: readonly Endpoint[]): boolean {
+  #isAutomatic(endpoints: readonly Of['endpoint'][]): boolean {
     const { networkId, name, record, around } = this;
     if (record?.addresses === undefined || record.options?.hasAddress !== undefined) return false;
     return around.network(networkId)?.services === 'auto' && hasNoAddressWish(endpoints, name);
@@ -136,7 +132,7 @@ export class ServiceState<
   }
 
   /** The endpoints of all projects that this service has, or the one with another name. */
-  endpointsOf(name = this.name): Endpoint[] {
+  endpointsOf(name = this.name): Of['endpoint'][] {
     const { networkId, around, isBalanced } = this;
     const other = name === this.name ? undefined : around.servicesOf(networkId).get(name);
     const members = [...this.members.values(), ...(other?.members.values() ?? [])];
@@ -145,7 +141,7 @@ export class ServiceState<
   }
 
   /** The stopped containers that are backends again when they start. */
-  stoppedBackends(): Endpoint[] {
+  stoppedBackends(): Of['endpoint'][] {
     const { project, service = this.name } = this.#onlyOf() ?? {};
     return [...this.around.keptOf(this.networkId).values()].filter(
       (endpoint) =>

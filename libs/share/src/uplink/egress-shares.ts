@@ -1,7 +1,7 @@
 // Which hosts are egress hosts of a network, and what they learn. One without endpoints there gets
 // the network's subnets, the prefixes that it serves, and the hosts that may send to it (P5).
 
-import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from '../facts';
+import type { HostFact, NetworkFact } from '../facts';
 import type { HostState } from '../host-state';
 import type { SharedNetwork } from '../item-schemas';
 import type { NetworkState } from '../network-state';
@@ -14,8 +14,8 @@ import { egressHostsOf, type EgressRoutes } from './egress-routes';
 interface States {
   readonly peers: PeerShares;
   readonly hostOf: (id: string) => HostFact | undefined;
-  readonly host: (id: string) => HostState<HostFact>;
-  readonly network: (id: string) => NetworkState<NetworkFact, EndpointFact, ServiceFact, PortsFact>;
+  readonly host: (id: string) => HostState;
+  readonly network: (id: string) => NetworkState;
 }
 
 interface Sides {
