@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { LogEntry } from '@skein/raft';
-import { openRaftLog } from '@skein/raft-sqlite';
+import { RaftLog } from '@skein/raft-sqlite';
 import { clusterId, replicaIds, type ConsensusCluster } from './consensus-cluster';
 
 export class CommittedLog {
@@ -22,7 +22,7 @@ export class CommittedLog {
     const copy = mkdtempSync(join(tmpdir(), 'skein-log-'));
     try {
       cpSync(cluster.dataDir(replicaId), copy, { recursive: true });
-      const log = await openRaftLog({
+      const log = await RaftLog.open({
         directory: copy,
         clusterId,
         replicaId,

@@ -4,7 +4,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { openRaftLog, type RaftLogError } from '@skein/raft-sqlite';
+import { RaftLog, type RaftLogError } from '@skein/raft-sqlite';
 
 const [directory = '', workerPath = '', ...flags] = process.argv.slice(2);
 const configuration = { incoming: ['r1'], outgoing: [], learners: [] };
@@ -13,7 +13,7 @@ const mostEntries = 2_000;
 const inFlight = 8;
 
 function open(onDurable: (last: number) => void, onFailure: (error: RaftLogError) => void) {
-  return openRaftLog({
+  return RaftLog.open({
     directory: join(directory, 'log'),
     clusterId: 'c1',
     replicaId: 'r1',

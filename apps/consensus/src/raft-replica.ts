@@ -6,13 +6,7 @@ import { Mutex } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import { membersOf, type HardState, type RaftMessage, type RestoredState } from '@skein/raft';
-import {
-  openRaftLog,
-  RaftLogError,
-  type LogSize,
-  type RaftLog,
-  type RepairReport,
-} from '@skein/raft-sqlite';
+import { RaftLog, RaftLogError, type LogSize, type RepairReport } from '@skein/raft-sqlite';
 import { originOf, ReplicaCore, type ReplicaListener, type ReplicaNotice } from '@skein/replica';
 import type { ServiceLogger } from '@skein/service-boot';
 import type { Store } from '@skein/store';
@@ -267,7 +261,7 @@ export class RaftReplica {
     const { config, logger, logWorker } = this.options;
     const { clusterId, replicaId, dataDir } = config;
     const initial = initialConfiguration(config);
-    const log = await openRaftLog({
+    const log = await RaftLog.open({
       directory: dataDir,
       clusterId,
       replicaId,

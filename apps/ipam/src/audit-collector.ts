@@ -43,7 +43,7 @@ export class AuditCollector {
           nullIfUnavailable(
             messenger.request(
               actorBeliefContract,
-              { network, ...(bucket === undefined ? {} : { bucket }) },
+              { network, bucket },
               { instance: network, timeoutMs: askTimeoutMs },
             ),
           ),
@@ -54,7 +54,7 @@ export class AuditCollector {
           nullIfUnavailable(
             messenger.request(
               registryViewContract,
-              { network, ...(bucket === undefined ? {} : { bucket }) },
+              { network, bucket },
               { timeoutMs: askTimeoutMs },
             ),
           ),

@@ -6,6 +6,7 @@ import {
   keys,
   type AddressRecord,
   type HostRecord,
+  type ParsedRequestOf,
   type ReplyOf,
   type usageContract,
 } from '@skein/contracts';
@@ -32,11 +33,7 @@ export class UsageReport {
 
   /** `cursor` is the sortable form of the last address of the previous page. */
   async read(
-    request: {
-      readonly network: string;
-      readonly limit: number;
-      readonly cursor?: string | undefined;
-    },
+    request: ParsedRequestOf<typeof usageContract>,
     context: RequestContext,
   ): Promise<ReplyOf<typeof usageContract>> {
     const { record: network } = await this.catalog.find(request.network, context);

@@ -9,7 +9,7 @@ import { readKey, readPieces } from '@skein/machine';
 import {
   createReplicaDirectory,
   logFileName,
-  openRaftLog,
+  RaftLog,
   RaftLogError,
   type LogLocation,
 } from '@skein/raft-sqlite';
@@ -71,7 +71,7 @@ export async function epochOf(location: LogLocation): Promise<number | undefined
   demandNoLinks(directory);
   if (!existsSync(join(directory, logFileName))) return undefined;
   try {
-    const log = await openRaftLog({
+    const log = await RaftLog.open({
       ...location,
       configuration: { incoming: [location.replicaId], outgoing: [], learners: [] },
       encryption: encryptionOf(directory, undefined),

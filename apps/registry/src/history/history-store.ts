@@ -1,7 +1,13 @@
 // The queries of the history: the holders of each address, and events. The tables are in prisma/schema.prisma.
 // Runs in the history's thread, one method at a time. Other threads can call each public method (history-thread.ts).
 
-import type { HistoryEvent, HistoryGap, Holding } from '@skein/contracts';
+import type {
+  eventsContract,
+  HistoryEvent,
+  HistoryGap,
+  Holding,
+  ParsedRequestOf,
+} from '@skein/contracts';
 import type { Connection } from '@skein/machine';
 import type { Moment, OpenHolding } from './address-ledger';
 import { PrismaClient, type Prisma } from './generated/client';
@@ -18,15 +24,6 @@ export interface HoldingQuery {
 
 type EventRow = Record<'revision' | 'position' | 'at', number | bigint> &
   Record<'type' | 'subject' | 'body', string>;
-
-export interface EventQuery {
-  readonly from: number;
-  /** Prefix of the event types. */
-  readonly prefix?: string;
-  /** The name of the author, or of a token from which the author's comes. */
-  readonly by?: string;
-  readonly limit: number;
-}
 
 /** SQLite's `user_version` of databases whose holdings were compared with the store's addresses. */
 const completeVersion = 1;
@@ -143,7 +140,12 @@ export class HistoryStore {
     return latest?.networkId;
   }
 
-  async events({ from, prefix = '', by, limit }: EventQuery): Promise<HistoryEvent[]> {
+  async events({
+    from,
+    prefix = '',
+    by,
+    limit,
+  }: ParsedRequestOf<typeof eventsContract>): Promise<HistoryEvent[]> {
     // No type has other characters. `startsWith` would ignore case, and take % and _ as wildcards.
     if (!/^[a-z.-]*$/.test(prefix)) return [];
     const rows =

@@ -6,9 +6,9 @@ import {
   actorCommandContract,
   actorReloadContract,
   SkeinError,
+  undefinedIf,
   type actorBeliefContract,
   type AllocationRequest,
-  type ErrorCode,
   type NetworkCommand,
   type ReplyOf,
 } from '@skein/contracts';
@@ -50,12 +50,7 @@ const renewTimeoutMs = 1_000;
 /** For a question to the actor that writes nothing. */
 const askTimeoutMs = 2_000;
 /** Errors of another replica that mean that the actor is not active there, or that the replica does not answer. */
-const notActiveThere: ReadonlySet<ErrorCode> = new Set([
-  'unavailable',
-  'fenced',
-  'deadline_exceeded',
-  'unknown_outcome',
-]);
+const notActiveThere = ['unavailable', 'fenced', 'deadline_exceeded', 'unknown_outcome'] as const;
 /** Maximum number of commands that wait for one network. */
 const mailboxLimit = 8_192;
 
@@ -90,7 +85,7 @@ export class AddressRouter {
       try {
         return await this.route(cached, command, context);
       } catch (thrown) {
-        if (codeOf(thrown) !== 'network_not_found') throw thrown;
+        if (SkeinError.from(thrown).code !== 'network_not_found') throw thrown;
         this.ids.delete(reference);
       }
     }
@@ -160,36 +155,28 @@ export class AddressRouter {
       const local = this.system.find<NetworkMessage>(networkActorKind, networkId);
       if (local === undefined) {
         const reply = await this.forward(networkId, command, context);
-        if (reply !== null) return reply;
+        if (reply !== undefined) return reply;
       }
       const answer = await this.askLocal(networkId, command, context);
       if (answer !== null && 'outcome' in answer) return wireReply(answer);
       if (answer !== null) {
         const reply = await this.forward(networkId, command, context);
-        if (reply !== null) return reply;
+        if (reply !== undefined) return reply;
       }
       await this.waitBeforeRetry(networkId, command, answer, context);
     }
   }
 
-  /** Null if the actor is not active at another replica, or that replica does not answer. */
+  /** Undefined if the actor is not active at another replica, or that replica does not answer. */
   private async forward(
     instance: string,
     command: NetworkCommand,
     context: RequestContext,
-  ): Promise<Reply | null> {
+  ): Promise<Reply | undefined> {
     const options = { instance, context, timeoutMs: forwardTimeoutMs };
-    try {
-      return await this.options.messenger.request(
-        actorCommandContract,
-        { network: instance, command },
-        options,
-      );
-    } catch (thrown) {
-      const code = codeOf(thrown);
-      if (notActiveThere.has(code)) return null;
-      throw thrown;
-    }
+    return this.options.messenger
+      .request(actorCommandContract, { network: instance, command }, options)
+      .catch(undefinedIf(...notActiveThere));
   }
 
   /** Null if the actor stopped before it answered, or is being activated or deactivated. */
@@ -290,10 +277,6 @@ export class AddressRouter {
     }
     await elapsed(this.options.time, pollMs);
   }
-}
-
-function codeOf(thrown: unknown): ErrorCode {
-  return SkeinError.from(thrown).code;
 }
 
 function nullIfStopped(thrown: unknown, timeout: () => SkeinError): null {

@@ -154,25 +154,21 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
       },
     });
   }
-  if (after.isFencePending === true && before.isFencePending !== true) {
-    demands.push({
-      failsOn: ({ state }) => state === 'down',
-      refusal: (hosts) => {
-        const message = `Network ${name} cannot be fenced while some of its hosts are down: ${hostNames(hosts)}`;
-        return refusal('host_not_up', message, 'onHostLoss', hosts);
-      },
-    });
-  }
-  if (after.encrypted && !before.encrypted) {
-    demands.push({
-      failsOn: ({ state }) => state === 'down',
-      refusal: (hosts) => {
-        const message = `Network ${name} cannot be encrypted while some of its hosts are down: ${hostNames(hosts)}`;
-        return refusal('host_not_up', message, 'encrypted', hosts);
-      },
-    });
-  }
+  if (after.isFencePending === true && before.isFencePending !== true)
+    demands.push(allHostsUp(`Network ${name} cannot be fenced`, 'onHostLoss'));
+  if (after.encrypted && !before.encrypted)
+    demands.push(allHostsUp(`Network ${name} cannot be encrypted`, 'encrypted'));
   return demands;
+}
+
+function allHostsUp(refused: string, field: string): Demand {
+  return {
+    failsOn: ({ state }) => state === 'down',
+    refusal: (hosts) => {
+      const message = `${refused} while some of its hosts are down: ${hostNames(hosts)}`;
+      return refusal('host_not_up', message, field, hosts);
+    },
+  };
 }
 
 function refusal(

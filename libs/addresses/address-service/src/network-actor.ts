@@ -72,9 +72,8 @@ const passivateAfterMs = 30 * 60_000;
 
 export class NetworkActor implements Behavior<NetworkMessage> {
   private readonly allocator: NetworkAllocator;
-  private readonly replies = new Map<number, Reply<NetworkAnswer>>();
-  /** Ids of the requests that wait, by the ids of their replies. */
-  private readonly requestIds = new Map<number, readonly string[]>();
+  /** The submitted commands that have no answer yet, by their ids. */
+  private readonly waiting = new Map<number, Extract<NetworkMessage, { type: 'submit' }>>();
   private activation: Activation | null = null;
   private nextId = 1;
   private turn = 0;
@@ -110,11 +109,10 @@ export class NetworkActor implements Behavior<NetworkMessage> {
 
   async stopped(): Promise<void> {
     await this.release();
-    for (const reply of this.replies.values()) {
+    for (const { reply } of this.waiting.values()) {
       reply.reject(new SkeinError('unavailable', 'The replica is stopping'));
     }
-    this.replies.clear();
-    this.requestIds.clear();
+    this.waiting.clear();
   }
 
   private inputsOf(messages: readonly NetworkMessage[]): AllocatorInput[] {
@@ -125,8 +123,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
         case 'submit': {
           const id = this.nextId;
           this.nextId += 1;
-          this.replies.set(id, message.reply);
-          this.requestIds.set(id, message.requestIds);
+          this.waiting.set(id, message);
           commands.push({ id, command: message.command, deadlineMs: message.deadlineMs });
           break;
         }
@@ -182,9 +179,8 @@ export class NetworkActor implements Behavior<NetworkMessage> {
   }
 
   private settle(id: number): Reply<NetworkAnswer> | undefined {
-    const reply = this.replies.get(id);
-    this.requestIds.delete(id);
-    this.replies.delete(id);
+    const reply = this.waiting.get(id)?.reply;
+    this.waiting.delete(id);
     return reply;
   }
 
@@ -260,7 +256,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
   private async commit({ compare, success, authors }: Transaction): Promise<AllocatorInput> {
     const request = { compare: [...compare], success: [...success], failure: [] };
     try {
-      const onBehalf = onBehalfOf([...this.requestIds.values()].flat());
+      const onBehalf = onBehalfOf([...this.waiting.values()].flatMap((each) => each.requestIds));
       const reply = await commitAuthored(
         this.options.store,
         request,

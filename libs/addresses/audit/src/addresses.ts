@@ -15,7 +15,16 @@ import {
   type Address,
 } from '@skein/ip';
 import type { AuditedNetwork, AuditState } from './audit-state';
-import { absent, evidenceOf, put, remove, unchanged, type Finding, type Row } from './finding';
+import {
+  absent,
+  asFound,
+  deletion,
+  evidenceOf,
+  put,
+  unchanged,
+  type Finding,
+  type Row,
+} from './finding';
 import { floatingFindings } from './floating';
 
 export interface AuditLimits {
@@ -167,9 +176,8 @@ function outsideSubnet(network: AuditedNetwork, row: Row<AddressRecord>): Findin
     evidence: evidenceOf(row, owner),
   } as const;
   if (record.state === 'held' && record.kind === 'endpoint') return fault;
-  const compare = [unchanged(row), ...(owner === undefined ? [] : [unchanged(owner)])];
-  const does = `deletes the record of ${record.address}`;
-  return { ...fault, repair: { does, compare, success: [remove(row.key)] } };
+  const guards = owner === undefined ? [] : [unchanged(owner)];
+  return { ...fault, repair: deletion(`deletes the record of ${record.address}`, row, ...guards) };
 }
 
 /** An address that is reserved although the network does not reserve it. */
@@ -182,11 +190,7 @@ function strayReservation(network: AuditedNetwork, row: Row<AddressRecord>): Fin
       : subnet.reserved[record.reservedAs ?? ''] === record.address,
   );
   if (isNamed !== false || owner === undefined) return [];
-  const repair = {
-    does: `deletes the reservation of ${record.address}`,
-    compare: [unchanged(row), unchanged(owner)],
-    success: [remove(row.key)],
-  };
+  const repair = deletion(`deletes the reservation of ${record.address}`, row, unchanged(owner));
   const message = `${record.address} is reserved as ${record.reservedAs}, but no subnet has this reservation`;
   const evidence = evidenceOf(row, owner);
   const kind = 'reservation_without_subnet';
@@ -211,24 +215,16 @@ function endpointFindings(
     const sortable = sortableAddress(one);
     const row = network.addresses.get(sortable);
     if (row?.record.state === 'held' && row.record.endpointId === id) continue;
-    findings.push(notHeld(endpoint, { sortable, row, state, users: users.get(sortable) ?? [] }));
+    findings.push(notHeld(endpoint, { sortable, row }, state, users.get(sortable)));
   }
   return findings;
 }
 
 function notHeld(
   endpoint: Row<EndpointRecord>,
-  {
-    sortable,
-    row,
-    state,
-    users,
-  }: {
-    sortable: string;
-    row: Row<AddressRecord> | undefined;
-    state: AuditState;
-    users: readonly Row<EndpointRecord>[];
-  },
+  { sortable, row }: { sortable: string; row: Row<AddressRecord> | undefined },
+  state: AuditState,
+  users: readonly Row<EndpointRecord>[] = [],
 ): Finding {
   const { id, networkId, name, host, created } = endpoint.record;
   const text = textOf(endpoint.record, sortable);
@@ -253,7 +249,7 @@ function notHeld(
     ...(bootId === undefined ? {} : { bootId }),
     cause: created,
   };
-  const compare = [unchanged(endpoint), row === undefined ? absent(key) : unchanged(row)];
+  const compare = [unchanged(endpoint), asFound(key, row)];
   return {
     ...fault,
     repair: { does: `allocates ${text} to ${name}`, compare, success: [put(key, record)] },
@@ -316,13 +312,8 @@ function macFindings(
     const holder = endpoint?.record ?? detachments.get(endpointId)?.record.kept;
     if (holder?.mac === mac || isInMotion) continue;
     const message = `${mac} is reserved for endpoint ${endpointId}, which does not have it`;
-    const guard =
-      endpoint === undefined ? absent(keys.endpoint(networkId, endpointId)) : unchanged(endpoint);
-    const repair = {
-      does: `frees ${mac}`,
-      compare: [unchanged(row), guard],
-      success: [remove(row.key)],
-    };
+    const guard = asFound(keys.endpoint(networkId, endpointId), endpoint);
+    const repair = deletion(`frees ${mac}`, row, guard);
     const evidence = evidenceOf(row, endpoint);
     const kind = 'mac_without_endpoint';
     findings.push({ kind, networkId, subject: mac, message, evidence, repair });

@@ -11,6 +11,7 @@ import {
   type commandContract,
   type ErrorCode,
   type NetworkCommand,
+  type ParsedRequestOf,
   type ReplyOf,
 } from '@skein/contracts';
 import { address, sortableAddress } from '@skein/ip';
@@ -60,12 +61,9 @@ export interface AuditorOptions {
   };
 }
 
-export interface AuditWish {
+export type AuditWish = Omit<ParsedRequestOf<typeof auditContract>, 'network'> & {
   readonly networkId?: string | undefined;
-  readonly repair: boolean;
-  readonly graceMs: number;
-  readonly limit: number;
-}
+};
 
 export type AuditReport = ReplyOf<typeof auditContract>;
 

@@ -102,6 +102,16 @@ export function put(key: string, record: unknown): { type: 'put'; key: string; v
   return { type: 'put', key, value: JSON.stringify(record) };
 }
 
-export function remove(key: string): { type: 'delete'; key: string } {
-  return { type: 'delete', key };
+/** Holds while the key is as the audit has found it: with this row, or without any. */
+export function asFound(key: string, row: Row<unknown> | undefined): Compare {
+  return row === undefined ? absent(key) : unchanged(row);
+}
+
+/** Deletes the row, unless it has changed or a guard fails. */
+export function deletion(does: string, row: Row<unknown>, ...guards: Compare[]): Repair {
+  return {
+    does,
+    compare: [unchanged(row), ...guards],
+    success: [{ type: 'delete', key: row.key }],
+  };
 }

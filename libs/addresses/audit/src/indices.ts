@@ -4,7 +4,16 @@
 import { keys, type EndpointRecord, type NetworkRecord } from '@skein/contracts';
 import { address, cidr, isCatchAll, overlaps, parseCidr, sortableAddress } from '@skein/ip';
 import type { AuditedNetwork, AuditState } from './audit-state';
-import { absent, evidenceOf, put, remove, unchanged, type Finding, type Row } from './finding';
+import {
+  absent,
+  asFound,
+  deletion,
+  evidenceOf,
+  put,
+  unchanged,
+  type Finding,
+  type Row,
+} from './finding';
 
 export function nameFindings(network: AuditedNetwork): Finding[] {
   const { networkId, names, endpoints } = network;
@@ -14,10 +23,8 @@ export function nameFindings(network: AuditedNetwork): Finding[] {
     const endpoint = endpoints.get(endpointId);
     if (endpoint !== undefined && namesOf(endpoint.record).includes(name)) continue;
     const message = `the name ${name} is reserved for endpoint ${endpointId}, which does not have it`;
-    const guard =
-      endpoint === undefined ? absent(keys.endpoint(networkId, endpointId)) : unchanged(endpoint);
-    const compare = [unchanged(row), guard];
-    const repair = { does: `releases the name ${name}`, compare, success: [remove(row.key)] };
+    const guard = asFound(keys.endpoint(networkId, endpointId), endpoint);
+    const repair = deletion(`releases the name ${name}`, row, guard);
     const evidence = evidenceOf(row, endpoint);
     const kind = 'name_without_endpoint';
     findings.push({ kind, networkId, subject: name, message, evidence, repair });
@@ -46,7 +53,7 @@ function unkeptName(
     return { ...base, kind: 'name_held_twice', message };
   }
   const key = keys.endpointName(networkId, name);
-  const compare = [unchanged(endpoint), row === undefined ? absent(key) : unchanged(row)];
+  const compare = [unchanged(endpoint), asFound(key, row)];
   const success = [put(key, { endpointId: id })];
   const repair = { does: `reserves the name ${name}`, compare, success };
   const message = `endpoint ${id} is named ${name}, which is not reserved for it`;
@@ -78,8 +85,7 @@ function ownerless(network: AuditedNetwork): Finding[] {
   const loose = [...addresses.values(), ...macs.values(), ...names.values(), ...services.values()];
   const droppable = endpoints.size === 0;
   return [...loose, ...endpoints.values()].map((row): Finding => {
-    const compare = [unchanged(row), guard];
-    const repair = { does: `drops ${row.key}`, compare, success: [remove(row.key)] };
+    const repair = deletion(`drops ${row.key}`, row, guard);
     const message = `${row.key} belongs to a network that does not exist`;
     const evidence = evidenceOf(row);
     const fault = { kind, networkId, subject: row.key, message, evidence } as const;
@@ -118,9 +124,7 @@ function staleIndices(state: AuditState): Finding[] {
     const { networkId } = row.record;
     const network = state.networks.get(networkId)?.record;
     if (network !== undefined && isOf(network.record)) return [];
-    const guard = network === undefined ? absent(keys.network(networkId)) : unchanged(network);
-    const compare = [unchanged(row), guard];
-    const repair = { does: `drops ${row.key}`, compare, success: [remove(row.key)] };
+    const repair = deletion(`drops ${row.key}`, row, asFound(keys.network(networkId), network));
     const message = `${row.key} points to network ${networkId}, which does not match it`;
     return [{ kind, networkId, subject, message, evidence: evidenceOf(row, network), repair }];
   };
@@ -157,7 +161,7 @@ function gatewayFindings(network: AuditedNetwork, row: Row<NetworkRecord>): Find
     }
     const key = keys.address(id, sortable);
     const record = { address: text, networkId: id, state: 'held', kind, reservedAs };
-    const compare = [unchanged(row), held === undefined ? absent(key) : unchanged(held)];
+    const compare = [unchanged(row), asFound(key, held)];
     const success = [put(key, { ...record, cause: created })];
     const message = `${text} is reserved as ${reservedAs} and not held`;
     return [{ ...base, message, repair: { does: `reserves ${text}`, compare, success } }];
@@ -203,10 +207,7 @@ function tableFindings(state: AuditState): Finding[] {
   const inNetworks = new Set(right.map(rowId));
   const repair = {
     does: 'rebuilds the table of subnets',
-    compare: [
-      table.modRevision === 0 ? absent(keys.subnetTable) : unchanged(table),
-      ...networks.map(unchanged),
-    ],
+    compare: [table, ...networks].map(unchanged),
     success: [
       put(keys.subnetTable, {
         ...table.record,

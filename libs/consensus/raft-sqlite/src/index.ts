@@ -7,7 +7,7 @@
 //
 // One kind of damage is not detected: to the last transactions, together with a power failure before the mark was on disk.
 
-export { openRaftLog, RaftLog } from './raft-log';
+export { RaftLog } from './raft-log';
 export type { LogSize } from './log-database';
 export { holdsLog, type RepairReport } from './open-database';
 export { RaftLogError, type RaftLogErrorCode } from './raft-log-error';

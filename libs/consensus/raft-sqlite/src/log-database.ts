@@ -55,11 +55,19 @@ export interface SnapshotHandle {
   readonly size: number;
 }
 
+/** A part of a snapshot during a transfer. The one that ends at `size` is the last. */
 export interface SnapshotRead {
   readonly header: SnapshotHeader;
   readonly offset: number;
+  /** Size of the whole snapshot. */
   readonly size: number;
   readonly data: Uint8Array;
+}
+
+export interface ResumePoint {
+  readonly index: number;
+  readonly term: number;
+  readonly offset: number;
 }
 
 export class LogDatabase {
@@ -199,10 +207,7 @@ export class LogDatabase {
   }
 
   /** See RaftLog.readSnapshot. */
-  readSnapshot(
-    resume: { index: number; term: number; offset: number } | null,
-    maxBytes: number,
-  ): SnapshotRead | null {
+  readSnapshot(resume: ResumePoint | null, maxBytes: number): SnapshotRead | null {
     const held = this.snapshots.rows().find(({ log_index, term, size, stage }) => {
       if (stage !== stages.complete || resume === null) return false;
       return log_index === resume.index && term === resume.term && resume.offset <= size;

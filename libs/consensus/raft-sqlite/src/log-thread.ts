@@ -106,10 +106,7 @@ export async function openInWorker(location: OpenLocation, url: URL): Promise<Lo
 
 /** The worker responds to each message once, in order, until it fails. */
 class AnswerQueue {
-  private readonly waiting: {
-    resolve: (answer: FromLogThread) => void;
-    reject: (error: RaftLogError) => void;
-  }[] = [];
+  private readonly waiting: PromiseWithResolvers<FromLogThread>[] = [];
   private failure: RaftLogError | undefined;
 
   constructor(worker: Worker) {
@@ -127,7 +124,9 @@ class AnswerQueue {
 
   next(): Promise<FromLogThread> {
     if (this.failure !== undefined) return Promise.reject(this.failure);
-    return new Promise((resolve, reject) => this.waiting.push({ resolve, reject }));
+    const answer = Promise.withResolvers<FromLogThread>();
+    this.waiting.push(answer);
+    return answer.promise;
   }
 
   private fail(error: RaftLogError): void {

@@ -3,46 +3,34 @@
 
 import { isDamage } from '@skein/machine';
 
-export type RaftLogErrorCode =
+const remedies = {
   /** SQLite found damage while the log was in use. The next start repairs it. */
-  | 'log_corrupt'
-  /** The directory belongs to another replica or cluster. */
-  | 'foreign_directory'
-  /** Another process has the log open. */
-  | 'directory_in_use'
-  /** A new replica directory was requested, but the directory contains a log. */
-  | 'directory_holds_log'
-  /** The log is encrypted and the key is missing or wrong. */
-  | 'locked'
-  /** Written by a later release. */
-  | 'schema_unknown'
-  | 'sqlite_too_old'
-  /** SQLite doesn't provide the required durability. */
-  | 'not_durable'
-  /** A snapshot is damaged or incomplete. A refusal: the log can still be used. */
-  | 'snapshot_damaged'
-  /** The log was closed or failed before the operation was done. */
-  | 'closed'
-  | 'disk_full'
-  /** SQLite or the disk failed. */
-  | 'disk_failed';
-
-const remedies: Readonly<Record<RaftLogErrorCode, string>> = {
   log_corrupt:
     'The disk returned something else than was written. Restart the replica: it sets the file aside, keeps what is provably whole and fetches the rest from the leader.',
+  /** The directory belongs to another replica or cluster. */
   foreign_directory: 'Point the replica at its own data directory, or at an empty one.',
+  /** Another process has the log open. */
   directory_in_use: 'Stop the other process that runs this replica.',
+  /** A new replica directory was requested, but the directory contains a log. */
   directory_holds_log: 'Choose an empty directory, or say that the log in it is to be set aside.',
+  /** The log is encrypted and the key is missing or wrong. */
   locked: 'Give the key that the log was encrypted with.',
+  /** Written by a later release. */
   schema_unknown: 'Start the release that wrote the directory, or a later one.',
   sqlite_too_old: 'Install the dependencies of this release again.',
+  /** SQLite doesn't provide the required durability. */
   not_durable: 'Keep the directory on a local file system that supports write-ahead logging.',
+  /** A snapshot is damaged or incomplete. A refusal: the log can still be used. */
   snapshot_damaged: 'Take it again from its source.',
+  /** The log was closed or failed before the operation was done. */
   closed: 'Open the log again.',
   disk_full: 'Free some space and restart the replica; it resumes where it was.',
+  /** SQLite or the disk failed. */
   disk_failed:
     'Look at the disk and the free space; the replica resumes where it was when restarted.',
 };
+
+export type RaftLogErrorCode = keyof typeof remedies;
 
 /** What SQLite's errors have. Those of Node have `message` and `code` only. */
 interface SqliteError {

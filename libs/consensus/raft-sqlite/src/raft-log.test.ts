@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { crc32 } from 'node:zlib';
 import { encodeConfiguration } from '@skein/raft';
-import { openRaftLog } from './raft-log';
+import { RaftLog } from './raft-log';
 import { raftLogContract } from '../test/raft-log-contract';
 import { readSidecar, writeSidecar } from './identity';
 import { RaftLogError } from './raft-log-error';
@@ -102,7 +102,7 @@ describe('SQLite log', () => {
     const durable: number[] = [];
     const failures: RaftLogError[] = [];
     const failed = new Promise<void>((resolve) => {
-      void openRaftLog({
+      void RaftLog.open({
         ...owner,
         directory,
         configuration,

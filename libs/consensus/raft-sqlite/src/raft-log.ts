@@ -4,7 +4,7 @@
 import { crc32 } from 'node:zlib';
 import { builtFile } from '@skein/machine';
 import type { Configuration, LogWrite, RestoredState, SnapshotHeader } from '@skein/raft';
-import type { LogSize } from './log-database';
+import type { LogSize, ResumePoint, SnapshotRead } from './log-database';
 import { LogLanes } from './log-lanes';
 import {
   openInThread,
@@ -35,13 +35,7 @@ export interface RaftLogOptions extends LogLocation {
   readonly onFailure: (error: RaftLogError) => void;
 }
 
-/** A part of a snapshot during a transfer. The one that ends at `size` is the last. */
-export interface SnapshotPiece {
-  readonly header: SnapshotHeader;
-  readonly offset: number;
-  /** Size of the whole snapshot. */
-  readonly size: number;
-  readonly data: Uint8Array;
+export interface SnapshotPiece extends SnapshotRead {
   /** CRC-32 of `data`. */
   readonly crc: number;
 }
@@ -49,12 +43,6 @@ export interface SnapshotPiece {
 export interface StoredSnapshot {
   readonly header: SnapshotHeader;
   readonly size: number;
-}
-
-export interface ResumePoint {
-  readonly index: number;
-  readonly term: number;
-  readonly offset: number;
 }
 
 /** Maximum writes in one transaction. Further ones wait for the next. */
@@ -333,8 +321,4 @@ function restoredState(thread: LogThread, initial: Configuration): RestoredState
   const entries = unpackLog(thread.restored);
   if (snapshot === null) return { hardState, entries, configuration: initial };
   return { hardState, entries, snapshot, configuration: snapshot.configuration };
-}
-
-export function openRaftLog(options: RaftLogOptions): Promise<RaftLog> {
-  return RaftLog.open(options);
 }

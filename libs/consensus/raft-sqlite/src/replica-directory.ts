@@ -43,7 +43,8 @@ function create(location: LogLocation, content: ReplicaContent): void {
   const keys = keyring.wrapped();
   const owner = { schema: schemaVersion, clusterId, replicaId, epoch };
   const identity: Identity = { ...owner, generation, keys, replacing: null };
-  const written = nextSequence(directory);
+  // Higher than the old log's mark, so that the mark doesn't apply to the new log.
+  const written = (CommitMark.readIn(directory)?.sequence ?? 0) + 1;
   const { index, term } = header;
   buildFresh(directory, {
     identity,
@@ -51,11 +52,6 @@ function create(location: LogLocation, content: ReplicaContent): void {
     fill: (fresh) => fillSnapshot(fresh, keyring, { header, chunks, written }),
   });
   putInPlace(directory, { ...identity, replacing: 'created' });
-}
-
-/** Higher than the old log's mark, so that the mark doesn't apply to the new log. */
-function nextSequence(directory: string): number {
-  return (CommitMark.readIn(directory)?.sequence ?? 0) + 1;
 }
 
 function fillSnapshot(

@@ -36,7 +36,8 @@ export function copyFound(
 
 function stateAfterDamage(found: Omit<Found, 'faults'>, mark: Mark | null): StateRow {
   const { state, snapshot, entries, end, sequence, isStateNewest } = found;
-  const lastTerm = Math.max(snapshot?.term ?? 0, ...terms(entries));
+  // Terms never decrease within the log.
+  const lastTerm = Math.max(snapshot?.term ?? 0, entries.at(-1)?.term ?? 0);
   const kept = state ?? { ...initialState, term: lastTerm, committed: snapshot?.log_index ?? 0 };
   return {
     ...kept,
@@ -48,12 +49,6 @@ function stateAfterDamage(found: Omit<Found, 'faults'>, mark: Mark | null): Stat
     last_index: end.index,
     last_crc: end.crc,
   };
-}
-
-/** Terms never decrease within the log. */
-function terms(entries: Found['entries']): number[] {
-  const last = entries.at(-1);
-  return last === undefined ? [] : [last.term];
 }
 
 function copySnapshot(damaged: Connection, fresh: Connection, { snapshot }: Omit<Found, 'faults'>) {

@@ -6,7 +6,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { HardState, LogEntry, LogWrite, RestoredState } from '@skein/raft';
-import { openRaftLog, type RaftLog } from '../src/raft-log';
+import { RaftLog } from '../src/raft-log';
 
 /** The methods of the log that a replica uses. */
 export type OpenLog = Pick<
@@ -47,7 +47,7 @@ export interface SqliteLogOptions {
 export function sqliteLog(options: SqliteLogOptions = {}): OpenLogIn {
   const { worker = () => null, key = null } = options;
   return (directory, onDurable) =>
-    openRaftLog({
+    RaftLog.open({
       ...(options.owner ?? owner),
       directory,
       configuration,

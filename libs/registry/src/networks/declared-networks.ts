@@ -11,6 +11,7 @@ import {
   goesWithLastUser,
   keys,
   SkeinError,
+  undefinedIf,
   type declareNetworkContract,
   type NetworkChange,
   type NetworkRecord,
@@ -127,14 +128,10 @@ export class DeclaredNetworks {
   async #create(host: string, spec: NetworkSpec, context: RequestContext): Promise<void> {
     const { view, messenger, demandDeclares } = this.options;
     await demandDeclares?.(host, context);
-    try {
-      const { revision } = await messenger.request(createNetworkContract, spec, {
-        context,
-      });
-      await view.demandReached(revision, context.deadline);
-    } catch (thrown) {
-      if (SkeinError.from(thrown).code !== 'network_name_taken') throw thrown;
-    }
+    const created = await messenger
+      .request(createNetworkContract, spec, { context })
+      .catch(undefinedIf('network_name_taken'));
+    if (created !== undefined) await view.demandReached(created.revision, context.deadline);
   }
 
   async #noteOptions(

@@ -5,6 +5,7 @@ import {
   changeNetworkContract,
   keys,
   SkeinError,
+  undefinedIf,
   type ParsedRequestOf,
   type RequestOf,
   type updateNetworkContract,
@@ -150,15 +151,10 @@ export class NetworkUpdates {
       ifRevisions,
       isFenceProgrammed: true as const,
     };
-    try {
-      const made = await this.options.messenger.request(changeNetworkContract, request, {
-        context,
-      });
-      return { ...made.network, revision: made.revision };
-    } catch (thrown) {
-      if (SkeinError.from(thrown).code === 'precondition_failed') return pending;
-      throw thrown;
-    }
+    const made = await this.options.messenger
+      .request(changeNetworkContract, request, { context })
+      .catch(undefinedIf('precondition_failed'));
+    return made === undefined ? pending : { ...made.network, revision: made.revision };
   }
 }
 

@@ -21,7 +21,7 @@ import {
   splitServiceId,
   type PublishedPort,
 } from '@skein/share';
-import { append, every, Rounds } from '@skein/basics';
+import { append, every, Rounds, tryOr } from '@skein/basics';
 import type { Needs } from '../needs';
 import type { EndpointEntry, KnownService, NetworkEntry } from '../state/entries';
 import { inChosenNetworks } from './label-networks';
@@ -334,13 +334,8 @@ function hasLostLabels({ created, labels }: EndpointEntry): boolean {
 export function portsOfLabels(endpoints: Asking): PublishedPort[] {
   const ports: PublishedPort[] = [];
   for (const text of new Set(endpoints.map(({ labels }) => labels[publishLabel] ?? ''))) {
-    try {
-      for (const port of parsePorts(text)) {
-        if (!ports.some((each) => portsOverlap(each, port)))
-          ports.push({ ...port, fromLabel: true });
-      }
-    } catch {
-      continue;
+    for (const port of tryOr(() => parsePorts(text), [])) {
+      if (!ports.some((each) => portsOverlap(each, port))) ports.push({ ...port, fromLabel: true });
     }
   }
   return ports;

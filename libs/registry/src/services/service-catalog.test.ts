@@ -1,6 +1,7 @@
 // Services of a network, with a store in memory.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { systemTime } from '@skein/basics';
 import { keys } from '@skein/contracts';
 import { matches } from '@skein/share';
 import type { SendCommand } from '../network-commands';
@@ -206,7 +207,7 @@ describe('services', () => {
       send,
       keepMs: 1,
       durations: new ServiceDurations({ monotonicMs: () => 1 }),
-      time: { wallMs: () => 1 },
+      time: { ...systemTime, wallMs: () => 1 },
     });
     const { revision } = await repeating.withdraw({ network: 'web', service: 'api' }, context());
     const key = keys.service('n1', 'api');

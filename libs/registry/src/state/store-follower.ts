@@ -2,9 +2,8 @@
 // reads everything again and reports the gap.
 
 import { keys, stateRoot, type KeyValue, type RevisionEvents } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
-import { readAll, type Store, type Watch } from '@skein/store-client';
-import type { Time } from '@skein/basics';
+import { readAll, type Watch } from '@skein/store-client';
+import type { Needs } from '../needs';
 import { viewedPrefixes } from './fresh-view';
 
 export interface Following {
@@ -25,21 +24,14 @@ export interface Following {
 const retryMs = 200;
 
 export class StoreFollower {
-  readonly #store: Store;
-  readonly #following: Following;
-  readonly #time: Time;
-  readonly #logger: Logger;
   #watch: Watch | undefined;
   #stopped = false;
   #cancelRetry: (() => void) | undefined;
 
-  constructor(parts: { store: Store; time: Time; logger: Logger }, following: Following) {
-    const { store, time, logger } = parts;
-    this.#store = store;
-    this.#time = time;
-    this.#following = following;
-    this.#logger = logger;
-  }
+  constructor(
+    private readonly options: Needs<'store' | 'time' | 'logger'>,
+    private readonly following: Following,
+  ) {}
 
   /** Resolves when the state has been read. Retries until then. */
   start(): Promise<void> {
@@ -59,26 +51,26 @@ export class StoreFollower {
   }
 
   async #readAndWatch(): Promise<void> {
-    const { wantsAddresses, onAddresses } = this.#following;
+    const { wantsAddresses, onAddresses } = this.following;
     const { revision, kvs } = await this.#readState();
     const addresses =
       wantsAddresses?.() === true ? await this.#readPrefix(keys.allAddresses, revision) : undefined;
     if (this.#stopped) return;
-    this.#following.onState(revision, kvs);
+    this.following.onState(revision, kvs);
     if (addresses !== undefined) onAddresses?.(revision, addresses);
-    this.#watchFrom(Math.min(this.#following.resumeAt() ?? revision + 1, revision + 1));
+    this.#watchFrom(Math.min(this.following.resumeAt() ?? revision + 1, revision + 1));
   }
 
   #watchFrom(fromRevision: number): void {
-    const { onEvents, onProgress } = this.#following;
+    const { onEvents, onProgress } = this.following;
     const onCompacted = (): void => void this.#restartAfterCompaction();
     const prefix = stateRoot;
     const request = { prefix, fromRevision, previous: true, onEvents, onProgress, onCompacted };
     // A restart may have overlapped a start.
     this.#watch?.close();
-    this.#watch = this.#store.watch(request);
+    this.#watch = this.options.store.watch(request);
     this.#watch.opened.catch((thrown: unknown) => {
-      this.#logger.failed('open the watch', { error: String(thrown) });
+      this.options.logger.failed('open the watch', { error: String(thrown) });
     });
   }
 
@@ -89,8 +81,8 @@ export class StoreFollower {
       const { revision, kvs } = await this.#readState();
       const addresses = await this.#readPrefix(keys.allAddresses, revision);
       if (this.#stopped) return;
-      this.#following.onGap(revision, addresses);
-      this.#following.onState(revision, kvs);
+      this.following.onGap(revision, addresses);
+      this.following.onState(revision, kvs);
       this.#watchFrom(revision + 1);
     });
   }
@@ -100,7 +92,7 @@ export class StoreFollower {
       try {
         return await read();
       } catch (thrown) {
-        this.#logger.failed('read the state from the store', { error: String(thrown) });
+        this.options.logger.failed('read the state from the store', { error: String(thrown) });
         await this.#pause();
       }
     }
@@ -108,11 +100,17 @@ export class StoreFollower {
 
   /** Never resolves if the follower is stopped meanwhile. */
   #pause(): Promise<void> {
-    return new Promise((resolve) => (this.#cancelRetry = this.#time.after(retryMs, resolve)));
+    return new Promise(
+      (resolve) => (this.#cancelRetry = this.options.time.after(retryMs, resolve)),
+    );
   }
 
   async #readState(): Promise<{ revision: number; kvs: KeyValue[] }> {
-    const { revision } = await this.#store.range({ key: stateRoot, prefix: true, countOnly: true });
+    const { revision } = await this.options.store.range({
+      key: stateRoot,
+      prefix: true,
+      countOnly: true,
+    });
     const kvs: KeyValue[][] = [];
     for (const prefix of viewedPrefixes) kvs.push(await this.#readPrefix(prefix, revision));
     return { revision, kvs: kvs.flat() };
@@ -120,6 +118,6 @@ export class StoreFollower {
 
   async #readPrefix(prefix: string, revision: number): Promise<KeyValue[]> {
     // The store is empty at revision 0, and would interpret 0 as the current revision.
-    return revision === 0 ? [] : (await readAll(this.#store, { prefix, revision })).kvs;
+    return revision === 0 ? [] : (await readAll(this.options.store, { prefix, revision })).kvs;
   }
 }

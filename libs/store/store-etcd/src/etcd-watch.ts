@@ -3,8 +3,8 @@
 import {
   pauseMs,
   servicePauses,
-  SkeinError,
   stateRoot,
+  undefinedIf,
   type RevisionEvents,
 } from '@skein/contracts';
 import { spanHolds, spanOf, type Span } from '@skein/store';
@@ -104,12 +104,7 @@ export class EtcdWatch implements Watch, Reader {
   }
 
   async #isAvailable(revision: number): Promise<boolean> {
-    try {
-      await this.ports.range({ ...anything, revision: beforeRevision(revision) });
-      return true;
-    } catch (thrown) {
-      if (SkeinError.from(thrown).code !== 'revision_compacted') throw thrown;
-      return false;
-    }
+    const read = this.ports.range({ ...anything, revision: beforeRevision(revision) });
+    return (await read.catch(undefinedIf('revision_compacted'))) !== undefined;
   }
 }
