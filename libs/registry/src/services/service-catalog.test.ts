@@ -1,8 +1,8 @@
 // Services of a network, with a store in memory.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { systemTime } from '@skein/basics';
 import { keys } from '@skein/contracts';
+import { systemTime } from '@skein/machine';
 import { matches } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import { context, World } from '../../test/world';
