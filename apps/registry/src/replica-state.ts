@@ -35,11 +35,9 @@ export class ReplicaState {
   readonly publisher: EventPublisher;
   readonly tasks: FailingTasks;
   readonly #follower: StoreFollower;
-  readonly #time: Time;
-  readonly #dataDir: string;
 
   private constructor(
-    options: ReplicaStateOptions,
+    private readonly options: ReplicaStateOptions,
     parts: { view: FreshView; history: HistoryStore; writer: HistoryWriter },
   ) {
     const { store, messenger, time } = options;
@@ -49,8 +47,6 @@ export class ReplicaState {
     this.history = parts.history;
     this.writer = parts.writer;
     this.publisher = new EventPublisher(messenger, time);
-    this.#time = time;
-    this.#dataDir = options.dataDir;
     this.trimmer = new HistoryTrimmer({
       ...options.historyLimits,
       store: this.history,
@@ -84,7 +80,7 @@ export class ReplicaState {
   }
 
   get historyFault(): string | undefined {
-    return diskFault(this.#dataDir, this.writer.failure);
+    return diskFault(this.options.dataDir, this.writer.failure);
   }
 
   /** Resolves when the state has been read. */
@@ -122,9 +118,9 @@ export class ReplicaState {
       resumeAt: () => writer.resumeAt,
       wantsAddresses: () => !writer.isComplete,
       onAddresses: (revision: number, addresses: KeyValue[]) =>
-        writer.compareWith({ revision, at: this.#time.wallMs(), addresses }),
+        writer.compareWith({ revision, at: this.options.time.wallMs(), addresses }),
       onGap: (revision: number, addresses: KeyValue[]) =>
-        writer.gap(revision, this.#time.wallMs(), addresses),
+        writer.gap(revision, this.options.time.wallMs(), addresses),
     };
   }
 }

@@ -4,7 +4,7 @@
 
 import type { AddressRecord } from '@skein/contracts';
 import { type AllocationContext } from './allocate';
-import { leaveFloating } from './floating';
+import { leaveFloating, type RestContext } from './floating';
 import { type NetworkView } from './network-view';
 import { accept, refuse, type CommandOf, type EndpointDraft, type Outcome } from './records';
 import { releaseAll } from './release';
@@ -16,11 +16,7 @@ export interface DetachReply {
   readonly isRepeated?: true;
 }
 
-export interface DetachContext extends AllocationContext {
-  /** End of the rest: on the wall clock, for users, and on the driver's monotonic clock. */
-  readonly until: number;
-  readonly restedAt: number;
-}
+export type DetachContext = AllocationContext & RestContext;
 
 /** Deletes endpoints and their names. Ignores unknown ids. */
 export function detach(

@@ -59,10 +59,11 @@ export function joinFloating(
   return accept(null);
 }
 
-type RestContext = Pick<AllocationContext, 'cause' | 'fencing'> & {
+export interface RestContext extends Pick<AllocationContext, 'cause' | 'fencing'> {
+  /** End of the rest: on the wall clock, for users, and on the driver's monotonic clock. */
   readonly until: number;
   readonly restedAt: number;
-};
+}
 
 /** Takes the endpoints out of their groups, except those of the addresses in `kept`. The address of an empty group rests. */
 export function leaveFloating(

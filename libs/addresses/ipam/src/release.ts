@@ -1,20 +1,13 @@
 // Releases addresses and MACs in a view. Released addresses rest before another endpoint gets them. Their records are deleted after the
 // rest.
 
-import type { AddressRecord, Cause } from '@skein/contracts';
-import { textOf, type Dependencies } from './allocate';
-import { leaveFloating } from './floating';
+import type { AddressRecord } from '@skein/contracts';
+import { textOf, type AllocationContext } from './allocate';
+import { leaveFloating, type RestContext } from './floating';
 import { type Entry, type NetworkView } from './network-view';
 import { accept, refuse, type Outcome } from './records';
 
-export interface ReleaseContext {
-  readonly cause: Cause;
-  readonly fencing: number;
-  /** End of the rest: on the wall clock, for users, and on the driver's monotonic clock. */
-  readonly until: number;
-  readonly restedAt: number;
-  readonly dependencies: Dependencies;
-}
+export type ReleaseContext = RestContext & Pick<AllocationContext, 'dependencies'>;
 
 /**
  * Releases all addresses of the endpoints and returns how many endpoints had any. Invariant (P1): the address of an attached endpoint is

@@ -1,13 +1,7 @@
 // Authentication and authorization on NATS: keys, permissions, signed credentials and TLS certificates.
 
 export { hostInboxPrefix, inboxPrefixOf } from '@skein/contracts';
-export {
-  createCertificateAuthority,
-  createIssuer,
-  createServerCertificate,
-  signIssuerItself,
-  type CertificateAndKey,
-} from './certificates';
+export * from './certificates';
 export { nativeKeyPair } from './key-pair';
 export {
   createAuthorityKeys,
