@@ -1,20 +1,18 @@
 // Counts of addresses by their kind of holder, and the words for them in commands, errors and page.
 
-import { z } from 'zod';
 import type { KeptAs } from './facts';
 
-export const heldSchema = z.object({
-  containers: z.int(),
-  services: z.int(),
-  spares: z.int(),
+export interface Held {
+  containers: number;
+  services: number;
+  spares: number;
   /** Exited containers without a restart policy. */
-  jobs: z.int(),
+  jobs: number;
   /** The other stopped containers. */
-  stopped: z.int(),
+  stopped: number;
   /** How many of `spares`, `jobs` and `stopped` cannot give way, because their hosts are down. */
-  onDownHosts: z.int().optional(),
-});
-export type Held = z.output<typeof heldSchema>;
+  onDownHosts?: number | undefined;
+}
 type Holder = Exclude<keyof Held, 'onDownHosts'>;
 
 export const nothingHeld: Readonly<Held> = {

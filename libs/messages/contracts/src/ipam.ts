@@ -1,7 +1,7 @@
 // Requests to `ipam`: create and delete networks and subnets; allocate, release and audit addresses.
 
 import * as z from 'zod';
-import { heldSchema, previousCreationShape, sharedOptionsShape } from '@skein/share';
+import { previousCreationShape, sharedOptionsShape, type Held } from '@skein/share';
 import { ipamContract } from './contract';
 import { withMaxEntries } from './maximums';
 import {
@@ -171,7 +171,14 @@ export const usageContract = ipamContract('usage', {
             /** How many of these are free, or are spares of hosts that are up. */
             available: z.union([z.number(), z.string()]),
             /** Of the whole subnet. */
-            held: heldSchema,
+            held: z.object({
+              containers: z.int(),
+              services: z.int(),
+              spares: z.int(),
+              jobs: z.int(),
+              stopped: z.int(),
+              onDownHosts: z.int().optional(),
+            }) satisfies z.ZodType<Held>,
           })
           .optional(),
       }),
