@@ -1,7 +1,14 @@
 // The actor of one network: drives the allocator of libs/addresses/ipam and executes its effects one at a time (activation, reads, commits). The
 // allocator makes all decisions, and only the committed state in the store is authoritative.
 
-import { asksForRetry, fromStoredNetwork, keys, leavesOpen, SkeinError } from '@skein/contracts';
+import {
+  asksForRetry,
+  fromStoredNetwork,
+  keys,
+  leavesOpen,
+  SkeinError,
+  type NetworkCommand,
+} from '@skein/contracts';
 import type { ActorContext, Behavior, Reply } from '@skein/actor';
 import {
   NetworkAllocator,
@@ -10,7 +17,6 @@ import {
   type AllocatorInput,
   type BeliefEntry,
   type CommandReply,
-  type NetworkCommand,
   type NetworkContent,
   type Outcome,
   type SubmittedCommand,
@@ -66,9 +72,8 @@ const passivateAfterMs = 30 * 60_000;
 
 export class NetworkActor implements Behavior<NetworkMessage> {
   private readonly allocator: NetworkAllocator;
-  private readonly replies = new Map<number, Reply<NetworkAnswer>>();
-  /** Ids of the requests that wait, by the ids of their replies. */
-  private readonly requestIds = new Map<number, readonly string[]>();
+  /** The submitted commands that have no answer yet, by their ids. */
+  private readonly waiting = new Map<number, Extract<NetworkMessage, { type: 'submit' }>>();
   private activation: Activation | null = null;
   private nextId = 1;
   private turn = 0;
@@ -77,7 +82,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
   constructor(private readonly options: NetworkActorOptions) {
     const { networkId, restMs, store } = options;
     const { maxOperations } = store;
-    this.allocator = new NetworkAllocator({ keys, networkId, restMs, maxOperations });
+    this.allocator = new NetworkAllocator({ networkId, restMs, maxOperations });
   }
 
   async receiveBatch(
@@ -104,11 +109,10 @@ export class NetworkActor implements Behavior<NetworkMessage> {
 
   async stopped(): Promise<void> {
     await this.release();
-    for (const reply of this.replies.values()) {
+    for (const { reply } of this.waiting.values()) {
       reply.reject(new SkeinError('unavailable', 'The replica is stopping'));
     }
-    this.replies.clear();
-    this.requestIds.clear();
+    this.waiting.clear();
   }
 
   private inputsOf(messages: readonly NetworkMessage[]): AllocatorInput[] {
@@ -119,8 +123,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
         case 'submit': {
           const id = this.nextId;
           this.nextId += 1;
-          this.replies.set(id, message.reply);
-          this.requestIds.set(id, message.requestIds);
+          this.waiting.set(id, message);
           commands.push({ id, command: message.command, deadlineMs: message.deadlineMs });
           break;
         }
@@ -176,9 +179,8 @@ export class NetworkActor implements Behavior<NetworkMessage> {
   }
 
   private settle(id: number): Reply<NetworkAnswer> | undefined {
-    const reply = this.replies.get(id);
-    this.requestIds.delete(id);
-    this.replies.delete(id);
+    const reply = this.waiting.get(id)?.reply;
+    this.waiting.delete(id);
     return reply;
   }
 
@@ -254,7 +256,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
   private async commit({ compare, success, authors }: Transaction): Promise<AllocatorInput> {
     const request = { compare: [...compare], success: [...success], failure: [] };
     try {
-      const onBehalf = onBehalfOf([...this.requestIds.values()].flat());
+      const onBehalf = onBehalfOf([...this.waiting.values()].flatMap((each) => each.requestIds));
       const reply = await commitAuthored(
         this.options.store,
         request,

@@ -1,12 +1,13 @@
 // Floating addresses, each of which belongs to a group of endpoints. Invariant (P1): the address is held until no endpoint of the group can
 // send from it, which is when its own addresses are released, or when its host has closed the filter.
 
+import type { AddressRecord } from '@skein/contracts';
 import { address, addressFromSortable, formatAddress, sortableAddress } from '@skein/ip';
 import { floatingAddressesOf, routingLimits } from '@skein/share';
 import { staticAddress, type AllocationContext } from './allocate';
 import { holdAddress } from './free-address';
 import { type NetworkView } from './network-view';
-import { accept, refuse, type AddressRecord, type EndpointDraft, type Outcome } from './records';
+import { accept, refuse, type EndpointDraft, type Outcome } from './records';
 
 /**
  * Adds the endpoints to the groups of their floating addresses, in place of the endpoint
@@ -58,10 +59,11 @@ export function joinFloating(
   return accept(null);
 }
 
-type RestContext = Pick<AllocationContext, 'cause' | 'fencing'> & {
+export interface RestContext extends Pick<AllocationContext, 'cause' | 'fencing'> {
+  /** End of the rest: on the wall clock, for users, and on the driver's monotonic clock. */
   readonly until: number;
   readonly restedAt: number;
-};
+}
 
 /** Takes the endpoints out of their groups, except those of the addresses in `kept`. The address of an empty group rests. */
 export function leaveFloating(

@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
+import { systemTime } from '@skein/machine';
 import { matches } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import { context, World } from '../../test/world';
@@ -206,7 +207,7 @@ describe('services', () => {
       send,
       keepMs: 1,
       durations: new ServiceDurations({ monotonicMs: () => 1 }),
-      time: { wallMs: () => 1 },
+      time: { ...systemTime, wallMs: () => 1 },
     });
     const { revision } = await repeating.withdraw({ network: 'web', service: 'api' }, context());
     const key = keys.service('n1', 'api');
