@@ -217,6 +217,46 @@ describe('a protection', () => {
   });
 });
 
+describe('apply of many networks', () => {
+  const names = Array.from({ length: 40 }, (_, at) => `project-${at}`);
+  const settings = { policy: 'deny', rules: [{ from: 'web', to: 'db' }] };
+  const file = { networks: Object.fromEntries(names.map((name) => [name, settings])) };
+  const networkCount = (): number => world.view.state.networks().length;
+
+  it('sets no rules before all networks exist', async () => {
+    const counts: number[] = [];
+    gateway.beforeWrite = () => void counts.push(networkCount());
+    await applied(file);
+    // The second creation was sent before the first had ended.
+    expect(counts[1]).toBe(0);
+    expect(counts.slice(40)).toEqual(names.map(() => 40));
+    expect(await differences(file)).toEqual(matching);
+  });
+
+  it('counts the steps that ran beside a failed one, and starts no more', async () => {
+    let writes = 0;
+    gateway.beforeWrite = () => {
+      if ((writes += 1) === 2) throw new SkeinError('unavailable', 'Cut off');
+    };
+    const { facts } = (await applied(file).catch((thrown: unknown) => thrown)) as SkeinError;
+    expect(writes).toBeLessThan(10);
+    expect(networkCount()).toBe(writes - 1);
+    expect(facts['progress']).toMatch(new RegExp(`^${writes - 1} of 80 steps are done`));
+  });
+
+  it('slows down to one step at a time before a rate limit stops it', async () => {
+    let refusals = 0;
+    const refuse = (most: number) => () => {
+      if ((refusals += 1) <= most) throw new SkeinError('overloaded', 'Rate limit exceeded');
+    };
+    gateway.beforeWrite = refuse(Infinity);
+    await expect(applied(file)).rejects.toThrow('Rate limit exceeded');
+    gateway.beforeWrite = refuse(refusals + 3);
+    await applied(file);
+    expect(await differences(file)).toEqual(matching);
+  });
+});
+
 describe('apply', () => {
   it.each([
     ['networks: {shop: {subnets: 10.2.0.0/24}}', 'has the subnet 10.1.0.0/24, which cannot change'],

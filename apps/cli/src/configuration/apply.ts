@@ -18,7 +18,8 @@ import { readConfiguration, type Configuration } from './file-format';
 import { planCluster } from './plan';
 import { planText, stepJson, titleOf } from './plan-text';
 import { demandNoFaults, faultText, runStep, type Run } from './run-step';
-import { errorIn, isMarked } from './step';
+import { errorIn, isMarked, type Step } from './step';
+import { runInOrder } from './step-order';
 import { checkSteps } from './step-requests';
 
 interface DiffOptions {
@@ -72,27 +73,28 @@ export async function apply(session: Session, options: ApplyOptions) {
 
   const run: Run = { ...session, ...plan, wait, warn: (text) => progress.warn(text), denying: [] };
   const interrupt = untilInterrupt();
-  let done = 0;
+  const done = new Set<Step>();
+  const runAndReport = async (step: Step): Promise<void> => {
+    if (interrupt.aborted) throw new SkeinError('unavailable', 'Interrupted');
+    const title = `${steps.indexOf(step) + 1}/${steps.length} ${titleOf(step)}`;
+    const running = runStep(run, step, () => done.add(step)).catch((thrown: unknown) =>
+      plan.located(errorIn(step, thrown)),
+    );
+    await progress.run(title, running, (isSent) => (isSent ? title : `${title}: not needed`));
+    done.add(step);
+  };
   try {
-    for (const [at, step] of steps.entries()) {
-      if (interrupt.aborted) throw new SkeinError('unavailable', 'Interrupted');
-      const title = `${at + 1}/${steps.length} ${titleOf(step)}`;
-      const count = (): void => void (done = at + 1);
-      const running = runStep(run, step, count).catch((thrown: unknown) =>
-        plan.located(errorIn(step, thrown)),
-      );
-      await progress.run(title, running, (isSent) => (isSent ? title : `${title}: not needed`));
-      count();
-    }
+    await runInOrder(steps, runAndReport, (step) => done.has(step));
     await checkResult(run, options);
   } catch (thrown) {
-    if (out.json) out.line(JSON.stringify(jsonOf(plan, done), null, 2));
-    throw stopped(thrown, done, steps.length);
+    const notDone = steps.flatMap((step, at) => (done.has(step) ? [] : at + 1));
+    if (out.json) out.line(JSON.stringify({ ...jsonOf(plan, done.size), notDone }, null, 2));
+    throw stopped(thrown, done.size, steps.length);
   } finally {
     // These warnings wait for the end, because a later step may close a way past the rules.
     for (const network of run.denying) await warnOfPolicy(run, network);
   }
-  out.show(jsonOf(plan, done), () => resultText(plan));
+  out.show(jsonOf(plan, done.size), () => resultText(plan));
 }
 
 async function makePlan(session: Session, { file, prune }: DiffOptions, checkRole = false) {

@@ -17,7 +17,7 @@ export class Steps {
   }
 
   done(text: string): void {
-    this.out.note(`${colors.green('✔')} ${text}`);
+    this.note(`${colors.green('✔')} ${text}`);
   }
 
   warn(text: string): void {

@@ -1,7 +1,7 @@
 // The networks in the store: finds them by name or id, creates and deletes them, and adds subnets. Each change is one transaction that
 // compares everything it was based on. If something has changed meanwhile, the change is planned again.
 
-import type { Time } from '@skein/basics';
+import { Mutex, type Time } from '@skein/basics';
 import {
   demandRevision,
   demandWithin,
@@ -67,12 +67,17 @@ import { readKeys } from './read-keys';
 /** Attempts to commit a change that conflicts with other changes. */
 const maxAttempts = 10;
 
+type NewNetwork = ParsedRequestOf<typeof createNetworkContract>;
+
 export interface NetworkReply {
   readonly network: NetworkRecord;
   readonly revision: number;
 }
 
 export class NetworkCatalog {
+  /** Each creation changes the table of all subnets, so concurrent ones would only conflict. */
+  readonly #creations = new Mutex();
+
   constructor(
     private readonly store: Store,
     private readonly pools: SubnetPools,
@@ -101,20 +106,22 @@ export class NetworkCatalog {
     });
   }
 
-  async create(
-    spec: ParsedRequestOf<typeof createNetworkContract>,
-    context: RequestContext,
-  ): Promise<NetworkReply> {
+  create(spec: NewNetwork, context: RequestContext): Promise<NetworkReply> {
+    return this.#creations.pass(() => this.#create(spec, context));
+  }
+
+  async #create(spec: NewNetwork, context: RequestContext): Promise<NetworkReply> {
     const { name, subnets, vni, families, allowOverlap, mtu, needsEncryption: _, ...rest } = spec;
     demandSmall(spec.labels);
     const overlap = allowOverlap === true ? { allowOverlap } : {};
     const id = `n${this.randomHex()}`;
     const cause = causeOf(context, this.time);
     const { reply: network, revision } = await this.change(context, async (options) => {
-      const [taken, { count }, defaults] = await Promise.all([
+      const [taken, { count }, defaults, known] = await Promise.all([
         this.store.get(keys.networkName(name), options),
         this.store.range({ key: keys.networks, prefix: true, countOnly: true }, options),
         readDefaults({ store: this.store, options }),
+        this.readDirectory(options),
       ]);
       const hostOptions = optionsOfNew(spec, defaults.record);
       if (taken !== undefined) {
@@ -125,7 +132,7 @@ export class NetworkCatalog {
       }
       const message = `The cluster would have ${count + 1} networks`;
       demandWithin('networks', count + 1, { field: 'name', message });
-      const plan = await this.decide(options, (directory) =>
+      const plan = await this.decide(known, options, (directory) =>
         planNetwork({ id, name, subnets, vni, families, mtu, ...overlap }, directory, {
           keys,
           pools: this.pools,
@@ -189,7 +196,7 @@ export class NetworkCatalog {
         reading,
       );
       const common = { keys, pools: this.pools, cause, sharedContainers };
-      const plan = await this.decide(options, (directory) =>
+      const plan = await this.decide(await this.readDirectory(options), options, (directory) =>
         planSubnetAddition(subnet, network, { ...common, directory }),
       );
       const ports = {
@@ -257,8 +264,10 @@ export class NetworkCatalog {
     context: RequestContext,
   ): Promise<ReplyOf<typeof excludeContract>> {
     const cause = causeOf(context, this.time);
-    const { reply: exclusion, revision } = await this.change(context, (options) =>
-      this.decide(options, (directory) => planExclusion(request, directory, { keys, cause })),
+    const { reply: exclusion, revision } = await this.change(context, async (options) =>
+      this.decide(await this.readDirectory(options), options, (directory) =>
+        planExclusion(request, directory, { keys, cause }),
+      ),
     );
     return { exclusion, revision };
   }
@@ -291,22 +300,26 @@ export class NetworkCatalog {
     throw tooBusy();
   }
 
-  /** The names of other networks are read only if an error message needs one. */
-  private async decide<Reply>(
-    options: CallOptions,
-    plan: (directory: NetworkDirectory) => Outcome<Plan<Reply>>,
-  ): Promise<Plan<Reply>> {
+  private async readDirectory(options: CallOptions): Promise<NetworkDirectory> {
     const [table, vnis, routes] = await Promise.all([
       this.readTable(options),
       readAll(this.store, { prefix: keys.vnis, keysOnly: true }, options),
       this.readRoutes(options),
     ]);
-    const directory = {
+    return {
       table,
       vnis: new Set(vnis.kvs.map(({ key }) => Number(key.slice(keys.vnis.length)))),
       routes,
       nameOf: (networkId: string) => networkId,
     };
+  }
+
+  /** The names of other networks are read only if an error message needs one. */
+  private async decide<Reply>(
+    directory: NetworkDirectory,
+    options: CallOptions,
+    plan: (directory: NetworkDirectory) => Outcome<Plan<Reply>>,
+  ): Promise<Plan<Reply>> {
     const outcome = plan(directory);
     if (outcome.ok || outcome.refusal.code !== 'subnet_overlap') return replyOrThrow(outcome);
     const { kvs } = await readAll(this.store, { prefix: keys.networks }, options);

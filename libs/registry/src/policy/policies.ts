@@ -37,7 +37,8 @@ const maxAttempts = 3;
 const maxUnmatched = 10;
 
 export class PolicyService {
-  readonly #mutex = new Mutex();
+  /** Changes of one network would only conflict. Those of different ones share the store's commits. */
+  readonly #mutexes = new WeakMap<NetworkEntry, Mutex>();
 
   constructor(private readonly options: PolicyServiceOptions) {}
 
@@ -55,7 +56,10 @@ export class PolicyService {
   ): Promise<ReplyOf<typeof changePolicyContract>> {
     const { view, enforcement, flows, restore } = this.options;
     if (view.isRestored) await restore.demandMerged(context);
-    const { network, rules, rule, added, removed, revision } = await this.#mutex.pass(() =>
+    const entry = await view.findNetwork(request.network, context.deadline);
+    const mutex = this.#mutexes.get(entry) ?? new Mutex();
+    this.#mutexes.set(entry, mutex);
+    const { network, rules, rule, added, removed, revision } = await mutex.pass(() =>
       this.#commit(request, context),
     );
     // Waits for the hosts even if nothing has changed: a repeated request must not answer earlier than the first one would have.
