@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { forwardLimits } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { cutOff, stdout } from '@skein/machine';
+import { cutOff, expectBulkData, stdout } from '@skein/machine';
 import { pause } from '../framework/interrupt';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
@@ -43,6 +43,7 @@ export async function forward(
   const open = (port: number, dryRun?: true) =>
     api.post('/v1/networks/{network}/forwards', { target, port, dryRun }, { network });
   for (const { remote } of pairs) await open(remote, true);
+  expectBulkData();
   const stop = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stop.abort());
   const report = (event: object, text: string): void =>

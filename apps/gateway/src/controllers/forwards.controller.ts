@@ -17,6 +17,7 @@ import {
   type ReplyOf,
   type RequestOf,
 } from '@skein/contracts';
+import { expectBulkData } from '@skein/machine';
 import { Messenger } from '@skein/messaging';
 import * as z from 'zod';
 import { bytesType, type Body, type Params, type Query, type RouteContext } from '../routes/route';
@@ -172,6 +173,7 @@ export class ForwardsController {
     body: Omit<RequestOf<C>, 'forward' | 'token'>,
     { ask, caller, requestId }: RouteContext,
   ): Promise<ReplyOf<C>> {
+    expectBulkData();
     const request = { ...body, forward, token: caller.id } as RequestOf<C>;
     return new Promise((resolve, reject) => {
       const cancel = this.tokens.onEnd(caller, 'operator', reject);

@@ -1,6 +1,7 @@
 // The machine that a program runs on: its files, terminal and clock, Unix sockets, SQLite, and the installed copy of Skein.
 
 export * from './built-file';
+export * from './bulk-data';
 export * from './connection-limit';
 export * from './files';
 export * from './installation';
