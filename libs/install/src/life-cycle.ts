@@ -4,10 +4,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { readText, settingsIn } from '@skein/machine';
-import { joinTokenPath, manifestPath, settingsPath, stateDir } from './agent-files';
+import { joinTokenPath, manifestPath, stateDir } from './agent-files';
 import { rootKeysName, type RootKeys } from './cluster-keys';
-import { ensureHost, readDescription } from './ensure-host';
+import { ensureHost, readAgentSettings, readDescription } from './ensure-host';
 import { configFolder } from './host-description';
 import { managerOnlyNames, type HostSetup } from './host-files';
 import { thisMachine, type Machine } from './machine';
@@ -53,8 +52,7 @@ export function demandUnused(isManager: boolean, root = '/'): void {
       "Run 'skein leave' to remove what it has left.",
     );
   }
-  const hasAgent =
-    has(settingsPath) && 'SKEIN_HOST_ID' in settingsIn(readText(join(root, settingsPath)));
+  const hasAgent = 'SKEIN_HOST_ID' in readAgentSettings(root);
   if (hasAgent || has(`${configFolder}/registry.creds`)) {
     // Only an agent with a manifest can be uninstalled. A manager's files were copied.
     const ofAgent = has(manifestPath)

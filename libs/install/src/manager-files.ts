@@ -11,19 +11,7 @@ import type { Settings } from './settings';
 /** By name: the text of a file, or its settings. */
 export type Files = Readonly<Record<string, string | Settings>>;
 
-export type ManagerPlace = Pick<
-  HostDescription,
-  | 'hostId'
-  | 'address'
-  | 'managers'
-  | 'ports'
-  | 'voters'
-  | 'isVoter'
-  | 'isBehindNat'
-  | 'isWide'
-  | 'hasRoutePings'
-  | 'firstPool'
->;
+export type ManagerPlace = Omit<HostDescription, 'format' | 'role' | 'clusterId'>;
 type ServiceKeys = ManagerSecrets['keys'];
 
 export const signedNames = [

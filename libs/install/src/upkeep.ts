@@ -11,11 +11,11 @@ import {
   type ManagerList,
   type UpkeepResult,
 } from '@skein/contracts';
-import { readJson, readText, settingsIn } from '@skein/machine';
-import { settingsPath, stateDir } from './agent-files';
+import { readJson } from '@skein/machine';
+import { stateDir } from './agent-files';
 import { backupFolder, keepBackups, newestBackupMs } from './backup-folder';
 import { rootKeysName } from './cluster-keys';
-import { changeManager, readSetup } from './ensure-host';
+import { changeManager, readAgentSettings, readSetup } from './ensure-host';
 import { configFolder, layoutOf, listedAddressOf, type HostDescription } from './host-description';
 import { thisMachine, type Machine } from './machine';
 import { finishSettingAside, rejoinStore, replacedFolder } from './manager-store';
@@ -75,7 +75,7 @@ function loadedState(root: string): Pick<UpkeepResult, 'address' | 'layout' | 'g
   const setup = readSetup(root);
   if (setup === undefined) return {};
   // Skein does not replace gossip keys that are in a file of the operator.
-  const hasOwnKeys = settingsIn(readText(join(root, settingsPath)))['SKEIN_GOSSIP_KEYS_FILE'];
+  const hasOwnKeys = readAgentSettings(root)['SKEIN_GOSSIP_KEYS_FILE'];
   return {
     ...(setup.manager && { address: listedAddressOf(setup.host), layout: layoutOf(setup.host) }),
     ...(!hasOwnKeys && { generation: generationOf(setup) }),

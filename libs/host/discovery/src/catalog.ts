@@ -133,7 +133,7 @@ export class Catalog {
   #add(endpoint: ShareEndpoint, touched: Set<string>): void {
     this.#endpoints.set(endpoint.id, endpoint);
     for (const { id } of listingsOf(endpoint)) {
-      this.#endpointIds.set(id, (this.#endpointIds.get(id) ?? new Set<string>()).add(endpoint.id));
+      this.#endpointIds.getOrInsert(id, new Set()).add(endpoint.id);
       touched.add(id);
     }
   }

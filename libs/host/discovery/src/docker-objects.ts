@@ -22,9 +22,7 @@ const summaries = new WeakMap<Container, string>();
 
 /** The JSON of an entry in `/containers/json`. Only for a container that can serve. */
 export function summaryJson(container: Container): string {
-  let json = summaries.get(container);
-  if (json === undefined) summaries.set(container, (json = JSON.stringify(summaryOf(container))));
-  return json;
+  return summaries.getOrInsertComputed(container, () => JSON.stringify(summaryOf(container)));
 }
 
 function summaryOf(container: Container): object {

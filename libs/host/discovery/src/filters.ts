@@ -1,5 +1,6 @@
 // The parameter `filters` of Docker's API. Pure. An item must match one value of each filter, and all values of `label`.
 
+import { tryOr } from '@skein/basics';
 import type { ShareNetwork } from '@skein/contracts';
 import type { Container } from './catalog';
 import { engineNameOf, healthOf, networkNameOf } from './docker-objects';
@@ -70,12 +71,8 @@ export function parseFilters<Item>(text: string | null, known: Filters<Item>): T
 }
 
 function objectIn(text: string): object {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value === 'object' && !Array.isArray(value)) return value ?? {};
-  } catch {
-    // Refused below.
-  }
+  const value = tryOr<unknown, undefined>(() => JSON.parse(text), undefined);
+  if (typeof value === 'object' && !Array.isArray(value)) return value ?? {};
   throw new Refusal(400, 'invalid filter: expected a JSON object');
 }
 
@@ -96,11 +93,9 @@ function labelTest(value: string): Test<Container> {
 
 /** JavaScript can take exponential time to match groups and many repetitions, and all proxies of the host would wait. */
 function patternOf(text: string): RegExp {
-  try {
-    if (!/[({]/.test(text) && (text.match(/[*+?]/g) ?? []).length <= 2) return new RegExp(text);
-  } catch {
-    // Refused below.
-  }
+  const isSimple = !/[({]/.test(text) && (text.match(/[*+?]/g) ?? []).length <= 2;
+  const pattern = isSimple && tryOr(() => new RegExp(text), undefined);
+  if (pattern) return pattern;
   const expected = 'a regular expression without ( and {, and with at most two of * + ?';
   throw new Refusal(400, `invalid filter 'name': expected ${expected}`);
 }

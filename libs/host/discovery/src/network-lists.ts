@@ -32,12 +32,9 @@ export class NetworkLists {
         put: update.put?.filter(({ networkId }) => networkId === network.id) ?? [],
       };
       const list = this.#lists.get(network.name);
-      if (list !== undefined) list.apply(own);
-      else
-        this.#lists.set(
-          network.name,
-          this.open(network.name, { ...own, lostHosts: this.#lostHosts }),
-        );
+      const first = { ...own, lostHosts: this.#lostHosts };
+      if (list === undefined) this.#lists.set(network.name, this.open(network.name, first));
+      else list.apply(own);
     }
   }
 }

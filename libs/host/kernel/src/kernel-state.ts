@@ -137,8 +137,6 @@ export class KernelState {
 
   #touch(netns: string): NamespaceState {
     this.#touched.add(netns);
-    const state = this.#namespaces.get(netns) ?? new NamespaceState();
-    this.#namespaces.set(netns, state);
-    return state;
+    return this.#namespaces.getOrInsertComputed(netns, () => new NamespaceState());
   }
 }

@@ -10,13 +10,14 @@
 //   so that it can listen on the name, and then all its peers, so that they can form a cluster.
 
 import {
+  address,
   cidr,
   contains,
+  formatAddress,
+  parseAddress,
   parsePrefixedAddress,
   reverseName,
-  address,
   type Address,
-  formatAddress,
 } from '@skein/ip';
 import { givenNames, isEnding, soleOwnerOf } from '@skein/share';
 import { claimedNamesOf, ZoneIndex, type NamedEndpoint } from './zone-index';
@@ -423,15 +424,10 @@ function rotated(records: readonly ZoneRecord[], turn: number): readonly ZoneRec
 
 function addressOfReverseName(name: string): Address | null {
   const labels = name.split('.').slice(0, -2).reverse();
-  const isVersion4 = name.endsWith('.in-addr.arpa');
-  const digits = labels.join('');
-  const isWhole = isVersion4
-    ? labels.length === 4 && labels.every((label) => /^(0|[1-9]\d{0,2})$/.test(label))
-    : labels.length === 32 && labels.every((label) => /^[0-9a-f]$/.test(label));
-  if (!isWhole) return null;
-  if (isVersion4) {
-    if (labels.some((label) => Number(label) > 255)) return null;
-    return { family: 4, value: labels.reduce((sum, label) => (sum << 8n) | BigInt(label), 0n) };
+  if (name.endsWith('.in-addr.arpa')) {
+    const parsed = parseAddress(labels.join('.'));
+    return parsed.ok && parsed.value.family === 4 ? parsed.value : null;
   }
-  return { family: 6, value: BigInt(`0x${digits}`) };
+  const isWhole = labels.length === 32 && labels.every((label) => /^[0-9a-f]$/.test(label));
+  return isWhole ? { family: 6, value: BigInt(`0x${labels.join('')}`) } : null;
 }

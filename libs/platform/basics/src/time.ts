@@ -19,18 +19,18 @@ export function elapsed(time: Pick<Time, 'after'>, ms: number): Promise<void> {
   return new Promise((resolve) => void time.after(ms, resolve));
 }
 
-/** Resolves when the work is done, or after `ms`. Rejects if the work does. */
-export async function atMost(
+/** Resolves with the work's result, or with undefined after `ms`. Rejects if the work does. */
+export async function atMost<Result>(
   time: Pick<Time, 'after'>,
   ms: number,
-  work: Promise<unknown>,
-): Promise<void> {
-  let cancel: (() => void) | undefined;
-  const limit = new Promise<void>((resolve) => (cancel = time.after(ms, resolve)));
+  work: Promise<Result>,
+): Promise<Result | undefined> {
+  const limit = Promise.withResolvers<undefined>();
+  const cancel = time.after(ms, () => limit.resolve(undefined));
   try {
-    await Promise.race([work, limit]);
+    return await Promise.race([work, limit.promise]);
   } finally {
-    cancel?.();
+    cancel();
   }
 }
 

@@ -51,10 +51,8 @@ export class SkeinError extends Error {
         facts: { body },
       });
     }
-    return new SkeinError(candidate.code, String(candidate.message ?? candidate.code), {
-      ...(candidate.field === undefined ? {} : { field: candidate.field }),
-      ...(candidate.facts === undefined ? {} : { facts: candidate.facts }),
-    });
+    const { code, message, field, facts } = candidate;
+    return new SkeinError(code, String(message ?? code), { field, facts });
   }
 
   /** Converts any thrown value to a SkeinError. Unknown ones become `internal` with their cause. */

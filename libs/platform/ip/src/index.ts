@@ -4,4 +4,4 @@ export { required, type Parsed, type Refused } from './parsed';
 export * from './address';
 export * from './cidr';
 export { checksum } from './checksum';
-export { mac, macFromAddress, macFromBytes, macFromIpv4, parseMac } from './mac';
+export { mac, macFromAddress, macFromIpv4, parseMac } from './mac';

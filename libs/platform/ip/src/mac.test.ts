@@ -1,14 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import * as fc from 'fast-check';
-import {
-  address,
-  mac,
-  macFromAddress,
-  macFromBytes,
-  macFromIpv4,
-  makeAddress,
-  parseMac,
-} from './index';
+import { address, mac, macFromAddress, macFromIpv4, makeAddress, parseMac } from './index';
 
 fc.configureGlobal({ seed: 1 });
 
@@ -30,10 +22,6 @@ describe('a MAC address', () => {
   ])('%j is rejected as %s', (text, reason) => {
     const result = parseMac(text);
     expect(result.ok ? 'taken' : result.reason).toBe(reason);
-  });
-
-  it('is made from bytes', () => {
-    expect(macFromBytes(Uint8Array.of(2, 0x42, 10, 0, 0, 5))).toBe(mac('02:42:0a:00:00:05'));
   });
 });
 

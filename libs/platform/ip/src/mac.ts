@@ -23,16 +23,17 @@ export function mac(text: string): Mac {
   return required(parseMac(text));
 }
 
-export function macFromBytes(bytes: Uint8Array): Mac {
-  return mac([...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join(':'));
-}
-
 /** `02:42` and the four bytes of the address, as in Docker. Unique wherever the address is. */
 export function macFromIpv4(of: Address): Mac {
   if (of.family !== 4) throw new Error('expected an IPv4 address');
-  const digits = of.value.toString(16).padStart(8, '0');
+  return macOf('02:42', of.value);
+}
+
+/** `start` has two bytes, and `rest` the other four. */
+function macOf(start: string, rest: number | bigint): Mac {
+  const digits = rest.toString(16).padStart(8, '0');
   const pair = (at: number): string => digits.slice(at, at + 2);
-  return `02:42:${pair(0)}:${pair(2)}:${pair(4)}:${pair(6)}` as Mac;
+  return `${start}:${pair(0)}:${pair(2)}:${pair(4)}:${pair(6)}` as Mac;
 }
 
 /**
@@ -42,16 +43,7 @@ export function macFromIpv4(of: Address): Mac {
 export function macFromAddress(of: Address, attempt = 0): Mac {
   if (of.family === 4 && attempt === 0) return macFromIpv4(of);
   const digest = fnv1a32([...addressBytes(of), attempt & 0xff, (attempt >> 8) & 0xff]);
-  return macFromBytes(
-    Uint8Array.of(
-      0x02,
-      0x43,
-      digest >>> 24,
-      (digest >>> 16) & 0xff,
-      (digest >>> 8) & 0xff,
-      digest & 0xff,
-    ),
-  );
+  return macOf('02:43', digest);
 }
 
 function fnv1a32(bytes: readonly number[]): number {

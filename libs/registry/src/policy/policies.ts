@@ -57,8 +57,7 @@ export class PolicyService {
     const { view, enforcement, flows, restore } = this.options;
     if (view.isRestored) await restore.demandMerged(context);
     const entry = await view.findNetwork(request.network, context.deadline);
-    const mutex = this.#mutexes.get(entry) ?? new Mutex();
-    this.#mutexes.set(entry, mutex);
+    const mutex = this.#mutexes.getOrInsert(entry, new Mutex());
     const { network, rules, rule, added, removed, revision } = await mutex.pass(() =>
       this.#commit(request, context),
     );

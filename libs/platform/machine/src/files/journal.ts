@@ -5,7 +5,7 @@
 import { closeSync, fdatasync, fdatasyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { Mutex } from '@skein/basics';
+import { Mutex, tryOr } from '@skein/basics';
 import { readOwnFile } from './own-file';
 import { replaceFile, syncFolder } from './write-file';
 
@@ -28,12 +28,8 @@ export class Journal {
    * sync incomplete, or filled with zeros. They are left out, with all that follows.
    */
   read(): string | undefined {
-    try {
-      const [text = ''] = readOwnFile(this.path).split('\0', 1);
-      return text.includes('\n') ? text.slice(0, text.lastIndexOf('\n') + 1) : text;
-    } catch {
-      return undefined;
-    }
+    const [text] = tryOr(() => readOwnFile(this.path).split('\0', 1), []);
+    return text?.includes('\n') ? text.slice(0, text.lastIndexOf('\n') + 1) : text;
   }
 
   /** Throws if it fails. */

@@ -1,8 +1,8 @@
 // Certificates and keys in PEM files. Node ignores a CA file that it can't parse, and each connection then fails for another
 // reason. So each block is parsed here, and handed on in the form that OpenSSL writes.
 
-import { decodeText } from '@skein/basics';
-import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
+import { decodeText, succeeds, tryOr } from '@skein/basics';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { fileError, readBytes } from './user-file';
 
 const begin = /-----BEGIN ([A-Z0-9 ]+)-----/g;
@@ -32,9 +32,7 @@ function readBlocks(path: string, field: string, label: RegExp, wanted: string):
 export function readCertificates(path: string, field: string): string {
   const blocks = readBlocks(path, field, /^(TRUSTED |X509 )?CERTIFICATE$/, 'certificate');
   for (const [at, block] of blocks.entries()) {
-    try {
-      new X509Certificate(block);
-    } catch {
+    if (!succeeds(() => new X509Certificate(block))) {
       throw fileError(path, field, `is damaged: certificate ${at + 1} is incomplete or changed`);
     }
   }
@@ -63,10 +61,8 @@ export function readKeyPair(
   }
   const cert = readCertificates(certPath, certField);
   const [key = ''] = readBlocks(keyPath, keyField, /PRIVATE KEY$/, 'private key');
-  let parsed: KeyObject;
-  try {
-    parsed = createPrivateKey(key);
-  } catch {
+  const parsed = tryOr(() => createPrivateKey(key), undefined);
+  if (parsed === undefined) {
     throw fileError(keyPath, keyField, 'is damaged: the key is incomplete or changed');
   }
   if (!new X509Certificate(cert).checkPrivateKey(parsed)) {

@@ -16,10 +16,7 @@ export function fileError(
   const name = path === '-' ? 'Standard input' : `File '${path}'`;
   // The log of a service shows only the message.
   const setting = field?.startsWith('SKEIN_') === true ? `${field}: ` : '';
-  return new SkeinError('invalid_request', `${setting}${name} ${reason}`, {
-    ...(field === undefined ? {} : { field }),
-    cause,
-  });
+  return new SkeinError('invalid_request', `${setting}${name} ${reason}`, { field, cause });
 }
 
 const reasons: Readonly<Record<string, string>> = {

@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { tryOr } from '@skein/basics';
 
 /** `program`: its absolute path. It goes to the folder's `bin`. */
 export function copyProgram(folder: string, program: string): void {
@@ -16,10 +17,7 @@ export function copyProgram(folder: string, program: string): void {
 
 /** None for a static program. */
 function librariesOf(program: string): string[] {
-  try {
-    const text = execFileSync('ldd', [program], { stdio: ['ignore', 'pipe', 'ignore'] }).toString();
-    return [...text.matchAll(/(\/\S+) \(0x/g)].map(([, path]) => path ?? '');
-  } catch {
-    return [];
-  }
+  const options = { stdio: 'pipe', encoding: 'utf8' } as const;
+  const text = tryOr(() => execFileSync('ldd', [program], options), '');
+  return [...text.matchAll(/(\/\S+) \(0x/g)].map(([, path]) => path ?? '');
 }
