@@ -5,8 +5,10 @@ import type { Socket } from 'node:dgram';
 import { closeSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { constants } from 'node:os';
+import { tryOr } from '@skein/basics';
 import { address, addressBytes } from '@skein/ip';
 import {
+  AF,
   check,
   enableOption,
   inNamespace,
@@ -41,8 +43,6 @@ export interface BindRequest {
 
 // From the Linux headers. Equal on all processors that Node has builds for.
 const AF_UNIX = 1;
-const AF_INET = 2;
-const AF_INET6 = 10;
 const SOCK_STREAM = 1;
 const SOCK_DGRAM = 2;
 const SOL_SOCKET = 1;
@@ -85,8 +85,8 @@ export function bindSocketsWith(libc: Libc, request: BindRequest): BoundSockets 
 }
 
 export function closeSockets({ datagrams, streams }: BoundSockets): void {
-  for (const socket of datagrams) quietly(() => socket.close());
-  for (const server of streams) quietly(() => server.close());
+  // A socket that has failed may be closed already.
+  for (const socket of [...datagrams, ...streams]) tryOr(() => socket.close(), undefined);
 }
 
 /** An IPv4 socket of the thread's namespace. A stream is connected, or connecting; Node connects a datagram socket itself. */
@@ -96,7 +96,7 @@ export function clientSocket(
   source: string,
   to: { readonly address: string; readonly port: number; readonly mark?: number },
 ): number {
-  const family = source.includes(':') ? AF_INET6 : AF_INET;
+  const family = source.includes(':') ? AF.INET6 : AF.INET;
   const socket = openSocket(libc, family, via === 'stream' ? SOCK_STREAM : SOCK_DGRAM);
   try {
     const from = socketAddress(family, source, 0);
@@ -128,7 +128,7 @@ export function sendByDevice(
     const name = Buffer.from(device);
     check(libc, device, libc.setsockopt(socket, SOL_SOCKET, SO_BINDTODEVICE, name, name.length));
     for (const each of addresses) {
-      const to = socketAddress(AF_INET, each, port);
+      const to = socketAddress(AF.INET, each, port);
       libc.sendto(socket, name, 0, 0, to, to.length);
     }
   } finally {
@@ -159,7 +159,7 @@ function boundSocket(
   port: number,
   isShared: boolean,
 ): number {
-  const family = text.includes(':') ? AF_INET6 : AF_INET;
+  const family = text.includes(':') ? AF.INET6 : AF.INET;
   const socket = openSocket(libc, family, kind);
   try {
     const place = socketAddress(family, text, port);
@@ -178,19 +178,10 @@ function boundSocket(
 
 /** `sockaddr_in` or `sockaddr_in6`: port and address in network byte order, the family in host byte order. */
 export function socketAddress(family: number, text: string, port: number): Buffer {
-  const isVersion6 = family === AF_INET6;
+  const isVersion6 = family === AF.INET6;
   const bytes = Buffer.alloc(isVersion6 ? 28 : 16);
   bytes.set(new Uint8Array(new Uint16Array([family]).buffer));
   bytes.writeUInt16BE(port, 2);
   bytes.set(addressBytes(address(text)), isVersion6 ? 8 : 4);
   return bytes;
-}
-
-/** A socket that failed may be closed already. */
-function quietly(close: () => unknown): void {
-  try {
-    close();
-  } catch {
-    return;
-  }
 }

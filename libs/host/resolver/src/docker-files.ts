@@ -41,13 +41,9 @@ export function serversOf(command: readonly string[], read: (path: string) => st
   const words = command.flatMap((word) => word.split('='));
   const valuesOf = (flag: string): string[] => words.filter((_, at) => words[at - 1] === flag);
   if (words.includes('--dns')) return valuesOf('--dns').flatMap((list) => list.split(','));
-  try {
-    const [path = daemonSettings] = valuesOf('--config-file');
-    const { dns } = JSON.parse(read(path)) as { dns?: unknown };
-    return Array.isArray(dns) ? dns.map(String) : [];
-  } catch {
-    return [];
-  }
+  const [path = daemonSettings] = valuesOf('--config-file');
+  const dns = tryOr(() => (JSON.parse(read(path)) as { dns?: unknown }).dns, undefined);
+  return Array.isArray(dns) ? dns.map(String) : [];
 }
 
 function enginePid(libc: Libc, dockerSocket: string | undefined): number | null {

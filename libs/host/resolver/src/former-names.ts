@@ -20,12 +20,10 @@ export class FormerNames {
     // Without a sandbox, it has had only the name that the registry gave it.
     if (before.engine === undefined || before.sandbox === undefined) return;
     if (name === givenNames(after).name) return;
-    const plain = before.addresses.map((text) => address(withoutPrefix(text)));
+    const bytesOf = (text: string): Buffer =>
+      Buffer.from(addressBytes(address(withoutPrefix(text))));
     this.#names.delete(name);
-    this.#names.set(
-      name,
-      plain.map((each) => Buffer.from(addressBytes(each))),
-    );
+    this.#names.set(name, before.addresses.map(bytesOf));
     const [oldest = ''] = this.#names.keys();
     if (this.#names.size > maxNames) this.#names.delete(oldest);
   }

@@ -40,19 +40,10 @@ interface PendingQuery {
 }
 
 export class Forwarder {
-  readonly #options: ForwarderOptions &
-    Required<Pick<ForwarderOptions, 'port' | 'timeoutMs' | 'maxPending'>>;
   /** By the whole query except its id. */
   readonly #pending = new Map<string, PendingQuery>();
 
-  constructor(options: ForwarderOptions) {
-    this.#options = {
-      port: 53,
-      timeoutMs: defaultTimeoutMs,
-      maxPending: defaultMaxPending,
-      ...options,
-    };
-  }
+  constructor(private readonly options: ForwarderOptions) {}
 
   /** Returns the answer with the query's own id, or null if none comes in time. Never rejects. */
   async ask(question: Buffer, via: Via): Promise<Buffer | null> {
@@ -60,7 +51,7 @@ export class Forwarder {
     const nowMs = performance.now();
     let known = this.#pending.get(key);
     if (known === undefined) {
-      if (this.#pending.size >= this.#options.maxPending) return null;
+      if (this.#pending.size >= (this.options.maxPending ?? defaultMaxPending)) return null;
       const senders: PendingQuery['senders'] = [];
       const asked = this.#askServers(question, via, senders);
       known = { answer: asked.finally(() => this.#pending.delete(key)), senders, sentAtMs: nowMs };
@@ -75,7 +66,7 @@ export class Forwarder {
 
   /** Resolves with the first answer that is no failure, or else with the first failure. */
   #askServers(question: Buffer, via: Via, senders: Place['senders']): Promise<Buffer | null> {
-    const { timeoutMs, servers } = this.#options;
+    const { timeoutMs = defaultTimeoutMs, port = 53, servers } = this.options;
     const ask = via === 'datagram' ? askByDatagram : askByStream;
     const left = [...servers()];
     const closers: (() => void)[] = [];
@@ -95,7 +86,7 @@ export class Forwarder {
         if (server === undefined) return asking === 0 ? end(failure) : undefined;
         next = setTimeout(() => void askNext(), timeoutMs * nextServerPart);
         asking += 1;
-        const place = { ...this.#options, server, closers, senders };
+        const place = { ...this.options, port, server, closers, senders };
         const answer = await ask(withId(question, randomInt(0x10000)), place).catch(() => null);
         asking -= 1;
         if (isEnded) return;

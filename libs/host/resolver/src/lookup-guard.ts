@@ -83,12 +83,11 @@ export class LookupGuard {
   #note({ entry, endpoint }: Attachment, name: string): void {
     const [address] = endpoint?.addresses ?? [];
     if (address === undefined || entry.lookupRules === undefined || !isPlainName(name)) return;
-    const refused = this.#refused.get(entry) ?? new Map<string, RefusedLookup>();
+    const refused = this.#refused.getOrInsert(entry, new Map());
     const key = `${address} ${name}`;
     const count = (refused.get(key)?.count ?? 0) + 1;
     if (count > 1 || refused.size < maxRefused)
       refused.set(key, { source: canonicalAddress(address), name, count });
-    this.#refused.set(entry, refused);
   }
 }
 

@@ -4,7 +4,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Domains, Names, RecordChange, ServiceChange } from '@skein/agent';
-import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
+import type {
+  Share,
+  ShareEndpoint,
+  ShareNetwork,
+  ShareRecord,
+  ShareService,
+} from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import {
   resolverSocket,
@@ -14,10 +20,10 @@ import {
 } from '@skein/names';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
-import { isEnding, type LookupRule } from '@skein/share';
-import { RecordFeed } from './record-feed';
+import { isEnding, splitServiceId, type LookupRule } from '@skein/share';
 import { ResolverLink } from './resolver-link';
-import type { ResolverChange, Sandbox } from './resolver-protocol';
+import type { NamedRecord, ResolverChange, Sandbox } from './resolver-protocol';
+import { SentList } from './sent-list';
 
 /** How long the agent's start, or a call of Docker, waits for the process. Both go on without it. */
 const waitLimitMs = 2_000;
@@ -35,11 +41,10 @@ export interface NameSettings {
 interface Entry {
   readonly netns: string;
   network: ShareNetwork;
-  /** By id. Null until they are announced. */
-  endpoints: Map<string, ShareEndpoint> | null;
-  /** Those with addresses, by name. */
-  services: Map<string, ShareService>;
-  readonly records: RecordFeed;
+  readonly endpoints: SentList<ShareEndpoint>;
+  /** Those with addresses. */
+  readonly services: SentList<ShareService>;
+  readonly records: SentList<ShareRecord>;
   isOpen: boolean;
   /** The patterns of its domain rules. Undefined until the agent has told them. */
   patterns?: readonly string[];
@@ -96,7 +101,7 @@ export class NameFeed implements Names {
     for (const entry of this.#entries.values()) {
       const next = networks.get(entry.netns)?.endpoints;
       if (next === undefined) this.#entries.delete(entry.netns);
-      else this.#change(entry, [], idsWithout(entry.endpoints, next));
+      else entry.endpoints.change([], entry.endpoints.without(next));
     }
     if (this.#isAnnounced && this.#entries.size === known) return;
     this.#link.send({ kind: 'keepNetworks', kept: [...networks.keys()] });
@@ -108,26 +113,13 @@ export class NameFeed implements Names {
 
   announce(share: Share): void {
     this.#live = liveHosts(share, this.#config.hostId);
-    const records = RecordFeed.byNetwork(share.records ?? []);
+    const records = Map.groupBy(share.records ?? [], networkOfRecord);
     for (const { network, endpoints, services } of this.#namesOf(share).values()) {
       const entry = this.#entryOf(network);
-      this.#send(entry.records.replace(records.get(network.id) ?? []));
-      const known = entry.endpoints;
-      if (known === null) {
-        entry.endpoints = endpoints;
-        entry.services = services;
-        // First, or a query in between would get a backend's address, and its client might keep that.
-        this.#link.send(wholeServices(entry));
-        this.#link.send(wholeNames(entry.netns, endpoints));
-      } else {
-        // A changed item is another object.
-        const changed = [...services.values()].filter(
-          (each) => entry.services.get(each.name) !== each,
-        );
-        this.#changeServices(entry, changed, idsWithout(entry.services, services));
-        const put = [...endpoints.values()].filter((each) => known.get(each.id) !== each);
-        this.#change(entry, put, idsWithout(known, endpoints));
-      }
+      entry.records.replace(records.get(network.id) ?? []);
+      // First, or a query in between would get a backend's address, and its client might keep that.
+      entry.services.replace(services);
+      entry.endpoints.replace(endpoints);
     }
     if (this.#isAnnounced) return;
     this.#isAnnounced = true;
@@ -137,16 +129,13 @@ export class NameFeed implements Names {
   }
 
   withdrawEndpoints(endpoints: readonly ShareEndpoint[]): void {
-    for (const [entry, own] of this.#byNetwork(endpoints)) {
-      const ids = own.map(({ id }) => id);
-      this.#change(entry, [], ids);
-    }
+    for (const [entry, own] of this.#byNetwork(endpoints)) entry.endpoints.change([], own);
   }
 
   announceEndpoints(endpoints: readonly ShareEndpoint[]): void {
     for (const [entry, own] of this.#byNetwork(endpoints)) {
       const named = own.flatMap((endpoint) => withNames(endpoint, entry.network, this.#live) ?? []);
-      this.#change(entry, named, []);
+      entry.endpoints.change(named, []);
     }
   }
 
@@ -162,17 +151,17 @@ export class NameFeed implements Names {
         own(after).length > 0 ? [] : own(before),
       );
       const put = changes.flatMap(({ after }) => own(after));
-      this.#changeServices(
-        entry,
-        put,
-        gone.map(({ name }) => name),
-      );
+      entry.services.change(put, gone);
     }
   }
 
   changeRecords(changes: readonly RecordChange[]): void {
-    for (const { network, records } of this.#entries.values())
-      this.#send(records.change(network.id, changes));
+    const gone = changes.flatMap(({ before }) => before ?? []);
+    const put = changes.flatMap(({ after }) => after ?? []);
+    for (const { network, records } of this.#entries.values()) {
+      const isOwn = (record: ShareRecord): boolean => networkOfRecord(record) === network.id;
+      records.change(put.filter(isOwn), gone.filter(isOwn));
+    }
   }
 
   /** Takes the names of all stopped containers, by the ids of their networks. */
@@ -232,7 +221,7 @@ export class NameFeed implements Names {
     const known = this.#sandboxes;
     const next = new Map(sandboxes.map((sandbox) => [sandbox.key, sandbox]));
     this.#sandboxes = next;
-    if (known === null || idsWithout(known, next).length > 0)
+    if (known === null || known.keys().some((key) => !next.has(key)))
       this.#link.send(this.#keptSandboxes());
     const changed = sandboxes.filter(
       (sandbox) => JSON.stringify(sandbox) !== JSON.stringify(known?.get(sandbox.key)),
@@ -277,10 +266,9 @@ export class NameFeed implements Names {
     for (const [netns, servers] of this.#servers) changes.push({ kind: 'servers', netns, servers });
     if (this.#isAnnounced) changes.push({ kind: 'keepNetworks', kept: [...this.#entries.keys()] });
     for (const entry of this.#entries.values()) {
-      const { netns, network, endpoints, isOpen, patterns, lookupRules: rules, stopped } = entry;
+      const { netns, network, isOpen, patterns, lookupRules: rules, stopped } = entry;
       changes.push(this.#networkChange(netns, network));
-      if (endpoints !== null)
-        changes.push(wholeServices(entry), wholeNames(netns, endpoints), entry.records.whole);
+      changes.push(...entry.services.whole, ...entry.endpoints.whole, ...entry.records.whole);
       if (patterns !== undefined) changes.push({ kind: 'domains', netns, patterns });
       if (rules !== undefined) changes.push({ kind: 'lookups', netns, rules });
       if (stopped !== undefined) changes.push({ kind: 'stopped', netns, names: stopped });
@@ -303,34 +291,36 @@ export class NameFeed implements Names {
     const netns = this.#netnsOf(network);
     const known = this.#entries.get(netns);
     if (known?.network === network) return known;
-    const fresh = { endpoints: null, services: new Map(), records: new RecordFeed(netns) };
-    const entry = known ?? { netns, network, ...fresh, isOpen: false };
+    const entry = known ?? { netns, network, isOpen: false, ...this.#listsOf(netns) };
     entry.network = network;
     this.#entries.set(netns, entry);
     this.#link.send(this.#networkChange(netns, network));
     return entry;
   }
 
-  #send(change: ResolverChange | undefined): void {
-    if (change !== undefined) this.#link.send(change);
+  #listsOf(netns: string): Pick<Entry, 'endpoints' | 'services' | 'records'> {
+    const send = (message: ResolverChange): void => this.#link.send(message);
+    return {
+      endpoints: new SentList(
+        ({ id }) => id,
+        ({ put, removed }) => ({ kind: 'names', netns, put: put.map(withoutListings), removed }),
+        send,
+      ),
+      services: new SentList(
+        ({ name }) => name,
+        ({ put, removed }) => ({ kind: 'services', netns, put: put.map(namedService), removed }),
+        send,
+      ),
+      records: new SentList(
+        nameOfRecord,
+        ({ put, removed }) => ({ kind: 'records', netns, put: put.map(namedRecord), removed }),
+        send,
+      ),
+    };
   }
 
   #networkChange(netns: string, network: ShareNetwork): ResolverChange {
     return { kind: 'network', netns, path: join(this.#config.netnsDir, netns), network };
-  }
-
-  #change({ netns, endpoints }: Entry, put: readonly ShareEndpoint[], removed: string[]): void {
-    if (endpoints === null || put.length + removed.length === 0) return;
-    for (const id of removed) endpoints.delete(id);
-    for (const endpoint of put) endpoints.set(endpoint.id, endpoint);
-    this.#link.send({ kind: 'names', netns, put: put.map(withoutListings), removed });
-  }
-
-  #changeServices({ netns, services }: Entry, put: ShareService[], removed: string[]): void {
-    if (put.length + removed.length === 0) return;
-    for (const name of removed) services.delete(name);
-    for (const service of put) services.set(service.name, service);
-    this.#link.send({ kind: 'services', netns, put: put.map(namedService), removed });
   }
 
   /** Returns whether they have changed. */
@@ -351,10 +341,10 @@ export class NameFeed implements Names {
   }
 
   *#byNetwork(endpoints: readonly ShareEndpoint[]): Generator<[Entry, ShareEndpoint[]]> {
-    const ids = new Set(endpoints.map(({ networkId }) => networkId));
-    for (const entry of ids.size === 0 ? [] : this.#entries.values()) {
-      const { id } = entry.network;
-      if (ids.has(id)) yield [entry, endpoints.filter(({ networkId }) => networkId === id)];
+    const groups = Map.groupBy(endpoints, ({ networkId }) => networkId);
+    for (const entry of groups.size === 0 ? [] : this.#entries.values()) {
+      const own = groups.get(entry.network.id);
+      if (own !== undefined) yield [entry, own];
     }
   }
 
@@ -362,32 +352,19 @@ export class NameFeed implements Names {
     return `${this.#config.netnsPrefix}${vni}`;
   }
 
-  /**
-   * The networks by namespace, with their named endpoints by id, and their services with addresses
-   * by name.
-   */
+  /** The networks by namespace, with their named endpoints, and their services with addresses. */
   #namesOf(share: Share) {
     const live = liveHosts(share, this.#config.hostId);
-    const networks = new Map(
-      share.networks.map((network) => [
-        network.id,
-        {
-          network,
-          endpoints: new Map<string, ShareEndpoint>(),
-          services: new Map<string, ShareService>(),
-        },
-      ]),
-    );
-    for (const endpoint of share.endpoints) {
-      const names = networks.get(endpoint.networkId);
-      const named = names && withNames(endpoint, names.network, live);
-      if (named) names.endpoints.set(endpoint.id, named);
-    }
-    for (const service of share.services ?? []) {
-      const names = networks.get(service.networkId);
-      if (names && isBalanced(service, names.network)) names.services.set(service.name, service);
-    }
-    return new Map([...networks.values()].map((each) => [this.#netnsOf(each.network), each]));
+    const endpoints = Map.groupBy(share.endpoints, ({ networkId }) => networkId);
+    const services = Map.groupBy(share.services ?? [], ({ networkId }) => networkId);
+    const namesIn = (network: ShareNetwork) => {
+      const named = endpoints
+        .get(network.id)
+        ?.flatMap((own) => withNames(own, network, live) ?? []);
+      const balanced = services.get(network.id)?.filter((own) => isBalanced(own, network));
+      return { network, endpoints: named ?? [], services: balanced ?? [] };
+    };
+    return new Map(share.networks.map((network) => [this.#netnsOf(network), namesIn(network)]));
   }
 }
 
@@ -415,34 +392,16 @@ function liveHosts({ hosts }: Share, self: string): ReadonlySet<string> {
   return new Set([self, ...hosts.filter((host) => host.live).map(({ id }) => id)]);
 }
 
-function wholeNames(netns: string, endpoints: ReadonlyMap<string, ShareEndpoint>): ResolverChange {
-  const put = [...endpoints.values()].map(withoutListings);
-  return { kind: 'names', netns, put, removed: 'others' };
-}
+const networkOfRecord = ({ id }: ShareRecord): string => splitServiceId(id)[0];
+const nameOfRecord = ({ id }: ShareRecord): string => splitServiceId(id)[1];
+const namedRecord = (record: ShareRecord): NamedRecord => [nameOfRecord(record), record.targets];
 
 /** They are large, and have no names. */
 function withoutListings(endpoint: ShareEndpoint): ShareEndpoint {
   return endpoint.listings === undefined ? endpoint : { ...endpoint, listings: undefined };
 }
 
-function wholeServices({ netns, services }: Entry): ResolverChange {
-  return {
-    kind: 'services',
-    netns,
-    put: [...services.values()].map(namedService),
-    removed: 'others',
-  };
-}
-
 function namedService({ name, addresses, backends, isRole }: ShareService): NamedService {
   const serving = backends.flatMap((each) => (each.state === 'serving' ? each.addresses : []));
   return { name, addresses, serving, isRole };
-}
-
-/** The keys of `known` that `next` lacks. */
-function idsWithout(
-  known: ReadonlyMap<string, unknown> | null,
-  next: ReadonlyMap<string, unknown>,
-): string[] {
-  return [...(known?.keys() ?? [])].filter((id) => !next.has(id));
 }

@@ -11,6 +11,7 @@ import {
   resolverPrefix,
   Zone,
   type LocalNames,
+  type NamedService,
   type NamesOfAddress,
   type ResolverStatus,
   type View,
@@ -28,6 +29,8 @@ import { NameserversFile } from './nameservers-file';
 import { Resolver, resolverPort, type ResolverOptions } from './resolver';
 import type {
   FoundAddress,
+  ListChange,
+  NamedRecord,
   RefusedLookup,
   ResolverChange,
   ResolverQuestions,
@@ -175,20 +178,24 @@ export class NameService implements ResolverQuestions {
 
   apply(change: ResolverChange): void {
     if (change.kind === 'network') this.#putNetwork(change);
-    else if (change.kind === 'names') this.#changeNames(change);
-    else if (change.kind === 'services') this.#changeServices(change);
-    else if (change.kind === 'records') this.#changeRecords(change);
-    else if (change.kind === 'stopped')
-      this.#entries.get(change.netns)?.zone.stopped.replace(change.names);
-    else if (change.kind === 'domains') this.#putPatterns(change.netns, change.patterns);
-    else if (change.kind === 'lookups') this.#putLookupRules(change);
-    else if (change.kind === 'sockets') this.#setWanted(change.netns, change.isOpen);
     else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
     else if (change.kind === 'servers') this.#putServers(change.netns, change.servers);
     else if (change.kind === 'keepNetworks') this.#keepNetworks(change.kept);
-    else keepOnly(this.#sandboxes, change.kept, (sandbox) => sandbox.close());
+    else if (change.kind === 'keepSandboxes')
+      keepOnly(this.#sandboxes, change.kept, (sandbox) => sandbox.close());
     const entry = 'netns' in change ? this.#entries.get(change.netns) : undefined;
-    if (entry !== undefined) this.#domains.follow(entry, change.kind === 'names' ? change.put : []);
+    if (entry === undefined) return;
+    if (change.kind === 'names') this.#changeNames(entry, change);
+    else if (change.kind === 'services') changeServices(entry.zone, change);
+    else if (change.kind === 'records') changeRecords(entry.zone, change);
+    else if (change.kind === 'stopped') entry.zone.stopped.replace(change.names);
+    else if (change.kind === 'domains') entry.patterns = change.patterns;
+    else if (change.kind === 'lookups') entry.lookupRules = change.rules;
+    else if (change.kind === 'sockets') {
+      entry.isWanted = change.isOpen;
+      this.#checkNetwork(entry);
+    }
+    this.#domains.follow(entry, change.kind === 'names' ? change.put : []);
   }
 
   /** Opens resolvers after a failure, and closes those in deleted namespaces, which their sockets would keep alive. */
@@ -255,19 +262,7 @@ export class NameService implements ResolverQuestions {
     this.#domains.keepFolders(kept);
   }
 
-  #putPatterns(netns: string, patterns: readonly string[]): void {
-    const entry = this.#entries.get(netns);
-    if (entry !== undefined) entry.patterns = patterns;
-  }
-
-  #putLookupRules({ netns, rules }: Extract<ResolverChange, { kind: 'lookups' }>): void {
-    const entry = this.#entries.get(netns);
-    if (entry !== undefined) entry.lookupRules = rules;
-  }
-
-  #changeNames({ netns, put, removed }: Extract<ResolverChange, { kind: 'names' }>): void {
-    const entry = this.#entries.get(netns);
-    if (entry === undefined) return;
+  #changeNames(entry: Entry, { put, removed }: ListChange<ShareEndpoint>): void {
     const { endpoints } = entry;
     for (const endpoint of put) {
       const known = endpoints.get(endpoint.id);
@@ -293,42 +288,14 @@ export class NameService implements ResolverQuestions {
     }
   }
 
-  #changeServices({ netns, put, removed }: Extract<ResolverChange, { kind: 'services' }>): void {
-    const zone = this.#entries.get(netns)?.zone;
-    if (zone === undefined) return;
-    const gone = removed === 'others' ? [...zone.services].map(({ name }) => name) : removed;
-    for (const name of gone) zone.removeService(name);
-    for (const service of put) zone.putService(service);
-  }
-
-  #changeRecords({ netns, put, removed }: Extract<ResolverChange, { kind: 'records' }>): void {
-    const records = this.#entries.get(netns)?.zone.records;
-    if (removed === 'others') records?.clear();
-    else for (const name of removed) records?.delete(name);
-    for (const [name, targets] of put) records?.set(name, targets);
-  }
-
-  #setWanted(netns: string, isWanted: boolean): void {
-    const entry = this.#entries.get(netns);
-    if (entry === undefined) return;
-    entry.isWanted = isWanted;
-    this.#checkNetwork(entry);
-  }
-
   #checkNetwork(entry: Entry): void {
     const inode = statSync(entry.path, { throwIfNoEntry: false })?.ino;
     if (entry.isWanted && entry.resolver?.isOpen === true && inode === entry.inode) return;
     closePlace(entry);
     entry.inode = inode;
     if (!entry.isWanted) return;
-    this.#open(entry, () => {
-      const place = {
-        netns: entry.path,
-        addresses: addressesOf(entry.network),
-        port: resolverPort,
-      };
-      entry.resolver = this.#resolverAt(place, entry);
-    });
+    const place = { netns: entry.path, addresses: addressesOf(entry.network), port: resolverPort };
+    this.#open(entry, () => (entry.resolver = this.#resolverAt(place, entry)));
   }
 
   #open(place: Place, open: () => void): void {
@@ -387,14 +354,8 @@ export class NameService implements ResolverQuestions {
   #leavesPast(attachments: readonly Attachment[]): boolean {
     const endpoints = attachments.flatMap(({ endpoint }) => endpoint ?? []);
     const [netns] = endpoints.flatMap(({ sandbox }) => sandbox?.netns ?? []);
-    return (
-      netns !== undefined &&
-      leavesPast(
-        this.options.libc,
-        netns,
-        endpoints.map(({ mac }) => mac),
-      )
-    );
+    const macs = endpoints.map(({ mac }) => mac);
+    return netns !== undefined && leavesPast(this.options.libc, netns, macs);
   }
 
   /** Without a policy, Docker forwards outside names as it does on a bridge. */
@@ -416,16 +377,15 @@ export class NameService implements ResolverQuestions {
   #putServers(netns: string, servers: readonly string[] | null): void {
     const upstreams = this.#containerUpstreams;
     for (const known of upstreams.keys()) if (!existsSync(known)) upstreams.delete(known);
-    const upstream =
-      upstreams.get(netns) ??
-      new ContainerUpstream({
-        libc: this.options.libc,
-        netns,
-        ofHost: this.#upstream,
-        placeOf: (server) => placeOf(server, this.#attachmentsIn(netns)),
-      });
+    const upstream = upstreams.getOrInsertComputed(netns, () =>
+      this.#ownUpstream(netns, (server) => placeOf(server, this.#attachmentsIn(netns))),
+    );
     upstream.servers = servers ?? upstream.servers;
-    upstreams.set(netns, upstream);
+  }
+
+  #ownUpstream(netns: string, placeOf: (server: string) => ServerPlace): ContainerUpstream {
+    const { libc } = this.options;
+    return new ContainerUpstream({ libc, netns, placeOf, ofHost: this.#upstream });
   }
 
   #putSandbox(sandbox: Sandbox, isJoining: boolean): void {
@@ -452,13 +412,10 @@ export class NameService implements ResolverQuestions {
   #upstreamsIn(netns: string, ofEngine: Upstream, sandbox: () => Sandbox): SandboxUpstreams {
     const engine = this.#formerNames.without(ofEngine);
     const subnets = () => sandbox().settings?.otherSubnets ?? [];
-    const own = new ContainerUpstream({
-      libc: this.options.libc,
+    const own = this.#ownUpstream(
       netns,
-      ofHost: this.#upstream,
-      placeOf: (server) =>
-        loopbackPlaceOf(server) ?? placeOf(server, this.#attachmentsOf(sandbox())),
-    });
+      (server) => loopbackPlaceOf(server) ?? placeOf(server, this.#attachmentsOf(sandbox())),
+    );
     const paths = () => {
       const given = own.serversIn('outside');
       return pathsTo(this.options.libc, netns, given.length > 0 ? given : this.#servers.servers());
@@ -494,13 +451,8 @@ export class NameService implements ResolverQuestions {
     const localNames = new Map(own.map(({ entry, names }) => [entry.zone, names]));
     const { hasOtherNetworks, otherSubnets: subnets = [], ownNames = {} } = sandbox.settings ?? {};
     const bridges = hasOtherNetworks ? { subnets, ownNames } : undefined;
-    return {
-      ...viewOf(own.map(({ entry }) => entry)),
-      asker,
-      localNames,
-      hasEngine: true,
-      bridges,
-    };
+    const view = viewOf(own.map(({ entry }) => entry));
+    return { ...view, asker, localNames, hasEngine: true, bridges };
   }
 
   #attachmentsOf({ endpoints }: Sandbox): Attachment[] {
@@ -517,6 +469,21 @@ export class NameService implements ResolverQuestions {
     const entries = from === resolverAddress ? [...this.#entries.values()] : [];
     return { home: null, others: entries.map(({ zone }) => zone), forwards: true };
   }
+}
+
+function changeServices(zone: Entry['zone'], { put, removed }: ListChange<NamedService>): void {
+  const gone = removed === 'others' ? [...zone.services].map(({ name }) => name) : removed;
+  for (const name of gone) zone.removeService(name);
+  for (const service of put) zone.putService(service);
+}
+
+function changeRecords(
+  { records }: Entry['zone'],
+  { put, removed }: ListChange<NamedRecord>,
+): void {
+  if (removed === 'others') records.clear();
+  else for (const name of removed) records.delete(name);
+  for (const [name, targets] of put) records.set(name, targets);
 }
 
 /** Sorted by name: runtimes connect the networks of a container in any order, and all its replicas must get the same answers. */

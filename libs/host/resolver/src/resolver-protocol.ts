@@ -30,60 +30,43 @@ export interface Sandbox {
     readonly isInternal?: true | undefined;
   }[];
   /** Absent until the container has been inspected. */
-  readonly settings?:
-    | {
-        /** The servers of its option `--dns`. */
-        readonly dns: readonly string[];
-        /** It is also on networks of other drivers, whose names only Docker knows. */
-        readonly hasOtherNetworks: boolean;
-        /** The subnets of those networks. */
-        readonly otherSubnets?: readonly string[] | undefined;
-        /** The names that its own project has there, each with its network. */
-        readonly ownNames?: Readonly<Record<string, string>> | undefined;
-      }
-    | undefined;
+  readonly settings?: {
+    /** The servers of its option `--dns`. */
+    readonly dns: readonly string[];
+    /** It is also on networks of other drivers, whose names only Docker knows. */
+    readonly hasOtherNetworks: boolean;
+    /** The subnets of those networks. */
+    readonly otherSubnets?: readonly string[];
+    /** The names that its own project has there, each with its network. */
+    readonly ownNames?: Readonly<Record<string, string>>;
+  };
 }
 
-export type ResolverChange =
+/** Items replace those with their id or name. `removed`: ids or names, or all others. */
+export interface ListChange<Item> {
+  readonly put: readonly Item[];
+  readonly removed: readonly string[] | 'others';
+}
+
+export type NamedRecord = readonly [name: string, targets: readonly string[]];
+
+type NetworkChange =
   /** Adds a network without names, or changes one. `path`: of its namespace. */
-  | {
-      readonly kind: 'network';
-      readonly netns: string;
-      readonly path: string;
-      readonly network: ShareNetwork;
-    }
-  /** Endpoints replace those with their id. `removed`: ids, or all others. */
-  | {
-      readonly kind: 'names';
-      readonly netns: string;
-      readonly put: readonly ShareEndpoint[];
-      readonly removed: readonly string[] | 'others';
-    }
-  /** The same for services that have addresses, by their names. */
-  | {
-      readonly kind: 'services';
-      readonly netns: string;
-      readonly put: readonly NamedService[];
-      readonly removed: readonly string[] | 'others';
-    }
-  /** The same for DNS records. */
-  | {
-      readonly kind: 'records';
-      readonly netns: string;
-      readonly put: readonly (readonly [name: string, targets: readonly string[]])[];
-      readonly removed: readonly string[] | 'others';
-    }
+  | { readonly kind: 'network'; readonly path: string; readonly network: ShareNetwork }
+  | ({ readonly kind: 'names' } & ListChange<ShareEndpoint>)
+  /** Only those that have addresses. */
+  | ({ readonly kind: 'services' } & ListChange<NamedService>)
+  | ({ readonly kind: 'records' } & ListChange<NamedRecord>)
   /** All containers of the network that do not run, or whose hosts are down. */
-  | { readonly kind: 'stopped'; readonly netns: string; readonly names: readonly ClaimedNames[] }
+  | { readonly kind: 'stopped'; readonly names: readonly ClaimedNames[] }
   /** The patterns of the network's domain rules. */
-  | { readonly kind: 'domains'; readonly netns: string; readonly patterns: readonly string[] }
+  | { readonly kind: 'domains'; readonly patterns: readonly string[] }
   /** Which outside names its containers may look up. Absent: all. */
-  | {
-      readonly kind: 'lookups';
-      readonly netns: string;
-      readonly rules?: readonly LookupRule[] | undefined;
-    }
-  | { readonly kind: 'sockets'; readonly netns: string; readonly isOpen: boolean }
+  | { readonly kind: 'lookups'; readonly rules?: readonly LookupRule[] | undefined }
+  | { readonly kind: 'sockets'; readonly isOpen: boolean };
+
+export type ResolverChange =
+  | (NetworkChange & { readonly netns: string })
   /** `isJoining`: the engine is about to create the namespace, if it does not exist yet. */
   | { readonly kind: 'sandbox'; readonly sandbox: Sandbox; readonly isJoining: boolean }
   /** The servers of `podman run --dns` for the container with this namespace. Null: they follow. */

@@ -66,10 +66,8 @@ export class Responder {
   async #reply(question: Question, answer: ViewAnswer, query: Query): Promise<Buffer> {
     const { message, via, view, upstream } = query;
     const ask = () => upstream().ask(message, via);
-    const failure = { code: 'serverFailed', forwards: true } as const;
-    if (answer.code === 'forward') {
-      return (await ask()) ?? replyTo(question, failure);
-    }
+    if (answer.code === 'forward')
+      return (await ask()) ?? replyTo(question, { code: 'serverFailed', forwards: true });
     const isOwnAlias = answer.code === 'alias' && question.type === 'CNAME';
     if (!isOwnAlias && isPublicQuestion(question, view)) {
       // A client that cached "no such name" for the TXT record would lose the addresses too.
@@ -84,8 +82,11 @@ export class Responder {
       return aliasReplyTo(question, answer.target, await upstream().ask(query, via));
     }
     if (answer.code === 'found' && answer.idle === 'vacant' && (view.forwards || view.hasEngine)) {
-      const elsewhere = await foundElsewhere(view, ask());
-      if (elsewhere !== null) return elsewhere;
+      // The service may have moved to a network of the engine, or its name may mean a machine
+      // outside again. The engine also knows a container that has just started in a network of
+      // Skein, but its clients must get the service's address.
+      const elsewhere = await inTime(ask());
+      if (elsewhere !== null && leadsElsewhere(view, elsewhere)) return elsewhere;
     }
     if (answer.code !== 'found' && !view.forwards && view.hasEngine === true) {
       // The container may also be on networks of the engine. If not, engines fail for names that they may not forward.
@@ -96,15 +97,6 @@ export class Responder {
     if (answer.code !== 'found') return replyTo(question, { code: answer.code, forwards });
     return replyTo(question, { code: 'noError', records: answer.records, forwards });
   }
-}
-
-/**
- * The service may have moved to a network of the engine, or its name may mean a machine outside again. The engine also knows a container
- * that has just started in a network of Skein, but its clients must get the service's address.
- */
-async function foundElsewhere(view: View, asked: Promise<Buffer | null>): Promise<Buffer | null> {
-  const answer = await inTime(asked);
-  return answer !== null && leadsElsewhere(view, answer) ? answer : null;
 }
 
 /** Of the engine's answer, only the addresses on the client's bridges count. */
@@ -130,13 +122,7 @@ function isBesideCopy({ home, others, asker = '' }: View): boolean {
 }
 
 async function inTime(asked: Promise<Buffer | null>): Promise<Buffer | null> {
-  const came: { answer: Buffer | null } = { answer: null };
-  await atMost(
-    systemTime,
-    elsewhereMs,
-    asked.then((answer) => void (came.answer = answer)),
-  );
-  return came.answer;
+  return (await atMost(systemTime, elsewhereMs, asked)) ?? null;
 }
 
 function leadsElsewhere({ home, others }: View, answer: Buffer): boolean {

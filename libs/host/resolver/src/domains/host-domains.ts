@@ -137,11 +137,8 @@ export class HostDomains {
 
   #socketIn(path: string): NetlinkSocket {
     const { libc } = this.options;
-    const inode = statSync(path).ino;
-    const socket =
-      this.#sockets.get(inode) ??
-      inNamespace(libc, path, () => new NetlinkSocket(libc, NETLINK.NETFILTER));
-    this.#sockets.set(inode, socket);
-    return socket;
+    return this.#sockets.getOrInsertComputed(statSync(path).ino, () =>
+      inNamespace(libc, path, () => new NetlinkSocket(libc, NETLINK.NETFILTER)),
+    );
   }
 }

@@ -32,8 +32,10 @@ export class LookupFiles {
   /** Throws if it fails. */
   replace(endpointId: string, all: readonly SavedFact[]): void {
     const path = join(this.folder, `${endpointId}.${this.#writer}`);
-    const journal = this.#journals.get(endpointId) ?? new Journal(path, options);
-    this.#journals.set(endpointId, journal);
+    const journal = this.#journals.getOrInsertComputed(
+      endpointId,
+      () => new Journal(path, options),
+    );
     ensureFolder(this.folder, 0o700);
     journal.replace(linesOf(all));
   }

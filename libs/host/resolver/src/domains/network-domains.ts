@@ -180,13 +180,11 @@ export class NetworkDomains {
   }
 
   #clientOf({ id, addresses }: Endpoint): Client {
-    const client = this.#clients.get(id) ?? {
+    return this.#clients.getOrInsertComputed(id, () => ({
       id,
       sources: addresses.map(canonicalAddress),
       memory: new LookupMemory(),
-    };
-    this.#clients.set(id, client);
-    return client;
+    }));
   }
 
   #takeOver(): void {
