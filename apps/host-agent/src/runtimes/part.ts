@@ -2,6 +2,7 @@
 // libs/host/runtimes.
 
 import type { Agent, HostState } from '@skein/agent';
+import { systemTime } from '@skein/machine';
 import type { NameFeed } from '@skein/resolver';
 import { DockerBridge, Runtimes, StartRouter, SystemBridgeLinks } from '@skein/runtimes';
 import type { SwarmWatch } from '@skein/runtimes';
@@ -39,14 +40,15 @@ export function runtimesPart(
   swarm: SwarmWatch,
 ): HostPart & Runtimes {
   const runtimes = new Runtimes();
-  const settings = { ...config, onDataRoot: (folder?: string) => swarm.follow(folder) };
+  const onDataRoot = (folder?: string): void => swarm.follow(folder);
+  const host = { ...config, endpoints, names, onDataRoot, logger: state.logger, time: systemTime };
   // `Runtimes` has its other hooks itself, since the simulation runs them too.
   return Object.assign(runtimes, {
     controllers: [AgentRuntimesController],
     providers: [runtimes],
     open: async () => {
       await links.load();
-      await runtimes.openPlugins(settings, endpoints, state.logger, names, dockerBridge);
+      await runtimes.openPlugins(host, dockerBridge);
     },
   });
 }

@@ -9,42 +9,31 @@ import type { Needs } from './needs';
 export interface EnrolmentOptions extends Needs<'hostId' | 'logger'> {
   readonly messenger: Pick<Messenger, 'request'>;
   /** Networks that this host has endpoints on, which may not be in the list. */
-  readonly joined: () => readonly KnownNetwork[];
-  readonly onChange: () => void;
+  readonly joined?: () => readonly KnownNetwork[];
+  readonly onChange?: () => void;
 }
 
 const askTimeoutMs = 3_000;
 
 export class Enrolment {
-  #networks: readonly EnrolledNetwork[] | null = null;
-  #mark = '';
+  /** Null until the first answer. */
+  networks: readonly EnrolledNetwork[] | null = null;
+  /** Identifies the list. Sent with heartbeats, so that the registry notices an outdated one. */
+  mark = '';
   #asking: Promise<void> | undefined;
 
   constructor(private readonly options: EnrolmentOptions) {}
-
-  /** Identifies the list. Sent with heartbeats, so that the registry notices an outdated one. */
-  get mark(): string {
-    return this.#mark;
-  }
-
-  /** Null until the first answer. */
-  get networks(): readonly EnrolledNetwork[] | null {
-    return this.#networks;
-  }
 
   find(reference: string): KnownNetwork | undefined {
     const fits = ({ id, name }: KnownNetwork): boolean =>
       id === reference || name === reference.toLowerCase();
     // The share learns of changed options first.
-    return this.options.joined().find(fits) ?? this.#networks?.find(fits);
+    return this.options.joined?.().find(fits) ?? this.networks?.find(fits);
   }
 
   /** Fetches the list. Concurrent calls share a request. Rejects if the registry does not answer. */
   refresh(): Promise<void> {
-    this.#asking ??= this.#ask().finally(() => {
-      this.#asking = undefined;
-    });
-    return this.#asking;
+    return (this.#asking ??= this.#ask().finally(() => (this.#asking = undefined)));
   }
 
   /** Like `refresh`, but does not wait, and logs errors. */
@@ -61,9 +50,9 @@ export class Enrolment {
     const reply = await readLongList('networks', (part) =>
       messenger.request(enrolmentContract, { host, ...part }, { timeoutMs: askTimeoutMs }),
     );
-    this.#networks = reply.networks;
+    this.networks = reply.networks;
     // That of the first page. If the list has changed since, the next heartbeat shows it.
-    this.#mark = reply.mark;
-    onChange();
+    this.mark = reply.mark;
+    onChange?.();
   }
 }

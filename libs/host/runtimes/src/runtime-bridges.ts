@@ -6,7 +6,7 @@ import { readOwnFile } from '@skein/machine';
 import { isNetworkFile, readPodmanSetup, usualSetup } from './cni/podman-folder';
 import { deviceOfBridge, EngineApi } from './docker/engine-api';
 import { EngineSocket } from './docker/engine-socket';
-import type { RuntimeSettings } from './runtime-plugin';
+import type { RuntimeHost } from './runtime-plugin';
 
 const usualDockerSocket = '/run/docker.sock';
 const cniFolder = '/etc/cni/net.d';
@@ -19,7 +19,7 @@ const bridgeField = /"(?:network_interface|bridge)"\s*:\s*"([^"]+)"/g;
 export async function runtimeBridges({
   dockerSocket,
   stateDir,
-}: Pick<RuntimeSettings, 'dockerSocket' | 'stateDir'>): Promise<string[]> {
+}: Pick<RuntimeHost, 'dockerSocket' | 'stateDir'>): Promise<string[]> {
   // Docker may have been installed after Skein.
   const socket = dockerSocket ?? [usualDockerSocket].find(existsSync);
   const ofDocker = socket === undefined ? [] : await dockerBridges(socket);

@@ -4,6 +4,8 @@
 import type { ClusterSide, ShareChanges } from '@skein/agent';
 import type { Deadline } from '@skein/messaging';
 import type { Report } from '@skein/problems';
+import type { NameFeed } from '@skein/resolver';
+import type { Needs } from './needs';
 
 /** A container with a restart policy that got no network. */
 export interface DownContainer {
@@ -36,10 +38,9 @@ export interface RuntimePlugin {
   awaitNetwork?(networkId: string, limit: Pick<Deadline, 'remainingMs'>): Promise<void>;
 }
 
-/** The agent's settings that plugins use. A plugin whose socket or folder is not given stays off. */
-export interface RuntimeSettings {
-  readonly hostId: string;
-  readonly bootId: string;
+/** What plugins get from the agent. A plugin whose socket or folder is not given stays off. */
+export interface RuntimeHost extends Needs<'hostId' | 'bootId' | 'endpoints' | 'time' | 'logger'> {
+  readonly names: NameFeed;
   readonly netnsDir: string;
   readonly netnsPrefix: string;
   readonly resolvConf: string;

@@ -1,71 +1,50 @@
-// The table of plugins for container runtimes. Starts, connects and stops those that this host is configured for.
+// Starts, connects and stops the plugins for the container runtimes that this host has.
 
 import { join } from 'node:path';
 import type { AgentEvent, HostEndpoints, Part, ShareChanges, TimeLimit } from '@skein/agent';
-import type { Logger } from '@skein/messaging';
-import { systemTime } from '@skein/machine';
 import type { Fault, Report } from '@skein/problems';
-import type { NameFeed } from '@skein/resolver';
+import { NameserversFile } from '@skein/resolver';
 import { runCheck } from './services/run-check';
 import { ServiceChecks } from './services/service-checks';
-import { openCniPlugin } from './cni/cni-plugin';
-import { openPodmanReporter } from './cni/podman-reporter';
+import { CniPlugin } from './cni/cni-plugin';
+import { PodmanReporter } from './cni/podman-reporter';
 import type { DockerBridge } from './docker/bridge/docker-bridge';
 import { openDockerPlugin } from './docker/open-docker-plugin';
 import { DefaultRoutes } from './default-routes';
 import { DisabledIpv6 } from './disabled-ipv6';
 import { noteFile } from './note-file';
 import { ContainerStandings } from './projects/container-standings';
-import type { RuntimePlugin, RuntimeSettings } from './runtime-plugin';
+import type { RuntimeHost, RuntimePlugin } from './runtime-plugin';
 import { startFaults } from './start-faults';
-
-/** Starts to accept the runtime's calls. Undefined if the settings do not enable the plugin. */
-type OpenPlugin = (
-  config: RuntimeSettings,
-  endpoints: HostEndpoints,
-  logger: Logger,
-  names: NameFeed,
-  bridge: DockerBridge,
-  podmanStandings: ContainerStandings,
-) => Promise<RuntimePlugin | undefined> | RuntimePlugin | undefined;
-
-const pluginTable: readonly OpenPlugin[] = [
-  openDockerPlugin, // Docker, also in Swarm mode
-  openCniPlugin, // CNI runtimes, and Podman with netavark
-  openPodmanReporter,
-  ({ hostId }, _, logger) => new DisabledIpv6({ hostId, logger, time: systemTime }), // all runtimes
-  ({ hostId }, _, logger) => new DefaultRoutes({ hostId, logger, time: systemTime }),
-  ({ hostId, netnsDir, netnsPrefix }, _, logger) => {
-    const namespaceOf = (vni: number): string => join(netnsDir, `${netnsPrefix}${vni}`);
-    return new ServiceChecks({ hostId, namespaceOf, run: runCheck, logger, time: systemTime });
-  },
-];
 
 export class Runtimes implements Part {
   readonly #plugins: RuntimePlugin[] = [];
   /** Undefined before `openPlugins`, and once the plugins are connected. */
   #unconnected: HostEndpoints | undefined;
 
-  /** Calls that need a share wait for `connect`. */
-  async openPlugins(
-    config: RuntimeSettings,
-    endpoints: HostEndpoints,
-    logger: Logger,
-    names: NameFeed,
-    bridge: DockerBridge,
-  ): Promise<void> {
-    const file = noteFile(config.stateDir, 'podman-standings', logger);
-    const standings = new ContainerStandings({
-      hostId: config.hostId,
-      endpoints,
-      file,
-      time: systemTime,
-    });
-    for (const open of pluginTable) {
-      const plugin = await open(config, endpoints, logger, names, bridge, standings);
-      if (plugin !== undefined) this.#plugins.push(plugin);
+  /** Starts to accept the runtimes' calls. Calls that need a share wait for `connect`. */
+  async openPlugins(host: RuntimeHost, bridge: DockerBridge): Promise<void> {
+    const { netnsDir, netnsPrefix, stateDir, cniDir, podmanSocket, logger } = host;
+    const plugins = this.#plugins;
+    // Docker, also in Swarm mode.
+    if (host.pluginSocket !== undefined)
+      plugins.push(await openDockerPlugin(host, host.pluginSocket, bridge));
+    const file = noteFile(stateDir, 'podman-standings', logger);
+    const podman = { ...host, standings: new ContainerStandings({ ...host, file }) };
+    // CNI runtimes, and Podman with netavark.
+    if (cniDir !== undefined) {
+      const nameservers = new NameserversFile(host.resolvConf);
+      const searchDomains = (): readonly string[] => nameservers.searchDomains();
+      const cni = new CniPlugin({ ...podman, path: cniDir, searchDomains });
+      cni.start();
+      plugins.push(cni.networks, cni);
     }
-    this.#unconnected = endpoints;
+    if (podmanSocket !== undefined)
+      plugins.push(new PodmanReporter({ ...podman, socket: podmanSocket }));
+    const namespaceOf = (vni: number): string => join(netnsDir, `${netnsPrefix}${vni}`);
+    const checks = new ServiceChecks({ ...host, namespaceOf, run: runCheck });
+    plugins.push(new DisabledIpv6(host), new DefaultRoutes(host), checks);
+    this.#unconnected = host.endpoints;
   }
 
   /** In place of `openPlugins`, for plugins that the caller has started on its own ports. */

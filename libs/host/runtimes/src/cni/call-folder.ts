@@ -151,12 +151,8 @@ function filesIn(path: string): string[] {
 
 /** Undefined if no program reads the pipe. */
 function openPipe(path: string): number | undefined {
-  try {
-    // eslint-disable-next-line skein/one-file-writer -- a pipe
-    return openSync(path, constants.O_WRONLY | constants.O_NONBLOCK);
-  } catch {
-    return undefined;
-  }
+  // eslint-disable-next-line skein/one-file-writer -- a pipe
+  return tryOr(() => openSync(path, constants.O_WRONLY | constants.O_NONBLOCK), undefined);
 }
 
 function isRead(path: string): boolean {

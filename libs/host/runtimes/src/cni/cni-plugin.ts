@@ -1,23 +1,22 @@
 // Answers the calls of container runtimes that start a program for each container: CNI runtimes, and Podman with netavark. Each has
 // its own format; attaching and detaching is the same for all.
 
-import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
+import type { ClusterSide, TimeLimit } from '@skein/agent';
 import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts';
-import { Deadline, type Logger } from '@skein/messaging';
-import { systemTime } from '@skein/machine';
+import { Deadline } from '@skein/messaging';
 import { interfacesOf } from '@skein/netlink';
-import { NameserversFile, type NameFeed } from '@skein/resolver';
+import type { NameFeed } from '@skein/resolver';
 import { passingCodes } from '../docker/failed-starts';
 import type { Declaration } from '../docker/plugin-core';
 import { noteFile } from '../note-file';
-import type { ContainerStandings } from '../projects/container-standings';
 import { RefusedStarts } from '../refused-starts';
-import type { DownContainer, RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
+import type { DownContainer, RuntimePlugin } from '../runtime-plugin';
 import { CallFolder, type Answered, type FolderCall } from './call-folder';
 import { addressesIn, CniError, cniCodes, readCall, resultOf, type CniCall } from './cni-call';
 import { demandReady } from './cni-status';
 import {
   ContainerInterfaces,
+  type AttachedInterface,
   type ContainerInterfacesOptions,
   type InterfaceSpec,
 } from './container-interfaces';
@@ -41,48 +40,20 @@ const lookupMs = 8_000;
 /** Podman's calls have lower case names. */
 const netavarkCommands: ReadonlySet<string> = new Set(['create', 'setup', 'teardown']);
 
-/** Undefined if the agent has no folder for the calls. */
-export function openCniPlugin(
-  { hostId, bootId, cniDir: path, resolvConf, podmanSocket, stateDir }: RuntimeSettings,
-  endpoints: HostEndpoints,
-  logger: Logger,
-  names: NameFeed,
-  _bridge: unknown,
-  standings: ContainerStandings,
-): CniPlugin | undefined {
-  if (path === undefined) return undefined;
-  const file = new NameserversFile(resolvConf);
-  const searchDomains = (): readonly string[] => file.searchDomains();
-  const plugin = new CniPlugin({
-    hostId,
-    bootId,
-    path,
-    endpoints,
-    names,
-    searchDomains,
-    podmanSocket,
-    standings,
-    stateDir,
-    logger,
-    time: systemTime,
-  });
-  plugin.start();
-  return plugin;
-}
-
 export class CniPlugin implements RuntimePlugin {
+  /** A plugin of its own. */
+  readonly networks: PodmanNetworks;
   readonly #folder: CallFolder;
   readonly #interfaces: ContainerInterfaces;
   readonly #sweep: LeftoverSweep;
-  readonly #networks: PodmanNetworks;
   readonly #refusedStarts: RefusedStarts;
   readonly #restarts: PodmanRestarts;
 
   constructor(private readonly options: CniPluginOptions) {
-    const { path, endpoints, logger, time } = options;
+    const { endpoints, logger } = options;
     this.#interfaces = new ContainerInterfaces(options);
     this.#sweep = new LeftoverSweep(options);
-    this.#networks = new PodmanNetworks(options);
+    this.networks = new PodmanNetworks(options);
     const isClusterUp = (): boolean =>
       endpoints.side.isShareKnown() && endpoints.cluster.untilOutageMs > 0;
     const isDrained = (): boolean => endpoints.cluster.isDrained;
@@ -91,20 +62,7 @@ export class CniPlugin implements RuntimePlugin {
     const refused = new RefusedStarts({ ...options, file, replicasFile });
     this.#refusedStarts = refused;
     this.#restarts = new PodmanRestarts({ ...options, refused, isClusterUp, isDrained });
-    this.#folder = new CallFolder({
-      path,
-      logger,
-      time,
-      answer: (call) => this.#answer(call),
-    });
-  }
-
-  get enrolmentMark(): string | undefined {
-    return this.#networks.enrolmentMark;
-  }
-
-  get problems(): RuntimePlugin['problems'] {
-    return this.#networks.problems;
+    this.#folder = new CallFolder({ ...options, answer: (call) => this.#answer(call) });
   }
 
   get down(): readonly DownContainer[] {
@@ -122,25 +80,11 @@ export class CniPlugin implements RuntimePlugin {
   stop(): void {
     this.#folder.stop();
     this.#sweep.stop();
-    this.#networks.stop();
     this.#restarts.stop();
   }
 
   connect(side: ClusterSide): void {
     this.#sweep.start(side);
-    this.#networks.connect(side);
-  }
-
-  followEnrolment(): void {
-    this.#networks.followEnrolment();
-  }
-
-  sendAgain(): void {
-    this.#networks.sendAgain();
-  }
-
-  awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
-    return this.#networks.awaitNetwork(networkId, limit);
   }
 
   #answer(call: FolderCall): Promise<Answered> {
@@ -224,7 +168,7 @@ export class CniPlugin implements RuntimePlugin {
   async #attach<Spec extends InterfaceSpec>(
     spec: Spec,
     { id, isAwaited, isRepeated }: FolderCall,
-    describe: (spec: Spec, attached: Parameters<typeof resultOf>[1]) => object,
+    describe: (spec: Spec, attached: AttachedInterface) => object,
     declaration?: Declaration,
   ): Promise<Answered> {
     const startLater = (): void => void this.#restarts.failed(spec.containerId);
@@ -236,7 +180,7 @@ export class CniPlugin implements RuntimePlugin {
       // Only the id counts: after `compose down`, the same name may come from a changed file (P13).
       const isNew = !endpoints.hasRun(networkId, [{ name: '', id: spec.containerId }]);
       if (declaration !== undefined && isNew && isAwaited())
-        await this.#networks.declare(declaration, {
+        await this.networks.declare(declaration, {
           remainingMs: () => (isAwaited() ? lookupMs : 0),
         });
       if (isRepeated && isAwaited()) await this.#interfaces.demandRepeatable(spec);

@@ -109,12 +109,8 @@ export function skeinNetworkOf({ name, options }: Pick<Network, 'name' | 'option
 
 /** Undefined if the network must exist already. As with Docker, it goes with its last user unless an option names it. */
 function declarationIn(network: Network): Declaration | undefined {
-  const {
-    network: named,
-    net = named,
-    [declaresOption]: isDeclared,
-    ...given
-  } = network.options ?? {};
+  const { [declaresOption]: isDeclared, ...written } = network.options ?? {};
+  const { network: named, net = named, ...given } = written;
   if (isDeclared === undefined) return undefined;
   const read = readOptions(given);
   if ('kind' in read) throw new SkeinError(read.code, read.message);

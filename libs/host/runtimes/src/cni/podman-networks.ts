@@ -11,6 +11,7 @@ import { Enrolment } from '../enrolment';
 import type { Declaration } from '../docker/plugin-core';
 import type { Needs } from '../needs';
 import { noteFile } from '../note-file';
+import type { RuntimePlugin } from '../runtime-plugin';
 import { UsedNetworks } from '../used-networks';
 import { PodmanFolder, readPodmanSetup, usualSetup, type PodmanNetwork } from './podman-folder';
 import { hiddenNetworkProblems } from '../hidden-networks';
@@ -24,7 +25,7 @@ export interface PodmanNetworksOptions extends Needs<
 
 const passEveryMs = 2_000;
 
-export class PodmanNetworks {
+export class PodmanNetworks implements RuntimePlugin {
   #cluster:
     | { readonly side: ClusterSide; readonly enrolment: Enrolment; readonly used: UsedNetworks }
     | undefined;
@@ -48,14 +49,8 @@ export class PodmanNetworks {
   }
 
   connect(side: ClusterSide): void {
-    const { hostId, stateDir, logger } = this.options;
-    const enrolment = new Enrolment({
-      hostId,
-      logger,
-      messenger: side.messenger,
-      joined: () => [],
-      onChange: () => undefined,
-    });
+    const { stateDir, logger } = this.options;
+    const enrolment = new Enrolment({ ...this.options, messenger: side.messenger });
     const file = noteFile(stateDir, 'podman-networks', logger);
     const used = new UsedNetworks({ ...this.options, engine: 'podman', enrolment, file });
     this.#cluster = { side, enrolment, used };

@@ -4,8 +4,6 @@
 import { existsSync } from 'node:fs';
 import { isCommitted, type ClusterSide, type HostEndpoints, type ShareChanges } from '@skein/agent';
 import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
-import { systemTime } from '@skein/machine';
 import { report, type Report } from '@skein/problems';
 import { cniIdStart, givenNames, hostnameLabels, nameInNetwork, projectNameOf } from '@skein/share';
 import { isContainerId } from '@skein/share';
@@ -19,7 +17,7 @@ import type { Needs } from '../needs';
 import type { ContainerNames, ContainerStandings } from '../projects/container-standings';
 import type { ImageLabels } from '../image-labels';
 import { portLabels } from '../services/published-ports';
-import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
+import type { RuntimePlugin } from '../runtime-plugin';
 import { interfaceDigest, interfaceDigestIn, uidOf } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
 import { getFromPodman, podmanClient, podmanImages } from './podman-api';
@@ -329,25 +327,4 @@ function readinessOf(container: Container, members: readonly Container[]): Readi
       }),
     );
   return states.find((state) => state !== 'ready') ?? 'ready';
-}
-
-/** Undefined if the agent does not know Podman's socket. */
-export function openPodmanReporter(
-  { hostId, podmanSocket: socket }: RuntimeSettings,
-  endpoints: HostEndpoints,
-  logger: Logger,
-  names: NameFeed,
-  _bridge: unknown,
-  standings: ContainerStandings,
-): PodmanReporter | undefined {
-  if (socket === undefined) return undefined;
-  return new PodmanReporter({
-    hostId,
-    socket,
-    endpoints,
-    names,
-    standings,
-    logger,
-    time: systemTime,
-  });
 }

@@ -1,6 +1,7 @@
 // Parses a call of the engine, limits its time, and puts errors into the engine's format.
 
 import type { TimeLimit } from '@skein/agent';
+import { atMost } from '@skein/basics';
 import type { Needs } from '../needs';
 import { callsRefused, type CallHandler } from './docker-ports';
 import { errorBody, isMethod, readCall, type Call } from './plugin-core';
@@ -38,19 +39,13 @@ export function callHandler(options: CallHandlerOptions): CallHandler {
 async function inTime(call: Call, { newLimit, answer, time }: CallHandlerOptions): Promise<object> {
   const limit = newLimit();
   const startMs = time.monotonicMs();
-  let cancel: (() => void) | undefined;
-  const late = new Promise<never>((_, reject) => {
-    // The limit may have been extended meanwhile.
-    const check = (): void => {
-      const [leftMs, ms] = [limit.remainingMs(), Math.round(time.monotonicMs() - startMs)];
-      if (leftMs > 0) cancel = time.after(Math.ceil(leftMs), check);
-      else reject(new Error(`deadline_exceeded: no answer within ${ms} ms`));
-    };
-    check();
-  });
-  try {
-    return await Promise.race([answer(call, limit), late]);
-  } finally {
-    cancel?.();
+  const answering = answer(call, limit);
+  // The limit may have been extended meanwhile.
+  for (let leftMs = limit.remainingMs(); leftMs > 0; leftMs = limit.remainingMs()) {
+    const body = await atMost(time, Math.ceil(leftMs), answering);
+    if (body !== undefined) return body;
   }
+  answering.catch(() => undefined);
+  const ms = Math.round(time.monotonicMs() - startMs);
+  throw new Error(`deadline_exceeded: no answer within ${ms} ms`);
 }

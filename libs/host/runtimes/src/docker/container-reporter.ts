@@ -161,18 +161,14 @@ export class ContainerReporter {
         networkOwner === undefined ? [] : [[Id, networkOwner]],
       ),
     );
-    for (const container of containers.filter(isRunning)) {
-      const isAttached = engineIdsOf(container).some((id) => this.#holdOf(id) !== undefined);
-      if (isAttached) await this.#report(container.Id).catch(onFault);
-    }
+    for (const container of containers)
+      if (this.#isAttached(container)) await this.#report(container.Id).catch(onFault);
     await this.#reportStopped(containers);
   }
 
   /** As if each had got its stop signal. */
   async reportStopping(containers: readonly ContainerSummary[]): Promise<void> {
-    const attached = containers.filter(
-      (each) => isRunning(each) && engineIdsOf(each).some((id) => this.#holdOf(id)),
-    );
+    const attached = containers.filter((container) => this.#isAttached(container));
     for (const { Id } of attached)
       this.#signals.note(Id, constants.signals.SIGTERM, this.options.time.monotonicMs());
     await Promise.all(attached.map(({ Id }) => this.#report(Id).catch(this.options.onFault)));
@@ -267,27 +263,18 @@ export class ContainerReporter {
 
   /** Swarm never starts the container of a task again, so nothing is kept for it. */
   #name(container: Container): void {
-    const { Id: id, Name: name, Config: config, NetworkSettings: settings } = container;
+    const { Id: id, Config: config, NetworkSettings: settings } = container;
+    const name = container.Name.replace(/^\//, '');
     const isJob = isJobPolicy(container.HostConfig.restartPolicy);
     if (config.Labels['com.docker.swarm.task.id'] !== undefined) return;
-    for (const {
-      EndpointID: engineId,
-      NetworkID: objectId,
-      IPAMConfig: asked,
-    } of settings.Networks) {
-      const hold = this.#holdOf(engineId);
-      const hasOtherIpam = this.options.pluginState.bindings.get(objectId)?.claims;
-      const isFixed = Boolean(
-        asked?.IPv4Address || asked?.IPv6Address || (hasOtherIpam ?? hold?.isClaimed),
-      );
-      if (hold)
-        this.options.endpoints.name(hold.id, {
-          name: name.replace(/^\//, ''),
-          id,
-          isFixed,
-          isJob,
-          yieldsRoute: hold.yieldsRoute,
-        });
+    for (const { EndpointID, NetworkID, IPAMConfig: asked } of settings.Networks) {
+      const hold = this.#holdOf(EndpointID);
+      if (hold === undefined) continue;
+      const hasOtherIpam =
+        this.options.pluginState.bindings.get(NetworkID)?.claims ?? hold.isClaimed;
+      const isFixed = Boolean(asked?.IPv4Address || asked?.IPv6Address || hasOtherIpam);
+      const { yieldsRoute } = hold;
+      this.options.endpoints.name(hold.id, { name, id, isFixed, isJob, yieldsRoute });
     }
   }
 
@@ -353,7 +340,9 @@ export class ContainerReporter {
     const { Id: id, Name: name, Config: config } = container;
     const aliases = [...(attachment.Aliases ?? []), ...(attachment.DNSNames ?? [])];
     const { names, refused } = endpointNames({ name, aliases, labels: config.Labels });
-    const netns = sandboxPath(container, sandboxes);
+    // The engine's mount if it is visible here, else the namespace of the container's process.
+    const paths = [container.NetworkSettings.SandboxKey, `/proc/${container.State.Pid}/ns/net`];
+    const netns = paths.find(sandboxes.isNamespace);
     const network = share()?.networks.find((each) => each.id === hold.network);
     const place = `${name.replace(/^\//, '')} on ${host}`;
     const unusable = refused.map((text) => report('name_unusable', { place, name: text }));
@@ -388,13 +377,9 @@ export class ContainerReporter {
       ...names,
       // Otherwise a container that gets an unusable name would keep its former one.
       name: nameInNetwork(names.name, { ...labels, ...standing }) ?? `ep-${hold.id.slice(0, 8)}`,
-      labels: {
-        ...labels,
-        ...standing,
-        ...ignoredOptionsLabels(ignored),
-      },
+      labels: { ...labels, ...standing, ...ignoredOptionsLabels(ignored) },
       container: { runtime: 'docker', id },
-      ...(netns === null ? {} : { sandbox: { netns } }),
+      ...(netns && { sandbox: { netns } }),
       // With the names, so that a backend's first connections show their clients.
       ...(await sandboxes.routesField(network, netns, hold.mac)),
       readiness: this.#readinessOf(container, hold),
@@ -481,6 +466,10 @@ export class ContainerReporter {
     }
   }
 
+  #isAttached(container: ContainerSummary): boolean {
+    return isRunning(container) && engineIdsOf(container).some((id) => this.#holdOf(id));
+  }
+
   #holdOf(engineId: string): Hold | undefined {
     return engineId === '' ? undefined : this.options.pluginState.byEngineId(engineId);
   }
@@ -507,14 +496,6 @@ function sharesNamespace(guest: Container, owner: Container): boolean {
     // An agent that cannot see the engine's processes has only the times of their starts.
     return Date.parse(guest.State.StartedAt) >= Date.parse(owner.State.StartedAt);
   }
-}
-
-/** The network namespace: the engine's mount if it is visible here, else that of the container's process. Null if neither exists. */
-function sandboxPath(
-  { State: { Pid: pid }, NetworkSettings: { SandboxKey: key } }: Container,
-  { isNamespace }: DockerPorts['sandboxes'],
-): string | null {
-  return [key, `/proc/${pid}/ns/net`].find(isNamespace) ?? null;
 }
 
 function mappedPortOf(mapping: PublishedPort): MappedPort | [] {

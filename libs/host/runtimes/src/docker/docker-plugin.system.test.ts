@@ -12,7 +12,7 @@ import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { DockerPlugin } from './docker-plugin';
 import { systemPorts } from './system-ports';
-import { EngineLink } from './engine-link';
+import { EngineApi } from './engine-api';
 import { StartingContainers } from './starting-containers';
 
 let folder: string;
@@ -120,7 +120,7 @@ it.each([
 
 it('starts a new container that has its address from a manager, although a heartbeat is lost then', async () => {
   jest.spyOn(StartingContainers.prototype, 'find').mockResolvedValue([{ name: 'new' }]);
-  jest.spyOn(EngineLink.prototype, 'containerNamesOn').mockResolvedValue(new Map([['e', 'new']]));
+  jest.spyOn(EngineApi.prototype, 'containerNamesOn').mockResolvedValue(new Map([['e', 'new']]));
   const Interface = { Address: '10.1.0.2/24', MacAddress: '02:42:0a:01:00:02' };
   granted = { networkId: 'n1', addresses: [Interface.Address], mac: Interface.MacAddress };
   await connect();

@@ -6,13 +6,13 @@ import {
   UsedIdError,
   type AttachRequest,
   type ClusterSide,
-  type HostEndpoints,
   type ShareChanges,
   type TimeLimit,
 } from '@skein/agent';
+import { tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
+import type { Needs } from '../needs';
 import { ContainerStandings } from '../projects/container-standings';
 import { RefusedStarts } from '../refused-starts';
 import type { DownContainer, RuntimePlugin } from '../runtime-plugin';
@@ -27,27 +27,19 @@ import {
 } from './plugin-core';
 import { callHandler } from './call-handler';
 import type { DockerPorts } from './docker-ports';
-import type { JoiningEndpoint } from './early-labels';
-import { EngineLink } from './engine-link';
+import { joiningContainer, type JoiningEndpoint } from './early-labels';
+import { EngineLink, type EngineHooks } from './engine-link';
 import { Enrolment } from '../enrolment';
 import { UsedNetworks } from '../used-networks';
 import { FailedStarts } from './failed-starts';
 
-export interface DockerPluginOptions extends DockerPorts {
-  readonly hostId: string;
-  readonly bootId: string;
-  readonly endpoints: HostEndpoints;
+export interface DockerPluginOptions
+  extends DockerPorts, Needs<'hostId' | 'bootId' | 'endpoints' | 'logger'>, EngineHooks {
   /** Gets all containers on Skein's networks whenever they may have changed. The engine's call waits for it. */
   readonly onSandboxes?: (sandboxes: readonly JoinedSandbox[]) => Promise<void>;
   /** The engine may now add its own bridge to this sandbox. A rejection fails the start. */
   readonly beforeBridge?: (sandbox: string) => Promise<void>;
-  /** Gets the name of that bridge's device whenever the engine has been asked for it. */
-  readonly onBridgeDevice?: (device: string) => void;
-  /** Returns the prefixes that the host has routes to. */
-  readonly hostRoutes?: () => Promise<readonly string[] | null>;
-  readonly onDataRoot?: ((folder: string | undefined) => void) | undefined;
   readonly onStop?: () => void;
-  readonly logger: Logger;
 }
 
 interface ReachedCluster {
@@ -69,10 +61,8 @@ const maxRounds = 6;
 
 export class DockerPlugin implements RuntimePlugin {
   readonly #server: ReturnType<DockerPorts['createServer']>;
-  readonly #file: DockerPorts['file'];
   readonly #plugin: PluginCore;
-  readonly #reached: Promise<ReachedCluster>;
-  #resolveReached: (cluster: ReachedCluster) => void = () => undefined;
+  readonly #reached = Promise.withResolvers<ReachedCluster>();
   #cluster: ReachedCluster | undefined;
   /** The networks with discovery and their variables, as last seen. */
   #discoveryOptions = '';
@@ -86,8 +76,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   constructor(private readonly options: DockerPluginOptions) {
     const { logger, connectToEngine, endpoints, time } = options;
-    this.#file = options.file;
-    this.#plugin = new PluginCore(this.#file.read(logger));
+    this.#plugin = new PluginCore(options.file.read(logger));
     this.#plugin.pluginState.enterBoot(options.bootId);
     const refused = new RefusedStarts({
       ...options,
@@ -101,7 +90,6 @@ export class DockerPlugin implements RuntimePlugin {
     });
     this.#failedStarts =
       connectToEngine && new FailedStarts({ connectToEngine, endpoints, refused, time, logger });
-    this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
     const handler = callHandler({
       time,
       newLimit: () => {
@@ -134,11 +122,9 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   async connect(side: ClusterSide): Promise<void> {
-    const { hostId, logger } = this.options;
     const enrolment = new Enrolment({
-      hostId,
+      ...this.options,
       messenger: side.messenger,
-      logger,
       joined: () => side.share().networks,
       onChange: () => this.#cluster?.engine?.compare(),
     });
@@ -147,8 +133,8 @@ export class DockerPlugin implements RuntimePlugin {
     const engine = this.#linkTo(side, enrolment, usedNetworks);
     this.#cluster = { enrolment, usedNetworks, share: side.share, engine };
     // First, because the waiting calls may request the same addresses.
-    await this.#detachPostponed();
-    this.#resolveReached(this.#cluster);
+    await Promise.all(this.#plugin.postponed().map(({ id, network }) => this.#detach(id, network)));
+    this.#reached.resolve(this.#cluster);
     this.#cluster.engine?.start();
     this.#failedStarts?.start();
   }
@@ -199,7 +185,7 @@ export class DockerPlugin implements RuntimePlugin {
     this.options.onStop?.();
     await Promise.all([this.#cluster?.engine?.stop(), this.#failedStarts?.stop()]);
     await this.#server.stop();
-    this.#file.close();
+    this.options.file.close();
   }
 
   #linkTo(
@@ -207,33 +193,28 @@ export class DockerPlugin implements RuntimePlugin {
     enrolment: Enrolment,
     usedNetworks: UsedNetworks,
   ) {
-    const { hostId, logger, connectToEngine, sandboxes, time } = this.options;
+    const { connectToEngine } = this.options;
     if (connectToEngine === undefined) return undefined;
     return new EngineLink({
-      hostId,
+      ...this.options,
       connectToEngine,
-      sandboxes,
       describe,
-      logger,
       enrolment,
       committed,
       pluginState: this.#plugin.pluginState,
       usedNetworks,
       standings: this.#standings,
-      endpoints: this.options.endpoints,
       share: () => (isShareKnown() ? share() : undefined),
-      time,
       isAttaching: (id) => this.#attaching.has(id),
       onContainers: () => this.#failedStarts?.refresh(),
-      hostRoutes: this.options.hostRoutes,
-      onBridgeDevice: this.options.onBridgeDevice,
-      onDataRoot: this.options.onDataRoot,
       release: (id, network) => this.#detach(id, network),
       save: () => {
         void this.#tellSandboxes();
-        this.#trySave();
+        // The engine's own state shows these changes again, so a full disk must not keep names
+        // from being sent. Its next call writes the whole state, or fails with the reason.
+        tryOr(() => this.#save(), undefined);
       },
-      mustSave: () => this.#file.write(this.#plugin.pluginState),
+      mustSave: () => this.#save(),
     });
   }
 
@@ -241,23 +222,15 @@ export class DockerPlugin implements RuntimePlugin {
     await this.options.onSandboxes?.(this.#plugin.pluginState.sandboxes());
   }
 
-  /** For changes that the engine's own state shows again, so that a full disk does not keep names from being sent. */
-  #trySave(): void {
-    try {
-      this.#file.write(this.#plugin.pluginState);
-    } catch {
-      // The next call of the engine writes the whole state, or fails with the reason.
-    }
+  /** Throws if it fails. */
+  #save(): void {
+    this.options.file.write(this.#plugin.pluginState);
   }
 
   /** Does not wait during an outage, since a starting engine answers no request until each of its containers has had an answer. */
   async #demandCluster(): Promise<ReachedCluster> {
     await this.options.endpoints.cluster.demandConnected();
-    return this.#reached;
-  }
-
-  async #detachPostponed(): Promise<void> {
-    await Promise.all(this.#plugin.postponed().map(({ id, network }) => this.#detach(id, network)));
+    return this.#reached.promise;
   }
 
   /** Rejects with the error text for the engine, which begins with the error code. */
@@ -273,7 +246,7 @@ export class DockerPlugin implements RuntimePlugin {
         bridged = await this.#prepareBridge(call.body);
       }
       const told = this.#tellSandboxes();
-      this.#file.write(this.#plugin.pluginState);
+      this.#save();
       await told;
       if (bridged !== undefined) await this.options.beforeBridge?.(bridged);
       return body;
@@ -318,7 +291,9 @@ export class DockerPlugin implements RuntimePlugin {
     if (!endpoints.mayDisplace(id) || containers === undefined || endpoints.cluster.hasManager)
       return;
     const engine = this.#cluster?.engine;
-    const names = await engine?.containerNamesOn(joining.NetworkID).catch(() => undefined);
+    const names = await engine?.promptApi
+      .containerNamesOn(joining.NetworkID)
+      .catch(() => undefined);
     const name = names?.get(joining.EndpointID);
     if (name === undefined) return;
     // A candidate has its id too, by which the host knows a renamed container.
@@ -334,11 +309,9 @@ export class DockerPlugin implements RuntimePlugin {
     const engine = this.#cluster?.engine;
     if (!hold || !engine || !hasPolicy(this.#find(hold.network) ?? {})) return;
     const endpoint = { id: hold.id, networkId: hold.network };
-    await this.options.endpoints.introduce(
-      endpoint,
-      () => engine.joiningContainer(joining, hold),
-      deadline,
-    );
+    const place = { endpointId: hold.id, networkId: hold.network };
+    const find = () => joiningContainer(engine.promptApi, joining, this.#standings, place);
+    await this.options.endpoints.introduce(endpoint, find, deadline);
   }
 
   /** Returns the endpoint's sandbox if the engine may add its own bridge to it. */
@@ -372,11 +345,11 @@ export class DockerPlugin implements RuntimePlugin {
       case 'declare':
         await (await this.#demandCluster()).usedNetworks.declare(action.network, deadline);
         return null;
-      case 'declareFor':
-        await (
-          await this.#demandCluster()
-        ).engine?.objects.demandDeclared(action.placeholder, deadline);
+      case 'declareFor': {
+        const { engine } = await this.#demandCluster();
+        await engine?.objects.demandDeclared(action.placeholder, deadline);
         return null;
+      }
       case 'bindPool':
         await this.#bindPool(action.poolId, deadline);
         return null;
@@ -406,7 +379,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   async #attach(order: AttachOrder, deadline: TimeLimit): Promise<Action> {
     // After a restart, the agent finds the endpoint's id in the file and does not attach a second endpoint.
-    this.#file.write(this.#plugin.pluginState);
+    this.#save();
     const attaching = this.#tryAttach(order, deadline);
     this.#attaching.set(order.id, attaching);
     try {
@@ -482,10 +455,9 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** Never fails for the engine: an endpoint that cannot be released now is found later by the search for orphans. */
   async #detach(id: string, network: string): Promise<void> {
-    const { endpoints } = this.options;
     this.#askers.delete(id);
     if (this.#cluster === undefined) return this.#plugin.postpone(id);
-    await endpoints.tryDetach(id, network);
+    await this.options.endpoints.tryDetach(id, network);
     this.#plugin.detached(id);
   }
 

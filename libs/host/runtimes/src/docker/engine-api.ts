@@ -55,46 +55,35 @@ const subnetSchema = z
     reserved: AuxiliaryAddresses,
   }));
 
-const networkSchema = z
-  .object({
-    Id: z.string(),
-    Name: z.string(),
+const listedNetworkSchema = z.object({
+  Id: z.string(),
+  Name: z.string(),
+  Driver: z.string(),
+  Internal: z.boolean().default(false),
+  Options: textMap,
+  Labels: textMap,
+  ConfigOnly: z.boolean().default(false),
+  ConfigFrom: z.object({ Network: z.string().default('') }).nullish(),
+  IPAM: z.object({
     Driver: z.string(),
-    Internal: z.boolean().default(false),
     Options: textMap,
-    Labels: textMap,
-    ConfigOnly: z.boolean().default(false),
-    ConfigFrom: z.object({ Network: z.string().default('') }).nullish(),
-    IPAM: z.object({
-      Driver: z.string(),
-      Options: textMap,
-      Config: z.array(subnetSchema).nullish(),
-    }),
-  })
-  .transform(
-    ({
-      Driver,
-      Internal,
-      Options,
-      Labels,
-      ConfigOnly,
-      ConfigFrom,
-      IPAM,
-      ...names
-    }): EngineNetwork => ({
-      id: names.Id,
-      name: names.Name,
-      driver: Driver,
-      addressDriver: IPAM.Driver,
-      internal: Internal,
-      addressOptions: IPAM.Options,
-      subnets: IPAM.Config ?? [],
-      options: Options,
-      labels: Labels,
-      configOnly: ConfigOnly,
-      ...(ConfigFrom?.Network ? { configFrom: ConfigFrom.Network } : {}),
-    }),
-  );
+    Config: z.array(subnetSchema).nullish(),
+  }),
+});
+
+const networkSchema = listedNetworkSchema.transform((listed): EngineNetwork => ({
+  id: listed.Id,
+  name: listed.Name,
+  driver: listed.Driver,
+  addressDriver: listed.IPAM.Driver,
+  internal: listed.Internal,
+  addressOptions: listed.IPAM.Options,
+  subnets: listed.IPAM.Config ?? [],
+  options: listed.Options,
+  labels: listed.Labels,
+  configOnly: listed.ConfigOnly,
+  ...(listed.ConfigFrom?.Network && { configFrom: listed.ConfigFrom.Network }),
+}));
 
 const membersSchema = z.object({
   Containers: z
@@ -285,9 +274,7 @@ export interface EngineConnection {
 }
 
 export class EngineApi {
-  readonly #images = new ImageLabels((id) =>
-    this.#call('GET', `/images/${id}/json`, { or404: true }),
-  );
+  readonly #images = new ImageLabels((id) => this.#inspect(`images/${id}`, z.unknown()));
 
   constructor(private readonly connection: EngineConnection) {}
 
@@ -344,11 +331,8 @@ export class EngineApi {
 
   /** Null if it does not exist. */
   async container(id: string): Promise<Container | null> {
-    const found = await this.#call('GET', `/containers/${encodeURIComponent(id)}/json`, {
-      or404: true,
-    });
-    if (found === null) return null;
-    const container = containerSchema.parse(found);
+    const container = await this.#inspect(`containers/${encodeURIComponent(id)}`, containerSchema);
+    if (container === null) return null;
     container.Config.Labels = await this.#images.written(container.Config.Labels, container.Image);
     return container;
   }
@@ -358,9 +342,8 @@ export class EngineApi {
   }
 
   /** Null if the container does not exist. */
-  async lastStart(id: string): Promise<LastStart | null> {
-    const found = await this.#call('GET', `/containers/${id}/json`, { or404: true });
-    return found === null ? null : lastStartSchema.parse(found);
+  lastStart(id: string): Promise<LastStart | null> {
+    return this.#inspect(`containers/${id}`, lastStartSchema);
   }
 
   async startContainer(id: string): Promise<void> {
@@ -377,10 +360,9 @@ export class EngineApi {
     await this.#call('DELETE', `/networks/${encodeURIComponent(id)}`, { or404: true });
   }
 
-  /** The settings with which `connect` restores each connection, by the network's name. Null if the container does not exist. */
-  async connections(id: string): Promise<Record<string, object> | null> {
-    const found = await this.#call('GET', `/containers/${id}/json`, { or404: true });
-    return found === null ? null : connectionsSchema.parse(found).NetworkSettings.Networks;
+  /** The settings with which `connect` restores each connection, by the network's name. Undefined if the container does not exist. */
+  async connections(id: string): Promise<Record<string, object> | undefined> {
+    return (await this.#inspect(`containers/${id}`, connectionsSchema))?.NetworkSettings.Networks;
   }
 
   async disconnect(network: string, id: string): Promise<void> {
@@ -400,8 +382,7 @@ export class EngineApi {
 
   /** False if it is not installed. */
   async isPluginDisabled(name: string): Promise<boolean> {
-    const found = await this.#call('GET', `/plugins/${name}/json`, { or404: true });
-    return found !== null && !pluginSchema.parse(found).Enabled;
+    return (await this.#inspect(`plugins/${name}`, pluginSchema))?.Enabled === false;
   }
 
   /** Without a timeout for its calls: the agent limits their time. */
@@ -416,9 +397,15 @@ export class EngineApi {
   async *events(signal: AbortSignal): AsyncGenerator<EngineEvent> {
     const query = `since=1&${filters({ type: ['container', 'network', 'plugin'] })}`;
     for await (const line of this.connection.lines(`/events?${query}`, signal)) {
-      const event = readEvent(line);
+      const event = tryOr(() => eventSchema.parse(JSON.parse(line)), null);
       if (event !== null) yield event;
     }
+  }
+
+  /** Null if the object does not exist. */
+  async #inspect<Found>(object: string, schema: z.ZodType<Found>): Promise<Found | null> {
+    const found = await this.#call('GET', `/${object}/json`, { or404: true });
+    return found === null ? null : schema.parse(found);
   }
 
   #call(
@@ -432,9 +419,4 @@ export class EngineApi {
 
 function filters(by: Readonly<Record<string, readonly string[]>>): string {
   return `filters=${encodeURIComponent(JSON.stringify(by))}`;
-}
-
-function readEvent(line: string): EngineEvent | null {
-  if (line.trim() === '') return null;
-  return tryOr(() => eventSchema.parse(JSON.parse(line)), null);
 }

@@ -11,7 +11,7 @@ import { createBridgeApart } from './bridge/bridge-subnet';
 import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
 import { DataRoots } from './data-roots';
 import type { ConnectToEngine } from './docker-ports';
-import { isRoutedElsewhere, joiningContainer, joiningRanks } from './early-labels';
+import { isRoutedElsewhere, joiningRanks } from './early-labels';
 import type { JoiningEndpoint } from './early-labels';
 import {
   deviceOfBridge,
@@ -23,31 +23,31 @@ import {
 } from './engine-api';
 import { EngineObjects, objectDrivers, type EngineObjectsOptions } from './engine-objects';
 import { OrphanSearch, type OrphanSearchOptions } from './orphan-search';
-import {
-  driverName,
-  isLateBound,
-  namedNetwork,
-  type EngineNetwork,
-  type Hold,
-} from './plugin-core';
+import { driverName, isLateBound, namedNetwork, type EngineNetwork } from './plugin-core';
 import { namesOfListed } from './project-containers';
 import { withoutFuture } from './removed-containers';
 import { StartingContainers } from './starting-containers';
 import { restoreSwarmPlugin } from './swarm-plugin';
 import { engineNameOf, hiddenNetworkProblems } from '../hidden-networks';
 
+export interface EngineHooks {
+  /** Returns the prefixes that the host has routes to. */
+  readonly hostRoutes?: () => Promise<readonly string[] | null>;
+  /** Gets the name of the device of Docker's own bridge whenever the engine has been asked for it. */
+  readonly onBridgeDevice?: (device: string) => void;
+  readonly onDataRoot?: (folder: string | undefined) => void;
+}
+
 export interface EngineLinkOptions
   extends
-    Omit<EngineObjectsOptions, 'api' | 'onOutcome'>,
+    EngineHooks,
+    Omit<EngineObjectsOptions, 'api' | 'attempt'>,
     Omit<OrphanSearchOptions, 'api'>,
     Omit<ContainerReporterOptions, 'api' | 'bridge' | 'onRunning' | 'onFault'> {
   readonly connectToEngine: ConnectToEngine;
   readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'giveBack' | 'containerOf'>;
   /** Called when a container has started or was removed. */
   readonly onContainers?: () => void;
-  readonly hostRoutes?: (() => Promise<readonly string[] | null>) | undefined;
-  readonly onBridgeDevice?: ((device: string) => void) | undefined;
-  readonly onDataRoot?: ((folder: string | undefined) => void) | undefined;
 }
 
 /** Interval of comparisons if the engine sends no events. */
@@ -63,9 +63,9 @@ export class EngineLink {
   readonly starting: StartingContainers;
   readonly orphans: OrphanSearch;
   readonly objects: EngineObjects;
-  readonly #api: EngineApi;
   /** For requests that must not wait for others. */
-  readonly #promptApi: EngineApi;
+  readonly promptApi: EngineApi;
+  readonly #api: EngineApi;
   readonly #reporter: ContainerReporter;
   readonly #comparisons: Rounds;
   readonly #removals: Rounds;
@@ -92,18 +92,14 @@ export class EngineLink {
   constructor(private readonly options: EngineLinkOptions) {
     this.#comparisons = new Rounds(() => this.#tryCompare(), options);
     this.#api = new EngineApi(options.connectToEngine());
-    this.#promptApi = new EngineApi(options.connectToEngine(null));
+    this.promptApi = new EngineApi(options.connectToEngine(null));
     this.#removals = new Rounds(() => this.#releaseRemoved(), options);
-    this.orphans = new OrphanSearch({ ...options, api: this.#promptApi });
+    this.orphans = new OrphanSearch({ ...options, api: this.promptApi });
     this.#searches = new Rounds(() => this.#searchOrphans(), options);
     const isEngineUp = (): boolean => this.#isEngineUp;
-    this.starting = new StartingContainers({ api: this.#promptApi, isEngineUp });
-    this.objects = new EngineObjects({
-      ...options,
-      api: this.#promptApi,
-      onOutcome: (about, thrown) =>
-        thrown === undefined ? this.#faults.delete(about) : this.#fault(about, thrown),
-    });
+    this.starting = new StartingContainers({ api: this.promptApi, isEngineUp });
+    const attempt = this.#attempt.bind(this);
+    this.objects = new EngineObjects({ ...options, api: this.promptApi, attempt });
     this.#reporter = new ContainerReporter({
       ...options,
       api: this.#api,
@@ -152,7 +148,7 @@ export class EngineLink {
     this.#reporter.stop();
     this.#stopped.abort();
     await this.objects.stop();
-    await Promise.all([this.#api.close(), this.#promptApi.close()]);
+    await Promise.all([this.#api.close(), this.promptApi.close()]);
     await compared;
   }
 
@@ -165,7 +161,7 @@ export class EngineLink {
   async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
     const { enrolment, time } = this.options;
     const attempt = async (): Promise<void> => {
-      const engine = await this.#promptApi.infoIfRunning();
+      const engine = await this.promptApi.infoIfRunning();
       if (engine === null) return;
       const find = () => enrolment.networks?.find(({ id }) => id === networkId);
       if (find() === undefined) await enrolment.refresh();
@@ -185,11 +181,6 @@ export class EngineLink {
     });
   }
 
-  joiningContainer(endpoint: JoiningEndpoint, hold: Hold): ReturnType<typeof joiningContainer> {
-    const place = { endpointId: hold.id, networkId: hold.network };
-    return joiningContainer(this.#promptApi, endpoint, this.options.standings, place);
-  }
-
   /**
    * To be called before a join is answered. An engine that is starting answers no request, so the
    * container's last start decides then. Never rejects.
@@ -204,13 +195,12 @@ export class EngineLink {
     let yieldsRoute = endpoints.containerOf(id)?.yieldsRoute === true;
     if (this.#isEngineUp) {
       try {
-        yieldsRoute = await isRoutedElsewhere(this.#promptApi, joining, leadsOutside);
+        yieldsRoute = await isRoutedElsewhere(this.promptApi, joining, leadsOutside);
       } catch (thrown) {
         this.options.logger.debug({ fault: String(thrown) }, 'failed to choose a default route');
       }
     }
-    const hold = pluginState.holds.get(id);
-    if (hold && yieldsRoute) pluginState.put({ ...hold, yieldsRoute });
+    if (yieldsRoute) pluginState.change(id, { yieldsRoute });
   }
 
   /**
@@ -219,9 +209,8 @@ export class EngineLink {
    */
   async prepareBridge(joining: JoiningEndpoint, sandbox: string): Promise<void> {
     if (!this.#isEngineUp) return;
-    await Promise.all([this.#createBridge(), this.#noteRanks(joining, sandbox)]).then(
-      () => this.#faults.delete('bridge'),
-      (thrown: unknown) => this.#fault('bridge', thrown),
+    await this.#attempt('bridge', () =>
+      Promise.all([this.#createBridge(), this.#noteRanks(joining, sandbox)]),
     );
   }
 
@@ -231,8 +220,8 @@ export class EngineLink {
     const subnets = networks.flatMap((network) => network.subnets.map(({ cidr }) => cidr));
     const pools = this.objects.declared.engine?.pools ?? [];
     // Engines before 25 create two networks with one name if two requests overlap.
-    this.#creatingBridge ??= this.#listNetworks(this.#promptApi)
-      .then((all) => createBridgeApart(this.#promptApi, all, pools, subnets, hostRoutes))
+    this.#creatingBridge ??= this.#listNetworks(this.promptApi)
+      .then((all) => createBridgeApart(this.promptApi, all, pools, subnets, hostRoutes))
       .finally(() => (this.#creatingBridge = undefined));
     return this.#creatingBridge;
   }
@@ -255,23 +244,18 @@ export class EngineLink {
     const joined = pluginState.inSandbox(sandbox);
     if (joined.length < 2 || !joined.some(({ network }) => enrolment.find(network)?.confined))
       return;
-    for (const [objectId, gatewayRank] of await joiningRanks(this.#promptApi, joining)) {
+    for (const [objectId, gatewayRank] of await joiningRanks(this.promptApi, joining)) {
       const network = pluginState.bindings.get(objectId)?.network;
       const hold = pluginState.inSandbox(sandbox).find((each) => each.network === network);
       if (hold !== undefined) pluginState.put({ ...hold, gatewayRank });
     }
   }
 
-  /** The names of the containers that have an endpoint in the network, by the endpoint's id. */
-  containerNamesOn(networkId: string): Promise<ReadonlyMap<string, string>> {
-    return this.#promptApi.containerNamesOn(networkId);
-  }
-
   /** An engine that stops sends no events for the signals to its containers. Returns false if they will go on running. */
   async withdraw(): Promise<boolean> {
-    const engine = await this.#promptApi.infoIfRunning();
+    const engine = await this.promptApi.infoIfRunning();
     if (engine === null || engine.hasLiveRestore === true) return false;
-    await this.#reporter.reportStopping(await this.#promptApi.containers());
+    await this.#reporter.reportStopping(await this.promptApi.containers());
     return true;
   }
 
@@ -284,10 +268,7 @@ export class EngineLink {
 
   async #tryCompare(): Promise<void> {
     this.#comparedAtMs = this.options.time.monotonicMs();
-    await this.#compareOnce().then(
-      () => this.#faults.delete('compare'),
-      (thrown: unknown) => this.#fault('compare', thrown),
-    );
+    await this.#attempt('compare', () => this.#compareOnce());
   }
 
   async #follow(): Promise<void> {
@@ -392,7 +373,7 @@ export class EngineLink {
   #adopt(containers: readonly ContainerSummary[]): void {
     const { pluginState, share, hostId } = this.options;
     const own = (share()?.endpoints ?? []).filter((each) => each.host === hostId && each.engine);
-    const unclaimed = (this.#unclaimed ??= idsOf(containers));
+    const unclaimed = (this.#unclaimed ??= new Set(containers.flatMap(engineIdsOf)));
     for (const id of unclaimed) if (id === '' || pluginState.byEngineId(id)) unclaimed.delete(id);
     for (const { NetworkSettings: settings } of containers) {
       for (const { NetworkID, EndpointID: engineId, MacAddress: mac } of settings?.Networks ?? []) {
@@ -401,17 +382,8 @@ export class EngineLink {
         const found = own.find((each) => each.mac === mac && each.networkId === binding.network);
         if (found === undefined) continue;
         const { id, networkId: network, addresses } = found;
-        const hold: Hold = {
-          id,
-          network,
-          mac,
-          addresses,
-          engineId,
-          isClaimed: binding.claims,
-          isReleased: false,
-          isPlugged: true,
-        };
-        pluginState.put(hold);
+        const flags = { isClaimed: binding.claims, isReleased: false, isPlugged: true };
+        pluginState.put({ id, network, mac, addresses, engineId, ...flags });
         unclaimed.delete(engineId);
       }
     }
@@ -427,12 +399,18 @@ export class EngineLink {
     const { SandboxKey: sandbox, Networks: attachments } = settings;
     for (const { EndpointID: engineId } of attachments) {
       const hold = this.options.pluginState.byEngineId(engineId);
-      if (hold === undefined) continue;
       // Adopted endpoints lack their sandbox, which the resolver needs.
-      if (hold.sandbox !== undefined) continue;
+      if (hold === undefined || hold.sandbox !== undefined) continue;
       this.options.pluginState.put({ ...hold, sandbox });
       this.options.save();
     }
+  }
+
+  #attempt(about: string, task: () => Promise<unknown>): Promise<void> {
+    return task().then(
+      () => void this.#faults.delete(about),
+      (thrown: unknown) => this.#fault(about, thrown),
+    );
   }
 
   #fault(about: string, thrown: unknown): void {
@@ -447,8 +425,4 @@ export class EngineLink {
     this.#faults.set(about, fault);
     this.options.logger.warn({ about, fault }, 'the Docker engine is not synchronized');
   }
-}
-
-function idsOf(containers: readonly ContainerSummary[]): Set<string> {
-  return new Set(containers.flatMap(engineIdsOf));
 }

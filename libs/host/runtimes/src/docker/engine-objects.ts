@@ -20,8 +20,8 @@ import {
 } from './plugin-core';
 
 export interface EngineObjectsOptions extends DeclaredObjectsOptions, PlaceholderReplacerOptions {
-  /** Called with the outcome of each task: undefined if it has succeeded. */
-  readonly onOutcome: (about: string, thrown?: unknown) => void;
+  /** Runs a task, and notes its outcome. Never rejects. */
+  readonly attempt: (about: string, task: () => Promise<unknown>) => Promise<void>;
   readonly time: Time;
 }
 
@@ -39,7 +39,7 @@ export class EngineObjects {
   constructor(private readonly options: EngineObjectsOptions) {
     this.declared = new DeclaredObjects(options);
     this.#replacer = new PlaceholderReplacer(options);
-    const pass = () => this.#attempt('network objects', () => this.#syncOnce());
+    const pass = () => options.attempt('network objects', () => this.#syncOnce());
     this.#passes = new Rounds(pass, options);
   }
 
@@ -81,32 +81,32 @@ export class EngineObjects {
     const objects = await this.#replacer.whileContainersWait((handled) =>
       this.#replaceAll(handled),
     );
-    const { pluginState, mustSave } = this.options;
+    const { pluginState, mustSave, attempt } = this.options;
     for (const object of objects) {
       if (!isLateBound(object) || pluginState.bindings.has(object.id)) continue;
-      await this.#attempt(`object ${object.name}`, async () => {
+      await attempt(`object ${object.name}`, async () => {
         await this.declared.bind(object, Deadline.after(declareLimitMs));
         mustSave();
       });
     }
     await this.#update(objects);
-    await this.#attempt('used networks', () => this.declared.report(objects));
+    await attempt('used networks', () => this.declared.report(objects));
   }
 
   /** Returns the engine's objects afterwards. */
   async #replaceAll(handled: string[]): Promise<EngineNetwork[]> {
-    const { api, pluginState } = this.options;
+    const { api, pluginState, attempt } = this.options;
     const objects = await api.networks(...objectDrivers);
     // First, so that a network that was removed and is now declared otherwise is gone.
-    await this.#attempt('used networks', () => this.declared.report(objects));
+    await attempt('used networks', () => this.declared.report(objects));
     const placeholders = objects.filter(isPlaceholder);
     if (placeholders.length === 0 && pluginState.replacements.size === 0) return objects;
     for (const object of placeholders) {
       handled.push(object.id);
-      await this.#attempt(`object ${object.name}`, () => this.#replace(object));
+      await attempt(`object ${object.name}`, () => this.#replace(object));
     }
     for (const [id, { name }] of [...pluginState.replacements])
-      await this.#attempt(`replacement of ${name}`, () => this.#replacer.complete(id));
+      await attempt(`replacement of ${name}`, () => this.#replacer.complete(id));
     return api.networks(...objectDrivers);
   }
 
@@ -122,27 +122,19 @@ export class EngineObjects {
   }
 
   async #update(objects: readonly EngineNetwork[]): Promise<void> {
-    const { api, enrolment, logger } = this.options;
+    const { api, enrolment, logger, attempt } = this.options;
     const { engine } = this.declared;
     if (enrolment.networks === null || engine === undefined) return;
     for (const { remove, create, reason } of changesFor(enrolment.networks, objects, engine)) {
       // Containers wait for the next pass.
       if (this.#replacer.isAwaited || this.#passes.isStopped) return;
       const name = create?.Name ?? remove ?? '';
-      await this.#attempt(`object ${name}`, async () => {
+      await attempt(`object ${name}`, async () => {
         if (remove !== undefined) await api.removeNetwork(remove);
         if (create !== undefined) await api.createNetwork(create);
         logger.info({ network: name, reason }, 'network object updated');
       });
     }
-  }
-
-  #attempt(about: string, task: () => Promise<void>): Promise<void> {
-    const { onOutcome } = this.options;
-    return task().then(
-      () => onOutcome(about),
-      (thrown: unknown) => onOutcome(about, thrown),
-    );
   }
 }
 

@@ -1,36 +1,22 @@
 // Starts the Docker plugin with the agent's settings, and the proxy on the socket where the engine looks for plugins.
 
 import { join } from 'node:path';
-import type { HostEndpoints } from '@skein/agent';
-import type { Logger } from '@skein/messaging';
 import { atMost } from '@skein/basics';
 import { dockerBridge } from '@skein/dataplane';
-import { systemTime } from '@skein/machine';
 import { hostRoutes } from '@skein/netlink';
-import type { NameFeed } from '@skein/resolver';
-import type { RuntimeSettings } from '../runtime-plugin';
+import type { RuntimeHost } from '../runtime-plugin';
 import type { DockerBridge } from './bridge/docker-bridge';
 import type { DockerPlugin } from './docker-plugin';
 
 /** How long the agent waits for the proxy before it continues its start. */
 const proxyLimitMs = 5_000;
 
-/** Undefined if this host has no Docker engine. */
 export async function openDockerPlugin(
-  {
-    hostId,
-    bootId,
-    dockerSocket,
-    pluginSocket: engineSocket,
-    stateDir,
-    onDataRoot,
-  }: RuntimeSettings,
-  endpoints: HostEndpoints,
-  logger: Logger,
-  names: NameFeed,
+  host: RuntimeHost,
+  engineSocket: string,
   bridge: DockerBridge,
-): Promise<DockerPlugin | undefined> {
-  if (engineSocket === undefined) return undefined;
+): Promise<DockerPlugin> {
+  const { dockerSocket, stateDir, names, logger } = host;
   // Imported here, so that their packages are loaded only on hosts with an engine.
   const [{ DockerPlugin }, { ProxyKeeper }, { systemPorts }] = await Promise.all([
     import('./docker-plugin'),
@@ -46,11 +32,8 @@ export async function openDockerPlugin(
   let { device: noted = dockerBridge } = (note.read() ?? {}) as { device?: unknown };
   if (typeof noted === 'string') bridge.setDevice(noted);
   const plugin = new DockerPlugin({
-    hostId,
-    bootId,
+    ...host,
     ...ports,
-    endpoints,
-    logger,
     onSandboxes: (sandboxes) => {
       bridge.follow(sandboxes);
       return names.serveSandboxes(sandboxes);
@@ -62,10 +45,9 @@ export async function openDockerPlugin(
       noted = device;
     },
     hostRoutes,
-    onDataRoot,
     onStop: () => proxy.stop(),
   });
   await plugin.start();
-  await atMost(systemTime, proxyLimitMs, proxy.start());
+  await atMost(host.time, proxyLimitMs, proxy.start());
   return plugin;
 }

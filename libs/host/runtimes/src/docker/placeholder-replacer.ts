@@ -113,7 +113,7 @@ export class PlaceholderReplacer {
     }
     const connects = Object.entries(containers).map(async ([id, settings]) => {
       const connections = await api.connections(id);
-      if (connections !== null && !(name in connections)) await api.connect(name, id, settings);
+      if (connections && !(name in connections)) await api.connect(name, id, settings);
     });
     const failed = (await Promise.allSettled(connects)).find((each) => each.status === 'rejected');
     if (failed !== undefined) throw failed.reason;

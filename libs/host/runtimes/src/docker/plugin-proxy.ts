@@ -4,8 +4,7 @@
 
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 import type { AgentPresence } from './agent-presence';
-import { fixedReply } from './plugin-core/fixed-replies';
-import type { Method } from './plugin-core/protocol';
+import { fixedReplies } from './plugin-core/fixed-replies';
 
 const retryMs = 50;
 /** How often a waiting call checks whether the agent is away. */
@@ -130,7 +129,8 @@ function methodOf(call: Buffer): string | undefined {
  */
 function answerWithoutAgent(method: string): string {
   const error = "unavailable: Skein's agent is not running on this host: run 'skein doctor'";
-  const fields = fixedReply(method as Method) ?? { Err: error, Error: error };
+  const replies: Partial<Record<string, object>> = fixedReplies;
+  const fields = replies[method] ?? { Err: error, Error: error };
   const body = JSON.stringify({ ...fields, IsAgentAway: true });
   return `HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }

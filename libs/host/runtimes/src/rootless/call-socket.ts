@@ -9,9 +9,8 @@ import { shellCommand, tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import { ensureFolder, listenAt, replaceFile } from '@skein/machine';
 import { workerUrl } from '@skein/netlink';
-import * as z from 'zod';
 import type { Needs } from '../needs';
-import { socketName, type RootlessAnswer, type RootlessCall } from './protocol';
+import { callSchema, socketName, type RootlessAnswer, type RootlessCall } from './protocol';
 
 export interface Caller {
   /** Resolves with what the plugin prints. The caller has given up when the socket is destroyed. */
@@ -37,13 +36,6 @@ const maxMessageLength = 500;
 
 export const notAdmitted =
   'Root has not admitted you to this network. Root can do that with `skein rootless allow USER --network NETWORK`';
-
-const callSchema = z.strictObject({
-  command: z.enum(['create', 'setup', 'teardown']),
-  id: z.string().regex(/^[0-9a-f]{10}$/),
-  isRepeated: z.boolean(),
-  input: z.string(),
-}) satisfies z.ZodType<RootlessCall>;
 
 export class CallSocket {
   readonly #server: Server = createServer((socket) => void this.#serve(socket));

@@ -1,15 +1,18 @@
 // What a rootless Podman's plugin and the agent say to each other: one line of JSON each.
 
+import * as z from 'zod';
+
 export const socketName = 'agent.sock';
 
-export interface RootlessCall {
-  readonly command: 'create' | 'setup' | 'teardown';
+export const callSchema = z.strictObject({
+  command: z.enum(['create', 'setup', 'teardown']),
   /** The same when the call is repeated, as after a restart of the agent. */
-  readonly id: string;
-  readonly isRepeated: boolean;
+  id: z.string().regex(/^[0-9a-f]{10}$/),
+  isRepeated: z.boolean(),
   /** What netavark has passed to the plugin. */
-  readonly input: string;
-}
+  input: z.string(),
+});
+export type RootlessCall = z.output<typeof callSchema>;
 
 export interface RootlessAnswer {
   readonly exitCode: number;

@@ -2,7 +2,7 @@
 // no endpoint. For any other address, an endpoint is attached at the registry before the engine gets the address.
 
 import { parseMac, withoutPrefix } from '@skein/ip';
-import { reply, type Action } from './actions';
+import { reply, type Action, type AttachOrder } from './actions';
 import type { CallContext } from './call-context';
 import { latePoolOf } from './late-binding';
 import { boundPool, objectAddress, requestLatePool } from './late-pools';
@@ -150,14 +150,10 @@ function endpointAddress(
   const { mac } = container;
   const hold = known.pluginState.byMac(network.id, mac);
   const then = { reply: 'address', poolId } as const;
-  const ranges = range === undefined ? {} : { ranges: [range] };
+  const request = { network: network.id, ...container, ...(range && { ranges: [range] }), then };
   if (hold === undefined || hold.addresses.length === 0) {
     const addresses = wanted === undefined ? {} : { addresses: [wanted] };
-    return attach(
-      known,
-      { network: network.id, ...container, ...addresses, ...ranges, then },
-      hold,
-    );
+    return attach(known, { ...request, ...addresses }, hold);
   }
   if (hold.engineId !== undefined) {
     return refuse(
@@ -173,22 +169,14 @@ function endpointAddress(
     .map(withoutPrefix)
     .filter((plain) => plain.includes(':') !== isVersion6(subnet));
   const addresses = wanted === undefined ? kept : [...kept, wanted];
-  const request = {
-    network: network.id,
-    ...container,
-    addresses,
-    ...ranges,
-    then,
-    instead: hold.id,
-  };
-  return attach(known, request);
+  return attach(known, { ...request, addresses, instead: hold.id });
 }
 
 function isInRange(plain: string | undefined, range: string | undefined): boolean {
   return range === undefined || (plain !== undefined && isInside({ cidr: range }, plain));
 }
 
-type AttachRequest = Omit<Extract<Action, { kind: 'attach' }>['order'], 'id'>;
+type AttachRequest = Omit<AttachOrder, 'id'>;
 
 /**
  * Orders an attach and records the endpoint in the plugin's state, where a repeated call finds it, also after a restart of the agent.

@@ -8,7 +8,7 @@ import type { Method } from './protocol';
  */
 export const addressSpace = 'skein';
 
-const replies: Partial<Record<Method, object>> = {
+export const fixedReplies = {
   'Plugin.Activate': { Implements: ['NetworkDriver', 'IpamDriver'] },
   // Each engine has its own network objects, although the networks span hosts. Scope `global` is refused outside of a swarm.
   'NetworkDriver.GetCapabilities': { Scope: 'local', ConnectivityScope: 'global' },
@@ -27,8 +27,4 @@ const replies: Partial<Record<Method, object>> = {
   'NetworkDriver.DiscoverDelete': {},
   // A pool is a subnet of a network, so there is nothing to release.
   'IpamDriver.ReleasePool': {},
-};
-
-export function fixedReply(method: Method): object | undefined {
-  return replies[method];
-}
+} satisfies Partial<Record<Method, object>>;

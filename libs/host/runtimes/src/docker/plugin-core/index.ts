@@ -5,7 +5,7 @@ export { PluginStateJournal, readPluginState } from './plugin-state-journal';
 export { PluginState, type Binding, type Hold, type JoinedSandbox } from './plugin-state';
 export type { Circumstances } from './call-context';
 export { PluginCore } from './plugin-core';
-export { addressSpace, fixedReply } from './fixed-replies';
+export { addressSpace } from './fixed-replies';
 export type { FindNetwork, KnownNetwork } from './networks';
 export { errorBody, isMethod, readCall, type Call, type Method, type ReadCall } from './protocol';
 export { isLateBound, objectsOfPool } from './late-binding';

@@ -30,8 +30,11 @@ export function createNetwork(body: Create, known: CallContext): Action {
   const { options } = read;
   const data = [...body.IPv4Data, ...body.IPv6Data];
   const isOwn = data.length > 0 && data.every(isOwnPool);
-  if (isOwn && data.some(({ Pool }) => isNeutral(Pool) || known.lateSubnets.has(Pool)))
-    return lateBound(body, known);
+  const isLate = data.some(({ Pool }) => isNeutral(Pool) || known.lateSubnets.has(Pool));
+  if (isOwn && isLate) {
+    for (const { Pool } of data) known.lateSubnets.delete(Pool);
+    return reply();
+  }
   const replaced = isOwn ? replacement(body, known) : undefined;
   if (replaced !== undefined) return replaced;
   const reference = referenceIn(generic);
@@ -58,7 +61,7 @@ export function createNetwork(body: Create, known: CallContext): Action {
     if (data.length === 0 || data.some(isOwnPool)) return notKnown(reference, known);
     return { kind: 'declare', network: declared };
   }
-  if (difference !== null) return refuse('network_differs', difference.message);
+  if (difference !== null) return refuse('network_differs', difference);
   const option = differingOption(network, options);
   if (option !== undefined) {
     // An update does not wait for a host that has no endpoints in the network.
@@ -84,11 +87,6 @@ function bind(body: Create, network: KnownNetwork, { pluginState }: CallContext)
 
 function placeholder(body: Create, known: CallContext): Action {
   known.pluginState.placeholders.add(body.NetworkID);
-  return reply();
-}
-
-function lateBound(body: Create, known: CallContext): Action {
-  for (const { Pool } of [...body.IPv4Data, ...body.IPv6Data]) known.lateSubnets.delete(Pool);
   return reply();
 }
 

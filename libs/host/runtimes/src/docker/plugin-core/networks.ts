@@ -98,7 +98,6 @@ export function poolOf(poolId: string, find: FindNetwork): Pool | Refusal {
 
 export function subnetOf(network: KnownNetwork, poolText: string): Subnet | undefined {
   const wanted = prefixOf(poolText);
-  if (wanted === undefined) return undefined;
   return network.subnets.find((each) => cidrText(cidr(each.cidr)) === wanted);
 }
 
@@ -138,25 +137,18 @@ export function withPrefix({ cidr: text }: Subnet, plain: string): string {
 }
 
 /** The first difference between the engine's object and the network, or null. */
-export function differenceOf(
-  network: KnownNetwork,
-  data: readonly PoolData[],
-): { readonly message: string } | null {
+export function differenceOf(network: KnownNetwork, data: readonly PoolData[]): string | null {
   for (const { Pool: pool, Gateway: gateway, AuxAddresses } of data) {
     const subnet = subnetOf(network, pool);
     const has = network.subnets.map((each) => each.cidr).join(', ');
-    if (subnet === undefined)
-      return { message: `Network ${network.name} has the subnet ${has}, not ${pool}` };
+    if (subnet === undefined) return `Network ${network.name} has the subnet ${has}, not ${pool}`;
     const given = validAddress(gateway);
-    if (given !== undefined && given !== formatAddress(address(subnet.gateway))) {
-      return { message: `Network ${network.name} has the gateway ${subnet.gateway}, not ${given}` };
-    }
+    if (given !== undefined && given !== formatAddress(address(subnet.gateway)))
+      return `Network ${network.name} has the gateway ${subnet.gateway}, not ${given}`;
     const kept = [subnet.gateway, ...Object.values(subnet.reserved)].map(validAddress);
     const other = Object.values(AuxAddresses).find((text) => !kept.includes(validAddress(text)));
     if (other !== undefined)
-      return {
-        message: `Address ${validAddress(other)} is not reserved on network ${network.name}`,
-      };
+      return `Address ${validAddress(other)} is not reserved on network ${network.name}`;
   }
   return null;
 }

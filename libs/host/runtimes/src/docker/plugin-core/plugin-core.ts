@@ -7,28 +7,22 @@ import { addressReply, releaseAddress, requestAddress, requestPool } from './add
 import type { CallContext, Circumstances } from './call-context';
 import { PluginState, type Hold } from './plugin-state';
 import { createEndpoint, deleteEndpoint, join, leave } from './endpoint-calls';
-import { fixedReply } from './fixed-replies';
+import { fixedReplies } from './fixed-replies';
 import { createNetwork } from './network-calls';
 import { poolOf, type FindNetwork } from './networks';
 import type { Call } from './protocol';
 
 export class PluginCore {
-  readonly #poolsAskedAt = new Map<string, number>();
-  readonly #lateSubnets = new Set<string>();
-  readonly #offeredSubnets = new Set<string>();
+  readonly #offers = {
+    poolsAskedAt: new Map<string, number>(),
+    lateSubnets: new Set<string>(),
+    offeredSubnets: new Set<string>(),
+  };
 
   constructor(readonly pluginState = new PluginState()) {}
 
   handle(call: Call, circumstances: Circumstances): Action {
-    const known: CallContext = {
-      ...circumstances,
-      pluginState: this.pluginState,
-      poolsAskedAt: this.#poolsAskedAt,
-      lateSubnets: this.#lateSubnets,
-      offeredSubnets: this.#offeredSubnets,
-    };
-    const fixed = fixedReply(call.method);
-    if (fixed !== undefined) return reply(fixed);
+    const known: CallContext = { ...circumstances, ...this.#offers, pluginState: this.pluginState };
     switch (call.method) {
       case 'IpamDriver.RequestPool':
         return requestPool(call.body, known);
@@ -51,7 +45,7 @@ export class PluginCore {
       case 'NetworkDriver.Leave':
         return leave(call.body, known);
       default:
-        return { kind: 'refuse', code: 'internal', message: `${call.method} has no answer` };
+        return reply(fixedReplies[call.method]);
     }
   }
 
@@ -87,8 +81,7 @@ export class PluginCore {
 
   /** To be called when the host's kernel has the endpoint's interface. */
   plugged(id: string): void {
-    const hold = this.pluginState.holds.get(id);
-    if (hold !== undefined) this.pluginState.put({ ...hold, isPlugged: true });
+    this.pluginState.change(id, { isPlugged: true });
   }
 
   /** To be called when the attach has failed. */
@@ -104,9 +97,7 @@ export class PluginCore {
 
   /** Records that the endpoint must be detached when the agent has a share, perhaps by a later run of the agent. No call finds it any more. */
   postpone(id: string): void {
-    const hold = this.pluginState.holds.get(id);
-    if (hold !== undefined)
-      this.pluginState.put({ ...hold, mac: '', addresses: [], isReleased: true });
+    this.pluginState.change(id, { mac: '', addresses: [], isReleased: true });
   }
 
   postponed(): Hold[] {

@@ -127,23 +127,29 @@ export class PluginState {
     this.holds.set(hold.id, hold);
   }
 
+  /** Has no effect if the endpoint is gone. */
+  change(id: string, fields: Partial<Hold>): void {
+    const hold = this.holds.get(id);
+    if (hold !== undefined) this.put({ ...hold, ...fields });
+  }
+
   /** The id of the network that a pool of a late-bound object stands for. */
   networkOfPool(poolId: string): string | undefined {
     return [...this.bindings.values()].find(({ pools }) => pools?.includes(poolId))?.network;
   }
 
   byEngineId(engineId: string): Hold | undefined {
-    return this.#find((hold) => hold.engineId === engineId);
+    return this.holds.values().find((hold) => hold.engineId === engineId);
   }
 
   byMac(network: string, mac: string): Hold | undefined {
-    return this.#find((hold) => hold.network === network && hold.mac === mac);
+    return this.holds.values().find((hold) => hold.network === network && hold.mac === mac);
   }
 
   /** `address` without prefix length. */
   byAddress(network: string, address: string): Hold | undefined {
     const holds = (hold: Hold) => hold.addresses.some((text) => withoutPrefix(text) === address);
-    return this.#find((hold) => hold.network === network && holds(hold));
+    return this.holds.values().find((hold) => hold.network === network && holds(hold));
   }
 
   inSandbox(sandbox: string): Hold[] {
@@ -158,25 +164,11 @@ export class PluginState {
       if (key === '' || engineId === undefined) continue;
       const { endpoints = [], settings = hold.settings } = found.get(key) ?? {};
       const { needsNoBridge, gatewayRank, yieldsRoute, mappedPorts } = hold;
-      const endpoint = {
-        id,
-        engineId,
-        networkId,
-        localNames,
-        isInternal,
-        needsNoBridge,
-        gatewayRank,
-        mappedPorts,
-        yieldsRoute,
-      };
+      const ofResolver = { id, engineId, networkId, localNames, isInternal };
+      const endpoint = { ...ofResolver, needsNoBridge, gatewayRank, mappedPorts, yieldsRoute };
       found.set(key, { key, endpoints: [...endpoints, endpoint], settings });
     }
     return [...found.values()];
-  }
-
-  #find(fits: (hold: Hold) => boolean): Hold | undefined {
-    for (const hold of this.holds.values()) if (fits(hold)) return hold;
-    return undefined;
   }
 }
 
