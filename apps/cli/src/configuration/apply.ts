@@ -124,7 +124,7 @@ async function makePlan(session: Session, { file, prune }: DiffOptions, checkRol
         progress.warn(warning);
     }
     const plan = { wanted, cluster, steps, notPruned, progress, located };
-    return { ...plan, refused: await refusedFlows(session, plan) };
+    return { ...plan, refused: await refusedFlows(session, plan, progress) };
   } catch (thrown) {
     return located(thrown);
   }
@@ -133,12 +133,8 @@ async function makePlan(session: Session, { file, prune }: DiffOptions, checkRol
 /** Returns, by network, the recent flows that its new rules or its new `deny` would not allow. */
 async function refusedFlows(
   { api }: Session,
-  {
-    wanted,
-    cluster,
-    steps,
-    progress,
-  }: Pick<Run, 'wanted' | 'cluster' | 'steps'> & { progress: Steps },
+  { wanted, cluster, steps }: Pick<Run, 'wanted' | 'cluster' | 'steps'>,
+  progress: Steps,
 ): Promise<Map<string, FlowList>> {
   const refused = new Map<string, FlowList>();
   for (const step of steps) {

@@ -43,6 +43,11 @@ export function converted<Given, Value>(
   };
 }
 
+/** Gives a field a further check of its value. */
+export function checked<Value>(field: Field<Value>, check: (given: Value) => Value): Field<Value> {
+  return converted(field, check, (value) => value);
+}
+
 export function scalar<Value>(
   schema: object,
   parse: (text: string) => Value,

@@ -17,6 +17,7 @@ import { mtuOrAuto, networkOptions, oneOf, refuse } from '../network/network-opt
 import type { NetworkOption } from '../network/network-options';
 import { readRules, ruleItems } from '../policy/policy-file';
 import {
+  checked,
   converted,
   list,
   named,
@@ -210,14 +211,10 @@ const servicesOption: typeof options.services = {
 };
 
 /** With this label, a network would be deleted when no project uses it. */
-const networkLabels = converted(
-  labels,
-  (given) => {
-    if (given[share.dockerNetworkLabel] === undefined) return given;
-    throw new Error(`Only Skein sets the label ${share.dockerNetworkLabel}`);
-  },
-  (given) => given,
-);
+const networkLabels = checked(labels, (given) => {
+  if (given[share.dockerNetworkLabel] === undefined) return given;
+  throw new Error(`Only Skein sets the label ${share.dockerNetworkLabel}`);
+});
 
 const deviceSpec = contracts.deviceSpecSchema.shape;
 
@@ -242,10 +239,9 @@ const device = record({
   ),
 });
 
-const targetList = converted(
+const targetList = checked(
   list(scalar(text('a service, a container, an address or an outside name'), String)),
   (given) => share.parseRecordTargets(given, 'records'),
-  (targets) => targets,
 );
 const recordTargets: typeof targetList = {
   ...targetList,
@@ -283,7 +279,7 @@ const nameOf = (given: string) => valid(contracts.nameSchema)(contracts.networkN
 /** Stands for all hosts that the file does not name. */
 export const otherHosts = '*';
 
-const hosts = converted(
+const hosts = checked(
   named(
     (given) => (given === otherHosts ? given : nameOf(given)),
     record({
@@ -294,7 +290,6 @@ const hosts = converted(
     if (Object.keys(given.get(otherHosts)?.labels ?? {}).length === 0) return given;
     throw new Error(`\`${otherHosts}\` would trust every host that joins: name the hosts instead`);
   },
-  (given) => given,
 );
 
 const mutedProblems = converted(
