@@ -67,6 +67,7 @@ import { readKeys } from './read-keys';
 /** Attempts to commit a change that conflicts with other changes. */
 const maxAttempts = 10;
 
+type Planner<Reply> = (directory: NetworkDirectory) => Outcome<Plan<Reply>>;
 type NewNetwork = ParsedRequestOf<typeof createNetworkContract>;
 
 export interface NetworkReply {
@@ -132,7 +133,7 @@ export class NetworkCatalog {
       }
       const message = `The cluster would have ${count + 1} networks`;
       demandWithin('networks', count + 1, { field: 'name', message });
-      const plan = await this.decide(known, options, (directory) =>
+      const plan = await this.decideOn(known, options, (directory) =>
         planNetwork({ id, name, subnets, vni, families, mtu, ...overlap }, directory, {
           keys,
           pools: this.pools,
@@ -196,7 +197,7 @@ export class NetworkCatalog {
         reading,
       );
       const common = { keys, pools: this.pools, cause, sharedContainers };
-      const plan = await this.decide(await this.readDirectory(options), options, (directory) =>
+      const plan = await this.decide(options, (directory) =>
         planSubnetAddition(subnet, network, { ...common, directory }),
       );
       const ports = {
@@ -264,10 +265,8 @@ export class NetworkCatalog {
     context: RequestContext,
   ): Promise<ReplyOf<typeof excludeContract>> {
     const cause = causeOf(context, this.time);
-    const { reply: exclusion, revision } = await this.change(context, async (options) =>
-      this.decide(await this.readDirectory(options), options, (directory) =>
-        planExclusion(request, directory, { keys, cause }),
-      ),
+    const { reply: exclusion, revision } = await this.change(context, (options) =>
+      this.decide(options, (directory) => planExclusion(request, directory, { keys, cause })),
     );
     return { exclusion, revision };
   }
@@ -314,11 +313,15 @@ export class NetworkCatalog {
     };
   }
 
+  private async decide<Reply>(options: CallOptions, plan: Planner<Reply>): Promise<Plan<Reply>> {
+    return this.decideOn(await this.readDirectory(options), options, plan);
+  }
+
   /** The names of other networks are read only if an error message needs one. */
-  private async decide<Reply>(
+  private async decideOn<Reply>(
     directory: NetworkDirectory,
     options: CallOptions,
-    plan: (directory: NetworkDirectory) => Outcome<Plan<Reply>>,
+    plan: Planner<Reply>,
   ): Promise<Plan<Reply>> {
     const outcome = plan(directory);
     if (outcome.ok || outcome.refusal.code !== 'subnet_overlap') return replyOrThrow(outcome);

@@ -37,7 +37,7 @@ const maxAttempts = 3;
 const maxUnmatched = 10;
 
 export class PolicyService {
-  /** Changes of one network would only conflict. Those of different ones share the store's commits. */
+  /** Changes of one network would only conflict. Those of different ones share commits. */
   readonly #mutexes = new WeakMap<NetworkEntry, Mutex>();
 
   constructor(private readonly options: PolicyServiceOptions) {}

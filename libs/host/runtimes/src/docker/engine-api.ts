@@ -360,7 +360,7 @@ export class EngineApi {
     await this.#call('DELETE', `/networks/${encodeURIComponent(id)}`, { or404: true });
   }
 
-  /** The settings with which `connect` restores each connection, by the network's name. Undefined if the container does not exist. */
+  /** The settings with which `connect` restores each connection, by the network's name. */
   async connections(id: string): Promise<Record<string, object> | undefined> {
     return (await this.#inspect(`containers/${id}`, connectionsSchema))?.NetworkSettings.Networks;
   }

@@ -33,7 +33,7 @@ import { engineNameOf, hiddenNetworkProblems } from '../hidden-networks';
 export interface EngineHooks {
   /** Returns the prefixes that the host has routes to. */
   readonly hostRoutes?: () => Promise<readonly string[] | null>;
-  /** Gets the name of the device of Docker's own bridge whenever the engine has been asked for it. */
+  /** Gets the device of Docker's own bridge whenever the engine has been asked for it. */
   readonly onBridgeDevice?: (device: string) => void;
   readonly onDataRoot?: (folder: string | undefined) => void;
 }
