@@ -12,10 +12,11 @@ export type CallHandler = (method: string, body: string) => Promise<object | nul
 /** `connections`: null for as many as there are requests. */
 export type ConnectToEngine = (connections?: null) => EngineConnection;
 
-export type PluginServer = Record<'start' | 'stop', () => Promise<void>>;
-
 export interface DockerPorts {
-  readonly createServer: (handler: CallHandler) => PluginServer;
+  readonly createServer: (handler: CallHandler) => {
+    start(): Promise<void>;
+    stop(): Promise<void>;
+  };
   /** Undefined if the engine's API is not used. */
   readonly connectToEngine: ConnectToEngine | undefined;
   readonly file: Pick<PluginStateFile, 'read' | 'write' | 'close'>;

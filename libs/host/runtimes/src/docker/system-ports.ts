@@ -8,7 +8,7 @@ import { routesField } from '../default-routes';
 import { noteFile } from '../note-file';
 import type { DockerPorts } from './docker-ports';
 import { EngineSocket } from './engine-socket';
-import { pluginServer } from './plugin-server';
+import { PluginServer } from './plugin-server';
 import { PluginStateFile } from './plugin-state-file';
 
 interface DockerPaths {
@@ -24,7 +24,7 @@ export function systemPorts(
   logger: Logger,
 ): DockerPorts {
   return {
-    createServer: (handler) => pluginServer(pluginSocket, handler, logger),
+    createServer: (handler) => new PluginServer({ socket: pluginSocket, handler, logger }),
     connectToEngine:
       dockerSocket === undefined
         ? undefined
