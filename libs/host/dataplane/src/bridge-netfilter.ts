@@ -11,7 +11,7 @@ import { priorities } from './marks';
 import { serviceMac } from './names';
 import { mainDevice } from './overlay/paths';
 import type { Feature, NetworkPart } from './share';
-import { tableWith } from './tables';
+import { filterChain, sysctlsIn, tableWith } from './tables';
 import { isWatched } from './uplink-plan';
 
 const purpose = 'detour';
@@ -19,15 +19,13 @@ const purpose = 'detour';
 export const bridgeNetfilter: Feature = (part) => {
   if (part.type !== 'network') return [];
   const isOn = isNeeded(part);
-  const switches = { iptables: isOn, ip6tables: isOn, arptables: false };
+  const own = { netns: part.netns, purpose };
   return [
-    ...Object.entries(switches).map(([tables, isCalled]): KernelObject => ({
-      kind: 'sysctl',
-      netns: part.netns,
-      purpose,
-      name: `net/bridge/bridge-nf-call-${tables}`,
-      value: isCalled ? '1' : '0',
-    })),
+    ...sysctlsIn(own, {
+      'bridge/bridge-nf-call-iptables': Number(isOn),
+      'bridge/bridge-nf-call-ip6tables': Number(isOn),
+      'bridge/bridge-nf-call-arptables': 0,
+    }),
     ...(part.network.services === 'vip' ? toBalancer(part, isOn) : []),
   ];
 };
@@ -53,6 +51,6 @@ function toBalancer({ netns, network }: NetworkPart, isOn: boolean): KernelObjec
   const rules = [`ether daddr ${serviceMac} meta pkttype set host`];
   return [
     { ...row, isLocal: true },
-    ...tableWith(place, { prerouting: ['filter', 'prerouting', priorities.bridge, rules] }),
+    ...tableWith(place, { prerouting: filterChain(priorities.bridge, rules) }),
   ];
 }

@@ -7,6 +7,7 @@ import { hasClearDevice, mainDevice } from './overlay/paths';
 import { probePort } from './overlay/probes';
 import type { InNetwork, NetworkPart, OverlayNetwork, OverlaySettings, SharePart } from './share';
 import { countsAllowedFlows, hasUplink, uplinkName } from './uplink-plan';
+import { sysctlsIn } from './tables';
 
 export const fastPathPurpose = 'fast path';
 
@@ -18,12 +19,12 @@ export const fastPathPurpose = 'fast path';
 const idleSeconds = 86_400;
 
 const trackingSettings = {
-  tcp_timeout_unacknowledged: idleSeconds,
-  tcp_timeout_max_retrans: idleSeconds,
-  tcp_be_liberal: 1,
-  tcp_ignore_invalid_rst: 1,
+  'netfilter/nf_conntrack_tcp_timeout_unacknowledged': idleSeconds,
+  'netfilter/nf_conntrack_tcp_timeout_max_retrans': idleSeconds,
+  'netfilter/nf_conntrack_tcp_be_liberal': 1,
+  'netfilter/nf_conntrack_tcp_ignore_invalid_rst': 1,
   // A damaged packet would pass without NAT, and the cache would repeat that for sound ones.
-  checksum: 0,
+  'netfilter/nf_conntrack_checksum': 0,
 };
 
 export function fastPath(part: SharePart, settings: OverlaySettings): KernelObject[] {
@@ -46,13 +47,7 @@ function ofNetwork(part: NetworkPart, settings: OverlaySettings): KernelObject[]
   if (!isCached(network, settings.hasFastPath)) return [];
   const hasTrials = settings.hasProbes === true && mayUseCard(network);
   return [
-    ...Object.entries(trackingSettings).map(([name, value]): KernelObject => ({
-      kind: 'sysctl',
-      netns,
-      purpose: fastPathPurpose,
-      name: `net/netfilter/nf_conntrack_${name}`,
-      value: String(value),
-    })),
+    ...sysctlsIn({ netns, purpose: fastPathPurpose }, trackingSettings),
     ...(hasClearDevice(network) ? onDevice(part, vxlanName, 'clear', settings) : []),
     ...(hasTunnel ? onDevice(part, tunnelVxlanName, 'tunnel', settings) : []),
     ...(hasUplink(network) ? onDevice(part, uplinkName, 'uplink', settings) : []),

@@ -3,7 +3,7 @@
 
 import type { Change } from '@skein/kernel';
 import type { KernelLimits } from './share';
-import { tableWith } from './tables';
+import { natChain, tableWith } from './tables';
 import { tried } from './trials';
 
 export interface KernelPart {
@@ -67,7 +67,7 @@ async function lackOfPart(
   attempt: Attempt,
 ): Promise<string | undefined> {
   const place = { netns, purpose: 'trial', table: `${family} skein-part` };
-  const table = tableWith(place, isNat ? { prerouting: ['nat', 'prerouting', 0, []] } : {});
+  const table = tableWith(place, isNat ? { prerouting: natChain(0, []) } : {});
   const chain = tried({ kind: 'chain', ...place, name: 'sk-part', rules: [rule] });
   const error = await attempt([...table.map(tried), chain]);
   if (error === undefined) return undefined;

@@ -1,10 +1,10 @@
 // What a network's namespace needs to forward packets: for services, the uplink, mapped ports and
 // devices.
 
-import type { KernelObject } from '@skein/kernel';
 import { bridgeName } from './names';
 import type { Feature, OverlayNetwork } from './share';
 import { deviceHostOf, hasUplink } from './uplink-plan';
+import { sysctlsIn } from './tables';
 
 const isRouted = (network: OverlayNetwork, self: string): boolean =>
   network.services === 'vip' ||
@@ -14,22 +14,13 @@ const isRouted = (network: OverlayNetwork, self: string): boolean =>
 
 export const router: Feature = (part, { self }) => {
   if (part.type !== 'network' || !isRouted(part.network, self)) return [];
-  const { netns } = part;
-  const sysctl = (name: string, value: string, device?: string): KernelObject => ({
-    kind: 'sysctl',
-    netns,
-    purpose: 'router',
-    name: `net/${name}`,
-    value,
-    ...(device !== undefined && { device }),
-  });
+  const own = { netns: part.netns, purpose: 'router' };
   return [
-    sysctl('ipv4/ip_forward', '1'),
-    sysctl('ipv6/conf/all/forwarding', '1'),
+    ...sysctlsIn(own, { 'ipv4/ip_forward': 1, 'ipv6/conf/all/forwarding': 1 }),
     // Packets leave by the bridge on which they came, and have sources that it has no route to. A new namespace copies the host's settings.
     ...['rp_filter', 'send_redirects'].flatMap((setting) => [
-      sysctl(`ipv4/conf/all/${setting}`, '0'),
-      sysctl(`ipv4/conf/${bridgeName}/${setting}`, '0', bridgeName),
+      ...sysctlsIn(own, { [`ipv4/conf/all/${setting}`]: 0 }),
+      ...sysctlsIn({ ...own, device: bridgeName }, { [`ipv4/conf/${bridgeName}/${setting}`]: 0 }),
     ]),
   ];
 };

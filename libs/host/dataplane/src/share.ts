@@ -170,6 +170,10 @@ export interface InNetwork {
   readonly netns: string;
 }
 
+export interface ToHost extends InNetwork {
+  readonly host: RemoteHost;
+}
+
 export interface HostedNetwork extends NetworkPart {
   /** Ids of this host's endpoints that have a port. */
   readonly local: ReadonlySet<string>;
@@ -190,14 +194,10 @@ export type SharePart =
   | { readonly type: 'host'; readonly vnis: readonly number[] }
   | (NetworkPart & { readonly type: 'network' })
   /** Another host that has endpoints in the network, or publishes one of its ports. */
-  | (InNetwork & { readonly type: 'member'; readonly host: RemoteHost })
+  | (ToHost & { readonly type: 'member' })
   /** An endpoint of this host that has a sandbox, or an engine that connects it to one. */
   | (InNetwork & { readonly type: 'local'; readonly endpoint: OverlayEndpoint })
-  | (InNetwork & {
-      readonly type: 'remote';
-      readonly endpoint: OverlayEndpoint;
-      readonly host: RemoteHost;
-    })
+  | (ToHost & { readonly type: 'remote'; readonly endpoint: OverlayEndpoint })
   | (InNetwork & { readonly type: 'service'; readonly service: OverlayService });
 
 /** Pure. Several parts may return the same object; it then exists while one of them does. */

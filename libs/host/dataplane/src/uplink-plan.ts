@@ -67,6 +67,18 @@ export const nftNames = {
   ipv6: { header: 'ip6', type: 'ipv6_addr' },
 } as const;
 
+export const bothFamilies = ['ipv4', 'ipv6'] as const;
+
+/** Returns `ip` or `ip6` for an address or a prefix. */
+export const headerOf = (text: string): string => nftNames[familyOfAddress(text)].header;
+
+/** Returns the rules for IPv4, and then those for IPv6. `ip` is the name of the family's header. */
+export function inBothFamilies(
+  rulesOf: (ip: string, family: Family) => string | string[],
+): string[] {
+  return bothFamilies.flatMap((family) => rulesOf(nftNames[family].header, family));
+}
+
 export interface UplinkAddresses {
   readonly family: Family;
   /** Of the end in the network's namespace, and of the host's end. */

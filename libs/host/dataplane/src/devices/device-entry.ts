@@ -13,12 +13,12 @@ import { deviceMtuOf, hasPolicy, type DeviceHost } from '@skein/share';
 import { canonical, canonicalAddress } from '../address-text';
 import { priorities } from '../marks';
 import { bridgeName, deviceLink } from '../names';
-import { policyPurpose, policyTable } from '../policy/policy';
+import { policyPlace } from '../policy/policy';
 import { clampSegments } from '../segment-size';
 import { trackingSettings } from '../services/balancer';
 import type { Feature, InNetwork, OverlayEndpoint } from '../share';
-import { tableWith } from '../tables';
-import { deviceHostOf, familiesOf, familyOfAddress, nftNames } from '../uplink-plan';
+import { elementIn, familySetsIn, filterChain, setsIn, tableWith } from '../tables';
+import { deviceHostOf, familiesOf, familyOfAddress, headerOf, nftNames } from '../uplink-plan';
 
 export const devicePurpose = 'device';
 export const deviceTables = { frames: 'bridge skein-devices', packets: 'inet skein-devices' };
@@ -54,10 +54,10 @@ function link({ netns, network }: InNetwork, { hostKey, port }: DeviceHost): Ker
 function guards({ netns, network }: InNetwork): KernelObject[] {
   const own = { netns, purpose: devicePurpose, protects: 'nothing' } as const;
   const frames = { ...own, table: deviceTables.frames };
-  const toSubnets = network.subnets.map(({ cidr: text }) => {
-    const { header } = nftNames[familyOfAddress(text)];
-    return `${fromDevice} ${header} daddr ${cidrText(cidr(text))} accept`;
-  });
+  const packets = { ...own, table: deviceTables.packets };
+  const toSubnets = network.subnets.map(
+    ({ cidr: text }) => `${fromDevice} ${headerOf(text)} daddr ${cidrText(cidr(text))} accept`,
+  );
   const clamps = familiesOf(network).map(
     (family) => `${fromDevice} meta nfproto ${family} ${clampSegments(network, family)}`,
   );
@@ -66,44 +66,26 @@ function guards({ netns, network }: InNetwork): KernelObject[] {
     ...[1, 58].map((icmp) => `${fromDevice} meta l4proto ${icmp} accept`),
     `${fromDevice} drop`,
   ];
+  const toNamespace = [`ether daddr @${deviceMacs} meta pkttype set host`];
+  const onlyInside = `${fromDevice} oifname != "${bridgeName}" oifname != "${deviceLink}" drop`;
   return [
-    { kind: 'set', ...frames, name: deviceMacs, type: 'ether_addr' },
-    ...tableWith(frames, {
-      prerouting: [
-        'filter',
-        'prerouting',
-        priorities.bridge,
-        [`ether daddr @${deviceMacs} meta pkttype set host`],
-      ],
+    ...setsIn(frames, { [deviceMacs]: 'ether_addr' }),
+    ...tableWith(frames, { prerouting: filterChain(priorities.bridge, toNamespace) }),
+    ...tableWith(packets, {
+      // Invariant (P10): a device reaches neither the host, nor the outside, nor other networks.
+      prerouting: filterChain(priorities.guard, [...toSubnets, `${fromDevice} drop`]),
+      input: filterChain(priorities.filter, onlyNames),
+      forward: filterChain(priorities.filter, [onlyInside, ...clamps]),
+      // No rule is asked for what the namespace sends itself, such as `skein forward`.
+      output: filterChain(priorities.filter, [`${toDevice} ct state new drop`]),
     }),
-    ...tableWith(
-      { ...own, table: deviceTables.packets },
-      {
-        // Invariant (P10): a device reaches neither the host, nor the outside, nor other networks.
-        prerouting: [
-          'filter',
-          'prerouting',
-          priorities.guard,
-          [...toSubnets, `${fromDevice} drop`],
-        ],
-        input: ['filter', 'input', priorities.filter, onlyNames],
-        forward: [
-          'filter',
-          'forward',
-          priorities.filter,
-          [`${fromDevice} oifname != "${bridgeName}" oifname != "${deviceLink}" drop`, ...clamps],
-        ],
-        // No rule is asked for what the namespace sends itself, such as `skein forward`.
-        output: ['filter', 'output', priorities.filter, [`${toDevice} ct state new drop`]],
-      },
-    ),
   ];
 }
 
 /** Invariant (P10): under any policy, a connection to a device needs a rule that names it. */
 function ruleCheck({ netns, network }: InNetwork): KernelObject[] {
   const isDeny = network.policy === 'deny';
-  const place = { netns, purpose: policyPurpose, table: policyTable };
+  const place = policyPlace(netns);
   const rules = [
     'ct direction reply accept',
     'ct state related accept',
@@ -129,18 +111,14 @@ function ruleCheck({ netns, network }: InNetwork): KernelObject[] {
   ];
   return [
     ...tableWith(isDeny ? place : { ...place, protects: 'nothing' }, {
-      'sk-to-devices': ['filter', 'forward', priorities.toDevices, checked],
+      'sk-to-devices': filterChain(priorities.toDevices, checked, 'forward'),
     }),
     { kind: 'chain', ...place, name: 'sk-to-device', rules },
-    ...families.map((family): KernelObject => {
-      return { kind: 'set', ...place, name: remoteDevices(family), type: nftNames[family].type };
-    }),
+    ...familySetsIn(place, families, (family, type) => ({ [remoteDevices(family)]: type })),
   ];
 }
 
 function remoteDevice(netns: string, { device, addresses }: OverlayEndpoint): KernelObject[] {
-  const place = { netns, purpose: policyPurpose, table: policyTable };
-  return (device === undefined ? [] : addresses).map(canonicalAddress).map((key) => {
-    return { kind: 'element', ...place, set: remoteDevices(familyOfAddress(key)), key };
-  });
+  const keys = device === undefined ? [] : addresses.map(canonicalAddress);
+  return keys.map((key) => elementIn(policyPlace(netns), remoteDevices(familyOfAddress(key)), key));
 }

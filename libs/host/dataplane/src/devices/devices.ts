@@ -10,7 +10,7 @@ import { bridgeName, deviceLink } from '../names';
 import { mainDevice } from '../overlay/paths';
 import type { Verb } from '../policy/network-policy';
 import type { InNetwork, OverlayEndpoint } from '../share';
-import { familyOfAddress, nftNames } from '../uplink-plan';
+import { headerOf } from '../uplink-plan';
 import { deviceMacs, devicePurpose, deviceTables } from './device-entry';
 
 /**
@@ -126,7 +126,7 @@ function expiryChain(netns: string, expiring: readonly OverlayEndpoint[]): Kerne
   const rulesOf = (endpoint: OverlayEndpoint, at: number): string[] => [
     `meta time < ${secondOf(endpoint)} accept`,
     ...(at === expiriesInKernel ? [] : endpoint.addresses.map(canonicalAddress)).map(
-      (text) => `${nftNames[familyOfAddress(text)].header} saddr ${text} drop`,
+      (text) => `${headerOf(text)} saddr ${text} drop`,
     ),
   ];
   const rules = [

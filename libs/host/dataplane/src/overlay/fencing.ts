@@ -8,6 +8,7 @@ import type { Feature, HostedNetwork, NetworkPart } from '../share';
 import { hasUplink } from '../uplink-plan';
 import { priorities } from '../marks';
 import { probePort } from './probes';
+import { chainsIn, filterChain } from '../tables';
 
 const own = { purpose: 'guard', table: 'bridge skein-guard' };
 const renewedRule = 'meta time';
@@ -16,7 +17,7 @@ const toOtherHosts = (guard: Guard): string => `oifname ${vxlanMatch(guard)}`;
 export const fencing: Feature = (part) => {
   if (part.type !== 'network' || part.network.onHostLoss !== 'fence') return [];
   const { netns } = part;
-  return [{ kind: 'table', netns, ...own }, setIn(netns), ...chainsIn(guardOf(part))];
+  return [{ kind: 'table', netns, ...own }, setIn(netns), ...chainsOf(guardOf(part))];
 };
 
 interface Guard {
@@ -62,7 +63,7 @@ export function guardRenewal(guard: GuardRenewal): Change[] {
   const renewal = { action: 'put', reason: 'the lease is renewed' } as const;
   return [
     { ...renewal, object: { ...set, content }, found: set },
-    ...chainsIn(guard).map((chain): Change => {
+    ...chainsOf(guard).map((chain): Change => {
       const only = chain.name === 'output' ? ` ${toOtherHosts(guard)}` : '';
       const rules = [`${isOver}${only} drop`, ...chain.rules];
       return { ...renewal, object: { ...chain, rules }, found: chain };
@@ -75,18 +76,15 @@ function setIn(netns: string): NamedSet {
   return { kind: 'set', netns, ...own, name: 'sk-heard', type: 'ifname', ...flags };
 }
 
-function chainsIn(guard: Guard): Chain[] {
+function chainsOf(guard: Guard): Chain[] {
   const { netns, hasUplink: isLinkedToHost } = guard;
   // As nft prints them, so that a restarted agent leaves an open guard as it is.
+  const bothWays = ['iifname != @sk-heard drop', 'oifname != @sk-heard drop'];
   const chains = {
-    forward: ['iifname != @sk-heard drop', 'oifname != @sk-heard drop'],
+    forward: filterChain(priorities.bridge, bothWays),
     // What the namespace routes does not pass the bridge's forward hook.
-    output: [`${toOtherHosts(guard)} oifname != @sk-heard drop`],
-    ...(isLinkedToHost && { input: ['iifname != @sk-heard drop'] }),
+    output: filterChain(priorities.filter, [`${toOtherHosts(guard)} oifname != @sk-heard drop`]),
+    ...(isLinkedToHost && { input: filterChain(priorities.filter, ['iifname != @sk-heard drop']) }),
   };
-  return Object.entries(chains).map(([name, rules]) => {
-    const priority = name === 'forward' ? priorities.bridge : priorities.filter;
-    const hook = { type: 'filter', name, priority, policy: 'accept' };
-    return { kind: 'chain', netns, ...own, name, hook, rules, renewedRule };
-  });
+  return chainsIn({ netns, ...own }, chains).map((chain) => ({ ...chain, renewedRule }));
 }

@@ -2,29 +2,27 @@
 // that, hosts copy to each other the broadcasts about these addresses, and VRRP.
 
 import { address, addressBytes, addressFromBytes, formatAddress } from '@skein/ip';
-import type { Chain, KernelObject } from '@skein/kernel';
+import type { KernelObject } from '@skein/kernel';
 import { floatingAddressesOf } from '@skein/share';
 import { isIpv6 } from '../address-text';
 import { vxlanMatch } from './paths';
 import type { Feature, KernelLimits, NetworkPart } from '../share';
 import { floodRows } from './overlay';
+import { chainsIn, elementIn, filterChain, setsIn } from '../tables';
 
 const own = { purpose: 'floating', table: 'bridge skein-floating', protects: 'nothing' } as const;
 
 export const floating: Feature = (part, settings) => {
   if (part.type === 'host' || part.network.hasFloatingAddresses !== true) return [];
-  const { netns } = part;
+  const place = { netns: part.netns, ...own };
   if (part.type === 'network') return ofNetwork(part, settings);
   if (part.type === 'member') return floodRows(part);
   if (part.type !== 'local' && part.type !== 'remote') return [];
-  return floatingAddressesOf(part.endpoint).map((text) => ({
-    kind: 'element',
-    netns,
-    ...own,
-    ...(isIpv6(text)
-      ? { set: 'sk-solicited', key: solicitedNode(text) }
-      : { set: 'sk-ipv4', key: text }),
-  }));
+  return floatingAddressesOf(part.endpoint).map((text) =>
+    isIpv6(text)
+      ? elementIn(place, 'sk-solicited', solicitedNode(text))
+      : elementIn(place, 'sk-ipv4', text),
+  );
 };
 
 const gratuitous = 'arp saddr ip @sk-ipv4 arp daddr ip @sk-ipv4';
@@ -49,14 +47,7 @@ const restore = [
 function ofNetwork(part: NetworkPart, { lacksHeaderWrites }: KernelLimits): KernelObject[] {
   const { netns, network } = part;
   const toOtherHosts = `oifname ${vxlanMatch(part)} ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00`;
-  const chain = (name: string, rules: readonly string[], priority?: number): Chain => ({
-    kind: 'chain',
-    netns,
-    ...own,
-    name,
-    rules,
-    ...(priority !== undefined && { hook: { type: 'filter', name, priority, policy: 'accept' } }),
-  });
+  const place = { netns, ...own };
   const copied = [
     'arp daddr ip @sk-ipv4 accept',
     'ip6 daddr @sk-solicited accept',
@@ -68,19 +59,17 @@ function ofNetwork(part: NetworkPart, { lacksHeaderWrites }: KernelLimits): Kern
   // If such a kernel refuses the disguise, remote endpoints notice a move when they ask again.
   const restoring = lacksHeaderWrites ? [] : restore;
   return [
-    { kind: 'table', netns, ...own },
-    { kind: 'set', netns, ...own, name: 'sk-ipv4', type: 'ipv4_addr' },
-    { kind: 'set', netns, ...own, name: 'sk-solicited', type: 'ipv6_addr' },
-    chain('prerouting', lacksHeaderWrites ? [] : disguise, 200),
-    chain('input', restoring, -250),
-    chain(
-      'forward',
-      [...restoring, ...(isLimited ? [`${toOtherHosts} goto sk-copied`] : [])],
-      -250,
-    ),
-    ...(isLimited
-      ? [chain('sk-copied', copied), chain('output', [`${toOtherHosts} drop`], 0)]
-      : []),
+    { kind: 'table', ...place },
+    ...setsIn(place, { 'sk-ipv4': 'ipv4_addr', 'sk-solicited': 'ipv6_addr' }),
+    ...chainsIn(place, {
+      prerouting: filterChain(200, lacksHeaderWrites ? [] : disguise),
+      input: filterChain(-250, restoring),
+      forward: filterChain(
+        -250,
+        isLimited ? [...restoring, `${toOtherHosts} goto sk-copied`] : restoring,
+      ),
+      ...(isLimited && { 'sk-copied': copied, output: filterChain(0, [`${toOtherHosts} drop`]) }),
+    }),
   ];
 }
 

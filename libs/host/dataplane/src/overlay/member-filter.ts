@@ -6,23 +6,14 @@ import {
   countersIn,
   hostNetns,
   tunnelNetns,
-  type Chain,
   type FastCount,
   type KernelObject,
 } from '@skein/kernel';
 import { addressOfHex, hexOf } from '../address-text';
 import { acceptsClear, acceptsTunnel } from './paths';
 import type { Feature, OverlayNetwork, OverlaySettings, RemoteHost } from '../share';
-import { tableWith, type TablePlace } from '../tables';
-import {
-  dropStranger,
-  families,
-  familyOf,
-  hooks,
-  strangers,
-  tags,
-  underlayRules,
-} from './underlay-rules';
+import { chainsIn, elementIn, filterChain, setsIn, tableWith, type TablePlace } from '../tables';
+import { dropStranger, families, familyOf, strangers, tags, underlayRules } from './underlay-rules';
 
 /** Agents of other clusters on this host have another prefix. */
 export const memberTable = (netnsPrefix: string): string => `inet ${netnsPrefix}members`;
@@ -47,26 +38,17 @@ function ofMember(
   const { vtep, tunnel } = host;
   // Also in the tunnel it has the name of the VTEP, so it goes on counting when keys change.
   const counter = `sk-from-${network.vni}-${hexOf(vtep)}`;
+  const setOf = (source: string): string => `${familyOf(source).name}-${network.vni}`;
   const accepted = (own: TablePlace, sources: readonly string[]): KernelObject[] => [
     { kind: 'counter', ...own, name: counter },
-    ...sources.map((key): KernelObject => ({
-      kind: 'element',
-      ...own,
-      set: `${familyOf(key).name}-${network.vni}`,
-      key,
-      counter,
-    })),
+    ...sources.map((key) => elementIn({ ...own, counter }, setOf(key), key)),
   ];
   const own = inHost('member', settings);
   const objects = acceptsTunnel(network, host)
     ? accepted(inTunnel(settings), tunnel?.sources ?? [])
     : [];
   if (!acceptsClear(network, host)) return objects;
-  return [
-    ...objects,
-    ...accepted(own, [vtep]),
-    { kind: 'element', ...own, set: familyOf(vtep).peers, key: vtep },
-  ];
+  return [...objects, ...accepted(own, [vtep]), elementIn(own, familyOf(vtep).peers, vtep)];
 }
 
 /** Traffic from a member since it was accepted. */
@@ -133,7 +115,7 @@ export function tunnelFilter(vnis: readonly number[], settings: OverlaySettings)
   const rules = [...(vnis.length > 0 ? byNetwork(vnis) : []), dropStranger];
   return [
     ...tableWith(own, {
-      input: ['filter', 'input', 0, [`udp dport ${settings.vxlanPort} goto sk-vxlan`]],
+      input: filterChain(0, [`udp dport ${settings.vxlanPort} goto sk-vxlan`]),
     }),
     { kind: 'counter', ...own, name: strangers },
     { kind: 'chain', ...own, name: 'sk-vxlan', rules },
@@ -143,6 +125,7 @@ export function tunnelFilter(vnis: readonly number[], settings: OverlaySettings)
 function ofHost(vnis: readonly number[], settings: OverlaySettings): KernelObject[] {
   const { vtep } = settings;
   const own = inHost('underlay', settings);
+  const peerSets = families.flatMap(({ peers, type }) => setsIn(own, { [peers]: type }));
   const chains = {
     ...underlayRules(settings),
     'sk-vxlan': byNetwork(vnis),
@@ -152,20 +135,9 @@ function ofHost(vnis: readonly number[], settings: OverlaySettings): KernelObjec
     { kind: 'table', ...own },
     { kind: 'counter', ...own, name: strangers },
     // A peer stays when it leaves the host's networks: its agent may be away, so that it still accepts this host.
-    ...families.map(({ peers, type }): KernelObject => ({
-      kind: 'set',
-      ...own,
-      name: peers,
-      type,
-      keepsElements: true,
-    })),
+    ...peerSets.map((set) => ({ ...set, keepsElements: true as const })),
     { kind: 'element', ...own, set: familyOf(vtep).peers, key: vtep },
-    ...Object.entries(chains).map(([name, rules]): Chain => {
-      const priority = hooks[name];
-      const hook =
-        priority === undefined ? undefined : { type: 'filter', name, priority, policy: 'accept' };
-      return { kind: 'chain', ...own, name, rules, ...(hook && { hook }) };
-    }),
+    ...chainsIn(own, chains),
   ];
 }
 
@@ -179,12 +151,9 @@ function ofNetwork(vni: number, own: TablePlace): KernelObject[] {
     ({ name, header }) => `counter name ${header} saddr map @${name}-${vni} ${accept}`,
   );
   return [
-    ...families.map(({ name, type }): KernelObject => ({
-      kind: 'set',
-      ...own,
-      name: `${name}-${vni}`,
-      type: `${type} : counter`,
-    })),
+    ...families.flatMap(({ name, type }) =>
+      setsIn(own, { [`${name}-${vni}`]: `${type} : counter` }),
+    ),
     { kind: 'chain', ...own, name: `sk-vni${vni}`, rules: [...rules, dropStranger] },
   ];
 }

@@ -20,11 +20,11 @@ import type {
   NetworkPart,
   OverlayEndpoint,
   OverlaySettings,
-  RemoteHost,
+  ToHost,
 } from '../share';
 import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound, routerMac } from '../uplink-plan';
 import { inHost, inTunnel } from './member-filter';
-import type { TablePlace } from '../tables';
+import { sysctlsIn, type TablePlace } from '../tables';
 
 /**
  * The MTU of the VXLAN devices and of the probe: the largest that a network can have. Veths and the
@@ -53,25 +53,21 @@ export const overlay: Feature = (part, settings) => {
 
 function devices({ netns, network }: InNetwork): KernelObject[] {
   const { id, mtu } = network;
-  const link = { kind: 'link', netns, mtu } as const;
+  const own = { netns, purpose: 'bridge' };
   return [
     { kind: 'namespace', netns },
-    ...(mtu < leastIpv6Mtu ? [noLinkLocal(netns)] : []),
+    // A link whose MTU grows enough for IPv6 starts with the namespace's default settings.
+    ...(mtu < leastIpv6Mtu ? sysctlsIn(own, { 'ipv6/conf/default/addr_gen_mode': 1 }) : []),
     {
-      ...link,
-      purpose: 'bridge',
+      kind: 'link',
+      ...own,
       type: 'bridge',
       name: bridgeName,
+      mtu,
       mac: gatewayMac(id),
       isUp: true,
     },
   ];
-}
-
-/** A link whose MTU grows enough for IPv6 starts with the namespace's default settings. */
-function noLinkLocal(netns: string): KernelObject {
-  const name = 'net/ipv6/conf/default/addr_gen_mode';
-  return { kind: 'sysctl', netns, purpose: 'bridge', name, value: '1' };
 }
 
 function vxlanDevices(part: NetworkPart, settings: OverlaySettings): KernelObject[] {
@@ -243,8 +239,6 @@ export function portOf(netns: string, device: string): Port {
   const flags = { isUp: true, isLearning: false, isFlooding: false, suppressesNeighbors: false };
   return { kind: 'port', netns, device, bridge: bridgeName, ...flags };
 }
-
-type ToHost = InNetwork & { readonly host: RemoteHost };
 
 /** The host gets a copy of each broadcast. */
 export function floodRows({ netns, network, host }: ToHost): KernelObject[] {

@@ -10,6 +10,7 @@ import { clampSegments } from '../segment-size';
 import type { Feature, OverlayNetwork } from '../share';
 import { probeOf, probePort } from './probes';
 import { tags } from './underlay-rules';
+import { chainsIn, type Chains } from '../tables';
 
 const table = 'netdev skein-sources';
 const counter = 'sk-spoofed';
@@ -28,12 +29,7 @@ export const sourceFilter: Feature = (part, { self, hasProbes, anycast }) => {
   return [
     { kind: 'table', ...own },
     { kind: 'counter', ...own, name: counter },
-    ...sharedRules(network).map(([name, rules]): Chain => ({
-      kind: 'chain',
-      ...own,
-      name,
-      rules,
-    })),
+    ...chainsIn(own, sharedRules(network)),
     ...(hasClearDevice(network) ? [{ ...chainOf(netns, vxlanName, clearRules), ...own }] : []),
     ...(hasProbes === true
       ? [chainOf(netns, probePort, portRules(probe.mac, [probe.address]))]
@@ -59,29 +55,21 @@ const clearRules = [
 ];
 
 /** The chains without a hook that all ports share. */
-function sharedRules(
-  network: OverlayNetwork,
-): readonly (readonly [chain: string, rules: readonly string[]])[] {
-  return [
-    [
-      'sk-spoofed',
-      [
-        // ARP probes (RFC 5227), as Docker 28 sends them, and DHCP requests claim no address, so they are not counted.
-        'arp saddr ip 0.0.0.0 drop',
-        'ip saddr 0.0.0.0 drop',
-        `counter name ${counter} drop`,
-      ],
+function sharedRules(network: OverlayNetwork): Chains {
+  return {
+    'sk-spoofed': [
+      // ARP probes (RFC 5227), as Docker 28 sends them, and DHCP requests claim no address, so they are not counted.
+      'arp saddr ip 0.0.0.0 drop',
+      'ip saddr 0.0.0.0 drop',
+      `counter name ${counter} drop`,
     ],
-    ['sk-version4', [clampSegments(network, 'ipv4')]],
-    [
-      'sk-version6',
-      [
-        // Endpoints are neither routers nor may they redirect traffic.
-        'icmpv6 type { nd-router-advert, nd-redirect } goto sk-spoofed',
-        clampSegments(network, 'ipv6'),
-      ],
+    'sk-version4': [clampSegments(network, 'ipv4')],
+    'sk-version6': [
+      // Endpoints are neither routers nor may they redirect traffic.
+      'icmpv6 type { nd-router-advert, nd-redirect } goto sk-spoofed',
+      clampSegments(network, 'ipv6'),
     ],
-  ];
+  };
 }
 
 /**

@@ -7,6 +7,7 @@
 
 import { isQuotable } from '../link-match';
 import type { OverlaySettings } from '../share';
+import { filterChain, type Chains } from '../tables';
 
 /**
  * What the rules have found out about a packet. It is kept in the packet's priority, because the kernel clears the mark
@@ -26,15 +27,6 @@ export const tags = {
   /** In a network's namespace: it has passed the policy. */
   checked: '534b:f0',
 } as const;
-
-/** Priorities by hook. -300 is before connection tracking, 300 after NAT. */
-export const hooks: Readonly<Record<string, number>> = {
-  prerouting: -300,
-  output: -300,
-  input: -10,
-  forward: 0,
-  postrouting: 300,
-};
 
 /** `peers` is the set of the host's own VTEP and of those that are or were members of its networks. */
 export const families = [
@@ -63,8 +55,9 @@ function forgedSources({ vtep, lacksFib, underlayVeth }: OverlaySettings): strin
 /**
  * The rules by chain. In each hook, those for real frames come first. Two more chains list the host's networks: `sk-vxlan` checks their frames
  * against their members, and `sk-vnis` drops them.
+ * The priority -300 is before connection tracking, and 300 after NAT.
  */
-export function underlayRules(settings: OverlaySettings): Record<string, string[]> {
+export function underlayRules(settings: OverlaySettings): Chains {
   const { vtep: local, vxlanPort } = settings;
   const { header, peers } = familyOf(local);
   const isVxlan = `udp dport ${vxlanPort}`;
@@ -72,17 +65,20 @@ export function underlayRules(settings: OverlaySettings): Record<string, string[
   // a socket would also drop what this host's programs send through the VXLAN devices of other products.
   const isFromDevice = `meta priority != ${tags.forwarded} @ll,0,8 >= 0`;
   return {
-    prerouting: [`${isVxlan} goto sk-arriving`],
-    output: [`${isVxlan} notrack`],
-    input: [
+    prerouting: filterChain(-300, [`${isVxlan} goto sk-arriving`]),
+    output: filterChain(-300, [`${isVxlan} notrack`]),
+    input: filterChain(-10, [
       // Not earlier: there, a first fragment may be too short to contain its VNI.
       `${isVxlan} meta priority ${tags.direct} goto sk-vxlan`,
       // The filter of another cluster on the same port may have accepted the frame already.
       `${isVxlan} meta priority != ${tags.accepted} meta priority set ${tags.indirect} goto sk-vnis`,
-    ],
+    ]),
     // Before Linux 5.5, postrouting can't tell whether a packet was forwarded.
-    forward: [`${isVxlan} meta priority set ${tags.forwarded}`],
-    postrouting: [`${isVxlan} ${isFromDevice} accept`, `${isVxlan} goto sk-leaving`],
+    forward: filterChain(0, [`${isVxlan} meta priority set ${tags.forwarded}`]),
+    postrouting: filterChain(300, [
+      `${isVxlan} ${isFromDevice} accept`,
+      `${isVxlan} goto sk-leaving`,
+    ]),
     'sk-arriving': [
       ...forgedSources(settings).map((match) => `${match} ${dropStranger}`),
       `${header} daddr ${local} notrack meta priority set ${tags.direct} accept`,

@@ -5,7 +5,7 @@
 import { hostNetns, markText, type KernelObject, type MappedAddress } from '@skein/kernel';
 import { priorities } from '../marks';
 import { tags } from '../overlay/underlay-rules';
-import { tableWith } from '../tables';
+import { elementIn, filterChain, setsIn, tableWith } from '../tables';
 
 /**
  * The name of Docker's network. Its device has that name too, unless an operator has created it.
@@ -52,36 +52,24 @@ export function bridgeGuardObjects(
   netnsPrefix: string,
 ): KernelObject[] {
   if (closed.length === 0 && earlier === undefined) return [];
-  const [table, inet] = bridgeGuardTables(netnsPrefix);
-  const own = {
-    netns: hostNetns,
-    purpose: bridgeGuardPurpose,
-    protects: 'nothing',
-    table,
-  } as const;
+  const own = { netns: hostNetns, purpose: bridgeGuardPurpose, protects: 'nothing' } as const;
+  const [bridge, inet] = bridgeGuardTables(netnsPrefix);
+  const frames = { ...own, table: bridge };
+  const packets = { ...own, table: inet };
   const setOf = (set: string, ports: readonly string[] = []): KernelObject[] => [
-    { kind: 'set', ...own, name: set, type: 'ifname' },
-    ...ports.map((key): KernelObject => ({ kind: 'element', ...own, set, key })),
+    ...setsIn(frames, { [set]: 'ifname' }),
+    ...ports.map((port) => elementIn(frames, set, port)),
   ];
+  const tagRules = earlier ? [tagging, holding] : [tagging];
   return [
-    ...tableWith(own, {
-      prerouting: [
-        'filter',
-        'prerouting',
-        priorities.bridge,
-        earlier ? [tagging, holding] : [tagging],
-      ],
-    }),
+    ...tableWith(frames, { prerouting: filterChain(priorities.bridge, tagRules) }),
     ...setOf('sk-closed-ports', closed),
     ...setOf('sk-earlier-ports', earlier),
-    ...tableWith(
-      { ...own, table: inet },
-      {
-        prerouting: ['filter', 'prerouting', priorities.afterNat, sorting(device)],
-        input: ['filter', 'input', priorities.raw, refusing(device)],
-        forward: ['filter', 'forward', priorities.raw, refusing(device)],
-      },
-    ),
+    ...tableWith(packets, {
+      prerouting: filterChain(priorities.afterNat, sorting(device)),
+      input: filterChain(priorities.raw, refusing(device)),
+      forward: filterChain(priorities.raw, refusing(device)),
+    }),
   ];
 }
 

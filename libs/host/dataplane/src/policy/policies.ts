@@ -123,8 +123,7 @@ export class Policies {
   }
 
   #add(rule: SharedRule): void {
-    const rules = this.#rules.get(rule.networkId) ?? new Map<string, SharedRule>();
-    this.#rules.set(rule.networkId, rules.set(rule.id, rule));
+    this.#rules.getOrInsertComputed(rule.networkId, () => new Map()).set(rule.id, rule);
     this.#known.get(rule.networkId)?.policy.deriveRule('want', rule);
   }
 

@@ -12,10 +12,11 @@ import { formatAddress, lastAddress, type Cidr } from '@skein/ip';
 import { learnedMap, markText, type Family, type KernelObject } from '@skein/kernel';
 import { hasEgress, policyLimits, prefixOfPeer, type RulePort } from '@skein/share';
 import type { InNetwork, OverlayNetwork } from '../share';
-import { familyOfAddress, nftNames, uplinkName, uplinkRanges } from '../uplink-plan';
-import { policyChains, policyPurpose, policyTable } from './policy';
+import { bothFamilies, familyOfAddress, nftNames, uplinkName, uplinkRanges } from '../uplink-plan';
+import { policyPlace } from './policy';
 import { hash32 } from '../names';
 import { isEgress, isNoEgress } from '../uplink/egress-plan';
+import { chainsIn, elementIn, familySetsIn, setsIn } from '../tables';
 
 /** Lower numbers stand for the lengths of prefixes. */
 export const selectorNumbers = { any: 0x100, host: 0x101, firstFree: 0x1000 } as const;
@@ -23,12 +24,8 @@ export const selectorNumbers = { any: 0x100, host: 0x101, firstFree: 0x1000 } as
 /** The agent and the resolver both compute it. Other selectors have lower numbers. */
 export const domainNumber = (pattern: string): number => 0xc000_0000 + (hash32(pattern) >>> 2);
 
-const families = ['ipv4', 'ipv6'] as const;
-const sides = {
-  clients: { variable: 'meta mark', type: 'mark' },
-  servers: { variable: 'meta priority', type: 'classid' },
-} as const;
-export type Side = keyof typeof sides;
+const variables = { clients: 'meta mark', servers: 'meta priority' } as const;
+export type Side = keyof typeof variables;
 
 /** A range of ports is split into blocks of these sizes. */
 const blockSizes = [4_096, 256, 16, 1];
@@ -59,42 +56,28 @@ export function lookupObjects(place: InNetwork, shape: LookupShape): KernelObjec
   for (const size of blockSizes)
     types[`sk-ports-${size}`] = `${types['sk-protocols']} . inet_service`;
   const chains: Record<string, string[]> = {};
-  for (const family of families) {
-    for (const [side, { type }] of Object.entries(sides))
-      types[`sk-${side}-${family}`] = `${nftNames[family].type} . ${type} : ${type}`;
-  }
   for (const sender of ['client', 'server'] as const) {
-    const [client, server] = sender === 'client' ? ['saddr', 'daddr'] : ['daddr', 'saddr'];
     const first = `sk-${sender}`;
     const ports = `${first}-ports`;
     chains[ports] = portRules(sender === 'client' ? 'dport' : 'sport');
-    chains[first] = families.map((each) => `meta nfproto ${each} goto ${first}-clients-${each}`);
-    for (const family of families) {
-      const [clients, servers] = [`${first}-clients-${family}`, `${first}-servers-${family}`];
+    chains[first] = bothFamilies.map(
+      (each) => `meta nfproto ${each} goto ${first}-clients-${each}`,
+    );
+    for (const family of bothFamilies) {
+      const servers = `${first}-servers-${family}`;
       Object.assign(
         chains,
-        walk(place, shape, {
-          name: clients,
-          side: 'clients',
-          family,
-          field: client,
-          next: servers,
-        }),
-        walk(place, shape, { name: servers, side: 'servers', family, field: server, next: ports }),
+        walk(place, shape, { sender, side: 'clients', family, next: servers }),
+        walk(place, shape, { sender, side: 'servers', family, next: ports }),
       );
     }
   }
-  const own = {
-    kind: 'set',
-    netns: place.netns,
-    purpose: policyPurpose,
-    table: policyTable,
-  } as const;
-  return [
-    ...Object.entries(types).map(([name, type]) => ({ ...own, name, type })),
-    ...learnedMaps(place.netns),
-    ...policyChains(place.netns, chains),
-  ];
+  const own = policyPlace(place.netns);
+  const lists = familySetsIn(own, bothFamilies, (family, address) => ({
+    [`sk-clients-${family}`]: `${address} . mark : mark`,
+    [`sk-servers-${family}`]: `${address} . classid : classid`,
+  }));
+  return [...setsIn(own, types), ...lists, ...learnedMaps(place.netns), ...chainsIn(own, chains)];
 }
 
 /**
@@ -102,30 +85,23 @@ export function lookupObjects(place: InNetwork, shape: LookupShape): KernelObjec
  * agent leaves their elements alone, as in all sets with timeouts.
  */
 export function learnedMaps(netns: string): KernelObject[] {
-  const own = { kind: 'set', netns, purpose: policyPurpose, table: policyTable } as const;
-  return families.map((family) => {
-    const address = nftNames[family].type;
-    const type = `${address} . ${address} . classid : classid`;
-    return { ...own, name: learnedMap(family), type, hasTimeouts: true };
-  });
+  return familySetsIn(policyPlace(netns), bothFamilies, (family, address) => ({
+    [learnedMap(family)]: `${address} . ${address} . classid : classid`,
+  })).map((map) => ({ ...map, hasTimeouts: true }));
 }
 
 interface Walk {
-  readonly name: string;
+  readonly sender: 'client' | 'server';
   readonly side: Side;
   readonly family: Family;
-  /** `saddr` or `daddr`. */
-  readonly field: string | undefined;
   /** The chain that is called for each selector of the address. */
   readonly next: string;
 }
 
-function walk(
-  { network }: InNetwork,
-  shape: LookupShape,
-  { name, side, family, field, next }: Walk,
-) {
-  const { variable } = sides[side];
+function walk({ network }: InNetwork, shape: LookupShape, { sender, side, family, next }: Walk) {
+  const name = `sk-${sender}-${side}-${family}`;
+  const field = side === `${sender}s` ? 'saddr' : 'daddr';
+  const variable = variables[side];
   const address = `${nftNames[family].header} ${field}`;
   const set = (number: number): string => `${variable} set ${markText(number)}`;
   const step = (key: string): string =>
@@ -187,8 +163,7 @@ function portRules(field: 'sport' | 'dport'): string[] {
 }
 
 function element(netns: string, set: string, key: string, value?: string): KernelObject {
-  const own = { kind: 'element', netns, purpose: policyPurpose, table: policyTable } as const;
-  return value === undefined ? { ...own, set, key } : { ...own, set, key, value };
+  return elementIn(policyPlace(netns), set, key, value);
 }
 
 export function addressElements(
@@ -253,7 +228,7 @@ export function addressKindsIn(
   network: Pick<OverlayNetwork, 'subnets'>,
 ): (text: string) => AddressKind {
   const prefixes = (texts: (family: Family) => string[]): Cidr[] =>
-    families.flatMap(texts).map((name) => cidr(prefixOfPeer({ name })));
+    bothFamilies.flatMap(texts).map((name) => cidr(prefixOfPeer({ name })));
   const groups = prefixes((family) => groupsIn(network, family));
   const hosts = prefixes((family) => [uplinkRanges[family]]);
   const inside = prefixes((family) => insideOf(network, family));

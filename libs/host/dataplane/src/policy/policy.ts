@@ -15,24 +15,24 @@ import {
 import { hasPolicy } from '@skein/share';
 import type { Feature, OverlayNetwork } from '../share';
 import {
+  bothFamilies,
   countsAllowedFlows,
-  familyOfAddress,
   hasUplink,
+  headerOf,
+  inBothFamilies,
   isWatched,
-  nftNames,
   uplinkName,
 } from '../uplink-plan';
 import { noteMidway, trackingSettings } from '../services/balancer';
 import { mappedPortsLink } from '../services/mapped-ports';
 import { marks, priorities } from '../marks';
 import { probePrefix } from '../overlay/probes';
-import { tableWith } from '../tables';
+import { chainsIn, familySetsIn, filterChain, tableWith, type TablePlace } from '../tables';
 import { transitExemptions } from '../uplink/egress';
 import { tags } from '../overlay/underlay-rules';
 
 export const policyTable = 'inet skein-policy';
 export const policyPurpose = 'policy';
-const families = ['ipv4', 'ipv6'] as const;
 
 /** The agent reads these sets more often than their elements expire. */
 const flowLimits = { maxElements: 8_192, timeoutSeconds: 30 };
@@ -44,7 +44,7 @@ export const policy: Feature = (part, { self, lacksHeaderWrites }) => {
   const isDeny = network.policy === 'deny';
   const countsAllowed = countsAllowedFlows(network);
   const countsCalled = countsAllowed && network.services === 'vip';
-  const own = { netns, purpose: policyPurpose, table: policyTable };
+  const own = policyPlace(netns);
   const check = isDeny
     ? [
         ...impostors(network),
@@ -64,11 +64,11 @@ export const policy: Feature = (part, { self, lacksHeaderWrites }) => {
   ];
   return [
     ...tableWith(isDeny ? own : { ...own, protects: 'nothing' }, {
-      'sk-check': ['filter', 'forward', priorities.policy, [...exempt, ...check]],
+      'sk-check': filterChain(priorities.policy, [...exempt, ...check], 'forward'),
       // Not a jump from the lookups: the kernel checks every path through a table when a chain changes.
-      'sk-passed': ['filter', 'forward', priorities.policy + 1, passed],
+      'sk-passed': filterChain(priorities.policy + 1, passed, 'forward'),
     }),
-    ...(hasPolicy(network) ? policyChains(netns, asking) : []),
+    ...(hasPolicy(network) ? chainsIn(own, asking) : []),
     ...(countsAllowed ? flowCounts(netns, 'allowed') : []),
     ...(countsCalled ? flowCounts(netns, calledFlows) : []),
     ...(hasPolicy(network) ? flowCounts(netns, isDeny ? 'denied' : 'audited') : []),
@@ -77,9 +77,8 @@ export const policy: Feature = (part, { self, lacksHeaderWrites }) => {
   ];
 };
 
-export function policyChains(netns: string, chains: Record<string, string[]>): KernelObject[] {
-  const own = { kind: 'chain', netns, purpose: policyPurpose, table: policyTable } as const;
-  return Object.entries(chains).map(([name, rules]) => ({ ...own, name, rules }));
+export function policyPlace(netns: string): TablePlace {
+  return { netns, purpose: policyPurpose, table: policyTable };
 }
 
 const [midway, audited] = [markText(midwayMark), markText(marks.audited)];
@@ -146,13 +145,12 @@ const denying = [
 const reset = 'meta l4proto tcp reject with tcp reset';
 
 /** The reset for a bridged packet passes no NAT, so the packet gets back its first destination. */
-const restoring = families.flatMap((family) => {
-  const ip = nftNames[family].header;
-  return Object.entries({ original: 'dnat', reply: 'snat' }).map(
+const restoring = inBothFamilies((ip, family) =>
+  Object.entries({ original: 'dnat', reply: 'snat' }).map(
     ([direction, nat]) =>
       `meta nfproto ${family} ct direction ${direction} ct status ${nat} ${ip} daddr set ct ${direction} ${ip} daddr`,
-  );
-});
+  ),
+);
 
 /** An ICMP error passes NAT, but ends only a connection that is being opened. */
 const refusingByIcmp = ['tcp flags & (syn | ack) == syn ct status dnat reject'];
@@ -164,10 +162,7 @@ function impostors(network: OverlayNetwork): string[] {
     ...(network.confined ? [mappedPortsLink] : []),
   ];
   return links.flatMap((link) =>
-    network.subnets.map(
-      ({ cidr }) =>
-        `iifname "${link}" ${nftNames[familyOfAddress(cidr)].header} saddr ${cidr} drop`,
-    ),
+    network.subnets.map(({ cidr }) => `iifname "${link}" ${headerOf(cidr)} saddr ${cidr} drop`),
   );
 }
 
@@ -181,40 +176,29 @@ const tidying = [
 function guard(netns: string): KernelObject[] {
   const own = { netns, purpose: policyPurpose, table: 'bridge skein-policy' };
   const rules = [`meta priority ${tags.checked} accept`, 'ether type arp accept', 'drop'];
-  return tableWith(own, { forward: ['filter', 'forward', priorities.policyGuard, rules] }).map(
-    (object) => (object.kind === 'chain' ? { ...object, isLate: true } : object),
+  return tableWith(own, { forward: filterChain(priorities.policyGuard, rules) }).map((object) =>
+    object.kind === 'chain' ? { ...object, isLate: true } : object,
   );
 }
 
 /** Counts new connections by source, destination, protocol and port. A full set only counts how many it has missed. */
 function flowCounts(netns: string, verdict: Verdict): KernelObject[] {
-  const own = { netns, purpose: policyPurpose, table: policyTable };
+  const own = policyPlace(netns);
   const missed = `sk-flows-missed-${verdict}`;
-  const setOf = (name: string, type: string): KernelObject => ({
-    kind: 'set',
-    ...own,
-    name,
-    type,
-    hasTimeouts: true,
-    filledByRules: flowLimits,
-  });
-  const ofFamilies = families.map((family) => {
-    const { header: ip, type } = nftNames[family];
+  const sets = familySetsIn(own, bothFamilies, (family, type) => ({
+    [`sk-flows-${verdict}-${family}`]: `${type} . ${type} . inet_proto`,
+    [`sk-flows-${verdict}-${family}-ports`]: `${type} . ${type} . inet_proto . inet_service`,
+  }));
+  const counting = inBothFamilies((ip, family) => {
     const name = `sk-flows-${verdict}-${family}`;
     const destination = verdict === calledFlows ? `ct original ${ip} daddr` : `${ip} daddr`;
     const key = `${ip} saddr . ${destination} . meta l4proto`;
     const withPort = `update @${name}-ports { ${key} . th dport counter } return`;
-    return {
-      sets: [
-        setOf(name, `${type} . ${type} . inet_proto`),
-        setOf(`${name}-ports`, `${type} . ${type} . inet_proto . inet_service`),
-      ],
-      rules: [
-        `meta l4proto tcp ${withPort}`,
-        `meta l4proto udp ${withPort}`,
-        `meta l4proto != tcp meta l4proto != udp update @${name} { ${key} counter } return`,
-      ],
-    };
+    return [
+      `meta l4proto tcp ${withPort}`,
+      `meta l4proto udp ${withPort}`,
+      `meta l4proto != tcp meta l4proto != udp update @${name} { ${key} counter } return`,
+    ];
   });
   const rules = [
     'tcp flags & (syn | ack) != syn return',
@@ -222,12 +206,12 @@ function flowCounts(netns: string, verdict: Verdict): KernelObject[] {
     `tcp sequence ${tracedSequences} return`,
     'meta l4proto != tcp ct direction reply return',
     ...upkeep.map((match) => `${match} return`),
-    ...ofFamilies.flatMap((each) => each.rules),
+    ...counting,
     `counter name ${missed}`,
   ];
   return [
     { kind: 'counter', ...own, name: missed },
-    ...ofFamilies.flatMap(({ sets }) => sets),
-    ...policyChains(netns, { [`sk-count-${verdict}`]: rules }),
+    ...sets.map((set) => ({ ...set, hasTimeouts: true as const, filledByRules: flowLimits })),
+    ...chainsIn(own, { [`sk-count-${verdict}`]: rules }),
   ];
 }

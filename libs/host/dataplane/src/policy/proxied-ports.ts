@@ -8,7 +8,7 @@ import { hasPolicy } from '@skein/share';
 import { priorities } from '../marks';
 import { anyAddress } from '../services/entry-plan';
 import type { InNetwork, OverlaySettings } from '../share';
-import { tableWith } from '../tables';
+import { filterChain, natChain, tableWith } from '../tables';
 import { familyOfAddress, nftNames, uplinkOf } from '../uplink-plan';
 import type { Policies } from './policies';
 
@@ -41,13 +41,11 @@ export function proxiedPortObjects(
   }
   if (translations.size === 0) return [];
   const table = proxiesTable(settings.netnsPrefix);
-  return tableWith(
-    { netns: hostNetns, purpose: 'mapped ports', table, protects: 'nothing' },
-    {
-      input: ['filter', 'input', priorities.raw, ['iifname "lo" accept', ...refusals]],
-      postrouting: ['nat', 'postrouting', priorities.sourceNat, [...translations]],
-    },
-  );
+  const place = { netns: hostNetns, purpose: 'mapped ports', table, protects: 'nothing' } as const;
+  return tableWith(place, {
+    input: filterChain(priorities.raw, ['iifname "lo" accept', ...refusals]),
+    postrouting: natChain(priorities.sourceNat, [...translations]),
+  });
 }
 
 function openingOfStranger({ address: server }: MappedAddress, port: Port): Opening {

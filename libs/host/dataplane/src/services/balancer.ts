@@ -4,20 +4,33 @@
 // A service is only elements of shared maps: one leads its address to the chain for its number of slots, and the others lead address and
 // slot to a backend. A chain or a map for each service would make every change slower the more services there are.
 
-import { markText, midwayMark, type Chain, type Family, type KernelObject } from '@skein/kernel';
+import { markText, midwayMark, type Family, type KernelObject } from '@skein/kernel';
 import { canonicalAddress, canonical } from '../address-text';
 import { slotsOf, type Slots } from './backend-slots';
 import { entriesOf, isEntryHost } from './entry-plan';
 import { bridgeName, serviceMac, vethName } from '../names';
 import type { Feature, InNetwork, OverlayEndpoint, OverlayService } from '../share';
-import { entryRanges, familyOfAddress, nftNames } from '../uplink-plan';
+import {
+  bothFamilies,
+  entryRanges,
+  familyOfAddress,
+  inBothFamilies,
+  nftNames,
+} from '../uplink-plan';
 import { marks, priorities } from '../marks';
-import { tableWith } from '../tables';
+import {
+  chainsIn,
+  elementIn,
+  familySetsIn,
+  filterChain,
+  natChain,
+  sysctlsIn,
+  tableWith,
+} from '../tables';
 
 const purpose = 'balancer';
 const table = 'inet skein-services';
 const bridgeTable = 'bridge skein-services';
-const families = ['ipv4', 'ipv6'] as const;
 /** The headers of IPv6 and of TCP with all options. A packet this small with data has PSH set. */
 const bareAckBytes = 100;
 
@@ -57,17 +70,12 @@ export function targetsIn(
   return targets;
 }
 
-function chain(netns: string, name: string, rules: readonly string[]): Chain {
-  return { kind: 'chain', netns, purpose, table, name, rules };
-}
-
 /** Marks a connection that is older than its tracking. Its first packet may be the server's. */
 export const noteMidway = `tcp flags & syn == 0 ct state new ct mark 0 ct mark set ${markText(midwayMark)}`;
 
 function firewall(netns: string): KernelObject[] {
-  const own = { netns, purpose, table, protects: 'nothing' } as const;
-  const each = (rule: (header: string, family: Family) => string): string[] =>
-    families.map((family) => rule(nftNames[family].header, family));
+  const place = { netns, purpose, table };
+  const own = { ...place, protects: 'nothing' } as const;
   const refused = markText(marks.refused);
   // A packet that is dropped here leaves no tracked connection, so a UDP flow recovers with the first backend.
   const forward = [
@@ -77,7 +85,7 @@ function firewall(netns: string): KernelObject[] {
     `meta mark ${refused} goto sk-refuse`,
     // Not translated: its service is deleted, or it is the end of a connection that is no longer tracked.
     `ether daddr ${serviceMac} goto sk-refuse`,
-    ...each((ip, family) => `${ip} daddr ${entryRanges[family]} goto sk-refuse`),
+    ...inBothFamilies((ip, family) => `${ip} daddr ${entryRanges[family]} goto sk-refuse`),
     // The host would route the tunnel's packet by the number of the slot.
     'ct status dnat meta mark set 0',
   ];
@@ -85,35 +93,30 @@ function firewall(netns: string): KernelObject[] {
     // A client whose connection was ended sends such a bare acknowledgement, and needs a reset. The
     // next backend would not send one if it still had a socket for the client's port.
     `tcp flags == ack meta length <= ${bareAckBytes} return`,
-    ...each((ip, family) => `${ip} daddr vmap @sk-services-${family}`),
+    ...inBothFamilies((ip, family) => `${ip} daddr vmap @sk-services-${family}`),
   ];
   // A backend would drop a packet from its own address.
-  const toSelf = each(
+  const toSelf = inBothFamilies(
     (ip, family) =>
       `${ip} saddr . ${ip} daddr @sk-self-${family} snat ${ip} to ct original ${ip} daddr`,
   );
   return [
     ...tableWith(own, {
-      prerouting: ['nat', 'prerouting', priorities.destinationNat, toServices],
-      forward: ['filter', 'forward', priorities.balancerFilter, forward],
-      postrouting: ['nat', 'postrouting', priorities.balancerSourceNat, toSelf],
+      prerouting: natChain(priorities.destinationNat, toServices),
+      forward: filterChain(priorities.balancerFilter, forward),
+      postrouting: natChain(priorities.balancerSourceNat, toSelf),
     }),
-    ...families.flatMap((family): KernelObject[] => {
-      const { type } = nftNames[family];
-      return [
-        { kind: 'set', ...own, name: `sk-services-${family}`, type: `${type} : verdict` },
-        { kind: 'set', ...own, name: `sk-slots-${family}`, type: `${type} . mark : ${type}` },
-        { kind: 'set', ...own, name: `sk-self-${family}`, type: `${type} . ${type}` },
-      ];
+    ...familySetsIn(own, bothFamilies, (family, type) => ({
+      [`sk-services-${family}`]: `${type} : verdict`,
+      [`sk-slots-${family}`]: `${type} . mark : ${type}`,
+      [`sk-self-${family}`]: `${type} . ${type}`,
+    })),
+    ...chainsIn(place, {
+      // The namespace answers a ping itself, so that it does not depend on backends.
+      'sk-ping': ['meta l4proto 1 redirect', 'meta l4proto 58 redirect'],
+      'sk-no-backends': ['jump sk-ping', `meta mark set ${refused}`],
+      'sk-refuse': ['meta l4proto tcp reject with tcp reset', 'meta l4proto udp reject', 'drop'],
     }),
-    // The namespace answers a ping itself, so that it does not depend on backends.
-    chain(netns, 'sk-ping', ['meta l4proto 1 redirect', 'meta l4proto 58 redirect']),
-    chain(netns, 'sk-no-backends', ['jump sk-ping', `meta mark set ${refused}`]),
-    chain(netns, 'sk-refuse', [
-      'meta l4proto tcp reject with tcp reset',
-      'meta l4proto udp reject',
-      'drop',
-    ]),
   ];
 }
 
@@ -133,13 +136,7 @@ export function trackingSettings(netns: string): KernelObject[] {
     'ipv4/icmp_ratemask': 0,
     'ipv6/icmp/ratemask': 0,
   };
-  return Object.entries(values).map(([name, value]) => ({
-    kind: 'sysctl',
-    netns,
-    purpose,
-    name: `net/${name}`,
-    value: String(value),
-  }));
+  return sysctlsIn({ netns, purpose }, values);
 }
 
 function bridge(netns: string): KernelObject[] {
@@ -147,57 +144,46 @@ function bridge(netns: string): KernelObject[] {
   // A port in hairpin mode would get its own broadcasts back.
   const rules = ['@ll,0,8 & 0x01 == 0x01 iifname . oifname @sk-hairpins drop'];
   return [
-    ...tableWith(own, { forward: ['filter', 'forward', priorities.bridge, rules] }),
+    ...tableWith(own, { forward: filterChain(priorities.bridge, rules) }),
     { kind: 'set', ...own, name: 'sk-hairpins', type: 'ifname . ifname' },
   ];
 }
 
 function hairpin(netns: string, { id, addresses }: OverlayEndpoint): KernelObject[] {
-  const own = { kind: 'element', netns, purpose, endpointId: id } as const;
+  const own = { netns, purpose, endpointId: id, table };
   return [
-    { ...own, table: bridgeTable, set: 'sk-hairpins', key: `${vethName(id)} . ${vethName(id)}` },
-    ...addresses.map(canonicalAddress).map((address) => ({
-      ...own,
-      table,
-      set: `sk-self-${familyOfAddress(address)}`,
-      key: `${address} . ${address}`,
-    })),
+    elementIn({ ...own, table: bridgeTable }, 'sk-hairpins', `${vethName(id)} . ${vethName(id)}`),
+    ...addresses
+      .map(canonicalAddress)
+      .map((ip) => elementIn(own, `sk-self-${familyOfAddress(ip)}`, `${ip} . ${ip}`)),
   ];
 }
 
 function ofService({ netns, network }: InNetwork, service: OverlayService, self: string) {
   const addresses = network.services === 'vip' ? service.addresses.map(canonical) : [];
   const all = [...addresses, ...entriesOf(network, service, self).map(({ address }) => address)];
-  const objects = addresses.map((address): KernelObject => ({
-    kind: 'neighbor',
-    netns,
-    purpose,
-    device: bridgeName,
-    address,
-    mac: serviceMac,
-  }));
-  for (const family of families) {
+  const place = { netns, purpose, table };
+  const row = { netns, purpose, device: bridgeName, mac: serviceMac };
+  const objects = addresses.map((address): KernelObject => ({ kind: 'neighbor', ...row, address }));
+  for (const family of bothFamilies) {
     const ofFamily = all.filter((address) => familyOfAddress(address) === family);
     if (ofFamily.length === 0) continue;
     const slots = slotsOf(service, family, self);
     const { choice, targets, serving, draining } = slots;
     const name =
       targets.length === 0 ? 'sk-no-backends' : `sk-${choice}-${targets.length}-${family}`;
-    if (targets.length > 0) objects.push(chain(netns, name, pickingRules(family, slots)));
+    if (targets.length > 0)
+      objects.push({ kind: 'chain', ...place, name, rules: pickingRules(family, slots) });
     const [services, set] = [`sk-services-${family}`, `sk-slots-${family}`];
     for (const address of ofFamily) {
-      objects.push(
-        {
-          kind: 'element',
-          netns,
-          purpose,
-          table,
-          set: services,
-          key: address,
-          value: `goto ${name}`,
-        },
-        { kind: 'translation', netns, purpose, address, serving, draining },
-      );
+      objects.push(elementIn(place, services, address, `goto ${name}`), {
+        kind: 'translation',
+        netns,
+        purpose,
+        address,
+        serving,
+        draining,
+      });
       for (const [slot, value] of targets.entries()) {
         const key = `${address} . ${markText(slot)}`;
         objects.push({ kind: 'element', netns, purpose, table, set, key, value });

@@ -5,16 +5,14 @@ import type { KernelObject } from '@skein/kernel';
 import { canonicalAddress } from '../address-text';
 import { entriesOfPorts } from './entry-plan';
 import type { Feature } from '../share';
-import { familyOfAddress, hasOutbound, nftNames } from '../uplink-plan';
+import { bothFamilies, familyOfAddress, hasOutbound, inBothFamilies } from '../uplink-plan';
 import { priorities } from '../marks';
 import { hostSide } from './published-ports';
-import { tableWith } from '../tables';
+import { familySetsIn, natChain, tableWith } from '../tables';
 
-const families = ['ipv4', 'ipv6'] as const;
-const translating = families.map((family) => {
-  const ip = nftNames[family].header;
-  return `dnat ${ip} to ${ip} daddr map @sk-targets-${family}`;
-});
+const translating = inBothFamilies(
+  (ip, family) => `dnat ${ip} to ${ip} daddr map @sk-targets-${family}`,
+);
 
 export const containerPorts: Feature = (part, settings) => {
   if (part.type !== 'local' || !hasOutbound(part.network)) return [];
@@ -30,13 +28,10 @@ export const containerPorts: Feature = (part, settings) => {
   return [
     // Podman binds the ports itself to reserve them, so they are not claimed.
     ...hostSide(part, entries, settings),
-    ...tableWith(place, {
-      prerouting: ['nat', 'prerouting', priorities.destinationNat, translating],
-    }),
-    ...families.map((family): KernelObject => {
-      const { type } = nftNames[family];
-      return { kind: 'set', ...place, name: `sk-targets-${family}`, type: `${type} : ${type}` };
-    }),
+    ...tableWith(place, { prerouting: natChain(priorities.destinationNat, translating) }),
+    ...familySetsIn(place, bothFamilies, (family, type) => ({
+      [`sk-targets-${family}`]: `${type} : ${type}`,
+    })),
     ...entries.flatMap(({ family, address }): KernelObject[] => {
       const value = targets.find((each) => familyOfAddress(each) === family);
       if (value === undefined) return [];

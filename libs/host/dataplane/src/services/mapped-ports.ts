@@ -12,11 +12,12 @@ import {
   type KernelObject,
   type MappedAddress,
 } from '@skein/kernel';
+import { withPrefix } from '@skein/ip';
 import { priorities } from '../marks';
 import { gatewayMac } from '../names';
 import { clampSegments } from '../segment-size';
 import type { InNetwork } from '../share';
-import { tableWith } from '../tables';
+import { filterChain, natChain, routeChain, setsIn, sysctlsIn, tableWith } from '../tables';
 import { defaultPrefix, familyOfAddress, nftNames, uplinkRanges } from '../uplink-plan';
 
 /** It is named like the veth of an endpoint, so that the agent takes it for its own. */
@@ -28,12 +29,11 @@ const [from, to] = [`iifname "${mappedPortsLink}"`, `oifname "${mappedPortsLink}
 const isMapped = `ct mark ${markText(mappedMark)}`;
 
 /** A new namespace copies the host's settings, which may be stricter. */
-const settings = {
-  'all/arp_ignore': '0',
-  'all/arp_filter': '0',
-  [`${mappedPortsLink}/arp_ignore`]: '1',
-  [`${mappedPortsLink}/arp_filter`]: '0',
-  [`${mappedPortsLink}/rp_filter`]: '0',
+const allSettings = { 'ipv4/conf/all/arp_ignore': 0, 'ipv4/conf/all/arp_filter': 0 };
+const linkSettings = {
+  [`ipv4/conf/${mappedPortsLink}/arp_ignore`]: 1,
+  [`ipv4/conf/${mappedPortsLink}/arp_filter`]: 0,
+  [`ipv4/conf/${mappedPortsLink}/rp_filter`]: 0,
 };
 
 export function mappedPortObjects(
@@ -50,50 +50,28 @@ export function mappedPortObjects(
   const onLink = { ...own, device: mappedPortsLink };
   const mac = gatewayMac(network.id);
   const peer = { netns: hostNetns, name: `skgw${network.vni}`, mac: `fe${mac.slice(2)}` };
-  const hostEnd = {
-    sandbox: hostNetns,
-    mac: peer.mac,
-    bridge: bridgeName,
-    addresses: [],
-    routes: [],
-  };
+  const hostEnd = { sandbox: hostNetns, mac: peer.mac, bridge: bridgeName };
   return [
     { kind: 'link', ...own, type: 'veth', name: mappedPortsLink, isUp: true, mac, mtu, peer },
-    { kind: 'interface', ...onLink, ...hostEnd, mtu, isUp: true },
-    ...Object.entries(settings).map(([name, value]): KernelObject => ({
-      kind: 'sysctl',
-      ...(name.startsWith('all') ? own : onLink),
-      name: `net/ipv4/conf/${name}`,
-      value,
-    })),
+    { kind: 'interface', ...onLink, ...hostEnd, mtu, isUp: true, addresses: [], routes: [] },
+    ...sysctlsIn(own, allSettings),
+    ...sysctlsIn(onLink, linkSettings),
     ...firewall(part, bridges),
     ...bridges.flatMap(({ address, mac: hostMac }): KernelObject[] => {
       const family = familyOfAddress(address);
       const prefix = defaultPrefix[family];
+      const { type } = nftNames[family];
       return [
-        {
-          kind: 'rule',
-          ...own,
-          family,
-          priority: routeTable,
-          mark: mappedMark,
-          routeTable,
-        },
+        { kind: 'rule', ...own, family, priority: routeTable, mark: mappedMark, routeTable },
         { kind: 'route', ...onLink, prefix, gateway: address, routeTable },
         { kind: 'neighbor', ...onLink, address, mac: hostMac },
-        {
-          kind: 'set',
-          ...own,
-          table,
-          name: `sk-${family}`,
-          type: `${nftNames[family].type} : ${nftNames[family].type}`,
-        },
+        ...setsIn({ ...own, table }, { [`sk-${family}`]: `${type} : ${type}` }),
       ];
     }),
     ...mapped.flatMap(({ address, bridged }): KernelObject[] => {
       const family = familyOfAddress(bridged);
       return [
-        { kind: 'address', ...onLink, address: `${bridged}/${family === 'ipv4' ? 32 : 128}` },
+        { kind: 'address', ...onLink, address: withPrefix(bridged) },
         { kind: 'element', ...own, table, set: `sk-${family}`, key: bridged, value: address },
         { kind: 'translation', ...own, address: bridged, serving: [address], draining: [] },
       ];
@@ -124,25 +102,15 @@ function firewall(
     `${to} ct direction original drop`,
     ...rules.map(({ clamp }) => clamp),
   ];
-  return tableWith(
-    { netns, purpose, table, protects: 'uplink' },
-    {
-      'sk-translating': [
-        'nat',
-        'prerouting',
-        priorities.mappedPorts,
-        rules.map(({ translate }) => translate),
-      ],
-      prerouting: ['filter', 'prerouting', priorities.returnPath, markReplies],
-      output: ['route', 'output', priorities.returnPath, markReplies],
-      input: ['filter', 'input', priorities.filter, [`${from} meta l4proto != 58 drop`]],
-      forward: ['filter', 'forward', priorities.filter, forward],
-      postrouting: [
-        'nat',
-        'postrouting',
-        priorities.sourceNat,
-        rules.flatMap(({ masquerade }) => masquerade),
-      ],
-    },
-  );
+  const place = { netns, purpose, table, protects: 'uplink' } as const;
+  const translating = rules.map(({ translate }) => translate);
+  const masquerading = rules.flatMap(({ masquerade }) => masquerade);
+  return tableWith(place, {
+    'sk-translating': natChain(priorities.mappedPorts, translating, 'prerouting'),
+    prerouting: filterChain(priorities.returnPath, markReplies),
+    output: routeChain(priorities.returnPath, markReplies),
+    input: filterChain(priorities.filter, [`${from} meta l4proto != 58 drop`]),
+    forward: filterChain(priorities.filter, forward),
+    postrouting: natChain(priorities.sourceNat, masquerading),
+  });
 }

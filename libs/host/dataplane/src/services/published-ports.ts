@@ -2,14 +2,15 @@
 // namespace. The uplink carries the connection, and the balancer picks the backend.
 
 import { hostLinkPrefix, hostNetns, keyOf, type Claim, type KernelObject } from '@skein/kernel';
+import { withPrefix } from '@skein/ip';
 import { anyAddress, entriesOf, type Entry } from './entry-plan';
 import type { Feature, InNetwork, OverlaySettings } from '../share';
-import { nftNames, uplinkName, uplinkOf, uplinkRanges } from '../uplink-plan';
+import { bothFamilies, inBothFamilies, uplinkOf, uplinkRanges } from '../uplink-plan';
 import { priorities } from '../marks';
-import { tableWith } from '../tables';
+import { elementIn, familySetsIn, filterChain, natChain, tableWith } from '../tables';
+import { hostRoute } from '../uplink/uplink-host';
 
 const purpose = 'published';
-const families = ['ipv4', 'ipv6'] as const;
 const protocolNumbers = { tcp: 6, udp: 17 };
 
 /** Agents of other clusters on this host have another prefix. */
@@ -32,15 +33,7 @@ export function hostSide(
   const routes = uplinkOf(network, settings).families.flatMap(({ family, inner: gateway }) =>
     entries
       .filter((entry) => entry.family === family)
-      .map(({ address }): KernelObject => ({
-        kind: 'route',
-        netns,
-        purpose,
-        device: uplinkName,
-        isOfHostEnd: true,
-        prefix: `${address}/${family === 'ipv4' ? 32 : 128}`,
-        gateway,
-      })),
+      .map(({ address }) => hostRoute({ netns, purpose }, withPrefix(address), gateway)),
   );
   return [
     ...firewall(table, settings),
@@ -49,7 +42,7 @@ export function hostSide(
   ];
 }
 
-const isEntry = families.map((family) => `${nftNames[family].header} daddr @sk-entries-${family}`);
+const isEntry = inBothFamilies((ip, family) => `${ip} daddr @sk-entries-${family}`);
 
 const toPorts = [
   // Neither can be forwarded. So the client is refused and need not wait, and one of `localhost` tries IPv4.
@@ -62,7 +55,7 @@ const arriving = [
   // The kernel refuses a loopback address from outside only after destination NAT.
   'ip daddr 127.0.0.0/8 return',
   // A container would get this address as its source, and so count as `host`.
-  ...families.map((family) => `${nftNames[family].header} daddr ${uplinkRanges[family]} return`),
+  ...inBothFamilies((ip, family) => `${ip} daddr ${uplinkRanges[family]} return`),
   ...toPorts,
 ];
 
@@ -76,8 +69,7 @@ const leaving = [
 ];
 
 // Address and port have a map each, since nftables 0.9.8 refuses one from a concatenation to another.
-const translating = families.flatMap((family) => {
-  const ip = nftNames[family].header;
+const translating = inBothFamilies((ip, family) => {
   const keys = { bound: `${ip} daddr . meta l4proto . th dport`, any: 'meta l4proto . th dport' };
   return Object.entries(keys).map(([binding, key]) => {
     const lookUp = (map: string): string => `${key} map @sk-${binding}-${family}-${map}`;
@@ -89,34 +81,17 @@ function firewall(table: string, { arePortsClosed }: OverlaySettings): KernelObj
   const own = { netns: hostNetns, purpose, table };
   return [
     ...tableWith(own, {
-      prerouting: ['nat', 'prerouting', priorities.publishedPorts, arePortsClosed ? [] : arriving],
-      output: ['nat', 'output', priorities.publishedPorts, fromHost],
-      postrouting: ['filter', 'postrouting', priorities.filter, leaving],
+      prerouting: natChain(priorities.publishedPorts, arePortsClosed ? [] : arriving),
+      output: natChain(priorities.publishedPorts, fromHost),
+      postrouting: filterChain(priorities.filter, leaving),
     }),
-    ...families.flatMap((family): KernelObject[] => {
-      const { type } = nftNames[family];
-      const keys = {
-        bound: `${type} . inet_proto . inet_service`,
-        any: 'inet_proto . inet_service',
-      };
-      return [
-        ...Object.entries(keys).flatMap(([binding, key]): KernelObject[] => [
-          {
-            kind: 'set',
-            ...own,
-            name: `sk-${binding}-${family}-address`,
-            type: `${key} : ${type}`,
-          },
-          {
-            kind: 'set',
-            ...own,
-            name: `sk-${binding}-${family}-port`,
-            type: `${key} : inet_service`,
-          },
-        ]),
-        { kind: 'set', ...own, name: `sk-entries-${family}`, type },
-      ];
-    }),
+    ...familySetsIn(own, bothFamilies, (family, type) => ({
+      [`sk-bound-${family}-address`]: `${type} . inet_proto . inet_service : ${type}`,
+      [`sk-bound-${family}-port`]: `${type} . inet_proto . inet_service : inet_service`,
+      [`sk-any-${family}-address`]: `inet_proto . inet_service : ${type}`,
+      [`sk-any-${family}-port`]: 'inet_proto . inet_service : inet_service',
+      [`sk-entries-${family}`]: type,
+    })),
     { kind: 'chain', ...own, name: 'sk-ports', rules: translating },
   ];
 }
@@ -131,29 +106,18 @@ function ofEntry(
   const claim: Claim | undefined =
     serviceId === undefined
       ? undefined
-      : {
-          kind: 'claim',
-          ...own,
-          serviceId,
-          address: bound,
-          ports: { protocol, first, count },
-        };
+      : { kind: 'claim', ...own, serviceId, address: bound, ports: { protocol, first, count } };
   const isAny = bound === anyAddress[family];
   const set = `sk-${isAny ? 'any' : 'bound'}-${family}`;
-  const element = {
-    kind: 'element',
-    ...own,
-    table,
-    ...(claim && { claim: keyOf(claim) }),
-  } as const;
+  const claimed = { ...own, table, ...(claim && { claim: keyOf(claim) }) };
   return [
     ...(claim ? [claim] : []),
     { kind: 'element', ...own, table, set: `sk-entries-${family}`, key: address },
     ...Array.from({ length: count }, (_, offset) => {
       const key = `${isAny ? '' : `${bound} . `}${protocolNumbers[protocol]} . ${first + offset}`;
       return [
-        { ...element, set: `${set}-address`, key, value: address },
-        { ...element, set: `${set}-port`, key, value: String(target + offset) },
+        elementIn(claimed, `${set}-address`, key, address),
+        elementIn(claimed, `${set}-port`, key, String(target + offset)),
       ];
     }).flat(),
     { kind: 'translation', ...own, address: bound, ports, serving: [address], draining: [] },

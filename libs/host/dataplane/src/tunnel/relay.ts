@@ -15,7 +15,7 @@ import { carrierAddress, carrierRange } from '@skein/share';
 import { outerDevice } from '../names';
 import { priorities } from '../marks';
 import type { OwnKey, Slot } from './tunnel-plan';
-import { tableWith } from '../tables';
+import { filterChain, natChain, routeChain, sysctlsIn, tableWith } from '../tables';
 
 const own = { purpose: 'relay', table: 'ip skein-relay' };
 const secondRange = '248.0.0.0/6';
@@ -84,44 +84,26 @@ export function relayRules(
     `udp dport ${nestedPort(0)}-${nestedPort(1)} accept`,
     ...[carrierRange, secondRange].map((range) => `ip saddr ${range} drop`),
   ];
+  const toFirst = [`ip daddr ${secondRange} dnat ip to ${otherForm('daddr')}`];
+  const fromFirst = [`ip saddr ${secondRange} snat ip to ${otherForm('saddr')}`];
+  const toSecond = [`${viaSecond} dnat ip to ${otherForm('daddr')}`];
   const { destinationNat, sourceNat } = priorities;
   return [
     { kind: 'set', ...place, name: 'sk-via-second', type: 'ipv4_addr' },
     // The last two bytes of the source address.
     { kind: 'chain', ...place, name: 'sk-tracked', rules: ['ct zone set @nh,112,16'] },
     ...tableWith(place, {
-      'sk-arriving': ['filter', 'prerouting', beforeTracking, arriving],
-      'sk-to-first': [
-        'nat',
-        'prerouting',
-        destinationNat,
-        [`ip daddr ${secondRange} dnat ip to ${otherForm('daddr')}`],
-      ],
-      input: ['filter', 'input', -20, received],
-      'sk-from-first': [
-        'nat',
-        'input',
-        sourceNat,
-        [`ip saddr ${secondRange} snat ip to ${otherForm('saddr')}`],
-      ],
-      forward: ['filter', 'forward', 0, forwarded],
-      'sk-leaving': ['filter', 'output', beforeTracking, leaving],
-      'sk-marking': ['route', 'output', destinationNat - 1, marking],
-      'sk-to-second': [
-        'nat',
-        'output',
-        destinationNat,
-        [`${viaSecond} dnat ip to ${otherForm('daddr')}`],
-      ],
-      'sk-sources': ['nat', 'postrouting', sourceNat, sources],
+      'sk-arriving': filterChain(beforeTracking, arriving, 'prerouting'),
+      'sk-to-first': natChain(destinationNat, toFirst, 'prerouting'),
+      input: filterChain(-20, received),
+      'sk-from-first': natChain(sourceNat, fromFirst, 'input'),
+      forward: filterChain(0, forwarded),
+      'sk-leaving': filterChain(beforeTracking, leaving, 'output'),
+      'sk-marking': routeChain(destinationNat - 1, marking, 'output'),
+      'sk-to-second': natChain(destinationNat, toSecond, 'output'),
+      'sk-sources': natChain(sourceNat, sources, 'postrouting'),
     }),
-    {
-      kind: 'sysctl',
-      netns,
-      purpose: own.purpose,
-      name: 'net/netfilter/nf_conntrack_udp_timeout',
-      value: '0',
-    },
+    ...sysctlsIn({ netns, purpose: own.purpose }, { 'netfilter/nf_conntrack_udp_timeout': 0 }),
   ];
 }
 

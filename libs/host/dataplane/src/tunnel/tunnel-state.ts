@@ -1,8 +1,7 @@
 // Keeps the wanted objects of the tunnel namespace in step with the plan. Only what differs from the last plan is derived again.
 
-import { fullSizeOf } from '@skein/share';
 import type { KernelObject, KernelState } from '@skein/kernel';
-import { tunnelAddress } from '@skein/share';
+import { fullSizeOf, tunnelAddress } from '@skein/share';
 import { peerObjects, tunnelObjects, type OwnTunnel, type PeerPart } from './tunnel';
 import type { OverlayNetwork, OverlaySettings, TunnelPath } from '../share';
 import { defaultTunnelMtu, type PlannedPeer, type TunnelPlan } from './tunnel-plan';

@@ -8,6 +8,7 @@ import type { OverlaySettings } from '../share';
 import type { OwnKey, PeerKey, PlannedPeer, Slot } from './tunnel-plan';
 import { tunnelFilter } from '../overlay/member-filter';
 import { carriedAddress, nestedPort, relayRoutes, relayRules, viaSecondKey } from './relay';
+import { sysctlsIn } from '../tables';
 
 const purpose = 'tunnel';
 
@@ -63,29 +64,19 @@ function deviceObjects(
   addresses: readonly string[],
 ): KernelObject[] {
   const { netns, name: device } = link;
+  const onLink = { netns, purpose, device };
   return [
     { kind: 'link', type: 'wireguard', purpose, ...link },
-    ...addresses.map((address): KernelObject => ({
-      kind: 'address',
-      netns,
-      purpose,
-      device,
-      address: `${address}/32`,
-    })),
+    ...addresses.map((ip): KernelObject => ({ kind: 'address', ...onLink, address: `${ip}/32` })),
     ...deviceSettings(netns, device),
   ];
 }
 
 /** A peer may send to another device than the one by which this host answers, and a relay forwards on the device on which it receives. */
 function deviceSettings(netns: string, device?: string): KernelObject[] {
-  return ['rp_filter', 'send_redirects'].map((setting) => ({
-    kind: 'sysctl',
-    netns,
-    purpose,
-    name: `net/ipv4/conf/${device ?? 'all'}/${setting}`,
-    value: '0',
-    ...(device !== undefined && { device }),
-  }));
+  const place = { netns, purpose, ...(device !== undefined && { device }) };
+  const folder = `ipv4/conf/${device ?? 'all'}`;
+  return sysctlsIn(place, { [`${folder}/rp_filter`]: 0, [`${folder}/send_redirects`]: 0 });
 }
 
 export function peerObjects(

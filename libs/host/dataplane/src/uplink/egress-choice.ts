@@ -6,6 +6,7 @@ import type { InNetwork } from '../share';
 import { familiesOf, familyOfAddress } from '../uplink-plan';
 import { connectionMark, egressChoice, egressPurpose, egressTable } from './egress-plan';
 import { localAddresses, plannedRoutes, type EgressView } from './egress-plan';
+import { elementIn } from '../tables';
 
 const refusing = [
   'meta l4proto tcp reject with tcp reset',
@@ -31,8 +32,6 @@ export function egressChoiceObjects(
   });
   const own = localAddresses(network, ownAddresses)
     .filter((address) => familiesOf(network).includes(familyOfAddress(address)))
-    .map((key): KernelObject => {
-      return { kind: 'element', ...place, set: `sk-own-${familyOfAddress(key)}`, key };
-    });
+    .map((key) => elementIn(place, `sk-own-${familyOfAddress(key)}`, key));
   return [...chains, ...own];
 }

@@ -15,12 +15,21 @@ import { marks, priorities } from '../marks';
 import { gatewayMac } from '../names';
 import { trackingSettings } from '../services/balancer';
 import type { Feature, InNetwork, OverlayEndpoint, OverlayHost, OverlaySettings } from '../share';
-import { tableWith } from '../tables';
-import { familiesOf, familyOfAddress, nftNames, uplinkName, uplinkRanges } from '../uplink-plan';
+import {
+  chainsIn,
+  elementIn,
+  familySetsIn,
+  filterChain,
+  natChain,
+  routeChain,
+  setsIn,
+  tableWith,
+} from '../tables';
+import { familiesOf, headerOf, nftNames, uplinkName, uplinkRanges } from '../uplink-plan';
 import { checkedAddress, connectionMark, egressCheckPort, egressPurpose } from './egress-plan';
 import { egressTable, exitMark, isFromOtherHost, plannedRoutes } from './egress-plan';
 import { uplinkAddresses, type PlannedRoute } from './egress-plan';
-import { uplinkTable } from './uplink-host';
+import { hostRoute, uplinkTable } from './uplink-host';
 
 /** It has the default route of a network with egress routes. */
 export const uplinkRouteTable = 82;
@@ -53,8 +62,8 @@ export const egress: Feature = (part, settings) => {
   }
 };
 
-const servedRoutes = ({ network }: InNetwork, self: string): PlannedRoute[] =>
-  plannedRoutes(network).filter(({ hosts }) => hosts.includes(self));
+const servedRoutes = ({ network }: InNetwork, host: string): PlannedRoute[] =>
+  plannedRoutes(network).filter(({ hosts }) => hosts.includes(host));
 
 function routingRules({ netns, network }: InNetwork): KernelObject[] {
   const own = { netns, purpose: egressPurpose };
@@ -90,24 +99,24 @@ function firewall(part: InNetwork, settings: OverlaySettings): KernelObject[] {
     `ct state invalid oifname "${uplinkName}" drop`,
     `ct direction original ${toExit}`,
   ];
-  const set = (name: string, type: string): KernelObject => ({ kind: 'set', ...place, name, type });
   return [
     ...tableWith(place, {
-      prerouting: ['filter', 'prerouting', priorities.egress, sorting(part, routes)],
-      output: ['route', 'output', priorities.egress, ownErrors],
-      postrouting: ['nat', 'postrouting', priorities.egressSourceNat, translating],
+      prerouting: filterChain(priorities.egress, sorting(part, routes)),
+      output: routeChain(priorities.egress, ownErrors),
+      postrouting: natChain(priorities.egressSourceNat, translating),
+      'sk-transit': transitRules(part, settings),
+      'sk-send': [toExit],
     }),
-    { kind: 'chain', ...place, name: 'sk-transit', rules: transitRules(part, settings) },
-    { kind: 'chain', ...place, name: 'sk-send', rules: [toExit] },
-    set('sk-exits', 'mark : mark'),
-    set('sk-unnamed', 'ether_addr'),
-    ...familiesOf(network).map((family) => set(`sk-own-${family}`, nftNames[family].type)),
-    ...routes.flatMap(({ from, name }) => (from ? set(`sk-from-${name}`, 'ether_addr') : [])),
+    ...setsIn(place, { 'sk-exits': 'mark : mark', 'sk-unnamed': 'ether_addr' }),
+    ...familySetsIn(place, familiesOf(network), (family, type) => ({ [`sk-own-${family}`]: type })),
+    ...routes.flatMap(({ from, name }) =>
+      from ? setsIn(place, { [`sk-from-${name}`]: 'ether_addr' }) : [],
+    ),
   ];
 }
 
 const destinationIn = (prefix: string): string =>
-  `${nftNames[familyOfAddress(prefix)].header} daddr ${cidrText(cidr(prefix))}`;
+  `${headerOf(prefix)} daddr ${cidrText(cidr(prefix))}`;
 
 /** Asked for each packet, so a new route also holds for the connections that are open. */
 function sorting({ network }: InNetwork, routes: readonly PlannedRoute[]): string[] {
@@ -167,16 +176,11 @@ export function transitExemptions(part: InNetwork, self: string): string[] {
   ];
 }
 
-function exits({ netns, network }: InNetwork, host: OverlayHost, ownVtep: string): KernelObject[] {
-  return plannedRoutes(network)
-    .filter(({ hosts }) => hosts.includes(host.id))
-    .map((route) => ({
-      kind: 'element',
-      ...placeIn(netns),
-      set: 'sk-exits',
-      key: connectionMark(route, host.id),
-      value: markText(exitMark(host.vtep, ownVtep)),
-    }));
+function exits(part: InNetwork, host: OverlayHost, ownVtep: string): KernelObject[] {
+  const mark = markText(exitMark(host.vtep, ownVtep));
+  return servedRoutes(part, host.id).map((route) =>
+    elementIn(placeIn(part.netns), 'sk-exits', connectionMark(route, host.id), mark),
+  );
 }
 
 /** A container is known by its MAC, which also covers the addresses that it routes. */
@@ -204,34 +208,18 @@ function hostSide(
   const sources = `sk-sources-${family}`;
   const isCheck = `iifname "${hostLinkPrefix}*" tcp dport ${egressCheckPort} ${ip} daddr @${checks}`;
   const snat = `oifname != "${hostLinkPrefix}*" snat ${ip} to ${ip} saddr map @${sources}`;
-  const element = { kind: 'element', ...place } as const;
-  const chains = tableWith(place, {
-    [`sk-check-${family}`]: [
-      'filter',
-      'input',
-      priorities.raw,
-      [`${isCheck} reject with tcp reset`],
-    ],
-    // The source address is on another machine.
-    [`sk-absent-${family}`]: ['filter', 'forward', priorities.raw, [`${isCheck} drop`]],
-    [`sk-source-${family}`]: ['nat', 'postrouting', priorities.egressSourceNat, [snat]],
-  }).filter(({ kind }) => kind === 'chain');
+  const answer = `${isCheck} reject with tcp reset`;
+  const { inner } = uplinkAddresses(network, vtep, family);
   return [
-    ...chains,
-    { kind: 'set', ...place, name: checks, type },
-    { kind: 'set', ...place, name: sources, type: `${type} : ${type}` },
-    { ...element, set: checks, key: checkedAddress(network, route, vtep) },
-    ...(source === undefined
-      ? []
-      : [{ ...element, set: sources, key: transitAddress, value: source }]),
-    {
-      kind: 'route',
-      netns,
-      purpose: egressPurpose,
-      device: uplinkName,
-      isOfHostEnd: true,
-      prefix: withPrefix(transitAddress),
-      gateway: uplinkAddresses(network, vtep, family).inner,
-    },
+    ...chainsIn(place, {
+      [`sk-check-${family}`]: filterChain(priorities.raw, [answer], 'input'),
+      // The source address is on another machine.
+      [`sk-absent-${family}`]: filterChain(priorities.raw, [`${isCheck} drop`], 'forward'),
+      [`sk-source-${family}`]: natChain(priorities.egressSourceNat, [snat], 'postrouting'),
+    }),
+    ...setsIn(place, { [checks]: type, [sources]: `${type} : ${type}` }),
+    elementIn(place, checks, checkedAddress(network, route, vtep)),
+    ...(source === undefined ? [] : [elementIn(place, sources, transitAddress, source)]),
+    hostRoute({ netns, purpose: egressPurpose }, withPrefix(transitAddress), inner),
   ];
 }

@@ -27,9 +27,7 @@ export function hasEntryAt(network: OverlayNetwork, host: string): boolean {
 }
 
 function zonesIn(network: OverlayNetwork): ReadonlyMap<string, number> {
-  const zones = known.get(network) ?? zonesOf(network.entryHosts ?? []);
-  known.set(network, zones);
-  return zones;
+  return known.getOrInsertComputed(network, () => zonesOf(network.entryHosts ?? []));
 }
 
 function zonesOf(hosts: readonly string[]): Map<string, number> {

@@ -4,13 +4,14 @@
 //
 // Packets from other hosts get no hop back. So each round of a routing loop still costs one.
 
-import type { Family, KernelObject } from '@skein/kernel';
+import type { Family } from '@skein/kernel';
 import { priorities } from '../marks';
 import { gatewayMac } from '../names';
 import type { Feature } from '../share';
-import { tableWith } from '../tables';
+import { filterChain, tableWith, type TablePlace } from '../tables';
 import { familiesOf, hasUplink, uplinkName } from '../uplink-plan';
 
+const table = 'inet skein-hops';
 /**
  * nftables cannot add, so each value needs a rule. This one is beyond the 30 hops of traceroute. A
  * packet with more hops left does not miss one, and costs only a comparison.
@@ -24,32 +25,18 @@ export const hopLimit: Feature = (part, { lacksHeaderWrites }) => {
   if (lacksHeaderWrites) return [];
   if (part.type !== 'network' || !hasUplink(part.network)) return [];
   const { netns, network } = part;
-  const place = {
-    netns,
-    purpose: 'uplink',
-    table: 'inet skein-hops',
-    protects: 'nothing',
-  } as const;
+  const place: TablePlace = { netns, purpose: 'uplink', table, protects: 'nothing' };
   const used = familiesOf(network).map((family) => fields[family]);
-  const chain = (name: string, rules: string[]): KernelObject => ({
-    kind: 'chain',
-    ...place,
-    name,
-    rules,
-  });
   const low = used.map((field) => `${field} <= ${largestLimit} goto sk-low`);
-  return [
-    ...tableWith(place, { prerouting: ['filter', 'prerouting', priorities.guard, low] }),
-    chain('sk-low', [
+  return tableWith(place, {
+    prerouting: filterChain(priorities.guard, low),
+    'sk-low': [
       `iifname "${uplinkName}" goto sk-raise`,
       // The return path has marked the frames of other hosts.
       `meta mark 0 ether daddr ${gatewayMac(network.id)} goto sk-raise`,
-    ]),
-    chain(
-      'sk-raise',
-      used.flatMap((field) =>
-        limits.map((limit) => `${field} ${limit} ${field} set ${limit + 1} accept`),
-      ),
+    ],
+    'sk-raise': used.flatMap((field) =>
+      limits.map((limit) => `${field} ${limit} ${field} set ${limit + 1} accept`),
     ),
-  ];
+  });
 };

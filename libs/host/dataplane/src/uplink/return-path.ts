@@ -14,7 +14,7 @@ import { mainTable, markText, pickUpSetting, type Family, type KernelObject } fr
 import { egressHostsOf } from '@skein/share';
 import { canonicalAddress } from '../address-text';
 import { rowTo, vxlanMatch } from '../overlay/paths';
-import type { Feature, InNetwork, NetworkPart, OverlayEndpoint, RemoteHost } from '../share';
+import type { Feature, InNetwork, NetworkPart, OverlayEndpoint, ToHost } from '../share';
 import { hasEntryAt, zoneOf } from './entry-zones';
 import {
   defaultPrefix,
@@ -28,7 +28,7 @@ import {
 } from '../uplink-plan';
 import { marks, priorities } from '../marks';
 import { remoteRows } from '../overlay/overlay';
-import { tableWith } from '../tables';
+import { elementIn, familySetsIn, filterChain, natChain, routeChain, tableWith } from '../tables';
 
 const purpose = 'return path';
 const [frames, packets] = ['bridge skein-return', 'inet skein-return'];
@@ -36,8 +36,6 @@ const [frames, packets] = ['bridge skein-return', 'inet skein-return'];
 /** It has a route for each address of an endpoint on another host. */
 const remoteTable = 84;
 const rulePriorities = { entering: 84, others: 85, replies: 86 };
-
-type ToHost = InNetwork & { readonly host: RemoteHost };
 
 export const returnPath: Feature = (part, settings) => {
   if (part.type === 'host' || !hasEntries(part.network)) return [];
@@ -102,15 +100,9 @@ function routeTo(
 
 function replies(part: ToHost): KernelObject[] {
   const mark = hostMark(part.host.vtep);
-  const rule = {
-    netns: part.netns,
-    purpose,
-    priority: rulePriorities.replies,
-    mark,
-    routeTable: mark,
-  };
+  const rule = { netns: part.netns, purpose, priority: rulePriorities.replies, mark };
   return familiesOf(part.network).flatMap((family): KernelObject[] => [
-    { kind: 'rule', ...rule, family },
+    { kind: 'rule', ...rule, family, routeTable: mark },
     ...routeTo(part, defaultPrefix[family], mark),
   ]);
 }
@@ -123,7 +115,7 @@ function frameRules(part: NetworkPart): KernelObject[] {
   const rules = [`iifname ${vxlanMatch(part)} meta mark set ether saddr map @sk-marks`];
   return [
     { kind: 'set', ...place, name: 'sk-marks', type: 'ether_addr : mark' },
-    ...tableWith(place, { prerouting: ['filter', 'prerouting', priorities.bridge, rules] }),
+    ...tableWith(place, { prerouting: filterChain(priorities.bridge, rules) }),
   ];
 }
 
@@ -132,57 +124,36 @@ function packetRules(part: NetworkPart): KernelObject[] {
   const place = { netns, purpose, table: packets, protects: 'nothing' } as const;
   const families = familiesOf(network);
   const restore = `${isOutside('ct mark')} meta mark set ct mark`;
+  const toZones = ['meta mark != 0 meta mark vmap @sk-zones'];
+  const masquerading = families.map(
+    (family) =>
+      `${isOutside('ct mark')} ${nftNames[family].header} daddr @sk-masqueraded-${family} masquerade`,
+  );
   return [
-    ...families.map((family): KernelObject => ({
-      kind: 'set',
-      ...place,
-      name: `sk-masqueraded-${family}`,
-      type: nftNames[family].type,
-    })),
+    ...familySetsIn(place, families, (family, type) => ({ [`sk-masqueraded-${family}`]: type })),
     { kind: 'set', ...place, name: 'sk-zones', type: 'mark : verdict' },
     // A connection that moves to another host is new there.
     { kind: 'sysctl', netns, purpose, name: pickUpSetting, value: '1' },
     ...tableWith(place, {
-      'sk-zoning': [
-        'filter',
-        'prerouting',
-        priorities.zones,
-        ['meta mark != 0 meta mark vmap @sk-zones'],
-      ],
-      prerouting: [
-        'filter',
-        'prerouting',
-        priorities.returnPath,
-        [
-          `iifname "${uplinkName}" meta mark set ${markText(marks.outside)}`,
-          // The VXLAN device turns a packet that is too big into an error, which keeps its
-          // direction. So it would look as if the connection came from the other host.
-          'icmp type destination-unreachable meta mark set 0',
-          'icmpv6 type packet-too-big meta mark set 0',
-          // With each packet, since a host's mark changes with its address.
-          `${isOutside('meta mark')} ct direction original ct mark set meta mark`,
-          `${isOutside('meta mark')} meta mark set 0`,
-          `ct direction reply ${restore}`,
-        ],
-      ],
+      'sk-zoning': filterChain(priorities.zones, toZones, 'prerouting'),
+      prerouting: filterChain(priorities.returnPath, [
+        `iifname "${uplinkName}" meta mark set ${markText(marks.outside)}`,
+        // The VXLAN device turns a packet that is too big into an error, which keeps its
+        // direction. So it would look as if the connection came from the other host.
+        'icmp type destination-unreachable meta mark set 0',
+        'icmpv6 type packet-too-big meta mark set 0',
+        // With each packet, since a host's mark changes with its address.
+        `${isOutside('meta mark')} ct direction original ct mark set meta mark`,
+        `${isOutside('meta mark')} meta mark set 0`,
+        `ct direction reply ${restore}`,
+      ]),
       // For the namespace's own errors, such as "packet too big".
-      output: ['route', 'output', priorities.returnPath, [`ct direction reply ${restore}`]],
-      'sk-masquerading': [
-        'nat',
-        'postrouting',
-        priorities.sourceNat,
-        families.map(
-          (family) =>
-            `${isOutside('ct mark')} ${nftNames[family].header} daddr @sk-masqueraded-${family} masquerade`,
-        ),
-      ],
+      output: routeChain(priorities.returnPath, [`ct direction reply ${restore}`]),
+      'sk-masquerading': natChain(priorities.sourceNat, masquerading, 'postrouting'),
       // The host would route the tunnel's packet by the mark.
-      postrouting: [
-        'filter',
-        'postrouting',
-        priorities.afterNat,
-        [`oifname ${vxlanMatch(part)} meta mark set 0`],
-      ],
+      postrouting: filterChain(priorities.afterNat, [
+        `oifname ${vxlanMatch(part)} meta mark set 0`,
+      ]),
     }),
   ];
 }
@@ -193,18 +164,11 @@ function ofMember(part: ToHost): KernelObject[] {
   const own = { netns, purpose };
   const mac = routerMac(host.vtep);
   const mark = markText(hostMark(host.vtep));
-  const neighbors = familiesOf(network).flatMap((family): KernelObject | [] =>
-    device === undefined
-      ? []
-      : {
-          kind: 'neighbor',
-          ...own,
-          device,
-          isOnPort: true,
-          address: nextHop(host.vtep, family),
-          mac,
-        },
-  );
+  const neighbors = familiesOf(network).flatMap((family): KernelObject[] => {
+    if (device === undefined) return [];
+    const address = nextHop(host.vtep, family);
+    return [{ kind: 'neighbor', ...own, device, isOnPort: true, address, mac }];
+  });
   return [
     ...remoteRows(part, mac, []),
     ...neighbors,
@@ -227,15 +191,9 @@ function masqueraded(
   netns: string,
   { id, addresses, defaultRoutes = [] }: OverlayEndpoint,
 ): KernelObject[] {
+  const place = { netns, purpose, endpointId: id, table: packets };
   return addresses
+    .map(canonicalAddress)
     .filter((address) => !defaultRoutes.includes(familyOfAddress(address)))
-    .map((address) => ({
-      kind: 'element',
-      netns,
-      purpose,
-      endpointId: id,
-      table: packets,
-      set: `sk-masqueraded-${familyOfAddress(address)}`,
-      key: canonicalAddress(address),
-    }));
+    .map((address) => elementIn(place, `sk-masqueraded-${familyOfAddress(address)}`, address));
 }

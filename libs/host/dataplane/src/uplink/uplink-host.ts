@@ -7,18 +7,26 @@ import {
   type Family,
   type KernelObject,
   type LanDevice,
+  type Route,
 } from '@skein/kernel';
 import type { Feature, OverlaySettings } from '../share';
-import { entryRanges, familiesOf, hasUplink, nftNames, uplinkRanges } from '../uplink-plan';
+import {
+  bothFamilies,
+  entryRanges,
+  familiesOf,
+  hasUplink,
+  inBothFamilies,
+  uplinkName,
+  uplinkRanges,
+} from '../uplink-plan';
 import { fromLink, isQuotable } from '../link-match';
 import { priorities } from '../marks';
-import { tableWith } from '../tables';
+import { filterChain, natChain, tableWith, type TablePlace } from '../tables';
 
 export const uplinkTable = (netnsPrefix: string): string => `inet ${netnsPrefix}uplinks`;
 
 const purpose = 'uplink';
 const [from, to] = [`iifname "${hostLinkPrefix}*"`, `oifname "${hostLinkPrefix}*"`];
-const families = ['ipv4', 'ipv6'] as const;
 /** Replies, and connections to a port that somebody has published. */
 const acceptInvited = ['ct state established,related accept', 'ct status dnat accept'];
 
@@ -29,7 +37,7 @@ export const uplinkHost: Feature = (part, settings) => {
   const own = { netns: hostNetns, purpose };
   const place = { ...own, table: uplinkTable(netnsPrefix) };
   return [
-    ...firewall(settings),
+    ...firewall(place, settings),
     ...familiesOf(part.network).map((family): KernelObject => ({
       kind: 'forwarding',
       ...own,
@@ -42,37 +50,33 @@ export const uplinkHost: Feature = (part, settings) => {
   ];
 };
 
-function firewall(settings: OverlaySettings): KernelObject[] {
-  const { netnsPrefix, vxlanPort, lanDevices = {} } = settings;
+/** Returns a route of the host into a network's namespace. `gateway` is the uplink's inner end. */
+export function hostRoute(
+  own: Pick<Route, 'netns' | 'purpose'>,
+  prefix: string,
+  gateway: string,
+): Route {
+  return { kind: 'route', ...own, device: uplinkName, isOfHostEnd: true, prefix, gateway };
+}
+
+function firewall(place: TablePlace, settings: OverlaySettings): KernelObject[] {
+  const { vxlanPort, lanDevices = {} } = settings;
   const clamp = 'tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu';
-  return tableWith(
-    { netns: hostNetns, purpose, table: uplinkTable(netnsPrefix) },
-    {
-      prerouting: [
-        'filter',
-        'prerouting',
-        priorities.raw,
-        [
-          `${from} udp dport ${vxlanPort} drop`,
-          `${from} ip daddr 127.0.0.0/8 drop`,
-          `${from} ip saddr 127.0.0.0/8 drop`,
-        ],
-      ],
-      forward: [
-        'filter',
-        'forward',
-        priorities.filter,
-        [
-          `${to} ${clamp}`,
-          `${to} goto sk-invited`,
-          `${from} ${clamp}`,
-          `${from} goto sk-leaving`,
-          ...families.flatMap((family) => lanRules(family, lanDevices[family] ?? [])),
-        ],
-      ],
-      postrouting: ['nat', 'postrouting', priorities.sourceNat, translatingRules(settings)],
-    },
-  );
+  return tableWith(place, {
+    prerouting: filterChain(priorities.raw, [
+      `${from} udp dport ${vxlanPort} drop`,
+      `${from} ip daddr 127.0.0.0/8 drop`,
+      `${from} ip saddr 127.0.0.0/8 drop`,
+    ]),
+    forward: filterChain(priorities.filter, [
+      `${to} ${clamp}`,
+      `${to} goto sk-invited`,
+      `${from} ${clamp}`,
+      `${from} goto sk-leaving`,
+      ...bothFamilies.flatMap((family) => lanRules(family, lanDevices[family] ?? [])),
+    ]),
+    postrouting: natChain(priorities.sourceNat, translatingRules(settings)),
+  });
 }
 
 /**
@@ -86,10 +90,10 @@ function containerBridge(side: 'iif' | 'oif', { openBridges = [] }: OverlaySetti
 
 function leavingRules(settings: OverlaySettings): string[] {
   return [
-    ...families.map((family) => {
-      const source = `${nftNames[family].header} saddr !=`;
-      return `${source} ${uplinkRanges[family]} ${source} ${entryRanges[family]} drop`;
-    }),
+    ...inBothFamilies(
+      (ip, family) =>
+        `${ip} saddr != ${uplinkRanges[family]} ${ip} saddr != ${entryRanges[family]} drop`,
+    ),
     `${containerBridge('oif', settings)} goto sk-invited`,
   ];
 }
@@ -97,7 +101,7 @@ function leavingRules(settings: OverlaySettings): string[] {
 /** A policy takes the address of the uplink for `host`, so only the host's programs may get it. */
 function translatingRules(settings: OverlaySettings): string[] {
   const inBoth = (rule: (ip: string, uplinks: string) => string): string[] =>
-    families.map((family) => rule(nftNames[family].header, uplinkRanges[family]));
+    inBothFamilies((ip, family) => rule(ip, uplinkRanges[family]));
   const asCalled = (ip: string): string => `snat ${ip} to ct original ${ip} daddr`;
   return [
     // A container that calls its own host gets the host's address, as it does at any other host.

@@ -18,9 +18,9 @@ import {
 } from '../uplink-plan';
 import { priorities } from '../marks';
 import { clampSegments } from '../segment-size';
-import { tableWith } from '../tables';
+import { filterChain, natChain, sysctlsIn, tableWith } from '../tables';
 import { uplinkRouteTable } from './egress';
-import { uplinkTable } from './uplink-host';
+import { hostRoute, uplinkTable } from './uplink-host';
 
 const purpose = 'uplink';
 /** Of the host's end. */
@@ -49,12 +49,12 @@ function link(
   const peer = { netns: hostNetns, name: hostDevice, mac: hostMac };
   const table = hasEgress(network) && { routeTable: uplinkRouteTable };
   const hostSettings = {
-    'ipv4/conf/%/forwarding': '1',
+    [`ipv4/conf/${hostDevice}/forwarding`]: 1,
     // For ports that are published on 127.0.0.1. The host's guard drops what a network sends to that range.
-    'ipv4/conf/%/route_localnet': '1',
-    'ipv6/conf/%/disable_ipv6': '0',
+    [`ipv4/conf/${hostDevice}/route_localnet`]: 1,
+    [`ipv6/conf/${hostDevice}/disable_ipv6`]: 0,
     // The host asks for neighbors from its link-local address, which would be usable only after a second.
-    'ipv6/conf/%/accept_dad': '0',
+    [`ipv6/conf/${hostDevice}/accept_dad`]: 0,
   };
   return [
     { kind: 'link', ...own, type: 'veth', name: uplinkName, isUp: true, peer, ...sizes },
@@ -69,26 +69,14 @@ function link(
       addresses: families.map(({ outer, prefixLength }) => `${outer}/${prefixLength}`),
       routes: families.map(({ outer, prefixLength }) => ({ prefix: `${outer}/${prefixLength}` })),
     },
-    ...Object.entries(hostSettings).map(([name, value]): KernelObject => ({
-      kind: 'sysctl',
-      ...onLink,
-      isOfHostEnd: true,
-      name: `net/${name.replace('%', hostDevice)}`,
-      value,
-    })),
+    ...sysctlsIn({ ...onLink, isOfHostEnd: true }, hostSettings),
     ...families.flatMap(({ family, inner, outer, prefixLength }): KernelObject[] => {
       const address = `${inner}/${prefixLength}`;
+      const defaultRoute = { prefix: defaultPrefix[family], gateway: outer, ...table };
       return [
         { kind: 'address', ...onLink, address },
         { kind: 'route', ...onLink, address, prefix: `${outer}/${prefixLength}` },
-        {
-          kind: 'route',
-          ...onLink,
-          address,
-          prefix: defaultPrefix[family],
-          gateway: outer,
-          ...table,
-        },
+        { kind: 'route', ...onLink, address, ...defaultRoute },
         { kind: 'neighbor', ...onLink, address: outer, mac: hostMac },
       ];
     }),
@@ -100,14 +88,8 @@ function hostRoutes({ netns, network }: InNetwork, { families }: Uplink): Kernel
   return families.flatMap(({ family, inner }) =>
     network.subnets
       .filter((subnet) => familyOfAddress(subnet.cidr) === family)
-      .map((subnet): KernelObject => ({
-        kind: 'route',
-        netns,
-        purpose,
-        device: uplinkName,
-        isOfHostEnd: true,
-        prefix: cidrText(cidr(subnet.cidr)),
-        gateway: inner,
+      .map((subnet) => ({
+        ...hostRoute({ netns, purpose }, cidrText(cidr(subnet.cidr)), inner),
         metric: accessMetric + network.vni,
       })),
   );
@@ -132,15 +114,13 @@ function firewall(
   const clamps = (network.pathMtu === undefined ? [] : plan.families).map(
     ({ family }) => `${from} meta nfproto ${family} ${clampSegments(network, family)}`,
   );
-  return [
-    ...tableWith(place, {
-      prerouting: ['filter', 'prerouting', priorities.guard, [`${from} goto sk-entering`]],
-      forward: ['filter', 'forward', priorities.filter, [`${to} goto sk-leaving`, ...clamps]],
-      postrouting: ['nat', 'postrouting', priorities.sourceNat, [`${to} masquerade`]],
-    }),
-    { kind: 'chain', ...place, name: 'sk-entering', rules: enteringRules(network, plan) },
-    { kind: 'chain', ...place, name: 'sk-leaving', rules: leaving },
-  ];
+  return tableWith(place, {
+    prerouting: filterChain(priorities.guard, [`${from} goto sk-entering`]),
+    forward: filterChain(priorities.filter, [`${to} goto sk-leaving`, ...clamps]),
+    postrouting: natChain(priorities.sourceNat, [`${to} masquerade`]),
+    'sk-entering': enteringRules(network, plan),
+    'sk-leaving': leaving,
+  });
 }
 
 function enteringRules({ hostAccess }: OverlayNetwork, { families }: Uplink): string[] {
